@@ -411,6 +411,73 @@ async fn refused_events_wait_for_a_later_one(admin: &Client, picky: &WebhookRece
     .await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn refused_events_keep_their_order_and_stop_no_others() {
+    let receiver = WebhookReceiver::start().await;
+    let refusal = |seconds: &str| Reply::status(400).header("retry-after", seconds);
+    receiver.reply(Some(refusal("1")));
+    let setup = Setup::nodes(1).set("webhook.ci", receiver.settings());
+    let cluster = setup.start("refused_events").await;
+    let admin = cluster.admin();
+    all_have_begun(&admin).await;
+    publish(&admin, "anvils", "1.0.0").await;
+    let attempts = || receiver.messages().len();
+    wait_until("five attempts", WITHIN, async || attempts() >= 5).await;
+    let before = attempts();
+    receiver.reply(Some(refusal("3600")));
+    wait_until("another one", WITHIN, async || attempts() > before).await;
+
+    // Someone switches the receiver on, long before the next attempt.
+    receiver.reply_to("yanked", refusal("1"));
+    publish(&admin, "anvils", "1.1.0").await;
+    wait_until("both events arrive", WITHIN, async || {
+        versions(&receiver).len() == 2
+    })
+    .await;
+    assert_eq!(versions(&receiver), ["1.0.0", "1.1.0"]);
+
+    for _ in 0..55 {
+        let yanked = admin.delete("/api/v1/crates/anvils/1.0.0/yank").await;
+        yanked.expect_ok("a yank");
+        let path = "/api/v1/crates/anvils/1.0.0/unyank";
+        admin.send(Method::PUT, path, None).await.expect_ok(path);
+    }
+    publish(&admin, "anvils", "1.2.0").await;
+    wait_until("all yanks are skipped", RETRIED_WITHIN, async || {
+        listed(&admin, "ci").await["skipped"]["events"] == 110
+    })
+    .await;
+    assert_eq!(versions(&receiver), ["1.0.0", "1.1.0", "1.2.0"]);
+}
+
+/// The times of events never go back, so they stay ahead of the corrected clock.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_clock_that_was_ahead_delays_no_event() {
+    let receiver = WebhookReceiver::start().await;
+    let setup = Setup::nodes(1)
+        .set("packages.formats", vec!["pypi"])
+        .set("webhook.ci", receiver.settings());
+    let mut faked = None;
+    let starting = setup.start_with(Scratch::new("clock_ahead"), |cluster| {
+        faked = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
+    });
+    let cluster = starting.await;
+    let Some(clock) = faked else {
+        return figure("clock_ahead", "skipped: libfaketime is not installed");
+    };
+    let admin = cluster.admin();
+    all_have_begun(&admin).await;
+    clock.jump(60 * 60);
+    publish(&admin, "anvils", "1.0.0").await;
+    clock.jump(0);
+    let wheel = admin.publish_wheel(&Wheel::new("acme-kit", "2.0")).await;
+    assert!(wheel.status < 300, "{}", wheel.text());
+    wait_until("both versions are announced", WITHIN, async || {
+        versions(&receiver) == ["1.0.0", "2.0"]
+    })
+    .await;
+}
+
 /// Lets four days pass, and asks for the skipped events afterwards, on the page for administrators.
 async fn old_events_are_skipped(cluster: &Cluster, gone: &WebhookReceiver, clock: &FakeClock) {
     clock.jump(FOUR_DAYS);

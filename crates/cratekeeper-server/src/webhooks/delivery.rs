@@ -85,7 +85,8 @@ struct Delivery<'a> {
     retries: Retries,
     /// The receiver gets no request before.
     next_at: Instant,
-    /// Sequence of an event that the receiver has accepted before earlier ones, which it had refused.
+    /// Sequence of an event that the receiver has accepted before earlier ones, which it had refused. It gets each of those in a message of its own, so
+    /// that one of them is not skipped because of another.
     ahead: Option<u64>,
     /// The last event was skipped. The log names only the first one in a row, because there can be thousands.
     is_skipping: bool,
@@ -202,16 +203,13 @@ impl<'a> Delivery<'a> {
         let mut parcel = self.gather(recorded, message).await?;
         self.show_everywhere().await?;
         let mut refusals = 0;
-        let mut later = None;
+        let mut later = LaterEvents::new(recorded.sequence);
         loop {
             match self.turn(recorded).await? {
                 Turn::Now => {}
-                Turn::Later => {
-                    if let Some(later) = &mut later {
-                        self.try_later_events(later).await?;
-                    }
-                    continue;
-                }
+                // The receiver may work again. Then it gets this event before the new one, as usual.
+                Turn::Later if self.untried(&mut later).await?.is_some() => {}
+                Turn::Later => continue,
                 Turn::Never => {
                     self.skip(recorded, TOO_OLD);
                     return Ok(recorded.sequence);
@@ -241,14 +239,10 @@ impl<'a> Delivery<'a> {
                 refusals += 1;
                 parcel.shrink();
             }
-            if blames_message && self.ahead.is_some_and(|ahead| recorded.sequence < ahead) {
+            if blames_message && self.ahead.is_some() {
                 self.note_working(self.webhook.format.interval());
                 self.skip(recorded, &text);
                 return Ok(recorded.sequence);
-            }
-            if refusals >= REFUSALS_MAX {
-                let later = later.get_or_insert_with(|| LaterEvents::new(recorded.sequence));
-                later.is_down = !blames_message;
             }
             let since_ms = self.position.problem.as_ref().map(|it| it.since_ms);
             self.position.problem = Some(Problem {
@@ -256,6 +250,8 @@ impl<'a> Delivery<'a> {
                 text,
             });
             self.save().await?;
+            later.are_due = blames_message && REFUSALS_MAX <= refusals;
+            self.try_later_events(&mut later).await?;
         }
     }
 
@@ -279,16 +275,22 @@ impl<'a> Delivery<'a> {
     /// Waits until no more files of a new Python version arrive. Clients upload them one after the other, and do not say which is the last one. So a job
     /// that begins then also finds the wheel for its system.
     async fn wait_for_files(&mut self, recorded: &Recorded) -> Result<(), End> {
-        while let Some(pause) = self.quiet_in(recorded)? {
-            sleep(pause).await;
+        let mut awaited_ms = 0;
+        // After a wrong clock, the times of events can be days ahead. So each of them is awaited only once, and briefly.
+        while let Some(quiet_ms) = self.quiet_at_ms(recorded)?
+            && let now_ms = self.app.cluster.time_ms()
+            && now_ms.max(awaited_ms) < quiet_ms
+        {
+            awaited_ms = quiet_ms;
+            sleep(Duration::from_millis(quiet_ms - now_ms).min(QUIET)).await;
             self.must_lead()?;
             self.save_or_check().await?;
         }
         Ok(())
     }
 
-    /// Returns how long to wait for more files of a Python version. Chats wait anyway.
-    fn quiet_in(&self, recorded: &Recorded) -> Result<Option<Duration>, End> {
+    /// Returns until when to wait for more files of a Python version. Chats wait anyway.
+    fn quiet_at_ms(&self, recorded: &Recorded) -> Result<Option<u64>, End> {
         let (StreamId::Package(id), Event::Package(PackageEvent::FilesPublished { upload })) =
             (&recorded.stream, &recorded.event)
         else {
@@ -297,17 +299,14 @@ impl<'a> Delivery<'a> {
         if id.format() != Format::Pypi || self.webhook.format.is_chat() {
             return Ok(None);
         }
-        let cluster = &self.app.cluster;
-        let package = cluster.package(id)?;
+        let package = self.app.cluster.package(id)?;
         let version = package
             .as_ref()
             .and_then(|it| it.versions.get(&upload.version));
         let files = version.into_iter().flat_map(|known| known.files.values());
         let newest_ms = files.map(|file| file.published_at_ms).max();
         let quiet_ms = newest_ms.unwrap_or_default() + QUIET_MS;
-        let until_ms = quiet_ms.min(recorded.time_ms + GATHERING_MAX_MS);
-        let left_ms = until_ms.saturating_sub(cluster.time_ms()).min(QUIET_MS);
-        Ok((0 < left_ms).then(|| Duration::from_millis(left_ms)))
+        Ok(Some(quiet_ms.min(recorded.time_ms + GATHERING_MAX_MS)))
     }
 
     /// Waits until nothing more happens, if the receiver is a chat. People often publish the crates of a workspace one after the other.
@@ -317,6 +316,7 @@ impl<'a> Delivery<'a> {
         let until = Instant::now() + GATHERING_MAX;
         let mut known = 0;
         while known < parcel.count()
+            && self.ahead.is_none()
             && !parcel.is_full(self.webhook.format)
             && Instant::now() < until
         {
@@ -331,9 +331,11 @@ impl<'a> Delivery<'a> {
     }
 
     async fn fill(&self, parcel: Parcel) -> Result<Parcel, End> {
+        if self.ahead.is_some() {
+            return Ok(parcel);
+        }
         let (app, webhook) = (Arc::clone(self.app), Arc::clone(self.webhook));
-        let ahead = self.ahead;
-        let filling = spawn_blocking(move || parcel.fill(&app, &webhook, ahead));
+        let filling = spawn_blocking(move || parcel.fill(&app, &webhook));
         Ok(filling.await??)
     }
 

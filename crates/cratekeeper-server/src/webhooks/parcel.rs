@@ -31,21 +31,13 @@ impl Parcel {
         }
     }
 
-    /// Adds later events, as far as there is space. The receiver has the one with the sequence `ahead` already. Blocks for a while.
-    pub(super) fn fill(
-        mut self,
-        app: &App,
-        webhook: &Webhook,
-        ahead: Option<u64>,
-    ) -> Result<Parcel, ReadError> {
+    /// Adds later events, as far as there is space. Blocks for a while.
+    pub(super) fn fill(mut self, app: &App, webhook: &Webhook) -> Result<Parcel, ReadError> {
         while !self.is_full(webhook.format)
             && self.end < self.begin + EVENTS_READ_MAX
             && let Some(recorded) = app.cluster.events(self.end, 1)?.pop()
         {
             self.end = recorded.sequence;
-            if ahead == Some(recorded.sequence) {
-                continue;
-            }
             if let Some(kind) = webhook.selects(&app.cluster, &recorded)?
                 && let Some(message) = Message::about(app, webhook, kind, &recorded)?
             {
