@@ -96,7 +96,23 @@ async fn commands_use_the_token_of_cargo_and_name_what_is_missing() {
     let wrong = run_with(&of_cargo("ck_x"), &list).await;
     let hint = "the token that cargo has for the registry `crates`";
     assert!(said(&wrong).contains(hint), "{}", said(&wrong));
-    let without = said(&run(&list).await);
+    // Everyone can read this registry, so cargo does not notice such a token either.
+    let search = ["package", "list", "--server", &cluster.public_url];
+    let found = run_with(&of_cargo("ck_x"), &search).await;
+    assert!(found.status.success(), "{}", said(&found));
+    // In cargo's files, the name is that of this registry. The variables give it to another one.
+    let home = cluster.scratch.path().display().to_string();
+    let config = format!("[registries.crates]\nindex = \"{index}\"\n");
+    fs::write(format!("{home}/config.toml"), config).expect("the test's directory is writable");
+    let elsewhere = [
+        ("CARGO_HOME", home.as_str()),
+        (
+            "CARGO_REGISTRIES_CRATES_INDEX",
+            "sparse+https://other.example.com/",
+        ),
+        ("CARGO_REGISTRIES_CRATES_TOKEN", &cluster.admin_token),
+    ];
+    let without = said(&run_with(&elsewhere, &list).await);
     let hint = format!("cargo's files contain no token for {index}");
     assert!(without.contains(&hint), "{without}");
 

@@ -42,44 +42,50 @@ impl CargoFiles {
         }
     }
 
-    /// Returns the token for the registry with this index. It is never sent to another one. `None` if cargo does not know the registry, or keeps the
-    /// token in the key ring of the system.
+    /// Returns the token for the registry with this index. `None` if cargo does not know the registry, keeps the token in the key ring of the system, or
+    /// if the token could be that of another registry.
     pub(crate) fn token(&self, index: &str) -> Option<CargoToken> {
         let folders = self.folders.iter().map(|folder| folder.join(".cargo"));
-        let folders = folders.chain(self.home.clone());
-        let configuration = tables(folders, ["config", "config.toml"]);
+        let configuration = tables(folders.chain(self.home.clone()), ["config", "config.toml"]);
         let credentials = tables(
             self.home.iter().cloned(),
             ["credentials", "credentials.toml"],
         );
-        let mut names = self.names_in_variables(index);
-        // Like cargo, prefers variables.
-        if names.is_empty() {
-            names = names_in(&configuration, index);
-        }
-        names.into_iter().find_map(|registry| {
-            let own_name = in_variables(&registry);
-            let stored = || {
-                let stored = credentials.iter().chain(&configuration);
-                let mut stored = stored
-                    .flat_map(registries)
-                    .filter(|(name, _)| in_variables(name) == own_name);
-                stored.find_map(|(_, registry)| text(registry, "token"))
-            };
-            let passed = self.variables.get(&format!("{PREFIX}{own_name}_TOKEN"));
-            let token = passed.map(String::as_str).or_else(stored)?;
-            let token = token.trim().to_owned();
-            (!token.is_empty()).then_some(CargoToken { registry, token })
+        let indexes = self.indexes(&configuration);
+        let mut own = indexes.iter().filter(|(_, known)| is_same(known, index));
+        own.find_map(|(registry, _)| {
+            let passed = self.variable(registry, "TOKEN");
+            let passed_index = self.variable(registry, "INDEX");
+            let is_pair = passed.is_some() && passed_index.is_some_and(|it| is_same(it, index));
+            // cargo keeps tokens by name, and a project or a variable can give that name to another registry.
+            let mut namesakes = indexes.iter().filter(|(name, _)| is_alike(name, registry));
+            if !is_pair && !namesakes.all(|(_, known)| is_same(known, index)) {
+                return None;
+            }
+            let files = credentials.iter().chain(&configuration);
+            let mut stored = values(files, "token").filter(|(name, _)| is_alike(name, registry));
+            let token = passed.or_else(|| Some(stored.next()?.1))?.trim();
+            (!token.is_empty()).then(|| CargoToken {
+                registry: registry.clone(),
+                token: token.to_owned(),
+            })
         })
     }
 
-    fn names_in_variables(&self, index: &str) -> Vec<String> {
-        let variables = self.variables.iter();
-        let names = variables.filter_map(|(variable, value)| {
+    /// Returns the names and indexes of all registries, in the order in which cargo prefers them.
+    fn indexes<'a>(&'a self, configuration: &'a [Table]) -> Vec<(String, &'a str)> {
+        let passed = self.variables.iter().filter_map(|(variable, index)| {
             let name = variable.strip_prefix(PREFIX)?.strip_suffix("_INDEX")?;
-            is_same(value, index).then(|| name.to_lowercase())
+            Some((name.to_lowercase(), index.as_str()))
         });
-        names.collect()
+        let stored = values(configuration.iter(), "index");
+        let owned = stored.map(|(name, index)| (name.to_owned(), index));
+        passed.chain(owned).collect()
+    }
+
+    fn variable(&self, registry: &str, key: &str) -> Option<&str> {
+        let name = format!("{PREFIX}{}_{key}", in_variables(registry));
+        self.variables.get(&name).map(String::as_str)
     }
 }
 
@@ -91,27 +97,20 @@ fn tables(folders: impl Iterator<Item = PathBuf>, names: [&str; 2]) -> Vec<Table
         .collect()
 }
 
-/// Returns the names of the registry with this index.
-fn names_in(configuration: &[Table], index: &str) -> Vec<String> {
-    let mut indexes = BTreeMap::new();
-    for (name, registry) in configuration.iter().flat_map(registries) {
-        if let Some(known) = text(registry, "index") {
-            // The file of a project can use a name for another registry than the file in the home directory.
-            indexes.entry(name).or_insert(known);
-        }
-    }
-    let names = indexes.into_iter();
-    let names = names.filter(|(_, known)| is_same(known, index));
-    names.map(|(name, _)| name.clone()).collect()
+/// Returns the names of the registries that have this key, and its values.
+fn values<'a>(
+    files: impl Iterator<Item = &'a Table>,
+    key: &'a str,
+) -> impl Iterator<Item = (&'a str, &'a str)> {
+    let registries = files.filter_map(|file| file.get("registries").and_then(Value::as_table));
+    registries
+        .flatten()
+        .filter_map(move |(name, registry)| Some((name.as_str(), registry.get(key)?.as_str()?)))
 }
 
-fn registries(table: &Table) -> impl Iterator<Item = (&String, &Value)> {
-    let registries = table.get("registries").and_then(Value::as_table);
-    registries.into_iter().flatten()
-}
-
-fn text<'a>(registry: &'a Value, key: &str) -> Option<&'a str> {
-    registry.get(key)?.as_str()
+/// Returns whether two names of registries have the same variables.
+fn is_alike(name: &str, other: &str) -> bool {
+    in_variables(name) == in_variables(other)
 }
 
 fn is_same(known: &str, index: &str) -> bool {
@@ -162,9 +161,23 @@ mod tests {
         let stranger = INDEX.replace(".com", ".org");
         assert_eq!(found(&files, &stranger), None);
 
-        // This project calls another registry `my-crates`.
-        let config = config.replace(INDEX, &stranger);
-        write(project.path().join(".cargo"), "config.toml", &config);
+        // Variables give its name to another registry, first without a token.
+        let mut set = |key: &str, value: &str| {
+            let name = format!("CARGO_REGISTRIES_MY_CRATES_{key}");
+            files.variables.insert(name, value.to_owned());
+            [found(&files, INDEX), found(&files, &stranger)]
+        };
+        assert_eq!(set("INDEX", &stranger), [None, None]);
+        let of_stranger = Some("my_crates ck_stranger".to_owned());
+        assert_eq!(set("TOKEN", "ck_stranger"), [None, of_stranger]);
+        files.variables.clear();
+
+        // A project does the same.
+        for name in ["my_crates", "my-crates"] {
+            let own = config.replace(INDEX, &stranger).replace("my-crates", name);
+            write(project.path().join(".cargo"), "config.toml", &own);
+            assert_eq!(found(&files, &stranger), None, "{name}");
+        }
         assert_eq!(found(&files, INDEX), None);
         assert_eq!(found(&files, OTHER).as_deref(), Some("other ck_other"));
 

@@ -7,7 +7,7 @@ use anyhow::{Context, anyhow, bail};
 use cratekeeper_domain::tidy_pem;
 use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::header::HeaderMap;
-use reqwest::{Body, Certificate, Method, RequestBuilder, Response, StatusCode};
+use reqwest::{Body, Certificate, Method, Request, RequestBuilder, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -359,9 +359,33 @@ impl Api {
         })
     }
 
-    async fn answer(&self, request: RequestBuilder) -> anyhow::Result<Response> {
-        request
-            .send()
+    /// Sends a request. cargo reads a public registry without its token, so people do not notice when that expires. It must not stop commands that need
+    /// none either.
+    async fn answer(&self, builder: RequestBuilder) -> anyhow::Result<Response> {
+        let (client, prepared) = builder.build_split();
+        let request = prepared.map_err(reqwest::Error::without_url)?;
+        let is_optional = matches!(self.token, CallerToken::OfCargo(_));
+        let is_upload = request.method() == Method::PUT;
+        let copy = request.try_clone().filter(|_| is_optional && !is_upload);
+        let answer = self.execute(&client, request).await?;
+        let refusals = [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN];
+        let Some(mut anonymous) = copy.filter(|_| refusals.contains(&answer.status())) else {
+            return Ok(answer);
+        };
+        anonymous.headers_mut().remove("authorization");
+        let second = self.execute(&client, anonymous).await?;
+        // Otherwise, the first answer says what is wrong with the token.
+        let has_helped = !second.status().is_client_error();
+        Ok(if has_helped { second } else { answer })
+    }
+
+    async fn execute(
+        &self,
+        client: &reqwest::Client,
+        request: Request,
+    ) -> anyhow::Result<Response> {
+        client
+            .execute(request)
             .await
             .map_err(reqwest::Error::without_url)
             .map_err(|error| {
