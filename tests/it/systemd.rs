@@ -108,6 +108,12 @@ fn the_unit_allows_draining_and_never_retries_invalid_settings() {
         "cratekeeper",
         "the default of node.data_dir"
     );
+    // If the modes differ, systemd warns at every start.
+    let created = format!(
+        "d /etc/cratekeeper {} ",
+        value("ConfigurationDirectoryMode")
+    );
+    assert!(text("deploy/systemd/cratekeeper.tmpfiles.conf").contains(&created));
 }
 
 #[test]
