@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use cratekeeper_domain::IMAGES_LEVEL;
-use cratekeeper_tests::{Setup, promtool, workspace};
+use cratekeeper_tests::{promtool, workspace};
 
 use crate::images::serving_images;
 
@@ -17,10 +17,6 @@ const STEP_MINUTES: u64 = 5;
 #[tokio::test(flavor = "multi_thread")]
 async fn no_alert_fires_for_an_idle_node() {
     let setup = serving_images(1).set("cluster.feature_level_max", i64::from(IMAGES_LEVEL) - 1);
-    idles_without_alerts(setup).await;
-}
-
-async fn idles_without_alerts(setup: Setup) {
     let cluster = setup.start("idle_node").await;
     let node = &cluster.nodes[0];
     let (before, now) = (
