@@ -7,8 +7,7 @@ use crate::name::canonicalize;
 use crate::rejection::{invalid, shown};
 use crate::{
     Advisory, AdvisoryKind, AdvisoryPattern, CanonicalName, Condition, CratePolicy, Effect,
-    PackageId, Pattern, PolicyEvent, Recorded, Rejection, RejectionKind, Rule, UpstreamCrateId,
-    Version,
+    Pattern, PolicyEvent, Recorded, Rejection, RejectionKind, Rule, UpstreamCrateId, Version,
 };
 
 /// What [`Rule::overrides`] contains to allow a mirrored crate although its name is private here. The API calls this the name of a rule.
