@@ -1,6 +1,7 @@
 //! The `package.json` of a version, as clients send it and as the document of the package repeats it. Most values are only copied, so they stay
 //! text.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use cratekeeper_domain::limits::NPM_FIELD_BYTES_MAX;
@@ -141,14 +142,32 @@ impl<'de> Deserialize<'de> for Manifest {
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Manifest, A::Error> {
                 let mut fields: Vec<(String, Box<RawValue>)> = Vec::new();
-                while let Some((field, value)) = map.next_entry::<String, Box<RawValue>>()? {
-                    // JavaScript uses the last one of equal fields.
-                    fields.retain(|(known, _)| *known != field);
-                    fields.push((field, value));
+                while let Some(field) = map.next_entry()? {
+                    fields.push(field);
                 }
+                // JavaScript uses the last one of equal fields.
+                let mut later = BTreeSet::new();
+                fields.reverse();
+                fields.retain(|(field, _)| later.insert(field.clone()));
+                fields.reverse();
                 Ok(Manifest(fields))
             }
         }
         deserializer.deserialize_map(Fields)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A comparison of each field with all others would need many minutes.
+    #[test]
+    fn the_last_of_equal_fields_counts_among_very_many() {
+        let others: Vec<String> = (0..300_000).map(|it| format!(r#""{it}":0"#)).collect();
+        let text = format!(r#"{{"main":"a",{},"main":"b"}}"#, others.join(","));
+        let manifest: Manifest = serde_json::from_str(&text).unwrap();
+        assert_eq!(manifest.0.len(), others.len() + 1);
+        assert_eq!(manifest.parsed::<String>("main").as_deref(), Some("b"));
     }
 }
