@@ -39,25 +39,29 @@ impl RepositoryFiles {
         })
     }
 
+    /// Returns whether the package has a file or folder at this encoded path.
+    pub(crate) fn is_packed(&self, path: &str) -> bool {
+        let plain = decoded(path);
+        let inside = format!("{plain}/");
+        let mut after = self.packed.range(inside.clone()..);
+        let is_folder = after.next().is_some_and(|next| next.starts_with(&inside));
+        plain.is_empty() || is_folder || self.packed.contains(&plain)
+    }
+
     /// Returns the address of what a readme names `target`. Returns `None` if the package contains it. `path` is where that would be, and `readme` where
     /// the readme is. Both are encoded.
     pub(crate) fn outside(&self, path: &str, readme: &str, target: &str) -> Option<String> {
-        let path = decoded(path);
-        let inside = format!("{path}/");
-        let mut after = self.packed.range(inside.clone()..);
-        let is_folder = after.next().is_some_and(|next| next.starts_with(&inside));
-        if path.is_empty() || is_folder || self.packed.contains(&path) {
-            return None;
-        }
-        let url = match target.strip_prefix('/') {
+        let joined = match target.strip_prefix('/') {
             Some(target) => self.root.join(&format!("./{target}")),
             None => {
                 let readme = self.folder.join(&format!("./{readme}")).ok()?;
                 readme.join(target)
             }
         };
-        let url = String::from(url.ok()?);
-        url.starts_with(self.root.as_str()).then_some(url)
+        let url = String::from(joined.ok()?);
+        // `../../README.md` is another file than the one with this name in the package.
+        let is_packed = url.starts_with(self.folder.as_str()) && self.is_packed(path);
+        (url.starts_with(self.root.as_str()) && !is_packed).then_some(url)
     }
 }
 
@@ -136,6 +140,8 @@ mod tests {
             let found = outside("missing", target);
             assert_eq!(found, Some(format!("{at}/{expected}")), "{target}");
         }
+        let above = outside("README.md", "../../../README.md");
+        assert_eq!(above, Some(format!("{at}/README.md")));
         for other in ["../../../../../../x", "javascript:alert(1)"] {
             assert_eq!(outside("missing", other), None, "{other}");
         }

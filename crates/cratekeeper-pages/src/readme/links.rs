@@ -77,8 +77,12 @@ impl Links {
         if url.host_str() != Some(PACKAGE) {
             return Some(url.into());
         }
-        let outside = self.outside(&url, source);
-        outside.or_else(|| Some(self.version.as_ref()?.join("files", path(&url))))
+        let version = self.version.as_ref()?;
+        // Pages can show only images of the package, so a copy there is better than the original.
+        let repository = version.repository.as_ref();
+        let is_missing = repository.is_some_and(|files| !files.is_packed(path(&url)));
+        let outside = self.outside(&url, source).filter(|_| is_missing);
+        Some(outside.unwrap_or_else(|| version.join("files", path(&url))))
     }
 
     /// Returns the address of a file in the repository that the package does not contain.

@@ -297,12 +297,18 @@ mod tests {
         let manifest = br#"{"repository":{"url":"github:acme/web","directory":"packages/ui"}}"#;
         let shown = of_npm(&[
             ("package.json", manifest),
-            ("README.md", b"[a](CONTRIBUTING.md) [b](dist/MORE.md)"),
+            (
+                "README.md",
+                b"[a](CONTRIBUTING.md) [b](dist/MORE.md) [c](../../README.md) ![d](../../logo.png)",
+            ),
+            ("logo.png", b""),
             ("dist/MORE.md", b""),
         ]);
         for part in [
             r#"href="https://github.com/acme/web/blob/HEAD/packages/ui/CONTRIBUTING.md""#,
             r#"href="/packages/npm:@acme/ui?version=1.0.0&amp;file=dist/MORE.md""#,
+            r#"href="https://github.com/acme/web/blob/HEAD/README.md""#,
+            r#"src="/packages/npm:@acme/ui?version=1.0.0&amp;"#,
         ] {
             assert!(shown.contains(part), "{part} in {shown}");
         }
