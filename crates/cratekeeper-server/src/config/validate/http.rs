@@ -1,5 +1,6 @@
 //! Validates `[http]`: the public port, limits for clients, and the proxies that the node trusts.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::num::NonZeroU32;
 use std::path::Path;
@@ -53,6 +54,7 @@ pub(super) fn settings(config: &ConfigFile, data_dir: &Path) -> anyhow::Result<H
             issuers: issuer::names(config),
             is_public: read_access == ReadAccess::Public,
             fixed_image_versions: config.images.fixed_versions,
+            missing_platforms: config.images.missing_platforms,
         },
         registry_name,
         read_access,
@@ -105,13 +107,13 @@ fn registry_url(text: &str) -> Option<Url> {
     })
 }
 
-/// Requests show only their host, so it must be another one than that of the public URL.
+/// Requests show only their host, so each URL needs one of its own.
 fn other_urls(texts: &[String], public_url: &str) -> anyhow::Result<Vec<Url>> {
-    let public_host = Url::parse(public_url).ok().as_ref().and_then(host_in);
+    let mut hosts = BTreeSet::from([Url::parse(public_url).ok().as_ref().and_then(host_in)]);
     let url = |text: &String| {
-        let url = registry_url(text).filter(|url| host_in(url) != public_host);
+        let url = registry_url(text).filter(|url| hosts.insert(host_in(url)));
         url.ok_or_else(|| {
-            let expected = "an http or https URL with another host than http.public_url, such as \"http://registry:8080\"";
+            let expected = "an http or https URL with another host than http.public_url and the other entries, such as \"http://registry:8080\"";
             invalid("URL", text, expected, "http.other_urls")
         })
     };
@@ -193,6 +195,8 @@ mod tests {
         ] {
             assert!(!accepts(refused), "{refused}");
         }
+        let both = ["http://registry", "https://registry"].map(str::to_owned);
+        assert!(other_urls(&both, "https://crates.example.com").is_err());
     }
 
     #[test]
