@@ -265,9 +265,13 @@ async fn branches_and_commits_are_found(registry: &Registry, alice: &PackageUser
     let version = published.stdout.trim().rsplit(' ').next();
     let version = version.expect("the new version").to_owned();
     // The branch moves back, and then forward again.
-    for commit in ["HEAD~1", "HEAD"] {
-        alice.ok(&registry.publish(module, "main", commit)).await;
+    for (commit, expected) in [("HEAD~1", "v1.2.1"), ("HEAD", &version)] {
+        let moved = alice.ok(&registry.publish(module, "main", commit)).await;
+        assert_eq!(moved.stdout, format!("published {module} {expected}\n"));
     }
+    alice
+        .ok(&registry.publish(module, "17-fix", "HEAD~1"))
+        .await;
     let id = alice.ok("git rev-parse HEAD HEAD~1").await.stdout;
     let ids: Vec<&str> = id.lines().collect();
     assert!(version.starts_with("v1.2.2-0."), "{version}");
@@ -278,6 +282,7 @@ async fn branches_and_commits_are_found(registry: &Registry, alice: &PackageUser
         (ids[0], &version),
         (&ids[0][..8], &version),
         (ids[1], "v1.2.1"),
+        ("17-fix", "v1.2.1"),
     ] {
         let get = format!("go get {module}@{wanted}; go list -m -f '{{{{.Version}}}}' {module}");
         let found = user.ok(&get).await.stdout;

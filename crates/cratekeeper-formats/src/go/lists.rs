@@ -38,7 +38,7 @@ pub fn hidden_latest(package: &Package) -> Option<(&str, &PublishedFile)> {
 }
 
 /// Returns the highest version with a tag. Those of later commits follow it.
-pub fn newest_tag(package: &Package) -> Option<&str> {
+pub(super) fn newest_tag(package: &Package) -> Option<&str> {
     let mut versions = known(package, |mark| mark != Mark::Removed);
     versions.retain(|(version, _)| !is_pseudo(version) && version.build.is_empty());
     versions.pop().map(|(_, text)| text)
@@ -53,16 +53,17 @@ pub fn find(module: &Listed<'_>, wanted: &str) -> Option<String> {
         return Some(version.to_owned());
     }
     let is_id = wanted.len() >= COMMIT_CHARS_MIN && wanted.bytes().all(|c| c.is_ascii_hexdigit());
-    if !is_id {
-        return None;
-    }
-    let wanted = wanted.to_ascii_lowercase();
-    let mut versions = known(package, |mark| mark != Mark::Removed);
+    is_id.then(|| with_commit(module, &wanted.to_ascii_lowercase()))?
+}
+
+/// Finds the version that was published from a commit whose ID begins like this.
+pub(super) fn with_commit(module: &Listed<'_>, wanted: &str) -> Option<String> {
+    let mut versions = known(module.package, |mark| mark != Mark::Removed);
     versions.retain(|(version, text)| {
         let id = commit_of(module, version, text);
         // Versions contain only the beginning of an ID.
         id.is_some_and(|id| {
-            id.starts_with(&wanted) || id.len() == SHORT_ID && wanted.starts_with(&id)
+            id.starts_with(wanted) || id.len() == SHORT_ID && wanted.starts_with(&id)
         })
     });
     highest(versions).map(str::to_owned)
@@ -132,14 +133,14 @@ fn highest(versions: Vec<(Version, &str)>) -> Option<&str> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::collections::BTreeMap;
 
     use cratekeeper_domain::{Checksum, Ownership, PackageFile, PackageId, PackageVersion};
 
     use super::*;
 
-    fn package(versions: &[(&str, Mark)]) -> Package {
+    pub(in super::super) fn package(versions: &[(&str, Mark)]) -> Package {
         let version = |(text, mark): &(&str, Mark)| {
             let file = PublishedFile {
                 file: PackageFile {

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 
 use semver::Version;
 
+use super::go_mod::unquoted;
 use super::version::{compare, parse};
 
 /// Ranges of versions, from the first to the last one.
@@ -45,7 +46,8 @@ fn range(text: &str) -> Option<(Version, Version)> {
         Some(both) => both.split_once(',')?,
         None => (text, text),
     };
-    Some((parse(first.trim())?, parse(last.trim())?))
+    let version = |text: &str| parse(unquoted(text.trim()));
+    Some((version(first)?, version(last)?))
 }
 
 #[cfg(test)]
@@ -54,7 +56,7 @@ mod tests {
 
     #[test]
     fn authors_retract_versions_and_ranges() {
-        let go_mod = "module example.com/kit\nretract v1.0.1 // a typo\nretract (\n\tv1.1.0\n\t[v1.2.0, v1.2.5] // slow\n)\nrequire example.com/a v1.3.0\nretract [v1.5.0, v1.6.0]\n";
+        let go_mod = "module example.com/kit\nretract v1.0.1 // a typo\nretract (\n\t\"v1.1.0\"\n\t[v1.2.0, v1.2.5] // slow\n)\nrequire example.com/a v1.3.0\nretract [v1.5.0, v1.6.0]\n";
         let retracted = Retractions::parse(go_mod.as_bytes());
         for (version, expected) in [
             ("v1.0.0", false),

@@ -51,7 +51,7 @@ pub(super) fn compare(left: &Version, right: &Version) -> Ordering {
 pub fn check(module: &str, text: &str) -> Result<(), Rejection> {
     let Some(version) = parse(text) else {
         return invalid(format!(
-            "invalid version `{}` of a Go module: expected something like `v1.2.0`",
+            "invalid version `{}` of a Go module: expected something like `v1.2.0`, or the name of a branch without a slash",
             shown(text)
         ));
     };
@@ -187,6 +187,6 @@ mod tests {
         assert_snapshot!(refused("example.com/kit", "v2.0.0"), @"version v2.0.0 does not belong to the module `example.com/kit`: expected v0 or v1; the path of version 2 ends with `/v2`, also in its go.mod");
         assert_snapshot!(refused("example.com/kit/v2", "v1.0.0"), @"version v1.0.0 does not belong to the module `example.com/kit/v2`: expected v2");
         assert_snapshot!(refused("example.com/kit/v1", "v1.0.0"), @"invalid module path `example.com/kit/v1`: only versions from 2 on are part of a path, such as `/v2`");
-        assert_snapshot!(refused("example.com/kit", "1.2"), @"invalid version `1.2` of a Go module: expected something like `v1.2.0`");
+        assert_snapshot!(refused("example.com/kit", "1.2"), @"invalid version `1.2` of a Go module: expected something like `v1.2.0`, or the name of a branch without a slash");
     }
 }

@@ -1,5 +1,6 @@
 //! Go modules, in the protocol of module proxies. `go` only reads. People publish with other programs, such as curl.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Router;
@@ -7,7 +8,7 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use cratekeeper_domain::{Format, PackageChange, PackageId};
+use cratekeeper_domain::{Format, Package, PackageChange, PackageId};
 use cratekeeper_formats::go::path::{ModulePath, Part, parse};
 use cratekeeper_formats::go::{
     Retractions, is_branch, lists, module_zip, version, version_of_commit,
@@ -17,10 +18,11 @@ use futures::TryStreamExt;
 use http::{Method, StatusCode};
 
 use super::documents::{document, file, rendered, small_file};
-use super::lookup::visible;
+use super::lookup::{must_not_be_removed, served, visible};
 use super::request::PackageRequest;
 use super::upload;
 use crate::app::App;
+use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 
 const TEXT: &str = "text/plain; charset=utf-8";
@@ -69,6 +71,9 @@ async fn answer(
 }
 
 async fn read(request: &PackageRequest, id: &PackageId, part: Part) -> Result<Response, ApiError> {
+    if let Part::Info(version) | Part::Mod(version) | Part::Zip(version) = &part {
+        must_not_be_removed(&request.app, &request.reader()?, id, version)?;
+    }
     match part {
         Part::List => {
             let (from, retracted) = hidden_retractions(request, id).await?;
@@ -107,7 +112,7 @@ async fn hidden_retractions(
     request: &PackageRequest,
     id: &PackageId,
 ) -> Result<(String, Retractions), ApiError> {
-    let package = visible(&request.app, &request.reader()?, id)?;
+    let package = served(&request.app, &request.reader()?, id)?;
     let Some((version, known)) = package.as_deref().and_then(lists::hidden_latest) else {
         return Ok((String::new(), Retractions::default()));
     };
@@ -135,16 +140,22 @@ async fn publish(
         version::check(module, &version)?;
     }
     let caller = upload::admit(&request, Some(&id)).await?;
-    let known = visible(&request.app, &request.app.visibility(Some(caller)), &id)?;
-    let is_commit = branch.is_some();
+    let earlier = match branch {
+        Some(_) => Some(earlier_versions(&request, &id).await?),
+        None => None,
+    };
     let rewriting = upload::receive_and_rewrite(&request, body, move |archive, to| {
-        let newest = known.as_deref().and_then(lists::newest_tag);
-        let version = if is_commit {
-            version_of_commit(id.name(), newest, &mut *archive)?
-        } else {
-            version
+        let Some((package, facts)) = &earlier else {
+            return module_zip(&id, &version, archive, to);
         };
-        module_zip(&id, &version, archive, to)
+        let listed = Listed {
+            id: &id,
+            package,
+            facts,
+            url: "",
+        };
+        let of_commit = version_of_commit(&listed, &mut *archive)?;
+        module_zip(&id, &of_commit, archive, to)
     });
     let (archive, validated) = rewriting.await?;
     let new = validated.clone();
@@ -161,6 +172,22 @@ async fn publish(
     }
     let published = format!("published {module} {}\n", new.version);
     Ok((StatusCode::CREATED, published).into_response())
+}
+
+/// Returns a module and the facts about its versions, which name their commits. A new module has none.
+async fn earlier_versions(
+    request: &PackageRequest,
+    id: &PackageId,
+) -> Result<(Arc<Package>, BTreeMap<u64, Vec<u8>>), ApiError> {
+    let app = Arc::clone(&request.app);
+    let visibility = app.visibility(Some(request.caller()?));
+    let package = visible(&app, &visibility, id)?.unwrap_or_default();
+    let reading = spawn_blocking(move || {
+        let facts = app.cluster.package_facts(&package)?;
+        Ok::<_, ApiError>((package, facts))
+    });
+    let read = reading.await;
+    read.map_err(|fault| ApiError::broken("cannot read the versions of the module", fault))?
 }
 
 /// Returns whether a conflict exists only because another release has compressed the same files differently.
