@@ -109,25 +109,7 @@ impl Access {
                     team.members.remove(login);
                 }
             }
-            AccessEvent::JobsTrusted { trust } => match self.trusts.get_mut(&trust.id) {
-                Some(known) => {
-                    if known.by != recorded.actor.login {
-                        self.shared_accounts.insert(trust.login.clone());
-                        // They have not seen a pipeline that was removed before, so its creator must not get it back.
-                        self.former_trusts.remove(&trust.login);
-                    }
-                    known.trust = trust.clone();
-                }
-                None => {
-                    let trusted = TrustedJobs {
-                        trust: trust.clone(),
-                        by: recorded.actor.login.clone(),
-                        since_ms: recorded.time_ms,
-                        ids: Claims::new(),
-                    };
-                    self.trusts.insert(trust.id.clone(), trusted);
-                }
-            },
+            AccessEvent::JobsTrusted { trust } => self.fold_trust(trust, recorded),
             AccessEvent::JobsDistrusted { trust } => {
                 if let Some(removed) = self.trusts.remove(trust) {
                     let login = removed.trust.login.clone();
@@ -156,6 +138,28 @@ impl Access {
                 self.namespaces.remove(&pattern.one_spelling());
             }
             AccessEvent::NamespacesRequired => self.requires_namespaces = true,
+        }
+    }
+
+    fn fold_trust(&mut self, trust: &Trust, recorded: &Recorded) {
+        match self.trusts.get_mut(&trust.id) {
+            Some(known) => {
+                if known.by != recorded.actor.login {
+                    self.shared_accounts.insert(trust.login.clone());
+                    // They have not seen a pipeline that was removed before, so its creator must not get it back.
+                    self.former_trusts.remove(&trust.login);
+                }
+                known.trust = trust.clone();
+            }
+            None => {
+                let trusted = TrustedJobs {
+                    trust: trust.clone(),
+                    by: recorded.actor.login.clone(),
+                    since_ms: recorded.time_ms,
+                    ids: Claims::new(),
+                };
+                self.trusts.insert(trust.id.clone(), trusted);
+            }
         }
     }
 
@@ -275,6 +279,14 @@ impl Access {
             crates: &trust.crates,
             expires_at_ms: Some(expires_at_ms),
         })
+    }
+
+    /// Returns the permanent IDs that the session of a job with these claims would pin. There are none after the first session.
+    pub fn ids_to_pin(&self, trust: &Trust, claims: &Claims) -> Claims {
+        match self.trusts.get(&trust.id) {
+            Some(known) if known.ids.is_empty() => trust.permanent_ids(claims),
+            _ => Claims::new(),
+        }
     }
 
     /// Returns the trusted pipeline that matches a job with these claims. If several match, the one with the most claims applies.

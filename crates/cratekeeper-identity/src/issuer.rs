@@ -220,7 +220,7 @@ mod tests {
             let provider = TestProvider::start(&key).await;
             let issuer = provider.issuer();
             assert_eq!(issuer.keys_read_at(), None);
-            let claims = provider.claims(json!({"project_id": 7}));
+            let claims = provider.claims(json!({"project_id": 7, "workflow_ref": "a"}));
             let token = key.sign(&claims);
             assert_eq!(unverified_issuer(&token), Some(provider.url()));
             let verified = verify(&issuer, &token).await.unwrap();

@@ -18,6 +18,8 @@ const JOB_HOURS_MAX: u64 = 24;
 const EXCHANGED_LASTS_S: u64 = 3600;
 /// Begins a token that a job has exchanged. The identity token follows, so nodes need to store nothing.
 const EXCHANGED: &str = "ck_job_";
+/// Only tokens of GitHub, and of systems that imitate it, contain this claim.
+const GITHUB_CLAIM: &str = "workflow_ref";
 const LOGOUT_EVENT: &str = "http://schemas.openid.net/event/backchannel-logout";
 const LOGOUT_TYPE: &str = "logout+jwt";
 
@@ -89,13 +91,20 @@ impl Claims {
             return invalid("it has no claim `exp`, so it would never expire");
         };
         let issued_at_s = time_claim(&values, "iat")?;
-        let expires_at_s = match kind {
-            TokenKind::Exchanged => expires_after_exchange(issued_at_s, expires_at_s),
-            TokenKind::Identity | TokenKind::Logout => expires_at_s,
-        };
         let begins_at_s = time_claim(&values, "nbf")?.max(issued_at_s).unwrap_or(0);
-        if now_s > expires_at_s.saturating_add(LEEWAY_S) {
-            let ago = now_s - expires_at_s;
+        let mut claims = Claims {
+            values,
+            issued_at_s,
+            expires_at_s,
+        };
+        if kind == TokenKind::Exchanged {
+            let Some(later_s) = claims.expires_after_exchange() else {
+                return invalid("it does not come from an exchange");
+            };
+            claims.expires_at_s = later_s;
+        }
+        if now_s > claims.expires_at_s.saturating_add(LEEWAY_S) {
+            let ago = now_s - claims.expires_at_s;
             return invalid(format!("it expired {ago} seconds ago"));
         }
         if begins_at_s > now_s + LEEWAY_S {
@@ -104,11 +113,7 @@ impl Claims {
                 "it is not valid for another {ahead} seconds. Check the clocks of the issuer and the registry"
             ));
         }
-        Ok(Claims {
-            values,
-            issued_at_s,
-            expires_at_s,
-        })
+        Ok(claims)
     }
 
     /// Limits how long a job can use the token. People use theirs only once, so those need no limit.
@@ -129,9 +134,12 @@ impl Claims {
         Ok(self)
     }
 
-    /// Returns until when the job could use the token after an exchange.
-    pub(crate) fn expires_after_exchange(&self) -> u64 {
-        expires_after_exchange(self.issued_at_s, self.expires_at_s)
+    /// Returns until when the job can use the token with the prefix of an exchange. This does not depend on the time of the exchange, which only one
+    /// node knows. Anyone can add the prefix, so it works only for GitHub: on other systems, people choose when a token expires.
+    pub(crate) fn expires_after_exchange(&self) -> Option<u64> {
+        let lasts_until_s = self.issued_at_s?.saturating_add(EXCHANGED_LASTS_S);
+        let is_from_github = self.values.contains_key(GITHUB_CLAIM);
+        is_from_github.then(|| lasts_until_s.max(self.expires_at_s))
     }
 
     /// `typ` is the type in the token's header. Not every provider sets it, but the event is always there.
@@ -196,13 +204,6 @@ impl Claims {
         flatten("", &self.values, &mut claims)?;
         Ok(claims)
     }
-}
-
-/// Tokens that last longer anyway expire as before. So do those that do not say when they were issued, because this must not depend on the time of
-/// the exchange, which only one node knows.
-fn expires_after_exchange(issued_at_s: Option<u64>, expires_at_s: u64) -> u64 {
-    let lasts_until = |issued_at_s: u64| issued_at_s.saturating_add(EXCHANGED_LASTS_S);
-    issued_at_s.map_or(expires_at_s, |it| lasts_until(it).max(expires_at_s))
 }
 
 fn flatten(
@@ -327,15 +328,17 @@ mod tests {
         };
         // As GitHub issues them.
         let issued_at_s = NOW_S - 3000;
-        let short = json!({"iat": issued_at_s, "exp": issued_at_s + 300});
+        let short = json!({"iat": issued_at_s, "exp": issued_at_s + 300, GITHUB_CLAIM: "a"});
         assert!(claims(short.clone()).is_err());
         assert_eq!(expires_at_s(short), Ok(NOW_S + 600));
-        let old = json!({"iat": NOW_S - 3661, "exp": NOW_S - 3361});
+        let old = json!({"iat": NOW_S - 3661, "exp": NOW_S - 3361, GITHUB_CLAIM: "a"});
         assert_snapshot!(refused(expires_at_s(old)), @"it expired 61 seconds ago");
-        let long = json!({"iat": NOW_S, "exp": NOW_S + 7200});
+        let long = json!({"iat": NOW_S, "exp": NOW_S + 7200, GITHUB_CLAIM: "a"});
         assert_eq!(expires_at_s(long), Ok(NOW_S + 7200));
-        let without = json!({"exp": NOW_S - 61});
+        let without = json!({"exp": NOW_S - 61, GITHUB_CLAIM: "a"});
         assert!(expires_at_s(without).is_err());
+        let other = json!({"iat": issued_at_s, "exp": issued_at_s + 600});
+        assert_snapshot!(refused(expires_at_s(other)), @"it does not come from an exchange");
     }
 
     #[test]

@@ -25,8 +25,8 @@ pub struct VerifiedToken {
     /// The same on every node. If the token does not contain it, this is `expires_at_s`.
     pub issued_at_s: u64,
     pub expires_at_s: u64,
-    /// Until when the job could use the token after an exchange. The same as `expires_at_s` if an exchange does not extend it.
-    pub expires_after_exchange_s: u64,
+    /// Until when the job can use the token in the form of [`exchanged`](crate::exchanged). `None` if it cannot have this form.
+    pub expires_after_exchange_s: Option<u64>,
     pub is_exchanged: bool,
 }
 
@@ -38,7 +38,7 @@ impl VerifiedToken {
 
     /// Returns until when the job can be accepted, even if it exchanges its token later.
     pub fn job_lasts_until_ms(&self) -> u64 {
-        (self.expires_after_exchange_s + LEEWAY_S) * 1000
+        (self.expires_after_exchange_s.unwrap_or(self.expires_at_s) + LEEWAY_S) * 1000
     }
 }
 
@@ -94,7 +94,7 @@ mod tests {
             claims: BTreeMap::new(),
             issued_at_s: 1_000,
             expires_at_s: 2_000,
-            expires_after_exchange_s: 2_000,
+            expires_after_exchange_s: None,
             is_exchanged: false,
         });
         tokens.keep(Fingerprint::of("a.b.c"), &token);

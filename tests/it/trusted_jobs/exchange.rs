@@ -1,13 +1,13 @@
 //! GitHub's identity tokens expire within minutes, so the official action `rust-lang/crates-io-auth-action` exchanges them. These are the
 //! calls of its version 1.
 
-use cratekeeper_tests::{Answer, Client, Cluster, IdentityProvider, NO_TOKEN, Package};
+use cratekeeper_tests::{Answer, Client, Cluster, IdentityProvider, NO_TOKEN, Package, Setup};
 use reqwest::Method;
 use serde_json::json;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::{accepting, github_job};
+use super::{accepting, github_job, gitlab_job, trust};
 
 const TOKENS: &str = "/api/v1/trusted_publishing/tokens";
 const AGENT: (&str, &str) = ("user-agent", "crates-io-auth-action/1.0.0");
@@ -69,12 +69,21 @@ async fn the_exchange_fits_the_official_action() {
     assert_eq!(refused.status, 401, "{}", refused.text());
 }
 
-/// Thousands of builds a day must not fill the history.
 #[tokio::test(flavor = "multi_thread")]
 async fn exchanged_tokens_work_on_all_nodes_without_an_event() {
     let github = IdentityProvider::start().await;
-    let setup = accepting(3, "github", &github).set("registry.read_access", "authenticated");
-    let cluster = setup.start("exchanged_tokens").await;
+    let cluster = closed_with_github(3, &github)
+        .start("exchanged_tokens")
+        .await;
+    reading_jobs_add_no_event(&cluster, &github).await;
+}
+
+pub(crate) fn closed_with_github(nodes: usize, github: &IdentityProvider) -> Setup {
+    accepting(nodes, "github", github).set("registry.read_access", "authenticated")
+}
+
+/// Thousands of builds a day must not fill the history. The cluster has three nodes.
+pub(crate) async fn reading_jobs_add_no_event(cluster: &Cluster, github: &IdentityProvider) {
     let admin = cluster.admin();
     let package = |version| Package::new("anvils", version);
     admin.publish(&package("1.0.0")).await.expect_ok("a crate");
@@ -85,41 +94,112 @@ async fn exchanged_tokens_work_on_all_nodes_without_an_event() {
     let builds: Vec<&str> = builds.split(' ').collect();
     cluster.command(&builds).await;
     let anonymous = admin.with_token(NO_TOKEN);
-    let identity = |issued_ago| identity(&github, &cluster, "acme/anvils", issued_ago);
+    let identity = |issued_ago| identity(github, cluster, "acme/anvils", issued_ago);
 
+    // The first job of each pipeline pins the IDs of its repository.
+    for repository in ["acme/anvils", "forge/tools"] {
+        let first = self::identity(github, cluster, repository, 20);
+        exchanged(&anonymous, &first).await;
+    }
     let before = admin.sequence().await;
     let first = identity(10);
     let publishing = exchanged(&anonymous, &first).await;
     let reading = exchanged(&anonymous, &identity(10)).await;
     let later = exchanged(&anonymous, &identity(10)).await;
-    assert_reads(&cluster, &publishing, 200).await;
-    assert_reads(&cluster, &reading, 200).await;
+    assert_eq!(admin.sequence().await, before, "an exchange is an event");
+    assert_reads(cluster, &publishing, 200).await;
+    assert_reads(cluster, &reading, 200).await;
     let again = exchange(&anonymous, &reading).await;
     assert_eq!(again.status, 401, "{}", again.text());
     // It still works when the identity token has expired, but not much longer than an hour.
     let prefix = publishing
         .strip_suffix(&first)
         .expect("it contains the identity token");
-    assert_reads(&cluster, &identity(3000), 401).await;
-    assert_reads(&cluster, &format!("{prefix}{}", identity(3000)), 200).await;
-    assert_reads(&cluster, &format!("{prefix}{}", identity(3700)), 401).await;
-    builds_can_revoke_their_token(&cluster, &github).await;
+    assert_reads(cluster, &identity(3000), 401).await;
+    assert_reads(cluster, &format!("{prefix}{}", identity(3000)), 200).await;
+    assert_reads(cluster, &format!("{prefix}{}", identity(3700)), 401).await;
+    builds_can_revoke_their_token(cluster, github).await;
     assert_eq!(admin.sequence().await, before);
 
     let job = cluster.admin_at(1).with_token(&publishing);
     let published = job.publish(&package("1.1.0")).await;
     published.expect_ok("a version");
     for token in [&publishing, &reading] {
-        let revoked = revoke(&cluster.admin_at(2).with_token(NO_TOKEN), token).await;
+        let revoked = revoke(cluster.admin_at(2).with_token(NO_TOKEN), token).await;
         assert_eq!(revoked.status, 204, "{}", revoked.text());
-        assert_reads(&cluster, token, 401).await;
+        assert_reads(cluster, token, 401).await;
     }
     let refused = job.publish(&package("1.2.0")).await;
     assert_eq!(refused.status, 401, "{}", refused.text());
     assert_eq!(exchange(&anonymous, &first).await.status, 401);
 
-    assert_reads(&cluster, &later, 200).await;
-    administrators_stop_jobs(&cluster, &github, &later).await;
+    assert_reads(cluster, &later, 200).await;
+    administrators_stop_jobs(cluster, github, &later).await;
+}
+
+/// Anyone can register the name of an organization that was renamed or deleted.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_next_owner_of_a_name_cannot_read() {
+    let github = IdentityProvider::start().await;
+    let cluster = accepting(1, "github", &github).start("next_owner").await;
+    let admin = cluster.admin();
+    let builds = json!({"login": "builds", "issuer": "github", "scopes": ["read"],
+        "claims": {"repository": "acme/*"}});
+    trust(&admin, builds).await;
+    let anonymous = admin.with_token(NO_TOKEN);
+    let mut job = github_job("acme/anvils");
+    exchanged(&anonymous, &github.job_token(&job, &cluster.public_url)).await;
+    job["repository_owner_id"] = "66".into();
+    let refused = exchange(&anonymous, &github.job_token(&job, &cluster.public_url)).await;
+    assert_eq!(refused.status, 401, "{}", refused.text());
+    assert!(refused.text().contains("same name"), "{}", refused.text());
+}
+
+/// On other systems than GitHub, people choose when a token expires.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_token_of_gitlab_never_works_again() {
+    let gitlab = IdentityProvider::start().await;
+    let cluster = accepting(1, "gitlab", &gitlab).start("expired_job").await;
+    let admin = cluster.admin();
+    let builds = json!({"login": "builds", "issuer": "gitlab", "scopes": ["read"],
+        "claims": {"project_path": "acme/*"}});
+    trust(&admin, builds).await;
+    let mut job = gitlab_job(&gitlab, "acme/anvils");
+    let running = gitlab.job_token(&job, &cluster.public_url);
+    let token = exchanged(&admin.with_token(NO_TOKEN), &running).await;
+    let teams = admin.with_token(&token).get("/api/v1/teams").await;
+    teams.expect_ok("an exchanged token");
+    let now_s = OffsetDateTime::now_utc().unix_timestamp();
+    job["iat"] = (now_s - 1200).into();
+    job["exp"] = (now_s - 600).into();
+    let expired = format!("ck_job_{}", gitlab.job_token(&job, &cluster.public_url));
+    let refused = admin.with_token(&expired).get("/api/v1/teams").await;
+    assert_eq!(refused.status, 401, "{}", refused.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revoked_token_works_with_no_other_signature() {
+    let github = IdentityProvider::start().await;
+    // The same claims have many valid signatures for ES256.
+    github.rotate_key();
+    let cluster = accepting(1, "github", &github).start("signatures").await;
+    let admin = cluster.admin();
+    let release =
+        json!({"login": "release", "issuer": "github", "claims": {"repository": "acme/anvils"}});
+    trust(&admin, release).await;
+    let mut job = github_job("acme/anvils");
+    let now_s = OffsetDateTime::now_utc().unix_timestamp();
+    for (claim, value) in [("iat", now_s), ("nbf", now_s), ("exp", now_s + 300)] {
+        job[claim] = value.into();
+    }
+    job["jti"] = "1".into();
+    let [first, second] = [(); 2].map(|()| github.job_token(&job, &cluster.public_url));
+    assert_ne!(first, second);
+    let anonymous = admin.with_token(NO_TOKEN);
+    let revoked = revoke(&anonymous, &exchanged(&anonymous, &first).await).await;
+    assert_eq!(revoked.status, 204, "{}", revoked.text());
+    let refused = exchange(&anonymous, &second).await;
+    assert_eq!(refused.status, 401, "{}", refused.text());
 }
 
 /// The official action revokes the token at the end of each job. If the pipeline can only read, the token works until it expires.

@@ -30,12 +30,8 @@ pub(super) fn begin_job(begin: &BeginJob, view: &View) -> Decision<(StreamId, Ev
         job: Some(Job::of(&trust.id, &begin.claims)),
     };
     let mut events = vec![begun.in_stream(login, session)];
-    let ids = trust.permanent_ids(&begin.claims);
-    let is_first = access
-        .trusts
-        .get(&trust.id)
-        .is_some_and(|it| it.ids.is_empty());
-    if is_first && !ids.is_empty() {
+    let ids = access.ids_to_pin(trust, &begin.claims);
+    if !ids.is_empty() {
         let trust = trust.id.clone();
         events.push(AccessEvent::IdsPinned { trust, ids }.in_stream());
     }

@@ -20,7 +20,7 @@ use crate::http::request::authorization::unauthenticated;
 use crate::http::request::body::read_json;
 use crate::http::request::caller::Caller;
 use crate::http::request::credential::{find_job, grant_now};
-use crate::http::request::job::{NewSession, begin};
+use crate::http::request::job::{NewSession, begin, pin_ids};
 use crate::http::time::{now_ms, rfc3339};
 use crate::random::random_bytes;
 
@@ -29,9 +29,9 @@ const TOKEN_LASTS_MS: u64 = 60 * 60 * 1000;
 
 /// Exchange an identity token.
 ///
-/// Returns a token with which the job can do everything that its pipeline may do, for 60 minutes. It can be slightly longer than the identity token.
-/// Only GitHub's jobs need this, because their identity tokens expire after a few minutes. All others can send their identity token with each request,
-/// like any other token. The action `rust-lang/crates-io-auth-action` makes this call.
+/// Returns a token with which the job can do everything that its pipeline may do, for 60 minutes. Only GitHub's jobs need this, because their
+/// identity tokens expire after a few minutes. Their new token contains the identity token, and its time begins when that was issued. All other jobs can
+/// send their identity token with each request, like any other token. The action `rust-lang/crates-io-auth-action` makes this call.
 #[utoipa::path(
     post, path = "/api/v1/trusted_publishing/tokens", operation_id = "exchange_token", tag = "accounts",
     request_body = IdentityToken,
@@ -50,27 +50,23 @@ pub(crate) async fn exchange(
     body: Body,
 ) -> Result<Json<ExchangedToken>, ApiError> {
     let sent: IdentityToken = read_json(&headers, body, app.settings.body_idle_timeout).await?;
-    let (token, expires_at_ms) = match extended(&app, &sent.jwt).await? {
-        Some(extended) => extended,
-        None => {
-            let (token, expires_at_ms) = token_for_job(&app, &sent.jwt).await?;
-            (token.as_str().to_owned(), expires_at_ms)
+    let job = exchangeable(&app, &sent.jwt).await?;
+    let level = app.cluster.feature_level()?;
+    let (token, expires_at_ms) = match job.expires_after_exchange_s {
+        // Most jobs only read, so nodes store nothing about this token.
+        Some(expires_at_s) if level >= EXCHANGED_TOKENS_LEVEL => {
+            pin_ids(&app, &job).await?;
+            (exchanged(&sent.jwt), expires_at_s * 1000)
+        }
+        _ => {
+            let (secret, expires_at_ms) = token_with_session(&app, &job).await?;
+            (secret.as_str().to_owned(), expires_at_ms)
         }
     };
     Ok(Json(ExchangedToken {
         token,
         expires_at: rfc3339(expires_at_ms),
     }))
-}
-
-/// Returns an identity token in the form that lasts longer, and the time at which it expires. Most jobs only read, so this writes nothing. Returns
-/// `None` if the identity token itself lasts long enough.
-async fn extended(app: &Arc<App>, identity_token: &str) -> Result<Option<(String, u64)>, ApiError> {
-    let job = exchangeable(app, identity_token).await?;
-    let is_extended = job.expires_after_exchange_s > job.expires_at_s
-        && app.cluster.feature_level()? >= EXCHANGED_TOKENS_LEVEL;
-    let expires_at_ms = job.expires_after_exchange_s * 1000;
-    Ok(is_extended.then(|| (exchanged(identity_token), expires_at_ms)))
 }
 
 /// Returns a token for the job with this identity token, and the time at which it expires. It begins a session, so it is for clients that are about to
@@ -80,6 +76,10 @@ pub(crate) async fn token_for_job(
     identity_token: &str,
 ) -> Result<(TokenText, u64), ApiError> {
     let job = exchangeable(app, identity_token).await?;
+    token_with_session(app, &job).await
+}
+
+async fn token_with_session(app: &App, job: &VerifiedToken) -> Result<(TokenText, u64), ApiError> {
     let secret = TokenText::from_random(random_bytes());
     let (hash, now_ms) = (secret.hash(), now_ms());
     let session = NewSession {
@@ -87,7 +87,7 @@ pub(crate) async fn token_for_job(
         hash,
         expires_at_ms: now_ms + TOKEN_LASTS_MS,
     };
-    begin(app, &job, &session).await?;
+    begin(app, job, &session).await?;
     Ok((secret, session.expires_at_ms))
 }
 

@@ -45,9 +45,26 @@ pub(super) async fn author(
 /// Returns the ID of the session that a job has after its first change. All nodes choose the same one.
 pub(super) fn session_of(job: &VerifiedToken, trust: &TrustId) -> SessionId {
     // If the pipeline is removed and trusted again, another session begins, because the old one has ended.
-    let distinct = Sha256::new_with_prefix(job.hash).chain_update(trust.as_str());
-    let distinct = TokenHash(distinct.finalize().into());
-    SessionId::of(job.issued_at_s * 1000, &distinct)
+    let mut distinct = Sha256::new_with_prefix(trust.as_str());
+    // Not the text of the token: its holder can derive a second valid signature from one for ES256, which would escape a revocation.
+    for (name, value) in &job.claims {
+        for part in [name.as_str(), "=", value.as_str(), "\n"] {
+            distinct.update(part);
+        }
+    }
+    let hash = TokenHash(distinct.finalize().into());
+    SessionId::of(job.issued_at_s * 1000, &hash)
+}
+
+/// Begins the session of the first job of a pipeline, which pins the IDs of its repository. Otherwise, whoever gets the name of the repository later
+/// could use a pipeline that only reads.
+pub(crate) async fn pin_ids(app: &App, job: &VerifiedToken) -> Result<(), ApiError> {
+    let access = app.cluster.access();
+    let trust = access.trust_for(&job.issuer, &job.claims)?;
+    if !access.ids_to_pin(trust, &job.claims).is_empty() {
+        author(app, &trust.login, &trust.id, job).await?;
+    }
+    Ok(())
 }
 
 /// Ends a job, so that no node accepts its token any more. If it has changed nothing, it has no session yet, so this records one that is over.
