@@ -74,12 +74,7 @@ async fn owners_gain_no_rights_from_pipelines() {
     // Another crate from the same repository. If it were another trusted pipeline, jobs would match both.
     let next = with("crates", json!(["hammers"]));
     assert_eq!(trust(&alice, next).await, first);
-    // Otherwise, the jobs could also yank versions of `anvils`.
-    let mut yanks = with("crates", json!(["hammers"]));
-    yanks["scopes"] = json!(["yank"]);
-    let refused = alice.post("/api/v1/trusts", &yanks).await;
-    let advice = "`--package 'anvils,hammers' --scope read,publish-update,yank`";
-    assert_refused(&refused, 409, advice);
+    a_new_scope_must_name_all_packages(&alice, with("crates", json!(["hammers"]))).await;
     publish("hammers").await.expect_ok("the next crate");
     let again = job.publish(&Package::new("anvils", "1.2.0")).await;
     again.expect_ok("the first crate");
@@ -102,6 +97,14 @@ async fn owners_gain_no_rights_from_pipelines() {
     trust(&alice, pipeline.clone()).await;
     let again = job.publish(&Package::new("anvils", "1.3.0")).await;
     again.expect_ok("a publish by the new pipeline");
+}
+
+/// The pipeline is for `anvils` and `hammers`. Its jobs could otherwise yank versions of both.
+async fn a_new_scope_must_name_all_packages(alice: &Client, mut for_hammers: Value) {
+    for_hammers["scopes"] = json!(["yank"]);
+    let refused = alice.post("/api/v1/trusts", &for_hammers).await;
+    let advice = "`--package 'anvils,hammers' --scope read,publish-update,yank`";
+    assert_refused(&refused, 409, advice);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -178,7 +181,7 @@ async fn assert_limits(owner: &Client, narrow: &Client, pipeline: &Value) {
             with("login", json!("dave")),
             "let these jobs act as `gitlab.acme.anvils`",
         ),
-        (narrow, pipeline.clone(), "limited to other crates"),
+        (narrow, pipeline.clone(), "not valid for all packages"),
     ] {
         let refused = creator.post("/api/v1/trusts", &new).await;
         assert_refused(&refused, 403, reason);

@@ -47,3 +47,39 @@ async fn a_job_that_may_only_read_changes_nothing() {
         .collect();
     assert!(changes.is_empty(), "{changes:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pipeline_can_read_only_its_packages() {
+    let gitlab = IdentityProvider::start().await;
+    let setup = accepting(1, "gitlab", &gitlab).set("registry.read_access", "authenticated");
+    let cluster = setup.start("jobs_that_read_some").await;
+    let admin = cluster.admin();
+    for name in ["anvils", "secrets"] {
+        let published = admin.publish(&Package::new(name, "1.0.0")).await;
+        published.expect_ok(name);
+    }
+    let pipeline = |scope: &str| {
+        json!({"login": "builds", "issuer": "gitlab", "scopes": [scope], "crates": ["anvils"],
+            "claims": {"project_path": "acme/anvils"}})
+    };
+    let token = gitlab.job_token(gitlab_job(&gitlab, "acme/anvils"), &cluster.public_url);
+    let job = admin.with_token(&token);
+    let statuses = async || {
+        let own = job.get("/index/an/vi/anvils").await;
+        (own.status, job.get("/index/se/cr/secrets").await.status)
+    };
+    let id = trust(&admin, pipeline("read")).await;
+    assert_eq!(statuses().await, (200, 200));
+
+    // The jobs would keep the scope `read`.
+    let limited = pipeline("read-matching");
+    let refused = admin.post("/api/v1/trusts", &limited).await;
+    assert_eq!(refused.status, 409, "{}", refused.text());
+    assert!(refused.detail().contains(&id), "{}", refused.text());
+    let removed = admin.delete(&format!("/api/v1/trusts/{id}")).await;
+    removed.expect_ok("the removal of the pipeline");
+    trust(&admin, limited).await;
+    assert_eq!(statuses().await, (200, 404));
+    // They can be names of other packages.
+    assert_eq!(job.get("/api/v1/namespaces").await.status, 403);
+}

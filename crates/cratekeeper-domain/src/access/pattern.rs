@@ -30,6 +30,10 @@ impl Pattern {
         };
         match format {
             _ if is_valid => Ok(Pattern(text.to_owned())),
+            Format::Crate if text.contains(['/', '.']) => invalid(format!(
+                "invalid crate pattern `{}`: expected a crate name. Other packages begin with their format, such as `npm:@acme/ui` or `image:platform/*`",
+                shown(text),
+            )),
             Format::Crate => invalid(format!(
                 "invalid crate pattern `{}`: expected a crate name, or the start of one followed by `*`",
                 shown(text),
@@ -145,6 +149,7 @@ mod tests {
         assert!(pattern("foo-*").matches(&id("Foo_bar")));
         assert!(!pattern("foo-*").matches(&id("foo")));
         assert!(pattern("*").matches(&id("anything")));
+        assert_snapshot!(Pattern::parse("@acme/ui").unwrap_err(), @"invalid crate pattern `@acme/ui`: expected a crate name. Other packages begin with their format, such as `npm:@acme/ui` or `image:platform/*`");
         assert_snapshot!(Pattern::parse("a*b").unwrap_err(), @"invalid crate pattern `a*b`: expected a crate name, or the start of one followed by `*`");
     }
 

@@ -117,7 +117,7 @@ fn must_not_exceed(trust: &Trust, caller: &Caller<'_>) -> Result<(), Rejection> 
     }
     if !held.covers(&trust.crates) {
         return forbidden(format!(
-            "your {source} is limited to other crates than this pipeline; ask an administrator"
+            "your {source} is not valid for all packages of this pipeline; use a token whose patterns include them, or ask an administrator"
         ));
     }
     Ok(())

@@ -187,11 +187,6 @@ impl Rights {
         let TrustList { issuers, .. } = parse(&api.get(&["trusts"]).await?)?;
         issuer::choose(issuers, system, self.issuer.as_deref())
     }
-
-    fn only_read(&self) -> bool {
-        let mut scopes = self.scopes.iter();
-        !self.scopes.is_empty() && scopes.all(|it| it == "read" || it == "read-matching")
-    }
 }
 
 async fn create(
@@ -229,11 +224,9 @@ async fn create(
             let owned = commas(&created.owned_crates);
             line(format!("{login} owns {owned}"));
         }
-        if !rights.only_read() {
-            let typed = std::env::args().skip(1);
-            for advice in advice::about(&created, &rights.crates, &rights.scopes, typed) {
-                note(advice);
-            }
+        let typed = std::env::args().skip(1);
+        for advice in advice::about(&created, &rights.crates, &rights.scopes, typed) {
+            note(advice);
         }
     })
 }

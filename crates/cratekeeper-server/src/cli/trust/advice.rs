@@ -1,4 +1,4 @@
-//! What is still missing before the jobs of a new pipeline can publish, as commands to copy.
+//! What is still missing before the jobs of a new pipeline can do what its creator wants, as commands to copy.
 
 use std::collections::BTreeSet;
 
@@ -20,12 +20,21 @@ pub(super) fn about(
 ) -> Vec<String> {
     let (login, unknown) = (&created.login, &created.unknown_crates);
     let mut advice = Vec::new();
-    let has = |scope: &str| scopes.iter().any(|it| it == scope || it == "admin");
-    if !unknown.is_empty() && !SCOPES_TO_CREATE.into_iter().all(has) {
+    if !scopes.is_empty() && scopes.iter().all(|it| is_for_reading(it)) {
+        // Tokens with these options read nothing else, so people expect the same here.
+        if !patterns.is_empty() && scopes.iter().any(|it| it == "read") {
+            advice.push(format!(
+                "These jobs can read all packages. To let them read only those in --package, run `cratekeeper trust remove {}`, and repeat the command with `--scope read-matching` instead of `--scope read`",
+                created.id
+            ));
+        }
+        return advice;
+    }
+    let to_create = with_scopes_to_create(scopes, &created.other_crates, typed);
+    if let Some(command) = to_create.as_ref().filter(|_| !unknown.is_empty()) {
         advice.push(format!(
-            "There is no package {} yet. If the name is wrong, repeat the command with the right one. If these jobs should publish the first version, run:\n\n    {}",
+            "There is no package {} yet. If the name is wrong, repeat the command with the right one. If these jobs should publish the first version, run:\n\n    {command}",
             commas(unknown),
-            with_scopes_to_create(scopes, &created.other_crates, typed)
         ));
     }
     let ids = |names: &mut dyn Iterator<Item = &String>| -> Vec<PackageId> {
@@ -44,11 +53,18 @@ pub(super) fn about(
         ));
     } else if created.owned_crates.is_empty() && unknown.is_empty() {
         advice.push(format!(
-            "{login} owns none of your packages. To let it publish one, run this with the name of the package:\n{}",
+            "{login} owns none of your packages yet. To let it publish one that exists, run this with the name of the package:\n{}",
             owner_add("PACKAGE", login)
         ));
+        advice.extend(to_create.map(|command| {
+            format!("\nIf these jobs should publish new packages, run:\n\n    {command}")
+        }));
     }
     advice
+}
+
+fn is_for_reading(scope: &str) -> bool {
+    matches!(scope, "read" | "read-matching")
 }
 
 fn owner_add(package: &str, login: &str) -> String {
@@ -56,28 +72,36 @@ fn owner_add(package: &str, login: &str) -> String {
 }
 
 /// Returns the command that the caller has typed, with all scopes that jobs need to create a package. It must name all packages of the pipeline, because
-/// all of them get these scopes.
+/// all of them get these scopes. Returns `None` if the caller has chosen them already.
 fn with_scopes_to_create(
     scopes: &[String],
     others: &BTreeSet<String>,
     typed: impl Iterator<Item = String>,
-) -> String {
+) -> Option<String> {
+    let is_missing = |needed: &&str| {
+        let includes = |scope: &String| {
+            scope == needed || scope == "admin" || (*needed == "read" && is_for_reading(scope))
+        };
+        !scopes.iter().any(includes)
+    };
+    let missing: Vec<&str> = SCOPES_TO_CREATE.into_iter().filter(is_missing).collect();
+    if missing.is_empty() {
+        return None;
+    }
     let mut command = "cratekeeper".to_owned();
     for argument in typed {
         command.push(' ');
         command.push_str(&quoted(&argument));
     }
-    for missing in SCOPES_TO_CREATE {
-        if !scopes.iter().any(|scope| scope == missing) {
-            command.push_str(" --scope ");
-            command.push_str(missing);
-        }
+    for scope in missing {
+        command.push_str(" --scope ");
+        command.push_str(scope);
     }
     for other in others {
         command.push_str(" --package ");
         command.push_str(&quoted(other));
     }
-    command
+    Some(command)
 }
 
 #[cfg(test)]
@@ -109,8 +133,13 @@ mod tests {
 
             cratekeeper trust gitlab acme/nuts --package nuts --scope read --scope publish-update --scope publish-new
         ");
-        let some = advice(&[], &["nuts"], &["nuts"], &["read"]);
-        assert!(some.ends_with("nuts --scope publish-update --scope publish-new"));
+        for reads in ["read", "read-matching"] {
+            let some = advice(&[], &["nuts"], &["nuts"], &[reads, "publish-update"]);
+            assert!(
+                some.ends_with("--package nuts --scope publish-new"),
+                "{some}"
+            );
+        }
         let some = advice(&[], &["nuts"], &["nuts"], &["publish-new"]);
         assert!(some.ends_with("nuts --scope read --scope publish-update"));
         assert_eq!(advice(&[], &["nuts"], &["nuts"], &SCOPES_TO_CREATE), "");
@@ -121,7 +150,13 @@ mod tests {
         let others = ["bolts", "npm:@acme/*"].map(str::to_owned).into();
         let typed = ["trust", "gitlab", "acme/nuts", "--package", "nuts"].map(str::to_owned);
         let command = with_scopes_to_create(&["read".to_owned()], &others, typed.into_iter());
-        assert_snapshot!(command, @"cratekeeper trust gitlab acme/nuts --package nuts --scope publish-update --scope publish-new --package bolts --package 'npm:@acme/*'");
+        assert_snapshot!(command.unwrap(), @"cratekeeper trust gitlab acme/nuts --package nuts --scope publish-update --scope publish-new --package bolts --package 'npm:@acme/*'");
+    }
+
+    #[test]
+    fn people_learn_that_their_jobs_read_everything() {
+        assert_snapshot!(advice(&[], &["nuts"], &["nuts"], &["read"]), @"These jobs can read all packages. To let them read only those in --package, run `cratekeeper trust remove 0102030405060708`, and repeat the command with `--scope read-matching` instead of `--scope read`");
+        assert_eq!(advice(&[], &["nuts"], &["nuts"], &["read-matching"]), "");
     }
 
     #[test]
@@ -133,9 +168,13 @@ mod tests {
             cratekeeper owner add 'image:platform/api' gitlab.acme.nuts
         ");
         assert_snapshot!(advice(&[], &[], &["pypi:acme-*"], &[]), @r"
-        gitlab.acme.nuts owns none of your packages. To let it publish one, run this with the name of the package:
+        gitlab.acme.nuts owns none of your packages yet. To let it publish one that exists, run this with the name of the package:
 
             cratekeeper owner add PACKAGE gitlab.acme.nuts
+
+        If these jobs should publish new packages, run:
+
+            cratekeeper trust gitlab acme/nuts --package 'pypi:acme-*' --scope read --scope publish-update --scope publish-new
         ");
         assert_eq!(advice(&["pypi:acme-kit"], &[], &["pypi:acme-*"], &[]), "");
     }

@@ -79,12 +79,16 @@ pub(super) fn choose(
 }
 
 /// Returns the command and the name of another CI system if the issuer clearly belongs to it. A cluster for jobs of GitLab can have the name
-/// `gitlab-runners`.
+/// `gitlab-runners`, and its URL can contain that, too.
 fn other_system(issuer: &Issuer, system: &str) -> Option<(&'static str, &'static str)> {
     if belongs_to(system, &issuer.name, &issuer.url) {
         return None;
     }
-    let belongs = |name: &str| issuer.name == name || issuer.url.contains(name);
+    let belongs = |name: &str| {
+        // Such as `gitlab.example.com` and `token.actions.githubusercontent.com`.
+        let hosts = [format!("//{name}."), format!(".{name}usercontent.")];
+        issuer.name == name || hosts.iter().any(|host| issuer.url.contains(host))
+    };
     let &(command, title, _) = SYSTEMS.iter().find(|(name, _, _)| belongs(name))?;
     Some((command, title))
 }
@@ -114,8 +118,13 @@ mod tests {
         let cluster = ("prod", "https://oidc.example.com/id/1");
         let runners = Issuer {
             name: "gitlab-runners".to_owned(),
-            url: cluster.1.to_owned(),
+            url: "https://container.example.com/clusters/gitlab-runners".to_owned(),
         };
+        let actions = Issuer {
+            name: "ci".to_owned(),
+            url: "https://token.actions.githubusercontent.com".to_owned(),
+        };
+        assert_eq!(other_system(&actions, "gitlab"), Some(("github", "GitHub")));
         assert_eq!(other_system(&runners, "kubernetes"), None);
         let choose = |system: &str, chosen: Option<&str>| {
             let chosen = choose(issuers(&[gitlab, cluster]), system, chosen);

@@ -33,7 +33,10 @@ pub(crate) async fn trust_jobs(
     let known = access.trusts.values();
     let known = known.filter_map(|it| Some((it, included(app, caller, it, &wanted)?)));
     let trust = match known.max_by_key(|(it, _)| it.trust.claims == wanted.claims) {
-        Some((_, extended)) => extended,
+        Some((_, extended)) => {
+            must_not_read_more(&extended, &wanted)?;
+            extended
+        }
         None => {
             must_not_mix_rights(caller, &access, &wanted)?;
             Trust {
@@ -74,6 +77,22 @@ fn included(app: &App, caller: &Caller, known: &TrustedJobs, wanted: &Trust) -> 
     (!would_lose_policy).then_some(extended)
 }
 
+/// A pipeline only gains rights. Callers who want to limit what its jobs read must not believe that they have done so.
+fn must_not_read_more(trust: &Trust, wanted: &Trust) -> Result<(), Rejection> {
+    let reads_all = |it: &Trust| {
+        let mut scopes = it.scopes.iter();
+        scopes.any(|scope| matches!(scope, Scope::Read | Scope::Admin))
+    };
+    if !wanted.scopes.contains(&Scope::ReadMatching) || reads_all(wanted) || !reads_all(trust) {
+        return Ok(());
+    }
+    let sentence = format!(
+        "these jobs can already read all packages; to let them read only some, remove the trusted pipeline `{}` first",
+        trust.id,
+    );
+    Err(Rejection::new(RejectionKind::Conflict, sentence))
+}
+
 /// Says how a pipeline of the caller can get everything that was chosen for it, if it cannot have different rights to its packages.
 fn must_not_mix_rights(caller: &Caller, access: &Access, wanted: &Trust) -> Result<(), ApiError> {
     let is_mixed = |it: &&TrustedJobs| {
@@ -84,17 +103,14 @@ fn must_not_mix_rights(caller: &Caller, access: &Access, wanted: &Trust) -> Resu
     let Some(TrustedJobs { trust, .. }) = access.trusts.values().find(is_mixed) else {
         return Ok(());
     };
-    let mut options = Vec::new();
-    let packages = packages_of_both(trust, wanted);
-    if !packages.is_empty() {
-        options.push(format!("--package '{}'", joined(&packages)));
-    }
-    let scopes = [&trust.scopes[..], &lacking(trust, wanted)].concat();
-    options.push(format!("--scope {}", joined(&scopes)));
+    let scopes = joined(&[&trust.scopes[..], &lacking(trust, wanted)].concat());
+    let options = match &packages_of_both(trust, wanted)[..] {
+        [] => format!("`--scope {scopes}` and without `--package`"),
+        packages => format!("`--package '{}' --scope {scopes}`", joined(packages)),
+    };
     let sentence = format!(
-        "the trusted pipeline `{}` of these jobs has other rights to other packages, and a pipeline has the same ones to all of them; repeat this with `{}`, or remove it first",
+        "the trusted pipeline `{}` of these jobs has other rights to other packages, and a pipeline has the same ones to all of them; repeat this with {options}, or remove it first",
         trust.id,
-        options.join(" "),
     );
     Err(Rejection::new(RejectionKind::Conflict, sentence).into())
 }

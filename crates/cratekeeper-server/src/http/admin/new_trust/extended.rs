@@ -28,11 +28,20 @@ pub(super) fn lacking(known: &Trust, wanted: &Trust) -> Vec<Scope> {
     let reads_all = [known, wanted]
         .iter()
         .any(|it| it.scopes.contains(&Scope::Read));
-    let is_lacking = |scope: &Scope| {
-        let is_included = reads_all && *scope == Scope::ReadMatching;
-        !is_included && !known.scopes.contains(scope)
-    };
-    wanted.scopes.iter().copied().filter(is_lacking).collect()
+    let mut scopes = missing_in(&known.scopes, &wanted.scopes);
+    scopes.retain(|scope| !reads_all || *scope != Scope::ReadMatching);
+    scopes
+}
+
+/// Returns each wanted value once, unless it is known. People who add options to their last command repeat some.
+fn missing_in<T: Clone + PartialEq>(known: &[T], wanted: &[T]) -> Vec<T> {
+    let mut missing = Vec::new();
+    for value in wanted {
+        if !known.contains(value) && !missing.contains(value) {
+            missing.push(value.clone());
+        }
+    }
+    missing
 }
 
 /// Returns whether a pipeline with the packages and scopes of both could do what neither of them allows.
@@ -59,8 +68,8 @@ fn includes_packages(these: &[Pattern], others: &[Pattern]) -> bool {
 
 /// Returns the patterns of both pipelines. None means all crates, and images must be named.
 pub(super) fn packages_of_both(known: &Trust, wanted: &Trust) -> Vec<Pattern> {
-    let new = wanted.crates.iter().filter(|it| !known.crates.contains(it));
-    let mut packages: Vec<Pattern> = known.crates.iter().chain(new).cloned().collect();
+    let mut packages = known.crates.clone();
+    packages.extend(missing_in(&known.crates, &wanted.crates));
     if known.crates.is_empty() || wanted.crates.is_empty() {
         packages.retain(|it| !it.is_for_crates());
         if !packages.is_empty() {
@@ -93,6 +102,7 @@ mod tests {
     fn a_trusted_pipeline_loses_nothing_when_it_gets_more_packages() {
         for (known, wanted, all) in [
             (&["a"][..], &["b", "a"][..], &["a", "b"][..]),
+            (&["a"], &["b", "a", "b"], &["a", "b"]),
             (&["a"], &["image:a"], &["a", "image:a"]),
             (&["a"], &[], &[]),
             (&[], &["a"], &[]),
