@@ -361,7 +361,8 @@ mod tests {
         let mut held = token("laptop", &[Scope::Read]);
         held.crates = vec![Pattern::parse("acme-*").unwrap()];
         let form = |held: &Token| {
-            let html = page(Role::Reader, &[held.clone()], TokenOutcome::None, &FRAME);
+            let tokens = std::slice::from_ref(held);
+            let html = page(Role::Reader, tokens, TokenOutcome::None, &FRAME);
             html.contains("Create a token for cargo")
                 .then(|| cargo_form(&html).to_owned())
         };

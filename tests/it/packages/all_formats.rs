@@ -218,7 +218,7 @@ pub(crate) async fn no_one_finds_hidden_packages(cluster: &Cluster) {
             let published = publish(client, format, name).await;
             assert!(published.status < 300, "{format}: {}", published.text());
         }
-        assert_hidden(&pull, format).await;
+        assert_hidden(&pull, format, "403").await;
         assert_pages_hide_it(cluster, &pull, format).await;
         for path in paths(format, "visible") {
             pull.get(&path).await.expect_ok(&path);
@@ -227,7 +227,7 @@ pub(crate) async fn no_one_finds_hidden_packages(cluster: &Cluster) {
         for path in paths(format, HIDDEN) {
             alice.get(&path).await.expect_ok(&path);
         }
-        assert_hidden(&bob, format).await;
+        assert_hidden(&bob, format, "404").await;
         assert_pages_hide_it(cluster, &bob, format).await;
     }
     for path in [
@@ -250,7 +250,7 @@ pub(crate) async fn no_one_finds_hidden_packages(cluster: &Cluster) {
 }
 
 /// Checks that this client cannot distinguish the hidden package from a free name, neither when it reads nor when it changes something.
-async fn assert_hidden(client: &Client, format: &str) {
+async fn assert_hidden(client: &Client, format: &str, status_of_yank: &str) {
     let of_api = |path: &str, name: &str| format!("{path}?id={}&version=1.0.0", id(format, name));
     let reads = |name: &str| {
         let api = [
@@ -277,8 +277,7 @@ async fn assert_hidden(client: &Client, format: &str) {
         without_unique_parts(&answer).replace(HIDDEN, FREE)
     };
     let refused = yank(HIDDEN).await;
-    // Some tokens cannot yank anything.
-    assert!(refused.starts_with("40"), "{refused}");
+    assert!(refused.starts_with(status_of_yank), "{refused}");
     assert_eq!(refused, yank(FREE).await);
 }
 
