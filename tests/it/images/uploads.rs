@@ -1,20 +1,20 @@
 //! Uploads in pieces. No node keeps anything about them in memory, so every other node can continue them.
 
+use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_tests::{Image, Node, digest_of, wait_for};
+use cratekeeper_tests::{Image, Node, digest_of, wait_for, wait_until};
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::{serving_images, small_image, token_for};
+use crate::snapshots::bytes_below;
 
 /// Longer than an election.
 const RETRIED_FOR: Duration = Duration::from_secs(30);
-/// Less than the node needs to join 16 MB.
-const PATIENCE: Duration = Duration::from_millis(200);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_continues_on_any_node() {
@@ -98,24 +98,32 @@ async fn a_wrong_piece_or_digest_ends_no_upload_on_one_node() {
     finished.await.expect("the whole blob");
     let blob = image.get(&format!("blobs/{digest}")).await;
     assert!(blob.expect_ok("the blob").body == whole);
-    joining_outlasts_the_client(&image).await;
+    joining_outlasts_the_client(&image, &cluster.scratch.path().join("tarballs")).await;
 }
 
-/// Some balancers give up before the node has joined the pieces of a large layer. The client then tries again.
-async fn joining_outlasts_the_client(image: &Image) {
-    let pieces = [random_bytes(8_000_000), random_bytes(8_000_000)];
-    let digest = digest_of(&pieces.concat());
+/// Some balancers give up before the node has joined the pieces of a large layer. The client then finds the layer when it tries again.
+async fn joining_outlasts_the_client(image: &Image, store: &Path) {
+    let piece = random_bytes(8_000_000);
     let mut address = image.begin_upload().await.expect("an upload");
-    for piece in &pieces {
-        address = append(image, &address, piece).await;
+    for _ in 0..2 {
+        address = append(image, &address, &piece).await;
     }
-    wait_for("the pieces are joined", RETRIED_FOR, async || {
-        let finished = image.finish_upload(&address, &digest, Bytes::new());
-        timeout(PATIENCE, finished).await.ok()?.ok()
-    })
-    .await;
-    let blob = image.get(&format!("blobs/{digest}")).await;
-    assert!(blob.expect_ok("the blob").body == pieces.concat());
+    for last in [Bytes::new(), random_bytes(1000)] {
+        let whole = [&piece[..], &piece[..], &last[..]].concat();
+        let digest = digest_of(&whole);
+        let finish = || image.finish_upload(&address, &digest, last.clone());
+        let before = bytes_below(store);
+        let has_begun = async || bytes_below(store) > before + 100_000;
+        tokio::select! {
+            finished = finish() => drop(finished.expect("the whole blob")),
+            () = wait_until("the node joins the pieces", RETRIED_FOR, has_begun) => {}
+        }
+        let path = format!("blobs/{digest}");
+        let is_there = async || image.head(&path).await.status == 200;
+        wait_until("the pieces are joined", RETRIED_FOR, is_there).await;
+        finish().await.expect("the same request again");
+        assert!(image.get(&path).await.expect_ok("the blob").body == whole);
+    }
 }
 
 fn random_bytes(length: usize) -> Bytes {

@@ -14,7 +14,7 @@ use http::header::{CONTENT_RANGE, LOCATION, RANGE};
 use tracing::Instrument;
 
 use super::blobs::find;
-use super::content::must_fit;
+use super::content::{NewContent, must_fit};
 use super::{CONTENT_DIGEST, ImageRequest, set};
 use crate::http::error::{ApiError, accepted, created, no_content};
 use crate::http::limits::{IMAGE_PART_BYTES_MIN, IMAGE_UPLOAD_TIME_MAX, MOUNTED_FROM_MAX};
@@ -75,18 +75,7 @@ pub(super) async fn append(
 ) -> Result<Response, ApiError> {
     let caller = request.pusher().await?;
     let mut progress = Progress::load(&request, &caller, upload).await?;
-    let mut part = Part::expect(&request, body, &progress)?;
-    let (app, images) = (&request.app, &request.images);
-    let admitted = images.admit_upload(app, &caller).await?;
-    let mut content = images
-        .begin_content(app, progress.hasher()?, admitted)
-        .await?;
-    content.receive(&mut part.incoming).await?;
-    part.must_have(content.bytes)?;
-    must_fit(
-        progress.bytes() + content.bytes,
-        images.settings.blob_bytes_max,
-    )?;
+    let content = receive(&request, &caller, &progress, progress.hasher()?, body).await?;
     if content.bytes > 0 {
         let (digest, bytes) = (content.digest(), content.bytes);
         let change = content.finish_blob().await?;
@@ -105,14 +94,24 @@ pub(super) async fn finish(
     let caller = request.pusher().await?;
     let digest = parameter(request.head.uri.query(), "digest").unwrap_or_default();
     let digest = parse_digest(&digest)?;
-    let progress = Progress::load(&request, &caller, upload).await?;
-    if body.is_end_stream() && progress.is_only(&digest) {
-        return stored(&request.image, &digest);
-    }
+    let mut progress = Progress::load(&request, &caller, upload).await?;
     if progress.bytes() == 0 {
         return store(&request, &caller, &progress, digest, body).await;
     }
-    Box::pin(join(request, caller, progress, digest, body)).await
+    if !body.is_end_stream() {
+        // The client may be gone when all earlier parts are copied.
+        let last = receive(&request, &caller, &progress, progress.hasher()?, body).await?;
+        if last.bytes > 0 {
+            let (part, bytes) = (last.digest(), last.bytes);
+            let change = last.finish_blob().await?.of(request.image.clone());
+            caller.execute_another(change).await?;
+            progress.add(&request, &caller, part, bytes).await?;
+        }
+    }
+    if progress.is_only(&digest) {
+        return stored(&request.image, &digest);
+    }
+    Box::pin(join(request, caller, progress, digest)).await
 }
 
 /// Joins the parts of a blob. That takes longer than some balancers wait, so it continues without the client, which finds the blob when it tries again.
@@ -121,17 +120,20 @@ async fn join(
     caller: Caller,
     progress: Progress,
     digest: ContentDigest,
-    body: Body,
 ) -> Result<Response, ApiError> {
     let turns = &request.images.joined;
     let turn = turns.of((request.image.clone(), digest)).lock_owned().await;
-    if body.is_end_stream() && is_joined(&request, &caller, &progress, &digest)? {
+    if is_joined(&request, &caller, &progress, &digest)? {
         return stored(&request.image, &digest);
     }
     let joining = async move {
-        let joined = store(&request, &caller, &progress, digest, body).await;
-        drop(turn);
-        joined
+        let _turn = turn;
+        let (app, images) = (&request.app, &request.images);
+        let admitted = images.admit_upload(app, &caller).await?;
+        let hasher = ContentHasher::like(&digest);
+        let mut content = images.begin_content(app, hasher, admitted).await?;
+        progress.copy_to(&mut content, &request, &caller).await?;
+        complete(&request, &caller, content, digest).await
     };
     let joined = tokio::spawn(joining.in_current_span()).await;
     joined.map_err(|error| stopped("joining the parts of a layer", error))?
@@ -155,7 +157,7 @@ fn is_joined(
     Ok(known?.as_ref().is_some_and(is_same))
 }
 
-/// Stores a blob that consists of all parts so far and the body.
+/// Stores a blob that consists only of the body.
 async fn store(
     request: &ImageRequest,
     caller: &Caller,
@@ -163,15 +165,37 @@ async fn store(
     digest: ContentDigest,
     body: Body,
 ) -> Result<Response, ApiError> {
+    let hasher = ContentHasher::like(&digest);
+    let content = receive(request, caller, progress, hasher, body).await?;
+    complete(request, caller, content, digest).await
+}
+
+/// Writes the body, which is the next part of an upload, to a new object.
+async fn receive(
+    request: &ImageRequest,
+    caller: &Caller,
+    progress: &Progress,
+    hasher: ContentHasher,
+    body: Body,
+) -> Result<NewContent, ApiError> {
     let mut part = Part::expect(request, body, progress)?;
     let (app, images) = (&request.app, &request.images);
     let admitted = images.admit_upload(app, caller).await?;
-    let hasher = ContentHasher::like(&digest);
     let mut content = images.begin_content(app, hasher, admitted).await?;
-    progress.copy_to(&mut content, request, caller).await?;
-    let before = content.bytes;
     content.receive(&mut part.incoming).await?;
-    part.must_have(content.bytes - before)?;
+    part.must_have(content.bytes)?;
+    let bytes_max = images.settings.blob_bytes_max;
+    must_fit(progress.bytes() + content.bytes, bytes_max)?;
+    Ok(content)
+}
+
+/// Adds a blob to the image if it has the digest that the client has sent.
+async fn complete(
+    request: &ImageRequest,
+    caller: &Caller,
+    content: NewContent,
+    digest: ContentDigest,
+) -> Result<Response, ApiError> {
     let found = content.digest();
     if found != digest {
         let sentence =
