@@ -123,6 +123,7 @@ impl Place {
                 sign_in: SignInRules::default(),
                 issuers: BTreeMap::new(),
                 fixed_image_versions: false,
+                missing_platforms: false,
                 is_public: false,
             },
             raft: RaftOptions {

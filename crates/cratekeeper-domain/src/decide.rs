@@ -49,6 +49,8 @@ pub struct Settings {
     pub is_public: bool,
     /// Tags of images that are versions, such as `1.4.0`, never get other content.
     pub fixed_image_versions: bool,
+    /// An index is accepted if the image has only some of its manifests.
+    pub missing_platforms: bool,
 }
 
 #[derive(Debug, Clone, Default)]

@@ -73,7 +73,7 @@ pub const FEATURE_LEVELS: [FeatureLevel; 12] = [
     FeatureLevel {
         level: 12,
         since: "0.4.0",
-        allows: "namespaces, which decide who can create a package; tokens that read only some packages; tokens that jobs exchange without an event; Maven snapshots whose builds get their time from the leader; indexes of images that name layers",
+        allows: "namespaces, which decide who can create a package; tokens that read only some packages; tokens that jobs exchange without an event; Maven snapshots whose builds get their time from the leader; indexes of images that name layers or lack platforms",
     },
 ];
 
@@ -144,6 +144,9 @@ const READ_MATCHING_LEVEL: u32 = 12;
 /// Level that allows indexes that name blobs. An older node would remove these blobs.
 const INDEX_BLOBS_LEVEL: u32 = 12;
 
+/// Level that allows indexes of which an image has only some manifests. An older node would stop at them.
+const MISSING_PLATFORMS_LEVEL: u32 = 12;
+
 /// Highest level that this release supports. A cluster founded by it starts at this level.
 pub const NEWEST_LEVEL: u32 = FEATURE_LEVELS[FEATURE_LEVELS.len() - 1].level;
 
@@ -199,6 +202,11 @@ pub fn check_names_level(level: u32) -> Result<(), Rejection> {
     check_level("namespaces need", NAMES_LEVEL, level)
 }
 
+/// Rejects npm names without a scope while the cluster is at a level at which nodes may stop at them.
+pub(crate) fn check_unscoped_level(level: u32) -> Result<(), Rejection> {
+    check_level("npm packages without a scope need", NAMES_LEVEL, level)
+}
+
 /// Rejects files of Maven snapshots without a time while the cluster is at a level at which a leader may not give them one.
 pub(crate) fn check_unnamed_builds_level(level: u32) -> Result<(), Rejection> {
     check_level(
@@ -222,6 +230,15 @@ pub(crate) fn check_index_blobs_level(level: u32) -> Result<(), Rejection> {
     check_level(
         "indexes that name layers, such as old caches of BuildKit, need",
         INDEX_BLOBS_LEVEL,
+        level,
+    )
+}
+
+/// Rejects indexes with missing manifests while the cluster is at a level that does not allow them yet.
+pub(crate) fn check_missing_platforms_level(level: u32) -> Result<(), Rejection> {
+    check_level(
+        "images with missing platforms need",
+        MISSING_PLATFORMS_LEVEL,
         level,
     )
 }

@@ -249,14 +249,14 @@ pub struct ImageManifest {
     pub artifact_type: Option<String>,
     /// The manifest that this one describes. It may not exist yet.
     pub subject: Option<ContentDigest>,
-    /// What the image must contain: manifests if this is an index, and otherwise blobs.
+    /// Manifests if this is an index, and otherwise blobs. The image contains them, except for platforms that no one has copied yet.
     pub parts: BTreeSet<ContentDigest>,
     /// Blobs that an index names, as in caches of BuildKit. The image must contain them, too.
     pub index_blobs: BTreeSet<ContentDigest>,
 }
 
 impl ImageManifest {
-    /// Returns the manifests that the image must contain.
+    /// Returns the manifests that this one names.
     pub fn manifests(&self) -> &BTreeSet<ContentDigest> {
         static NONE: BTreeSet<ContentDigest> = BTreeSet::new();
         if self.media_type.is_index() {
@@ -372,7 +372,7 @@ pub struct ImageView {
     /// The manifest that the command pushes, if the image has it already.
     pub pushed: Option<ImageManifest>,
     pub tags: BTreeMap<Tag, StoredTag>,
-    /// What the tags name that a pushed manifest would get, if they name another one.
+    /// What the tags of a pushed manifest name so far.
     pub replaced: BTreeMap<Tag, ArtifactKind>,
     /// The image has, or had, at least one tag.
     pub has_tags: bool,

@@ -43,6 +43,7 @@ impl Registry {
                     "gitlab".to_owned(),
                 )]),
                 fixed_image_versions: false,
+                missing_platforms: false,
                 is_public: false,
             },
             now_ms: NOW_MS,

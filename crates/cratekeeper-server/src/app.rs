@@ -61,8 +61,6 @@ pub(crate) struct ImageSettings {
     pub(crate) blob_bytes_max: u64,
     /// How long unused objects are kept, so that older backups can be restored.
     pub(crate) restorable: Duration,
-    /// An index can name manifests that do not exist.
-    pub(crate) missing_platforms: bool,
 }
 
 /// Settings for packages of all formats except crates.

@@ -96,12 +96,17 @@ async fn push_one_platform(image: &Image) {
     image.push(&copied, &index.parts[0]).await;
     let pushed = image.push_manifest("1.0.0", &index).await;
     assert_eq!(pushed.status, 201, "{}", pushed.text());
-    let path = |digest| format!("manifests/{digest}");
+    let path = |digest: &str| format!("manifests/{digest}");
     assert_eq!(image.get(&path(&missing)).await.status, 404);
     // The index still protects what it has.
     assert_eq!(image.delete(&path(&copied)).await.status, 400);
+    // So it does with a platform that arrives later.
     image.push(&missing, &index.parts[1]).await;
+    assert_eq!(image.delete(&path(&missing)).await.status, 400);
     image.assert_has("1.0.0", &index).await;
+    for digest in [&index.digest(), &copied, &missing] {
+        assert_eq!(image.delete(&path(digest)).await.status, 202);
+    }
 }
 
 /// Returns the name of the program, if it is installed.

@@ -1,7 +1,7 @@
 //! An image replaces what runs in production, and cargo keeps tokens in plain files. So a credential can only change images if its patterns name
 //! them.
 
-use cratekeeper_tests::{Client, IdentityProvider, PUBLISHER_SCOPES, digest_of};
+use cratekeeper_tests::{Client, IdentityProvider, NO_TOKEN, PUBLISHER_SCOPES, digest_of};
 use reqwest::Method;
 use serde_json::json;
 
@@ -52,6 +52,30 @@ async fn tokens_for_crates_change_no_images() {
     assert_changes(&admin, &admin.with_token(&token), &[], true).await;
     image.assert_has("1.0.0", &small_image(1)).await;
     assert_explained(&cluster).await;
+}
+
+/// In a container network, the public URL may lead nowhere.
+#[tokio::test(flavor = "multi_thread")]
+async fn clients_of_images_sign_in_where_they_have_asked() {
+    let setup = serving_images(1).set("http.other_urls", vec!["http://registry:8080"]);
+    let cluster = setup.start("other_url_for_images").await;
+    let client = cluster.admin().with_token(NO_TOKEN);
+    let public = cluster.public_url.trim_start_matches("http://");
+    for (host, expected) in [
+        ("registry:8080", "registry:8080"),
+        ("other.example", public),
+    ] {
+        let headers = [("host", host)];
+        let sent = client.try_send(Method::GET, "/v2/", None, &headers).await;
+        let answer = sent.expect("an answer");
+        let challenge = format!("Bearer realm=\"http://{expected}/v2/token\"");
+        assert_eq!(answer.header("www-authenticate"), Some(&*challenge));
+        let advice = answer.text();
+        assert!(
+            advice.contains(&format!("`docker login {expected}`")),
+            "{advice}"
+        );
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

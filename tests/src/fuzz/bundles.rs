@@ -94,6 +94,7 @@ fn import(record: &[u8]) {
         sign_in: SignInRules::default(),
         issuers: BTreeMap::new(),
         fixed_image_versions: false,
+        missing_platforms: false,
         is_public: false,
     };
     match decide(&command, &actor, &view, &settings, 0) {

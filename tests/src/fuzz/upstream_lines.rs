@@ -66,6 +66,7 @@ fn record(
         sign_in: SignInRules::default(),
         issuers: BTreeMap::new(),
         fixed_image_versions: false,
+        missing_platforms: false,
         is_public: false,
     };
     let events = decide(&command.into(), &Actor::default(), &view, &settings, 0);

@@ -140,6 +140,17 @@ impl Cluster {
         self.found(image_queries::manifest(&live, image, digest)?)
     }
 
+    /// Cheaper than [`Cluster::image_manifest`], because it reads no event.
+    pub fn has_image_manifest(
+        &self,
+        image: &ImageName,
+        digest: &ContentDigest,
+    ) -> Result<bool, ReadError> {
+        let live = self.node.state().live();
+        let row = self.found(image_queries::manifest_row(&live, image, digest)?)?;
+        Ok(row.is_some())
+    }
+
     /// Also returns a blob that clients may not name any more. See [`StoredBlob::is_offered`].
     pub fn image_blob(
         &self,

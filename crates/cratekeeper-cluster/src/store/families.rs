@@ -38,7 +38,8 @@ pub(crate) enum Family {
     /// `state.v1.ImageTagOrderRow`, only for tags that exist; the one without a tag links the newest and the oldest · `image-tagged` ‖ 0 ‖
     /// image ‖ 0 ‖ digest of a manifest ‖ 0 ‖ tag that names it → nothing · `image-manifest` ‖ 0 ‖ image ‖ 0 ‖ digest →
     /// `state.v1.ImageManifestRow` · `image-referrer` ‖ 0 ‖ image ‖ 0 ‖ digest of a subject ‖ 0 ‖ digest of a manifest about it → nothing ·
-    /// `image-blob` ‖ 0 ‖ digest ‖ 0 ‖ image → `state.v1.ImageBlobRow`.
+    /// `image-blob` ‖ 0 ‖ digest ‖ 0 ‖ image → `state.v1.ImageBlobRow` · `image-missing` ‖ 0 ‖ image ‖ 0 ‖ digest of a manifest that indexes
+    /// name, and that the image lacks → `state.v1.ImageManifestRow` with only their number.
     Meta,
     /// sequence → record, the bytes that are hashed. Never changed, never deleted.
     Events,
@@ -173,6 +174,11 @@ pub(crate) fn image_tagged(
 /// Key in [`Family::Meta`]. With an empty `digest`, it is the prefix of all these keys of one image.
 pub(crate) fn image_manifest(image: &ImageName, digest: impl Display) -> Vec<u8> {
     named("image-manifest", &format!("{image}\0{digest}"))
+}
+
+/// Key in [`Family::Meta`].
+pub(crate) fn image_missing(image: &ImageName, manifest: &ContentDigest) -> Vec<u8> {
+    named("image-missing", &format!("{image}\0{manifest}"))
 }
 
 /// Key in [`Family::Meta`]. With an empty `digest`, it is the prefix of all these keys of one subject.

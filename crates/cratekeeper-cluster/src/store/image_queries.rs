@@ -170,7 +170,7 @@ pub(crate) fn manifest(
     row.map(|row| stored_manifest(database, &row)).transpose()
 }
 
-fn manifest_row(
+pub(crate) fn manifest_row(
     database: &Database,
     image: &ImageName,
     digest: &ContentDigest,

@@ -11,7 +11,7 @@ use prost::Message;
 use super::append::Place;
 use super::error::StorageError;
 use super::families::{
-    Family, image_blob, image_manifest, image_referrer, image_tag, image_tagged,
+    Family, image_blob, image_manifest, image_missing, image_referrer, image_tag, image_tagged,
 };
 use super::image_queries::{digest_of, with_push};
 use super::staged::Staged;
@@ -79,7 +79,10 @@ fn push_manifest(
     let row = ImageManifestRow {
         object: id_bytes(&manifest.object),
         sequence: place.sequence,
-        indexes: known.map_or(0, |known| known.indexes),
+        indexes: match known {
+            Some(known) => known.indexes,
+            None => take_missing(staged, image, &manifest.digest)?,
+        },
     };
     put(staged, &key, &row);
     if let Some(subject) = &manifest.subject {
@@ -92,6 +95,20 @@ fn push_manifest(
         ..manifest.clone()
     };
     count_parts(staged, image, &added, place, |count| count.checked_add(1))
+}
+
+/// Returns how many indexes name a manifest that the image lacks, and removes the row with this number.
+fn take_missing(
+    staged: &mut Staged<'_>,
+    image: &ImageName,
+    manifest: &ContentDigest,
+) -> Result<u64, StorageError> {
+    let key = image_missing(image, manifest);
+    let Some(row): Option<ImageManifestRow> = staged.get_message(Family::Meta, &key)? else {
+        return Ok(0);
+    };
+    staged.delete(Family::Meta, &key);
+    Ok(row.indexes)
 }
 
 /// Returns the manifest of a row.
@@ -132,9 +149,20 @@ fn count_parts(
     };
     for part in manifest.manifests() {
         let key = image_manifest(image, part);
-        let mut row: ImageManifestRow = existing(staged, &key)?;
-        row.indexes = changed(row.indexes, part)?;
-        put(staged, &key, &row);
+        let known: Option<ImageManifestRow> = staged.get_message(Family::Meta, &key)?;
+        if let Some(mut row) = known {
+            row.indexes = changed(row.indexes, part)?;
+            put(staged, &key, &row);
+            continue;
+        }
+        // Someone may push this platform later. Then it must stay as long as the index.
+        let row = ImageManifestRow {
+            indexes: changed(take_missing(staged, image, part)?, part)?,
+            ..ImageManifestRow::default()
+        };
+        if row.indexes > 0 {
+            put(staged, &image_missing(image, part), &row);
+        }
     }
     for part in manifest.blobs() {
         let key = image_blob(part, image);

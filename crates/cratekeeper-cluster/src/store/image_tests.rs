@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_domain::{
     AccountEvent, Actor, Command, ContentDigest, Event, Format, ImageChange, ImageCommand,
-    ImageEvent, ImageManifest, ImageName, Login, ManifestType, ObjectId, Rejection, RequestId,
-    Role, Scope, SearchOrder, SearchQuery, Settings, SignInRules, StoredBlob, StreamId, Tag,
-    TokenHash, TokenId, View, decide,
+    ImageEvent, ImageManifest, ImageName, Login, ManifestType, NEWEST_LEVEL, ObjectId, Rejection,
+    RequestId, Role, Scope, SearchOrder, SearchQuery, Settings, SignInRules, StoredBlob, StreamId,
+    Tag, TokenHash, TokenId, View, decide,
 };
 use cratekeeper_wire::{Append, decode_append, encode_append};
 use proptest::prelude::*;
@@ -53,6 +53,7 @@ struct Leader {
     state: State,
     now_ms: u64,
     objects: u8,
+    missing_platforms: bool,
 }
 
 impl Leader {
@@ -61,6 +62,7 @@ impl Leader {
             state: State::open(directory.path(), 10, 1 << 20).expect("opens"),
             now_ms: START_MS,
             objects: 0,
+            missing_platforms: false,
         };
         let login = Login::parse("admin").expect("a login");
         let created = AccountEvent::AccountCreated {
@@ -96,6 +98,7 @@ impl Leader {
         let (live, needs) = (self.state.live(), command.needs());
         let mut view = View {
             image: image_queries::view(&live, &command.image, &needs).expect("reads"),
+            feature_level: NEWEST_LEVEL,
             ..View::default()
         };
         if let Some((from, digest)) = needs.mounted {
@@ -112,6 +115,7 @@ impl Leader {
             sign_in: SignInRules::default(),
             issuers: BTreeMap::new(),
             fixed_image_versions: false,
+            missing_platforms: self.missing_platforms,
             is_public: false,
         };
         let events = decide(&command, &actor, &view, &settings, self.now_ms)?;
@@ -211,10 +215,11 @@ impl Model {
         blobs.chain(self.manifests.values().map(|it| it.object))
     }
 
-    fn assert_complete(&self) {
+    fn assert_complete(&self, missing_platforms: bool) {
         for manifest in self.manifests.values() {
-            let (mut manifests, mut blobs) = (manifest.manifests().iter(), manifest.blobs().iter());
-            assert!(manifests.all(|it| self.manifests.contains_key(it)));
+            let (named, mut blobs) = (manifest.manifests(), manifest.blobs().iter());
+            let exists = |part: &ContentDigest| self.manifests.contains_key(part);
+            assert!(named.iter().all(exists) || missing_platforms && named.iter().any(exists));
             assert!(blobs.all(|it| self.blobs.contains_key(it)), "{manifest:?}");
         }
         for (tag, digest) in &self.tags {
@@ -337,9 +342,11 @@ proptest! {
     #[test]
     fn rows_of_images_match_the_events(
         steps in prop::collection::vec((0..2_usize, 0..22_u8, 0..KINDS, 0..5_u64), 100..200),
+        missing_platforms in any::<bool>(),
     ) {
         let directory = tempfile::tempdir().expect("a directory");
         let mut leader = Leader::start(&directory);
+        leader.missing_platforms = missing_platforms;
         let images = IMAGES.map(image);
         let mut models = [Model::default(), Model::default()];
         for (place, what, number, hours) in steps {
@@ -350,7 +357,7 @@ proptest! {
             for event in leader.execute(command).unwrap_or_default() {
                 models[place].add(event, leader.now_ms);
             }
-            models[place].assert_complete();
+            models[place].assert_complete(missing_platforms);
             models[place].assert_rows_match(&leader, &images[place]);
         }
         assert_lists_match(&leader, &images, &models);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::new_names::{create, must_be_ours};
 use super::ownership::existing;
 use super::{Caller, Decision, View, conflict, forbidden, missing};
+use crate::feature_level::check_missing_platforms_level;
 use crate::limits::{TAGS_PER_REMOVAL_MAX, TAGS_PER_REQUEST_MAX, UPLOAD_LASTS_MS};
 use crate::rejection::invalid;
 use crate::{
@@ -99,7 +100,7 @@ fn may_push(
     }
     caller.must_own(&package, ownership)?;
     caller.must_be_a_job(&package, ownership)?;
-    must_be_ours(&package, caller, view)?;
+    must_be_ours(&package, view)?;
     Ok(Vec::new())
 }
 
@@ -150,13 +151,13 @@ fn push_manifest(
     match &image.pushed {
         None => {
             must_be_recent(&manifest.object, caller.now_ms)?;
-            must_have_parts(manifest, view)?;
+            must_have_parts(manifest, caller, view)?;
             events.push(manifest_pushed(manifest.clone()));
         }
         Some(known) if manifest.parts.is_subset(&known.parts) => {}
         Some(known) => {
             // A layer that is also available elsewhere was pushed since. Now it must stay as long as the manifest.
-            must_have_parts(manifest, view)?;
+            must_have_parts(manifest, caller, view)?;
             let parts = &known.parts | &manifest.parts;
             let known = known.clone();
             events.push(manifest_pushed(ImageManifest { parts, ..known }));
@@ -205,17 +206,32 @@ fn manifest_pushed(manifest: ImageManifest) -> ImageEvent {
     ImageEvent::ManifestPushed { manifest }
 }
 
-fn must_have_parts(manifest: &ImageManifest, view: &View) -> Result<(), Rejection> {
-    let (mut manifests, mut blobs) = (manifest.manifests().iter(), manifest.blobs().iter());
-    let no_manifest = manifests.find(|part| !view.image.manifests.contains_key(*part));
-    let no_blob = blobs.find(|part| !view.image.blobs.contains_key(*part));
-    let (what, part) = match (no_manifest, no_blob) {
-        (Some(part), _) => ("manifest", part),
-        (None, Some(part)) => ("blob", part),
-        (None, None) => return Ok(()),
+fn must_have_parts(
+    manifest: &ImageManifest,
+    caller: &Caller<'_>,
+    view: &View,
+) -> Result<(), Rejection> {
+    let lacking = |what: &str, part: &ContentDigest| {
+        format!("the image has no {what} {part}, which this manifest names; push it first")
     };
+    let mut blobs = manifest.blobs().iter();
+    if let Some(part) = blobs.find(|part| !view.image.blobs.contains_key(*part)) {
+        return missing(lacking("blob", part));
+    }
+    let exists = |part: &ContentDigest| view.image.manifests.contains_key(part);
+    let Some(part) = manifest.manifests().iter().find(|part| !exists(part)) else {
+        return Ok(());
+    };
+    // Without any platform, this is an unfinished push.
+    if !manifest.manifests().iter().any(exists) {
+        return missing(lacking("manifest", part));
+    }
+    if caller.settings.missing_platforms {
+        return check_missing_platforms_level(view.feature_level);
+    }
     missing(format!(
-        "the image has no {what} {part}, which this manifest names; push it first"
+        "{}. To copy only some platforms, ask an administrator to set `images.missing_platforms`",
+        lacking("manifest", part),
     ))
 }
 
@@ -540,12 +556,28 @@ mod tests {
         let mut registry = pushed();
         assert_snapshot!(ask(&mut registry, "alice", push(manifest(3, &[1, 4]), &[])), @"Missing: the image has no blob sha256:0404040404040404040404040404040404040404040404040404040404040404, which this manifest names; push it first");
         // Blobs are not manifests.
-        assert_snapshot!(ask(&mut registry, "alice", push(index(3, &[1, 2]), &[])), @"Missing: the image has no manifest sha256:0101010101010101010101010101010101010101010101010101010101010101, which this manifest names; push it first");
+        assert_snapshot!(ask(&mut registry, "alice", push(index(3, &[1, 2]), &[])), @"Missing: the image has no manifest sha256:0101010101010101010101010101010101010101010101010101010101010101, which this manifest names; push it first. To copy only some platforms, ask an administrator to set `images.missing_platforms`");
         let signature = ImageManifest {
             subject: Some(digest(9)),
             ..manifest(3, &[1])
         };
         assert_snapshot!(ask(&mut registry, "alice", push(signature, &[])), @"image:platform/api ManifestPushed 0303");
+    }
+
+    #[test]
+    fn an_index_can_lack_platforms_if_the_operator_allows_it() {
+        let mut registry = pushed();
+        registry.settings.missing_platforms = true;
+        assert_snapshot!(ask(&mut registry, "alice", push(index(5, &[3, 4]), &[])), @"Missing: the image has no manifest sha256:0303030303030303030303030303030303030303030303030303030303030303, which this manifest names; push it first");
+        assert!(
+            ask(&mut registry, "alice", push(manifest(3, &[1, 9]), &[])).starts_with("Missing")
+        );
+        let partial = || push(index(5, &[2, 3]), &[]);
+        registry.view.feature_level = 11;
+        let too_early = ask(&mut registry, "alice", partial());
+        assert!(too_early.contains("need feature level 12"), "{too_early}");
+        registry.view.feature_level = 12;
+        assert_snapshot!(ask(&mut registry, "alice", partial()), @"image:platform/api ManifestPushed 0505");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! routes, so the document of our API omits them.
 
 mod blobs;
-mod client;
+pub(crate) mod client;
 pub(crate) mod content;
 mod lists;
 mod manifests;

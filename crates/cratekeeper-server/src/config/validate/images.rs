@@ -51,7 +51,6 @@ pub(super) fn settings(
     Ok(Some(ImageSettings {
         blob_bytes_max: images.blob_bytes_max,
         restorable: DAY * days,
-        missing_platforms: images.missing_platforms,
     }))
 }
 

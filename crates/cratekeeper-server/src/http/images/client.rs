@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use cratekeeper_domain::{ContentDigest, ImageChange, Scope, Visibility, check_images_level};
+use cratekeeper_domain::{
+    ContentDigest, ImageChange, ImageCommand, ImageName, Scope, Visibility, check_images_level,
+};
 use cratekeeper_tarballs::new_object_id;
 use http::request::Parts;
 use tokio::time::Instant;
@@ -55,32 +57,41 @@ impl ImageRequest {
     /// Returns the caller if it may push to this image, so that others do not send anything in vain. The leader checks each change again.
     pub(super) async fn pusher(&mut self) -> Result<Caller, ApiError> {
         let caller = self.caller().await?;
-        check_images_level(self.app.cluster.feature_level()?)?;
-        let any_blob = ImageChange::AddBlob {
-            digest: ContentDigest::Sha256([0; 32]),
-            bytes: 0,
-            object: new_object_id(),
-        };
-        self.foresee(&caller, any_blob).await?;
+        may_push(&self.app, &caller, &self.image).await?;
         Ok(caller)
     }
+}
 
-    /// Fails if the leader would reject this change.
-    pub(super) async fn foresee(
-        &self,
-        caller: &Caller,
-        change: ImageChange,
-    ) -> Result<(), ApiError> {
-        let deadline = Instant::now() + self.app.settings.publish_deadline;
-        let request = caller.request(change.of(self.image.clone())).await?;
-        Ok(self.app.cluster.foresee(&request, deadline).await?)
-    }
+/// Fails unless the caller may push to this image.
+pub(crate) async fn may_push(
+    app: &App,
+    caller: &Caller,
+    image: &ImageName,
+) -> Result<(), ApiError> {
+    check_images_level(app.cluster.feature_level()?)?;
+    let any_blob = ImageChange::AddBlob {
+        digest: ContentDigest::Sha256([0; 32]),
+        bytes: 0,
+        object: new_object_id(),
+    };
+    foresee(app, caller, any_blob.of(image.clone())).await
+}
+
+/// Fails if the leader would reject this command.
+pub(super) async fn foresee(
+    app: &App,
+    caller: &Caller,
+    command: ImageCommand,
+) -> Result<(), ApiError> {
+    let deadline = Instant::now() + app.settings.publish_deadline;
+    let request = caller.request(command).await?;
+    Ok(app.cluster.foresee(&request, deadline).await?)
 }
 
 pub(super) async fn identify(head: &mut Parts, app: &Arc<App>) -> Result<Caller, ApiError> {
     match sent_secret(&head.headers) {
         Some(secret) if secret != ANONYMOUS => Caller::from_request_parts(head, app).await,
-        _ => Err(needs_token(app)),
+        _ => Err(needs_token(head, app)),
     }
 }
 
@@ -90,9 +101,11 @@ pub(super) fn is_welcome_without_token(head: &Parts, app: &App) -> bool {
     has_none && app.settings.read_access == ReadAccess::Public
 }
 
-pub(super) fn needs_token(app: &App) -> ApiError {
+pub(super) fn needs_token(head: &Parts, app: &App) -> ApiError {
     let url = &app.settings.public_url;
-    let host = url.split_once("://").map_or(&**url, |(_, host)| host);
+    // Clients keep a password for each host.
+    let here = app.settings.url_for(&head.uri, &head.headers);
+    let host = here.split_once("://").map_or(here, |(_, host)| host);
     let sentence = format!(
         "this needs a token: see {url}/me for how to get one, then run `docker login {host}` with any user name and the token as password"
     );

@@ -1,6 +1,5 @@
 //! Manifests, by tag or digest.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -19,6 +18,7 @@ use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method};
 
+use super::client::foresee;
 use super::content::read_small;
 use super::{CONTENT_DIGEST, ImageRequest, Images, set};
 use crate::app::App;
@@ -179,9 +179,6 @@ pub(super) async fn push(
         Reference::Tag(tag) => tags.push(tag),
     }
     let mut manifest = request.parse(&text, digest)?;
-    if images.settings.missing_platforms && manifest.media_type.is_index() {
-        request.leave_out_missing(&mut manifest).await?;
-    }
     let known = request
         .app
         .cluster
@@ -191,7 +188,8 @@ pub(super) async fn push(
         manifest.object = known.manifest.object;
     } else {
         // Check first whether the leader would reject the manifest, so that no unused object is stored.
-        request.foresee(&caller, push_of(&manifest, &tags)).await?;
+        let push = push_of(&manifest, &tags).of(request.image.clone());
+        foresee(app, &caller, push).await?;
         let mut content = images.begin_content(app, hasher, admitted).await?;
         content.write(text).await?;
         manifest.object = content.finish().await?;
@@ -241,8 +239,7 @@ impl ImageRequest {
         let mut index_blobs = parsed.other_parts;
         for digest in index_blobs.clone() {
             // Its type may just be unusual.
-            let known = self.app.cluster.image_manifest(&self.image, &digest)?;
-            if known.is_some() {
+            if self.app.cluster.has_image_manifest(&self.image, &digest)? {
                 index_blobs.remove(&digest);
                 parts.insert(digest);
             }
@@ -257,24 +254,6 @@ impl ImageRequest {
             parts,
             index_blobs,
         })
-    }
-}
-
-impl ImageRequest {
-    /// Accepts an index of which the image has only some manifests.
-    async fn leave_out_missing(&self, index: &mut ImageManifest) -> Result<(), ApiError> {
-        // One that another node has just accepted must stay as long as the index.
-        lookup::catch_up(&self.app).await?;
-        let mut known = BTreeSet::new();
-        for digest in &index.parts {
-            let found = self.app.cluster.image_manifest(&self.image, digest)?;
-            known.extend(found.map(|_| *digest));
-        }
-        // Without any, this is an unfinished push, and the leader says so.
-        if !known.is_empty() {
-            index.parts = known;
-        }
-        Ok(())
     }
 }
 
@@ -293,8 +272,8 @@ pub(super) async fn remove(
         (Ok(_), _) => Ok(accepted()),
         // The leader does not look for what is in the way, because an image can have thousands of manifests.
         (Err(error), Some(digest)) if error.outcome() == "invalid" => {
-            let named = named_by(&request.app, image, digest).await?;
-            Err(named.unwrap_or(error))
+            let named = named_by(&request.app, image, digest).await;
+            Err(named.ok().flatten().unwrap_or(error))
         }
         (Err(error), _) => Err(error),
     }

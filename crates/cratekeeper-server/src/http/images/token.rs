@@ -27,7 +27,7 @@ pub(super) async fn check(
 ) -> Result<Json<Value>, ApiError> {
     let (mut head, _) = request.into_parts();
     if sent_secret(&head.headers).is_none() {
-        return Err(needs_token(&app));
+        return Err(needs_token(&head, &app));
     }
     verify(&mut head, &app).await?;
     Ok(Json(json!({})))

@@ -43,12 +43,12 @@ impl Inside {
         let manifest = known.manifest.clone();
         let of_tag = packages.contents_of_image(app, image, manifest).await;
         // Someone may have copied only some platforms of a public image.
-        let copied = known.manifest.manifests();
-        let named = of_tag.image.iter().flat_map(|it| &it.platforms);
-        let platforms: Vec<_> = named
-            .filter(|(_, digest)| copied.contains(digest))
-            .cloned()
-            .collect();
+        let mut platforms = Vec::new();
+        for (name, digest) in of_tag.image.iter().flat_map(|it| &it.platforms) {
+            if app.cluster.has_image_manifest(image, digest)? {
+                platforms.push((name.clone(), *digest));
+            }
+        }
         let chosen = platforms
             .iter()
             .find(|(_, digest)| Some(digest) == platform);

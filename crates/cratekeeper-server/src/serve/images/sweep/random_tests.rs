@@ -440,6 +440,7 @@ fn settings() -> Settings {
         sign_in: SignInRules::default(),
         issuers: BTreeMap::new(),
         fixed_image_versions: false,
+        missing_platforms: false,
         is_public: false,
     }
 }
