@@ -13,6 +13,7 @@ pub(crate) mod passing_time;
 mod programs;
 mod real_clients;
 mod restarts;
+mod restored_tags;
 mod rights;
 mod space;
 mod uploads;

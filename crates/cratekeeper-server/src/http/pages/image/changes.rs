@@ -8,7 +8,7 @@ use cratekeeper_domain::{
 };
 use http::{HeaderMap, Uri};
 
-use super::restoration::restoration;
+use super::restoration::restore;
 use super::{OpenImage, clean_up};
 use crate::http::error::ApiError;
 use crate::http::pages::admin::administrator;
@@ -109,16 +109,14 @@ async fn change_version(visit: &Visit, open: &OpenImage, form: &Form) -> Result<
 
 /// Removes a tag, or restores one that was removed.
 async fn change_tag(visit: &Visit, image: ImageName, form: &Form) -> Result<String, ApiError> {
-    let (change, tag) = match form.text("restore") {
-        "" => {
-            let tag = Tag::parse(form.text("remove"))?;
-            (ImageChange::RemoveTag { tag: tag.clone() }, tag)
-        }
-        removed => {
-            let tag = Tag::parse(removed)?;
-            (restoration(&visit.app, &image, &tag).await?, tag)
-        }
-    };
-    visit.caller()?.execute(change.of(image)).await?;
+    let caller = visit.caller()?;
+    if !form.text("restore").is_empty() {
+        let tag = Tag::parse(form.text("restore"))?;
+        Box::pin(restore(&visit.app, caller, &image, &tag)).await?;
+        return Ok(tag.to_string());
+    }
+    let tag = Tag::parse(form.text("remove"))?;
+    let change = ImageChange::RemoveTag { tag: tag.clone() };
+    caller.execute(change.of(image)).await?;
     Ok(tag.to_string())
 }

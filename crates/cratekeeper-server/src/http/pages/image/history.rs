@@ -8,6 +8,7 @@ use cratekeeper_pages::{EventRow, Neighbors, PackageHistoryPage};
 use http::Uri;
 
 use super::OpenImage;
+use super::restoration::is_recent;
 use crate::app::App;
 use crate::http::admin::crate_history::{job, token_name};
 use crate::http::admin::package_history::{changes_tag, package_events};
@@ -82,7 +83,7 @@ fn rows(
     Ok((rows.collect::<Result<_, _>>()?, earlier))
 }
 
-/// Returns the last removal of each tag that does not exist any more, by its sequence.
+/// Returns the removals of tags that can be undone, by their sequence.
 fn removed_tags(
     app: &App,
     image: &ImageName,
@@ -90,9 +91,12 @@ fn removed_tags(
 ) -> Result<BTreeMap<u64, Tag>, ApiError> {
     let (mut removed, mut seen) = (BTreeMap::new(), BTreeSet::new());
     for EventRow { recorded, .. } in events {
-        if let Event::Image(ImageEvent::TagRemoved { tag, .. }) = &recorded.event
+        if let Event::Image(ImageEvent::TagRemoved { tag, digest }) = &recorded.event
             && seen.insert(tag)
-            && app.cluster.removed_image_tag(image, tag)?.is_some()
+            && let Some(last) = app.cluster.removed_image_tag(image, tag)?
+            // A page with earlier events can show a removal that is not the last one.
+            && last.digest == *digest
+            && (is_recent(app, recorded) || app.cluster.has_image_manifest(image, digest)?)
         {
             removed.insert(recorded.sequence, tag.clone());
         }

@@ -1,111 +1,157 @@
-//! Gives a removed tag the content that it had. Some clients remove that, too: `skopeo delete` removes a manifest with all its tags. Its layers stay
-//! for a day.
+//! Gives a removed tag the content that it had. Some clients remove that, too: `skopeo delete` removes a manifest with all its tags.
 
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
-    ContentDigest, Event, ImageChange, ImageEvent, ImageManifest, ImageName, Tag,
+    ContentDigest, Event, ImageChange, ImageEvent, ImageManifest, ImageName, Recorded, Tag,
 };
 
 use crate::app::App;
 use crate::http::admin::package_history::package_events;
 use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
+use crate::http::images::client::may_push;
 use crate::http::images::content::read_small;
 use crate::http::packages::lookup::catch_up;
+use crate::http::request::caller::Caller;
 
-/// Returns the change that restores the tag.
-pub(super) async fn restoration(
-    app: &Arc<App>,
-    image: &ImageName,
-    tag: &Tag,
-) -> Result<ImageChange, ApiError> {
-    // Someone may have pushed other content since, through another node.
-    catch_up(app).await?;
-    let removed = app.cluster.removed_image_tag(image, tag)?;
-    let removed = removed.ok_or_else(|| {
-        ApiError::missing(format!("cannot restore the tag `{tag}`: it exists again"))
-    })?;
-    let manifest = match app.cluster.image_manifest(image, &removed.digest)? {
-        Some(known) => known.manifest,
-        None => {
-            let again = stored_again(app, image, removed.digest).await?;
-            again.ok_or_else(|| {
-                ApiError::missing(format!(
-                    "cannot restore the tag `{tag}`: its content was removed, too; push it again"
-                ))
-            })?
-        }
-    };
-    Ok(ImageChange::PushManifest {
-        manifest: Box::new(manifest),
-        tags: vec![tag.clone()],
-    })
+/// How long the text and the layers of a removed manifest still exist, whatever the configuration is.
+const RESTORABLE_MS: u64 = 24 * 60 * 60 * 1000;
+/// Number of events that are read in one call.
+const BATCH: usize = 100;
+
+/// Returns whether the store still has what this event has removed.
+pub(super) fn is_recent(app: &App, removal: &Recorded) -> bool {
+    app.cluster.time_ms() < removal.time_ms.saturating_add(RESTORABLE_MS)
 }
 
-/// Stores a removed manifest as a new object, because the old one will be deleted. Returns `None` if the image lacks some of what it names.
-async fn stored_again(
+pub(super) async fn restore(
     app: &Arc<App>,
+    caller: &Caller,
     image: &ImageName,
-    digest: ContentDigest,
-) -> Result<Option<ImageManifest>, ApiError> {
-    let Some(manifest) = last_push(app, image, digest).await? else {
-        return Ok(None);
-    };
-    if !has_parts(app, image, &manifest)? {
-        return Ok(None);
+    tag: &Tag,
+) -> Result<(), ApiError> {
+    // Others must not make this node read the history or write to the store.
+    may_push(app, caller, image).await?;
+    // Someone may have pushed other content since, through another node.
+    catch_up(app).await?;
+    let digest = last_content(app, image, tag)?;
+    if !app.cluster.has_image_manifest(image, &digest)? {
+        let (reading, name) = (Arc::clone(app), image.clone());
+        let removed = look_through(move || Ok(removed_with_parts(&reading, &name, digest)?));
+        for manifest in removed.await? {
+            let push = push_of(stored_again(app, manifest).await?, None);
+            caller.execute_another(push.of(image.clone())).await?;
+        }
+        catch_up(app).await?;
+    }
+    // That can take a while, and a release may have got the tag in the meantime.
+    let content = last_content(app, image, tag)?;
+    let known = app.cluster.image_manifest(image, &content)?;
+    let known = known.ok_or_else(|| {
+        ApiError::missing(format!(
+            "cannot restore the tag `{tag}`: its content was removed more than a day ago; push it again"
+        ))
+    })?;
+    let push = push_of(known.manifest, Some(tag));
+    caller.execute(push.of(image.clone())).await?;
+    Ok(())
+}
+
+/// Returns what a removed tag has named.
+fn last_content(app: &App, image: &ImageName, tag: &Tag) -> Result<ContentDigest, ApiError> {
+    match app.cluster.removed_image_tag(image, tag)? {
+        Some(removed) => Ok(removed.digest),
+        None => Err(ApiError::missing(format!(
+            "cannot restore the tag `{tag}`: it exists again"
+        ))),
+    }
+}
+
+fn push_of(manifest: ImageManifest, tag: Option<&Tag>) -> ImageChange {
+    ImageChange::PushManifest {
+        manifest: Box::new(manifest),
+        tags: tag.into_iter().cloned().collect(),
+    }
+}
+
+/// Stores a removed manifest as a new object, because the old one will be deleted.
+async fn stored_again(app: &App, manifest: ImageManifest) -> Result<ImageManifest, ApiError> {
+    let digest = manifest.digest;
+    // The store may come from a backup, which leaves out what was removed.
+    if app.tarballs.object_bytes(&manifest.object).await?.is_none() {
+        return Err(ApiError::missing(format!(
+            "cannot restore the manifest {digest}: the registry no longer has it; push it again"
+        )));
     }
     let text = read_small(app, manifest.object, manifest.bytes, &digest).await?;
     let mut object = app.tarballs.write_object(&app.settings.spool_dir).await?;
     object.write(text).await?;
-    Ok(Some(ImageManifest {
+    Ok(ImageManifest {
         object: object.finish(digest.checksum()).await?,
         ..manifest
-    }))
+    })
 }
 
-/// Finds a manifest in the history of the image.
-async fn last_push(
-    app: &Arc<App>,
+/// Returns a manifest that was removed recently, and those of its platforms that were removed after it. Each one comes before the indexes that name it.
+fn removed_with_parts(
+    app: &App,
     image: &ImageName,
     digest: ContentDigest,
-) -> Result<Option<ImageManifest>, ApiError> {
-    let (app, id) = (Arc::clone(app), image.id());
-    let reading = look_through(move || {
-        let is_wanted = |event: &Event| pushed(event).is_some_and(|it| it.digest == digest);
-        let mut before = None;
-        loop {
-            let (events, next) = package_events(&app.cluster, &id, is_wanted, before, 1)?;
-            if let Some(found) = events.iter().find_map(|it| pushed(&it.event)) {
-                return Ok(Some(found.clone()));
-            }
-            before = next;
-            if before.is_none() {
-                return Ok(None);
-            }
+) -> Result<Vec<ImageManifest>, ReadError> {
+    let mut removals = BTreeMap::new();
+    go_back(app, image, |recorded| {
+        if !is_recent(app, &recorded) {
+            return ControlFlow::Break(());
         }
-    });
-    reading.await
+        if let Event::Image(ImageEvent::ManifestRemoved { digest }) = recorded.event {
+            removals.entry(digest).or_insert(recorded.sequence);
+        }
+        ControlFlow::Continue(())
+    })?;
+    let (mut found, mut wanted) = (BTreeMap::new(), vec![digest]);
+    while let Some(next) = wanted.pop() {
+        if let Some(sequence) = removals.remove(&next)
+            && !app.cluster.has_image_manifest(image, &next)?
+            && let Some(manifest) = last_push(app, image, next)?
+        {
+            wanted.extend(manifest.manifests());
+            found.insert(sequence, manifest);
+        }
+    }
+    // A manifest can only be removed after the indexes that name it.
+    Ok(found.into_values().rev().collect())
 }
 
-fn pushed(event: &Event) -> Option<&ImageManifest> {
-    match event {
-        Event::Image(ImageEvent::ManifestPushed { manifest }) => Some(manifest),
-        _ => None,
-    }
+fn last_push(
+    app: &App,
+    image: &ImageName,
+    digest: ContentDigest,
+) -> Result<Option<ImageManifest>, ReadError> {
+    go_back(app, image, |recorded| match recorded.event {
+        Event::Image(ImageEvent::ManifestPushed { manifest }) if manifest.digest == digest => {
+            ControlFlow::Break(*manifest)
+        }
+        _ => ControlFlow::Continue(()),
+    })
 }
 
-fn has_parts(app: &App, image: &ImageName, manifest: &ImageManifest) -> Result<bool, ReadError> {
-    for part in manifest.manifests() {
-        if app.cluster.image_manifest(image, part)?.is_none() {
-            return Ok(false);
+/// Visits the events of an image, newest first, until `visit` has a result.
+fn go_back<T>(
+    app: &App,
+    image: &ImageName,
+    mut visit: impl FnMut(Recorded) -> ControlFlow<T>,
+) -> Result<Option<T>, ReadError> {
+    let (id, mut before) = (image.id(), None);
+    loop {
+        let (events, next) = package_events(&app.cluster, &id, |_| true, before, BATCH)?;
+        let found = events.into_iter().try_for_each(&mut visit).break_value();
+        if found.is_some() || next.is_none() {
+            return Ok(found);
         }
+        before = next;
     }
-    for part in manifest.blobs() {
-        if app.cluster.image_blob(image, part)?.is_none() {
-            return Ok(false);
-        }
-    }
-    Ok(true)
 }

@@ -1,0 +1,70 @@
+//! Owners get removed tags back, with all that these have named.
+
+use std::fs;
+
+use cratekeeper_tests::{Visitor, figure};
+
+use super::passing_time::{DAY, HOUR, Registry};
+use super::{assert_explained, serving_images, small_image, small_index, token_for};
+
+const ID: &str = "image:platform/api";
+const HISTORY: &str = "/packages/image:platform/api?tab=history";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn removed_images_can_be_restored_for_a_day() {
+    let Some(registry) = Registry::start(serving_images(1), "restored_tags").await else {
+        let reason = "skipped: libfaketime is not installed: run scripts/setup";
+        figure("restored_tags", reason);
+        return;
+    };
+    let (cluster, admin) = (&registry.cluster, &registry.admin);
+    admin.publisher("bob").await;
+    let bob = token_for(admin, "bob", &["image:*"]).await;
+    let visitor = Visitor::new(&cluster.public_url);
+    let [owner, other] = [admin, &bob].map(|client| visitor.with_token(client.token()));
+    let image = admin.image("platform/api");
+    let [wanted, forgotten] = [1, 3].map(small_index);
+    image.push("wanted", &wanted).await;
+    image.push("forgotten", &forgotten).await;
+    // This also removes the platforms.
+    cluster.command(&["package", "remove", ID, "wanted"]).await;
+    // This keeps them, as `skopeo delete` does.
+    let manifest = format!("manifests/{}", forgotten.digest());
+    assert_eq!(image.delete(&manifest).await.status, 202);
+
+    registry.jump(23 * HOUR);
+    let before = registry.objects();
+    let refused = other.submit(HISTORY, &[("restore", "forgotten")]).await;
+    assert_eq!(refused.status, 403, "{}", refused.text());
+    assert_eq!(registry.objects(), before);
+    let restored = owner.submit(HISTORY, &[("restore", "wanted")]).await;
+    assert_eq!(restored.status, 303, "{}", restored.text());
+    a_missing_object_is_no_fault(&registry, &owner).await;
+
+    registry.sweep_after(2 * DAY).await;
+    registry.sweep_after(10 * DAY).await;
+    image.assert_has("wanted", &wanted).await;
+    let shown = owner.get(HISTORY).await.expect_ok(HISTORY).text();
+    assert!(shown.contains("forgotten") && !shown.contains("Restore the tag"));
+    let too_late = owner.submit(HISTORY, &[("restore", "forgotten")]).await;
+    assert_eq!(too_late.status, 404, "{}", too_late.text());
+    assert!(too_late.text().contains("more than a day ago"));
+    assert_explained(cluster).await;
+}
+
+/// As after the restore of a backup, which leaves out removed manifests.
+async fn a_missing_object_is_no_fault(registry: &Registry, owner: &Visitor) {
+    let (image, content) = (registry.admin.image("platform/web"), small_image(5));
+    let before = registry.objects();
+    image.push("lost", &content).await;
+    let manifest = format!("manifests/{}", content.digest());
+    assert_eq!(image.delete(&manifest).await.status, 202);
+    for object in registry.objects().difference(&before) {
+        let folder = registry.store().join("images").join(&object[30..]);
+        fs::remove_file(folder.join(object)).expect("the store is writable");
+    }
+    let page = "/packages/image:platform/web?tab=history";
+    let refused = owner.submit(page, &[("restore", "lost")]).await;
+    assert_eq!(refused.status, 404, "{}", refused.text());
+    assert!(refused.text().contains("push it again"));
+}
