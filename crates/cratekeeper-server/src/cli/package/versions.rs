@@ -116,7 +116,8 @@ pub(super) async fn remove(
     let reason = message.to_owned();
     let call = (Method::DELETE, json!(Removal { reason }));
     change(package, versions, call, "removed", api, output).await?;
-    if output == Output::Json || has_usable_versions(package, api).await? {
+    // The removal has succeeded, also if this token cannot read.
+    if output == Output::Json || has_versions_left(package, api).await.unwrap_or(true) {
         return Ok(());
     }
     note(format!(
@@ -125,7 +126,7 @@ pub(super) async fn remove(
     Ok(())
 }
 
-async fn has_usable_versions(package: &str, api: &Api) -> anyhow::Result<bool> {
+async fn has_versions_left(package: &str, api: &Api) -> anyhow::Result<bool> {
     let id = [("id", package.to_owned()), ("limit", "1000".to_owned())];
     let found = api.all(&["package"], &id, "versions").await?;
     let mut versions = rows(&found, "versions");
