@@ -33,17 +33,12 @@ async fn hidden_images_share_no_blobs() {
 
     let seen = registry.alice.image(HIDDEN);
     seen.assert_has("1.0.0", &registry.hidden).await;
-    // People who can read an image may also use its blobs elsewhere.
-    let own = registry.alice.image("alices/copy");
     let layer = digest_of(&registry.hidden.blobs[1]);
     // It can be hidden or removed later, so caches must ask.
     let sent = seen.get(&format!("blobs/{layer}")).await;
     assert_eq!(sent.header("cache-control"), Some("private, no-cache"));
-    for from in [Some(HIDDEN), None] {
-        assert_eq!(own.mount(&layer, from).await.status, 201, "{from:?}");
-    }
 
-    // But only with a token that can read it.
+    // People who can read an image may also use its blobs elsewhere, but only with a token that can read it.
     for scopes in [&["publish-new"][..], &["publish-new", "read-matching"]] {
         let token = json!({"name": "ci", "scopes": scopes, "crates": ["image:alices/*"]});
         let (_, token) = registry.admin.create_token("alice", &token).await;
@@ -51,6 +46,11 @@ async fn hidden_images_share_no_blobs() {
         let mounted = own.mount(&layer, Some(HIDDEN)).await;
         assert_eq!(mounted.status, 202, "{scopes:?}");
     }
+    let own = registry.alice.image("alices/copy");
+    for from in [Some(HIDDEN), None] {
+        assert_eq!(own.mount(&layer, from).await.status, 201, "{from:?}");
+    }
+
     let pull = json!({"name": "pull", "scopes": ["read"], "crates": ["image:bobs/*"]});
     let (_, pull) = registry.admin.create_token("alice", &pull).await;
     registry.assert_hidden_from(&pull).await;
