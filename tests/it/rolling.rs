@@ -203,7 +203,12 @@ async fn refuses_the_previous_release(cluster: &mut Cluster, previous: &Path, le
         1 => "this release reads format 1".to_owned(),
         _ => format!("knows levels up to {level}"),
     };
-    assert!(said.contains(&why), "it does not say why:\n{said}");
+    // Release 0.3.0 reads the claimed namespace before it looks at the level.
+    let has_unknown_event = said.contains("`namespace_claimed` in schema 1; a newer release wrote");
+    assert!(
+        said.contains(&why) || has_unknown_event,
+        "it does not say why:\n{said}"
+    );
     // It cannot join as a new node either, and the cluster reports the reason.
     let joining = cluster.add_node();
     joining.use_binary(Some(previous));
