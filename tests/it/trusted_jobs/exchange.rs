@@ -125,7 +125,7 @@ pub(crate) async fn reading_jobs_add_no_event(cluster: &Cluster, github: &Identi
     let published = job.publish(&package("1.1.0")).await;
     published.expect_ok("a version");
     for token in [&publishing, &reading] {
-        let revoked = revoke(cluster.admin_at(2).with_token(NO_TOKEN), token).await;
+        let revoked = revoke(&cluster.admin_at(2).with_token(NO_TOKEN), token).await;
         assert_eq!(revoked.status, 204, "{}", revoked.text());
         assert_reads(cluster, token, 401).await;
     }
