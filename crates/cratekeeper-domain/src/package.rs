@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::equal_versions::spellings;
+use crate::equal_versions::equal_in;
 use crate::limits::SNAPSHOT_BUILDS_MAX;
 use crate::rejection::{invalid, shown};
 use crate::{Checksum, Format, Login, Ownership, PackageEvent, PackageId, Recorded, Rejection};
@@ -113,13 +113,7 @@ impl Package {
     /// Returns the version that clients mean by this text, if it exists. There are several if an older release accepted equal ones; the exact one is
     /// then the first.
     pub fn equal_versions(&self, format: Format, version: &str) -> Vec<(&str, &PackageVersion)> {
-        let spellings = spellings(format, version);
-        let known = spellings
-            .iter()
-            .filter_map(|it| self.versions.get_key_value(it));
-        known
-            .map(|(version, known)| (version.as_str(), known))
-            .collect()
+        equal_in(&self.versions, format, version)
     }
 
     /// Finds a file that clients can get, and its version. Its name must be unique in the package.

@@ -49,13 +49,14 @@ fn publish(
     let created = create(id, caller, view)?;
     // A package that was just created has no versions.
     let package = view.package(id).filter(|_| created.is_none());
-    let equal = package.map(|package| package.equal_versions(id.format(), &upload.version));
-    let equal = equal.unwrap_or_default();
-    let known = equal.first().copied();
-    let name = known.map_or(&*upload.version, |(name, _)| name);
+    let mut equal = package.map_or_else(Vec::new, |package| {
+        package.equal_versions(id.format(), &upload.version)
+    });
+    let name = equal.first().map_or(&*upload.version, |&(name, _)| name);
+    let known = equal.first().map(|&(_, version)| version);
     if let Some(package) = package {
         may_publish(id, package, name, caller)?;
-        must_be_ours(id, caller, view)?;
+        must_be_ours(id, view)?;
     }
     // A gem has a file for each version, and clients find it by the exact one.
     if id.format() == Format::Gem && name != upload.version {
@@ -65,33 +66,29 @@ fn publish(
             upload.version,
         ));
     }
-    let upload = Upload {
+    let renamed = Upload {
         version: name.to_owned(),
         ..upload.clone()
     };
-    let known = known.map(|(_, version)| version);
-    let upload = with_build(upload, known, caller);
+    let upload = with_build(renamed, known, caller);
     let restored = restored(id, &upload.version, known, view);
-    let known = known.filter(|_| restored.is_none());
-    let equal = known.map_or(&[][..], |_| &equal[..]);
-    let files = new_files(id, &upload, equal)?;
+    if restored.is_some() {
+        // It begins again without files.
+        equal.clear();
+    }
+    let files = new_files(id, &upload, &equal)?;
     if let Some(package) = package {
         must_be_unique(id, &upload, &files, package)?;
     }
     let mut events = created.unwrap_or_default();
     if files.is_empty() {
-        match (package, tag) {
-            // A branch can move back.
-            (Some(_), Some(branch)) if id.format() == Format::Go => {
-                let named = tag_set(id, package, branch, Some(upload.version))?;
-                events.extend(named.into_iter().map(Event::from));
-            }
-            (Some(package), Some(tag)) => must_have_tag(id, package, &upload.version, tag)?,
-            _ => {}
+        if let (Some(package), Some(tag)) = (package, tag) {
+            let tagged = tag_again(id, package, upload.version, tag)?;
+            events.extend(tagged.into_iter().map(Event::from));
         }
         return Ok(events);
     }
-    if known.is_none() && package.is_some_and(|it| PACKAGE_VERSIONS_MAX <= it.available_versions())
+    if equal.is_empty() && package.is_some_and(|it| PACKAGE_VERSIONS_MAX <= it.available_versions())
     {
         return invalid(format!(
             "{} has {PACKAGE_VERSIONS_MAX} versions, which is the maximum; ask an administrator to remove old ones",
@@ -229,6 +226,21 @@ fn new_files(
     Ok(new)
 }
 
+/// Returns what the tag of a repeated publish changes.
+fn tag_again(
+    id: &PackageId,
+    package: &Package,
+    version: String,
+    tag: &str,
+) -> Decision<PackageEvent> {
+    // A branch can move back.
+    if id.format() == Format::Go {
+        return tag_set(id, Some(package), tag, Some(version));
+    }
+    must_have_tag(id, package, &version, tag)?;
+    Ok(Vec::new())
+}
+
 /// Rejects a repeated publish with a tag that does not name the version, because it would seem to set the tag. It never does: since the first publish,
 /// someone may have moved the tag on purpose.
 fn must_have_tag(
@@ -269,8 +281,8 @@ fn same_file<'a>(
         .flat_map(|(_, version)| version.files.values());
     let equal = known.filter(|it| distinct_part(format, &it.file.name).as_ref() == Some(&part));
     // Older releases accepted several. Each of them can be published again.
-    let equal = equal.min_by_key(|known| known.file.checksum != file.checksum);
-    equal.map(|known| &known.file)
+    let closest = equal.min_by_key(|known| known.file.checksum != file.checksum);
+    closest.map(|known| &known.file)
 }
 
 /// Returns whether clients cannot find a yanked version, even if they ask for exactly this one. So a repeated publish must not seem to succeed.
@@ -632,6 +644,7 @@ mod tests {
         assert_snapshot!(ask(&mut registry, "alice", kit("1.0", "Acme.Kit-1.0-py3-none-any.whl", "c")), @"Conflict: builds of version 1.0 could get Acme.Kit-1.0-py3-none-any.whl instead of acme_kit-1.0-py3-none-any.whl, which has different content; publish another version");
         for (version, file) in [
             ("1.0.0", "acme_kit-1.0.0-py3-none-any.whl"),
+            ("1.0", "acme_kit-1.0-py2.py3-none-any.whl"),
             ("1.0", "acme_kit-1.0.tar.gz"),
             ("1.0", "acme_kit-1.0.zip"),
         ] {
@@ -710,6 +723,7 @@ mod tests {
         let gem = |version| publish(GEM, version, &[(version, "a")]);
         ask(&mut registry, "alice", gem("1.0"));
         assert_snapshot!(ask(&mut registry, "alice", gem("1.0.0")), @"Conflict: version 1.0 of `acme_kit` exists, and for RubyGems it is equal to 1.0.0; publish another version");
+        assert!(ask(&mut registry, "alice", gem("1.00")).starts_with("Conflict"));
         assert_eq!(ask(&mut registry, "alice", gem("1.0")), "nothing to do");
         assert!(ask(&mut registry, "alice", gem("1.0.0-java")).contains("FilesPublished"));
         assert_snapshot!(ask(&mut registry, "alice", gem("1.0-jruby")), @"Conflict: version 1.0.0-java of `acme_kit` exists, and for RubyGems it is equal to 1.0-jruby; publish another version");
