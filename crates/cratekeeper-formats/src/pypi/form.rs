@@ -12,6 +12,8 @@ use crate::archive::{invalid, too_large};
 const FILE: &str = "content";
 /// Fields that are compared with the file. All others repeat what is in its metadata.
 const NEEDED: [&str; 3] = ["name", "version", "sha256_digest"];
+/// The field with signed statements about the file (PEP 740).
+const ATTESTATIONS: &str = "attestations";
 const HEADERS_END: &[u8] = b"\r\n\r\n";
 /// More than a part's headers and a needed field have.
 const TEXT_BYTES_MAX: usize = 16 * 1024;
@@ -26,6 +28,7 @@ pub struct Form {
     place: Place,
     fields: BTreeMap<&'static str, Vec<u8>>,
     file_name: Option<String>,
+    has_attestations: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +51,7 @@ pub struct Fields {
     pub name: Option<String>,
     pub version: Option<String>,
     pub checksum: Option<Checksum>,
+    pub has_attestations: bool,
 }
 
 impl Form {
@@ -68,6 +72,7 @@ impl Form {
             place: Place::BeforeFirstPart,
             fields: BTreeMap::new(),
             file_name: None,
+            has_attestations: false,
         })
     }
 
@@ -122,6 +127,7 @@ impl Form {
         });
         let disposition = disposition.unwrap_or_default();
         let name = parameter(disposition, "name").unwrap_or_default();
+        self.has_attestations |= name == ATTESTATIONS;
         self.place = if name == FILE {
             let sent = parameter(disposition, "filename").unwrap_or_default();
             // Some clients send the path.
@@ -179,6 +185,7 @@ impl Form {
             checksum: checksum
                 .map(|it| Checksum::parse(&it.to_ascii_lowercase()))
                 .transpose()?,
+            has_attestations: self.has_attestations,
         })
     }
 
@@ -299,6 +306,7 @@ mod tests {
                 name: Some("kit".to_owned()),
                 version: Some("1.0".to_owned()),
                 checksum: Some(digest),
+                has_attestations: false,
             };
             assert_eq!(fields, expected);
             assert_eq!(fields.check(digest), Ok(()));

@@ -55,6 +55,32 @@ async fn uploads_of_python_packages_are_validated() {
     let list = get(&alice, "/pypi/simple/", JSON).await;
     assert_eq!(list["projects"], json!([{"name": "acme-kit"}]));
     other_addresses_work(&alice, &kit).await;
+    attestations_are_not_dropped_silently(&alice, &kit).await;
+    other_tags_bring_no_other_code(&alice).await;
+}
+
+async fn attestations_are_not_dropped_silently(alice: &Client, kit: &Wheel) {
+    let plain = alice.publish_wheel(kit).await.expect_ok("the same file");
+    assert_eq!(plain.text(), "");
+    let form = upload_form(&[("attestations", "[{}]")], &kit.file_name(), &kit.bytes());
+    let attested = alice.publish_python_form(form).await;
+    let text = attested.expect_ok("a file with attestations").text();
+    assert!(text.contains("without its attestations"), "{text}");
+}
+
+/// Another release of a build tool, or another setting, writes other tags for the same systems.
+async fn other_tags_bring_no_other_code(alice: &Client) {
+    for (tags, status) in [
+        ("py3-none-any", 200),
+        ("py2.py3-none-any", 409),
+        ("py3-none-manylinux2014_x86_64", 200),
+        ("py3-none-manylinux_2_17_x86_64.manylinux2014_x86_64", 409),
+    ] {
+        let wheel = Wheel::new("acme-tags", "1.0").source(&format!("TAGS = '{tags}'"));
+        let form = upload_form(&[], &format!("acme_tags-1.0-{tags}.whl"), &wheel.bytes());
+        let answer = alice.publish_python_form(form).await;
+        assert_eq!(answer.status, status, "{tags}: {}", answer.text());
+    }
 }
 
 /// Publishes a wheel of `Acme.Kit`, and then another one with the same file name.
@@ -90,6 +116,9 @@ async fn other_addresses_work(alice: &Client, kit: &Wheel) {
             "{path}: {page}"
         );
     }
+    // Without the slash at the end, this link leads to `/pypi/acme-kit/`.
+    let list = alice.get("/pypi/simple").await.expect_ok("the list").text();
+    assert!(list.contains("href=\"acme-kit/\""), "{list}");
     for path in ["/simple/acme-kit/", "/Acme.Kit/"] {
         let page = get(alice, path, JSON).await;
         assert_eq!(page["name"], "acme-kit", "{path}");

@@ -19,6 +19,7 @@ use http::header::{ACCEPT, CONTENT_TYPE, VARY};
 use http::{HeaderMap, HeaderName, HeaderValue, Request};
 
 use super::documents::{document, file, list, small_file};
+use super::lookup::is_left_to_public;
 use super::request::PackageRequest;
 use super::upload::{admit, publish, receive};
 use crate::app::App;
@@ -47,16 +48,23 @@ pub(super) fn router() -> Router<Arc<App>> {
 }
 
 /// Publishes the file in a form. Answers when all ready nodes list it.
-async fn receive_upload(request: PackageRequest, body: Body) -> Result<(), ApiError> {
+async fn receive_upload(request: PackageRequest, body: Body) -> Result<&'static str, ApiError> {
     admit(&request, None).await?;
     let mut form = Form::new(text_of(&request.headers, CONTENT_TYPE))?;
     let received = receive(&request, body, |piece| Ok(form.feed(piece)?.into())).await?;
     let fields = form.finish()?;
     fields.check(received.checksum())?;
+    // uv sends the attestations that it finds without being asked, so a refusal would stop releases.
+    let warning = if fields.has_attestations {
+        "The file is published without its attestations, because this registry does not store them.\n"
+    } else {
+        ""
+    };
     publish(&request, received, None, move |file, _| {
         upload(&fields, file)
     })
-    .await
+    .await?;
+    Ok(warning)
 }
 
 /// Answers an upload to another address of the registry.
