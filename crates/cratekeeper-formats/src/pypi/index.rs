@@ -145,25 +145,19 @@ fn project<'a>(listed: &Listed<'a>, links: Links) -> Project<'a> {
         let files = files.filter(|file| !file.file.name.ends_with(METADATA_ENDING));
         files.map(|file| {
             let first = replaced.get(&*file.file.name).copied();
-            (
-                first.is_some(),
-                describe(listed, version, file, first, folder),
-            )
+            describe(listed, version, file, first, folder)
         })
     });
-    let mut files: Vec<_> = files.collect();
-    // uv gets the first one if a build wants exactly this version.
-    files.sort_by_key(|(is_replaced, _)| *is_replaced);
     Project {
         meta: META,
         name: listed.id.name(),
-        files: files.into_iter().map(|(_, file)| file).collect(),
+        files: files.collect(),
         versions: versions.iter().map(|(_, text, _)| *text).collect(),
     }
 }
 
 /// Returns the files that are the same to clients as one that was published earlier, by name, with the name of the earlier one. Older releases accepted
-/// them. New builds must not get them, but builds with a lock file still do.
+/// them. They are listed as yanked, because pip and Poetry need the index even for a file in a lock file.
 fn replaced<'a>(versions: &Versions<'a>) -> BTreeMap<&'a str, &'a str> {
     let mut first = BTreeMap::new();
     let mut replaced = BTreeMap::new();
@@ -220,7 +214,7 @@ fn describe<'a>(
             (Mark::Yanked, _) if version.message.is_empty() => Yanked::Is(true),
             (Mark::Yanked, _) => Yanked::Because(Cow::Borrowed(&version.message)),
             (_, Some(first)) => {
-                Yanked::Because(format!("new builds get {first}, which was published first").into())
+                Yanked::Because(format!("replaces {first}, which was published first").into())
             }
             (Mark::Usable | Mark::Removed, None) => Yanked::Is(false),
         },
@@ -380,12 +374,12 @@ mod tests {
         let files = json["files"].as_array().unwrap().iter();
         let files = files.map(|file| format!("{} {}", file["filename"], file["yanked"]));
         assert_snapshot!(files.collect::<Vec<_>>().join("\n"), @r#"
+        "Kit-1.0-py3-none-any.whl" "replaces kit-1.0.0-py3-none-any.whl, which was published first"
         "kit-1.0.0-py3-none-any.whl" false
         "kit-1.0.zip" false
         "kit-1.0-cp312-cp312-win32.whl" false
+        "kit-1.0.tar.gz" "replaces kit-1.0.zip, which was published first"
         "kit-1.1-py3-none-any.whl" false
-        "Kit-1.0-py3-none-any.whl" "new builds get kit-1.0.0-py3-none-any.whl, which was published first"
-        "kit-1.0.tar.gz" "new builds get kit-1.0.zip, which was published first"
         "#);
     }
 
