@@ -119,6 +119,24 @@ async fn bundler_and_gem_install_from_here() {
     gem_changes_owners_and_keeps_the_token(&registry, &alice).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn pushes_of_gems_are_refused_with_a_reason() {
+    let Some(registry) = Registry::start("refused_gems", "public").await else {
+        return;
+    };
+    let alice = registry.user("alice");
+    let publisher = alice.with("GEM_HOST_API_KEY", &registry.token);
+    registry.push(&publisher, "acme_kit", "1.1.rc1", "").await;
+    let respelled = "cd new; sed -i 's/1.1.rc1/1.01.rc.1/' gem.gemspec; gem build gem.gemspec --output new.gem; gem push --host $URL new.gem";
+    let reason = "version 1.1.rc1 of `acme_kit` exists, and for RubyGems it is equal to 1.01.rc.1";
+    publisher.refused(respelled, &[reason]).await;
+    // As `gem push --attestation` of new releases sends it.
+    let attested = "curl --fail-with-body --header \"authorization: $GEM_HOST_API_KEY\" --form gem=@new/new.gem --form attestations=[] $URL/api/v1/gems";
+    publisher
+        .refused(attested, &["without `--attestation`"])
+        .await;
+}
+
 async fn remote_descriptions_are_complete(registry: &Registry) {
     let user = registry.user("reader");
     let remote = "--remote --clear-sources --source $URL acme-kit";
@@ -196,9 +214,9 @@ async fn gem_changes_owners_and_keeps_the_token(registry: &Registry, alice: &Pac
     let owner = "gem owner --host $URL acme_dep";
     alice.ok(owner).await.says(&["- alice"]);
     let added = alice.ok(&format!("{owner} --add bob")).await;
-    added.says(&["bob now owns the gem acme_dep", "- alice", "- bob"]);
+    added.says(&["bob now owns the gem `acme_dep`", "- alice", "- bob"]);
     let removed = alice.ok(&format!("{owner} --remove bob")).await;
-    removed.says(&["bob no longer owns the gem acme_dep"]);
+    removed.says(&["bob no longer owns the gem `acme_dep`"]);
     assert!(!removed.stdout.contains("- bob"), "{}", removed.stdout);
     alice.refused(&format!("{owner} --add carla"), &[]).await;
 }

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use super::lists::{is_prerelease, split};
 use super::specification::Facts;
 use crate::package::Listed;
 
@@ -35,7 +36,7 @@ pub fn info(gem: &Listed<'_>) -> Vec<u8> {
 /// Returns all usable versions as JSON, the newest first. Programs that update dependencies read there when a version was published.
 pub fn versions(gem: &Listed<'_>) -> Vec<u8> {
     let describe = |(version, file): (&str, &PublishedFile)| {
-        let (number, platform) = version.split_once('-').unwrap_or((version, "ruby"));
+        let (number, platform) = split(version);
         let facts = facts_of(gem, file);
         let any = |versions: Vec<String>| match versions.as_slice() {
             [] => ">= 0".to_owned(),
@@ -44,7 +45,7 @@ pub fn versions(gem: &Listed<'_>) -> Vec<u8> {
         json!({
             "number": number,
             "platform": platform,
-            "prerelease": number.contains(|c: char| c.is_ascii_alphabetic()),
+            "prerelease": is_prerelease(number),
             "created_at": utc_seconds(file.published_at_ms),
             "sha": file.file.checksum.to_string(),
             "ruby_version": any(facts.ruby),

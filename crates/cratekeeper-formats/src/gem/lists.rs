@@ -52,7 +52,7 @@ pub(super) fn split(version: &str) -> (&str, &str) {
     version.split_once('-').unwrap_or((version, "ruby"))
 }
 
-fn is_prerelease(version: &str) -> bool {
+pub(super) fn is_prerelease(version: &str) -> bool {
     version.contains(|c: char| c.is_ascii_alphabetic())
 }
 

@@ -191,7 +191,10 @@ mod tests {
         let mut unpacked = Vec::new();
         let mut reader = flate2::read::ZlibDecoder::new(&packed[..]);
         reader.read_to_end(&mut unpacked).unwrap();
-        assert!(unpacked.starts_with(b"\x04\x08u:\x17Gem::Specification\x01"));
+        let start = b"\x04\x08u:\x17Gem::Specification";
+        let content = unpacked.strip_prefix(start).unwrap();
+        // Its length needs two bytes, which follow their count.
+        assert_eq!(content[..3], number(content.len() - 3));
         for part in [
             &b"\"\x0dacme_kit"[..],
             b"\"\x0a1.0.0",

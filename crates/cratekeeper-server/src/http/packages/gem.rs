@@ -14,7 +14,7 @@ use cratekeeper_domain::{
 };
 use cratekeeper_formats::gem;
 use cratekeeper_formats::package::Listed;
-use http::header::IF_NONE_MATCH;
+use http::header::{CONTENT_TYPE, IF_NONE_MATCH};
 
 use super::documents::{Document, answer, document, file, find_file, packages, rendered};
 use super::lookup::{catch_up, package, read_access};
@@ -217,25 +217,25 @@ async fn specification(
     let stem = name.strip_suffix(".gemspec.rz").ok_or_else(nothing)?;
     let (id, version) = find(&request, stem).await?;
     let gem = package(&request.app, &request.reader()?, &id)?;
-    let file = gem
-        .available(&version)
-        .and_then(|it| it.files.values().next());
-    let file = file.ok_or_else(nothing)?;
+    let available = gem.available(&version).ok_or_else(nothing)?;
+    let file = available.files.values().next().ok_or_else(nothing)?;
     let before = file.sequence.saturating_sub(1);
     let published = request.app.cluster.events(before, 1)?;
-    let upload = published.first().and_then(|it| match &it.event {
-        Event::Package(PackageEvent::FilesPublished { upload }) => Some(upload),
-        _ => None,
-    });
+    let Some(Event::Package(PackageEvent::FilesPublished { upload })) =
+        published.first().map(|it| &it.event)
+    else {
+        let fault = format!("event {} published no files", file.sequence);
+        return Err(ApiError::broken("cannot describe the gem", fault));
+    };
     let time = rfc3339(file.published_at_ms);
-    let bytes = gem::specification(&gem::Published {
+    let described = gem::specification(&gem::Published {
         name: id.name(),
         version: &version,
         day: time.split('T').next().unwrap_or_default(),
-        summary: upload.map_or("", |upload| &upload.description),
-        facts: upload.map_or(&[], |upload| &upload.facts[..]),
+        summary: &upload.description,
+        facts: &upload.facts,
     });
-    let bytes = bytes.map_err(|it| ApiError::broken("cannot describe the gem", it))?;
+    let bytes = described.map_err(|it| ApiError::broken("cannot describe the gem", it))?;
     let access = read_access(&request.app, &id);
     Ok(answer(&request, access, BINARY, with_checksum(bytes)))
 }
@@ -263,6 +263,13 @@ async fn log_in(request: PackageRequest) -> Result<String, ApiError> {
 
 async fn push(request: PackageRequest, body: Body) -> Result<&'static str, ApiError> {
     upload::admit(&request, None).await?;
+    // `gem push` sends a form only together with attestations.
+    let content_type = request.headers.get(CONTENT_TYPE);
+    if content_type.is_some_and(|it| it.as_bytes().starts_with(b"multipart/form-data")) {
+        return Err(ApiError::invalid(
+            "this registry does not store attestations; run `gem push` without `--attestation`",
+        ));
+    }
     let gem = upload::receive(&request, body, |piece| Ok(piece.into())).await?;
     upload::publish(&request, gem, None, |gem, bytes| gem::read(gem, bytes)).await?;
     Ok("The gem is published.")
