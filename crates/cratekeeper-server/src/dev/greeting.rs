@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
+use cratekeeper_domain::Format;
+
 use super::directory::{Directory, NodeEntry};
-use crate::app::HttpSettings;
+use crate::app::{HttpSettings, PackageSettings};
 use crate::shell::quoted;
 
 pub(super) fn text(
@@ -22,7 +24,7 @@ pub(super) fn text(
         r#"Cratekeeper is ready. Open it in a browser: {public_url}
 To sign in there, paste the token from {token}
 Its data is in {data}. Press Ctrl-C to stop it. Start it with the same --data-dir to continue.
-{nodes}
+{nodes}{fallbacks}
 Try it in another terminal:
 
     export CARGO_REGISTRIES_{variable}_INDEX=sparse+{public_url}/index/
@@ -44,8 +46,27 @@ To administer it:
     cratekeeper cluster status
 "#,
         nodes = nodes(entries, balanced),
+        fallbacks = missing_fallbacks(&settings.packages),
         path = path_line()
     )
+}
+
+/// Names the options without which clients that ask only this registry find no public packages. They do not show why.
+fn missing_fallbacks(packages: &PackageSettings) -> String {
+    let fallbacks = [
+        (Format::Pypi, &packages.pypi_fallback),
+        (Format::Maven, &packages.maven_fallback),
+    ];
+    let missing = fallbacks
+        .into_iter()
+        .filter(|(format, url)| url.is_none() && packages.formats.contains(format));
+    let lines = missing.map(|(format, _)| {
+        let (noun, name) = (format.noun(), format.as_str());
+        format!(
+            "To get public {noun}s through it, start it with --set packages.{name}_fallback=URL\n"
+        )
+    });
+    lines.collect()
 }
 
 /// Returns a line that adds this program to `PATH`, unless the shell already finds it.
