@@ -65,6 +65,13 @@ fn public_index_on_page() -> String {
     command.expect("brackets").0.to_owned()
 }
 
+/// Returns the commands on the same page that store a token for a registry at `localhost`.
+fn login_on_page() -> String {
+    let blocks = blocks_on_page("the tests of real clients run this with a closed registry");
+    assert_eq!(blocks.len(), 1, "the token is stored once");
+    blocks.concat().replace("crates.example.com", "localhost")
+}
+
 /// Returns the blocks of the page that have this reason why its own test does not run them.
 fn blocks_on_page(reason: &str) -> Vec<String> {
     let pages = pages();

@@ -6,7 +6,9 @@ use cratekeeper_tests::{Client, ClientNetwork, Cluster, PackageUser, PythonIndex
 use reqwest::Method;
 use serde_json::json;
 
-use super::{commands_on_page, public_index_on_page, publisher, python_user, serving_python};
+use super::{
+    commands_on_page, login_on_page, public_index_on_page, publisher, python_user, serving_python,
+};
 
 const CLIENTS: [&str; 3] = ["uv", "twine", "pip"];
 const TWINE: &str = "twine upload --non-interactive --disable-progress-bar --repository-url $URL/pypi/ -u alice -p $TOKEN";
@@ -128,12 +130,20 @@ async fn private_names_win_over_public_ones() {
     if let Some(network) = network {
         let network = network.with(&cluster.public_url).with(&public.url());
         let user = python_user(&network, "alice", &cluster, &alice);
+        // This name differs from that of the public index, which would get the token otherwise.
+        let url = cluster.public_url.replace("127.0.0.1", "localhost");
+        let index = format!("{url}/pypi/simple/");
+        let logged_in = python_user(&network, "netrc", &cluster, &alice)
+            .with("INDEX", &index)
+            .with("UV_DEFAULT_INDEX", &index);
+        logged_in.ok(&login_on_page()).await;
         let installed = ["acme_kit-1.0.dist-info", "public_lib-99.0.dist-info"];
         for install in [
             "pip install --quiet --no-cache-dir --index-url $INDEX --target pip acme-kit; ls pip",
             "uv pip install --quiet --no-cache --target uv acme-kit; ls uv",
         ] {
             user.ok(install).await.says(&installed);
+            logged_in.ok(install).await.says(&installed);
         }
     }
     a_node_without_a_majority_does_not_redirect(&mut cluster, &alice).await;
