@@ -19,9 +19,10 @@ const COMMANDS: [(&str, &str, &str); 5] = [
         "gem install acme_kit --clear-sources --source $URL/gems/",
         "This registry does not serve gems. An administrator can add `gem` to `packages.formats`.",
     ),
+    // Old releases of skopeo and Podman show only the status of their first request.
     (
-        "skopeo",
-        "skopeo inspect --tls-verify=false docker://${URL#http://}/acme/api",
+        "crane",
+        "crane ls --insecure ${URL#http://}/acme/api",
         "This registry does not serve container images. An administrator can add `image` to `packages.formats`.",
     ),
     (
