@@ -40,6 +40,8 @@ const NEW_WITHIN_MS: u64 = 7 * DAY_MS;
 /// A signal reaches all processes within this time.
 const SIGNALED_WITHIN: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
+/// How often the worker looks through all crates. The search sorts by the date of versions, so imported ones can be on any page.
+const LOOK_THROUGH_INTERVAL: Duration = Duration::from_secs(15 * 60);
 /// Pause after an error that may pass.
 const RETRY_AFTER_MS: u64 = 15 * 60 * 1000;
 /// How often the worker tries to download the dependencies of a version.
@@ -57,6 +59,7 @@ struct Worker<'a> {
     /// Changes before this time are in the queue, or done.
     since_ms: u64,
     asked_for_changes: Option<Instant>,
+    looked_through: Instant,
     /// True after an error that may pass. Only the first one is printed.
     is_waiting: bool,
     /// True after a version that cannot have documentation here. Only the first one is printed.
@@ -97,6 +100,7 @@ async fn follow(api: &Api, global: &Global, is_confined: bool) -> anyhow::Result
         queue: Queue::default(),
         since_ms: 0,
         asked_for_changes: None,
+        looked_through: Instant::now(),
         is_waiting: false,
         has_skipped: false,
     };
@@ -164,6 +168,10 @@ impl Worker<'_> {
     }
 
     async fn find_changes(&mut self) -> anyhow::Result<()> {
+        if self.looked_through.elapsed() >= LOOK_THROUGH_INTERVAL {
+            self.looked_through = Instant::now();
+            self.since_ms = 0;
+        }
         for (name, changed_ms) in self.changed().await? {
             let certain_ms = changed_ms.saturating_sub(APPLIED_WITHIN_MS);
             self.since_ms = self.since_ms.max(certain_ms);
@@ -172,7 +180,7 @@ impl Worker<'_> {
         Ok(())
     }
 
-    /// Returns the names of crates that have changed, and when. The last change comes first.
+    /// Returns the names of crates, and when they have changed. Stops after the first page with an old change.
     async fn changed(&self) -> anyhow::Result<Vec<(String, u64)>> {
         let mut changed = Vec::new();
         for page in 1..=CRATES_MAX / CRATES_PER_PAGE {
@@ -183,12 +191,10 @@ impl Worker<'_> {
             ];
             let found = patient(async || self.api.get_with(&["crates"], &query).await).await?;
             let found: SearchResults = parse(&found)?;
-            let is_last = found.crates.len() < CRATES_PER_PAGE;
+            let mut is_last = found.crates.len() < CRATES_PER_PAGE;
             for krate in found.crates {
                 let changed_ms = unix_ms(&krate.updated_at)?;
-                if changed_ms < self.since_ms {
-                    return Ok(changed);
-                }
+                is_last |= changed_ms < self.since_ms;
                 changed.push((krate.name, changed_ms));
             }
             if is_last {
