@@ -225,8 +225,15 @@ fn refuse_unknown_keys(merged: &Value) -> anyhow::Result<()> {
         let origin = origin(value).unwrap_or("--set");
         let origin = format!(" in {origin}");
         if let Some((section, right, last)) = in_wrong_section(&key, value, &known) {
+            let advice = if section == right {
+                format!(" already. Set it there in a single line, as \"{last} = …\".")
+            } else {
+                format!(
+                    ", so it belongs to that section. Write it in a section [{right}], without \"{right}.\"."
+                )
+            };
             complaints.push(format!(
-                "\"{right}.{last}\"{origin} is below [{section}], so it belongs to that section. Write it in a section [{right}], without \"{right}.\"."
+                "\"{right}.{last}\"{origin} is below [{section}]{advice}"
             ));
             continue;
         }
@@ -555,6 +562,8 @@ mod tests {
         "packages.formats" in FILE is below [webhook.chat], so it belongs to that section. Write it in a section [packages], without "packages.".
         "upstream.crates-io.index" in FILE is below [webhook.chat], so it belongs to that section. Write it in a section [upstream.crates-io], without "upstream.crates-io.".
         "#);
+        let after_init = "[packages]\nformats = []\npackages.formats = [\"npm\"]";
+        insta::assert_snapshot!(refused(after_init, &[], &[]), @r#""packages.formats" in FILE is below [packages] already. Set it there in a single line, as "formats = …"."#);
         let twice = "[packages]\nformats = [\"npm\"]\nformats = [\"pypi\"]";
         insta::assert_snapshot!(refused(twice, &[], &[]), @r#"cannot read the configuration: line 3 (`formats`) of FILE is not valid TOML: duplicate key. Keep one of these lines. A list can have several values, such as `formats = ["npm", "pypi"]`"#);
         insta::assert_snapshot!(refused("[packages]\nformats = []\n[packages]\nformats = []", &[], &[]), @"cannot read the configuration: line 3 of FILE is not valid TOML: duplicate key. The file has this section already. Move the lines below this one there");

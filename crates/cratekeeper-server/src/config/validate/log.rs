@@ -53,8 +53,8 @@ fn in_our_words(directives: &str) -> String {
 /// turn off everything.
 fn sets_a_level(directives: &str) -> bool {
     let names_modules = |it: &str| it.contains(['=', '[']) || it.starts_with("cratekeeper");
-    let mut directives = directives.split(',');
-    directives.any(|it| is_level(it) || names_modules(it))
+    let mut written = directives.split(',').filter(|it| !it.is_empty());
+    directives.is_empty() || written.any(|it| is_level(it) || names_modules(it))
 }
 
 fn is_level(word: &str) -> bool {
@@ -90,6 +90,6 @@ mod tests {
             assert_eq!(level(text).as_deref(), Ok(expected), "{text}");
         }
         insta::assert_snapshot!(level("loud").expect_err("it is no level"), @r#"invalid log level "loud": expected "error", "warn", "info", "debug", "trace", or directives such as "info,cratekeeper_cluster=debug". Correct log.level."#);
-        assert!(level("loud,verbose").is_err());
+        assert!(level("loud,verbose").is_err() && level("loud,").is_err());
     }
 }
