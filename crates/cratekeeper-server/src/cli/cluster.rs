@@ -19,7 +19,10 @@ pub(super) enum ClusterCommand {
     /// Show whether the cluster is healthy and what to do if it is not, its members, and how up to date each member is.
     Status,
     /// Add the node at this peer address (`host:port`). It must be running with an empty data directory.
-    Join { address: String },
+    Join {
+        /// Peer address of the node, such as `node-2.example.com:8081`.
+        address: String,
+    },
     /// Remove a node permanently. Its ID is never used again.
     Remove {
         /// ID or name, as `cratekeeper cluster status` shows them. A number is always an ID.
