@@ -157,6 +157,11 @@ mod tests {
         alice limited the readers of secret-* to bob
         alice hid secret-* from everyone except owners
         alice removed the reading limit of secret-*
+        alice gave new packages named secret-* to the team platform
+        alice let everyone who may publish create packages named secret-*
+        alice left the names secret-* to a public registry
+        alice released the namespace secret-*
+        alice required namespaces for new packages
         ");
     }
 
