@@ -56,7 +56,7 @@ pub(super) fn session_of(job: &VerifiedToken, trust: &TrustId) -> SessionId {
     SessionId::of(job.issued_at_s * 1000, &hash)
 }
 
-/// Begins the session of the first job of a pipeline, which pins the IDs of its repository. Otherwise, whoever gets the name of the repository later
+/// Begins the session of the first job of a pipeline, which pins the IDs of its repository. Otherwise, the next owner of its name
 /// could use a pipeline that only reads.
 pub(crate) async fn pin_ids(app: &App, job: &VerifiedToken) -> Result<(), ApiError> {
     let access = app.cluster.access();
