@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 
-use crate::feature_level::{check_images_level, check_names_level, check_packages_level};
+use crate::feature_level::{check_images_level, check_packages_level, check_unscoped_level};
 use crate::name::canonicalize;
 use crate::package_name;
 use crate::rejection::{invalid, shown};
@@ -229,7 +229,7 @@ impl PackageId {
     }
 
     /// Rejects the ID while the cluster is at a level at which nodes may not know such packages.
-    pub(crate) fn check_level(&self, level: u32) -> Result<(), Rejection> {
+    pub fn check_level(&self, level: u32) -> Result<(), Rejection> {
         check_name_level(self.format(), self.name(), level)
     }
 
@@ -242,7 +242,7 @@ impl PackageId {
 /// Checks the level for a name or pattern of a format.
 pub(crate) fn check_name_level(format: Format, name: &str, level: u32) -> Result<(), Rejection> {
     if format == Format::Npm && !name.starts_with(['@', '*']) {
-        return check_names_level(level);
+        return check_unscoped_level(level);
     }
     format.check_level(level)
 }

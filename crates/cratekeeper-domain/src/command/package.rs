@@ -43,7 +43,7 @@ impl PackageCommand {
             PackageChange::Publish { upload, .. } if upload.build == UNNAMED_BUILD => {
                 check_unnamed_builds_level(level)
             }
-            _ => self.package.format().check_level(level),
+            _ => self.package.check_level(level),
         }
     }
 }

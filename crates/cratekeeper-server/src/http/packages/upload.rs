@@ -60,8 +60,7 @@ pub(crate) async fn admit<'a>(
         // The leader compares the patterns of the token with the package in the file.
         return Ok(caller);
     };
-    id.format()
-        .check_level(request.app.cluster.feature_level()?)?;
+    id.check_level(request.app.cluster.feature_level()?)?;
     let known = visible(&request.app, &request.app.visibility(Some(caller)), id)?;
     let nothing = Upload {
         version: known
@@ -218,8 +217,7 @@ pub(crate) async fn publish(
     })
     .await?;
     let id = validated.package.clone();
-    id.format()
-        .check_level(request.app.cluster.feature_level()?)?;
+    id.check_level(request.app.cluster.feature_level()?)?;
     let main = PackageFile {
         name: validated.file_name.clone(),
         checksum: file.checksum,
