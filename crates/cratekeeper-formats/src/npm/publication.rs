@@ -20,6 +20,8 @@ pub struct Publication {
     pub version: String,
     /// The tag that will name this version.
     pub tag: Option<String>,
+    /// Whether the client has also sent a signed statement about the origin of the tarball, which the registry does not keep.
+    pub has_provenance: bool,
     manifest: Manifest,
     dist: Dist,
 }
@@ -36,6 +38,7 @@ impl Publication {
         package: &PackageId,
         versions: BTreeMap<String, Box<RawValue>>,
         tags: BTreeMap<String, String>,
+        has_provenance: bool,
     ) -> Result<Publication, Rejection> {
         let mut versions = versions.into_iter();
         let (Some((version, manifest)), None) = (versions.next(), versions.next()) else {
@@ -51,6 +54,7 @@ impl Publication {
             package: package.clone(),
             version: clean_version(&version)?,
             tag,
+            has_provenance,
             dist: manifest.parsed("dist").unwrap_or_default(),
             manifest,
         })

@@ -69,7 +69,9 @@ impl Request {
             Some(files) if files.keys().any(|name| name.ends_with(".tgz")) => {
                 let tags = document.tags.unwrap_or_default();
                 let versions = document.versions.unwrap_or_default();
-                Publication::new(package, versions, tags).map(|it| Request::Publish(Box::new(it)))
+                let has_provenance = files.keys().any(|name| name.ends_with(".sigstore"));
+                let publication = Publication::new(package, versions, tags, has_provenance)?;
+                Ok(Request::Publish(Box::new(publication)))
             }
             Some(files) if !files.is_empty() => invalid("the request has no tarball"),
             _ => Change::new(document).map(Request::Change),

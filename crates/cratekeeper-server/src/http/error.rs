@@ -25,7 +25,8 @@ use crate::mirror::{FailureKind, MirrorFailure};
 
 /// One of the few headers that cargo prints when a request failed.
 const X_CACHE: HeaderName = HeaderName::from_static("x-cache");
-const NPM_NOTICE: HeaderName = HeaderName::from_static("npm-notice");
+/// npm prints this header of any answer.
+pub(crate) const NPM_NOTICE: HeaderName = HeaderName::from_static("npm-notice");
 
 /// The reason why a request failed.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! Single requests of npm's clients and of update bots: one version, other addresses of the registry, scopes of tokens, and errors.
 
-use cratekeeper_tests::{Answer, Client, Cluster, NpmPackage, PUBLISHER_SCOPES};
+use cratekeeper_tests::{Answer, Client, Cluster, NpmPackage, PUBLISHER_SCOPES, Setup};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -23,9 +23,29 @@ async fn requests_for_npm_packages_get_exact_answers() {
     clients_find_tarballs_where_they_have_asked(&cluster, &alice).await;
     a_repeated_publish_sets_no_tag_silently(&alice).await;
     warnings_need_only_the_right_to_yank(&cluster, &alice).await;
+    the_search_shows_what_clients_install(&alice).await;
+    provenance_is_not_dropped_silently(&alice).await;
+    packages_can_export_thousands_of_files(&alice).await;
     mistakes_in_settings_are_explained(&cluster, &alice).await;
     names_without_a_scope_need_a_claim(&cluster).await;
     packages_without_versions_are_explained(&alice).await;
+}
+
+/// Nodes of 0.3.0 would stop at the first event about such a package.
+#[tokio::test(flavor = "multi_thread")]
+async fn npm_names_without_a_scope_wait_for_older_nodes() {
+    let setup = Setup::nodes(1).set("cluster.feature_level_max", 11);
+    // With this setting for the whole cluster, its start would claim a namespace.
+    let serve = |cluster: &mut Cluster| cluster.nodes[0].set("packages.formats", vec!["npm"]);
+    let cluster = setup.start_with("npm_older_nodes", serve).await;
+    let admin = cluster.admin();
+    let refused = admin
+        .publish_npm(&NpmPackage::new("acme-ui", "1.0.0"))
+        .await;
+    let reason = "npm packages without a scope need feature level 12";
+    assert!(refused.text().contains(reason), "{}", refused.text());
+    let scoped = NpmPackage::new("@acme/ui", "1.0.0");
+    admin.publish_npm(&scoped).await.expect_ok("a scope");
 }
 
 async fn versions_and_tags_have_addresses(alice: &Client) {
@@ -90,6 +110,43 @@ async fn warnings_need_only_the_right_to_yank(cluster: &Cluster, alice: &Client)
     let next = NpmPackage::new("@acme/ui", "2.0.0");
     let refused = yanker.publish_npm(&next).await;
     assert_refused(&refused, 403, "does not have the scope `publish-update`");
+
+    let reading = json!({"name": "reads", "scopes": ["read"], "crates": ["npm:@acme/*"]});
+    let (_, secret) = admin.create_token("alice", &reading).await;
+    let reader = admin.with_token(&secret);
+    let (body, headers) = (document.to_string(), [("npm-command", "deprecate")]);
+    let warning = reader.try_send(Method::PUT, UI, Some(body.into()), &headers);
+    let answer = warning.await.expect("an answer");
+    assert_refused(&answer, 403, "does not have the scope `yank`");
+}
+
+async fn the_search_shows_what_clients_install(alice: &Client) {
+    for (version, tag) in [("1.0.0", "latest"), ("2.0.0-rc.1", "next")] {
+        let mut publish = NpmPackage::new("@acme/charts", version).request();
+        publish["dist-tags"] = json!({tag: version});
+        let published = alice.put_json("/npm/@acme%2fcharts", &publish).await;
+        published.expect_ok(version);
+    }
+    let found = alice.get("/npm/-/v1/search?text=charts").await;
+    let results = found.expect_ok("a search").json();
+    assert_eq!(results["objects"][0]["package"]["version"], "1.0.0");
+}
+
+async fn provenance_is_not_dropped_silently(alice: &Client) {
+    let path = "/npm/@acme%2fsigned";
+    let mut publish = NpmPackage::new("@acme/signed", "1.0.0").request();
+    let plain = alice.put_json(path, &publish).await.expect_ok("a publish");
+    assert_eq!(plain.header("npm-notice"), None);
+    publish["_attachments"]["@acme/signed-1.0.0.sigstore"] = json!({"data": "{}"});
+    let signed = alice.put_json(path, &publish).await.expect_ok("a publish");
+    let notice = signed.header("npm-notice").unwrap_or_default();
+    assert!(notice.contains("without its provenance"), "{notice}");
+}
+
+async fn packages_can_export_thousands_of_files(alice: &Client) {
+    let icons = (0..20_000).map(|icon| (format!("./icons/{icon}"), format!("./{icon}.js")));
+    let package = NpmPackage::new("@acme/icons", "1.0.0").field("exports", Value::from_iter(icons));
+    alice.publish_npm(&package).await.expect_ok("many exports");
 }
 
 async fn mistakes_in_settings_are_explained(cluster: &Cluster, alice: &Client) {

@@ -2,7 +2,7 @@
 //! names the position that the client has read.
 
 use axum::body::Body;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use cratekeeper_domain::limits::{MARKS_PER_REQUEST_MAX, NPM_DOCUMENT_BYTES_MAX};
 use cratekeeper_domain::{
     Package, PackageChange, PackageId, Rejection, RejectionKind, Scope, VersionMark,
@@ -13,11 +13,13 @@ use cratekeeper_formats::npm::request::{self, Change, Request};
 
 use super::done;
 use crate::blocking::spawn_blocking;
-use crate::http::error::ApiError;
+use crate::http::error::{ApiError, NPM_NOTICE};
 use crate::http::packages::lookup::{catch_up, package, visible};
 use crate::http::packages::request::PackageRequest;
 use crate::http::packages::upload::{admit, publish, receive};
 use crate::http::request::body::{read_json, read_up_to};
+
+const PROVENANCE_DROPPED: &str = "The registry has published the package without its provenance statement, because it does not store those. Turn off `provenance`.";
 
 /// Publishes a version, or changes warnings about versions.
 pub(super) async fn publish_or_warn(
@@ -25,11 +27,7 @@ pub(super) async fn publish_or_warn(
     id: &PackageId,
     body: Body,
 ) -> Result<Response, ApiError> {
-    let refused = match admit(request, Some(id)).await {
-        // Warnings need another right than a publish, and not all clients say in advance what they send.
-        Err(refused) if request.caller()?.require(Scope::Yank, Some(id)).is_ok() => Some(refused),
-        admitted => admitted.map(|_| None)?,
-    };
+    let refused = refusal_of_tarball(request, id).await?;
     let (mut parser, mut publishes) = (PublishBody::default(), false);
     let receiving = receive(request, body, |piece| {
         let tarball = parser.feed(piece)?;
@@ -50,16 +48,37 @@ pub(super) async fn publish_or_warn(
         Request::Publish(publication) => {
             publication.must_match(&received.hashes)?;
             let tag = publication.tag.clone();
+            let notice = publication
+                .has_provenance
+                .then_some([(NPM_NOTICE, PROVENANCE_DROPPED)]);
             publish(request, received, tag, move |file, bytes| {
                 publication.validate(file, bytes)
             })
             .await?;
-            Ok(done())
+            Ok((notice, done()).into_response())
         }
         Request::Change(change) => {
             let seen = change.seen()?;
             mark(request, id, seen, |package| change.warnings(id, package)).await
         }
+    }
+}
+
+/// Returns why the caller may not publish, if it may still change warnings. These need another right, and not all clients say in advance what they
+/// send. Fails if the caller may do neither.
+async fn refusal_of_tarball(
+    request: &PackageRequest,
+    id: &PackageId,
+) -> Result<Option<ApiError>, ApiError> {
+    let Err(refused) = admit(request, Some(id)).await else {
+        return Ok(None);
+    };
+    let command = request.headers.get("npm-command");
+    let warns = command.is_some_and(|command| command.as_bytes().ends_with(b"deprecate"));
+    match request.caller()?.require(Scope::Yank, Some(id)) {
+        Ok(()) => Ok(Some(refused)),
+        Err(may_not_warn) if warns => Err(may_not_warn),
+        Err(_) => Err(refused),
     }
 }
 
