@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::header::HOST;
 use serde_json::{Value, json};
+use sha2::{Digest, Sha512};
 
 use crate::http_server::{HttpServer, Reply};
 use crate::npm_package::NpmPackage;
@@ -47,7 +50,11 @@ fn reply(packages: &BTreeMap<String, NpmPackage>, request: &Request<Incoming>) -
 
 fn document(package: &NpmPackage, host: &str) -> Value {
     let NpmPackage { name, version, .. } = package;
-    let dist = json!({"tarball": format!("http://{host}/{name}/-/package.tgz")});
+    let hash = BASE64_STANDARD.encode(Sha512::digest(package.tarball()));
+    let dist = json!({
+        "tarball": format!("http://{host}/{name}/-/package.tgz"),
+        "integrity": format!("sha512-{hash}"),
+    });
     json!({
         "name": name,
         "dist-tags": {"latest": version},

@@ -12,13 +12,14 @@ use futures::{StreamExt, stream};
 use reqwest::Method;
 use serde_json::json;
 
+const GUIDE: &str = "docs/npm.md";
 /// The reason why the tests of the documentation do not run a block.
 const RUN_HERE: &str = "the tests of npm run this";
 
-/// Logs in as a person would: npm asks for a name, and then for the password.
+/// Logs in as a person would: npm asks for a name, and then for the password. `COMMAND` is that of the guide.
 const LOG_IN: &str = r#"
 mkfifo answers
-npm login --scope @acme --registry "$REGISTRY" < answers > prompts &
+COMMAND < answers > prompts &
 exec 3> answers
 until grep -q Username prompts; do sleep 0.1; done
 echo alice >&3
@@ -29,6 +30,23 @@ wait $!
 
 pub(crate) fn serving_npm(nodes: usize) -> Setup {
     Setup::nodes(nodes).set("packages.formats", vec!["npm"])
+}
+
+/// Returns the blocks of commands in the guide that the tests of the documentation do not run for this reason.
+fn commands_of_guide(cluster: &Cluster, reason: &str) -> Vec<String> {
+    let page = pages().into_iter().find(|page| page.path == GUIDE);
+    let blocks = page.expect("there is a page").blocks.into_iter();
+    let chosen = blocks.filter(|block| block.not_run.as_deref() == Some(reason));
+    chosen
+        .map(|block| for_cluster(cluster, &block.commands))
+        .collect()
+}
+
+/// Replaces the address of the registry in a part of the guide.
+fn for_cluster(cluster: &Cluster, text: &str) -> String {
+    let url = &cluster.public_url;
+    text.replace("https://crates.example.com", url)
+        .replace("//crates.example.com", url.trim_start_matches("http:"))
 }
 
 /// Creates a publisher with a token for packages of `@acme`.
@@ -71,21 +89,17 @@ async fn npm_clients_publish_and_install() {
         .with("REGISTRY", &registry)
         .with("TOKEN", alice.token())
         .with("npm_config_registry", &public.url());
-    alice.ok(LOG_IN).await;
+    let log_in = commands_of_guide(&cluster, "npm asks for the password").concat();
+    alice.ok(&LOG_IN.replace("COMMAND", &log_in)).await;
     let who = alice.ok(r#"npm whoami --registry "$REGISTRY""#).await;
     assert_eq!(who.stdout.trim(), "alice");
-    let pages = pages();
-    let page = pages.iter().find(|page| page.path == "docs/npm.md");
-    let blocks = page.expect("there is a page").blocks.iter();
-    let blocks = blocks.filter(|block| block.not_run.as_deref() == Some(RUN_HERE));
-    let blocks: Vec<&str> = blocks.map(|block| block.commands.as_str()).collect();
-    let [first, old_name, changes] = blocks[..] else {
+    let blocks = commands_of_guide(&cluster, RUN_HERE);
+    let [first, old_name, changes] = &blocks[..] else {
         panic!("{} blocks", blocks.len());
     };
     alice.ok(first).await.says(&["Hello from ui: true"]);
     let import = r#"node -e 'console.log(require("acme-ui"))'"#;
-    let project = alice.clone().with("npm_config_audit", "false");
-    let renamed = project.ok(&format!("cd app\n{old_name}\n{import}")).await;
+    let renamed = alice.ok(&format!("cd app\n{old_name}\n{import}")).await;
     renamed.says(&["Hello from ui"]);
 
     let bob = publisher(&cluster, "bob").await;

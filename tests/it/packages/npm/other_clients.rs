@@ -1,9 +1,11 @@
 //! The other package managers: each publishes a package, and installs those of all others.
 
-use cratekeeper_tests::{ClientNetwork, IdentityProvider, PackageUser};
+use cratekeeper_tests::{
+    ClientNetwork, IdentityProvider, NpmPackage, NpmRegistry, PackageUser, workspace,
+};
 use serde_json::json;
 
-use super::{publisher, serving_npm, user};
+use super::{GUIDE, commands_of_guide, for_cluster, publisher, serving_npm, user};
 use crate::trusted_jobs::{gitlab_job, trust};
 
 /// How to use a package manager. `NAMES` are packages to install.
@@ -110,6 +112,62 @@ async fn all_package_managers_understand_each_other() {
     let config = json!({"publishConfig": {"registry": registry}});
     write_package(&job, "job", config);
     job.ok("cd package && npm11 publish").await;
+}
+
+/// Reading needs a token, and all versions are new.
+#[tokio::test(flavor = "multi_thread")]
+async fn jobs_install_with_the_settings_of_the_npm_guide() {
+    let setup = serving_npm(1).set("registry.read_access", "authenticated");
+    let cluster = setup.start("npm_guide").await;
+    let names = PROGRAMS.map(|program| program.name);
+    let network = ClientNetwork::new(&cluster.scratch, "pnpm and Yarn in jobs", &names).await;
+    let Some(network) = network else { return };
+    let public = NpmRegistry::start([NpmPackage::new("is-odd", "3.0.1")]).await;
+    let network = network.with(&cluster.public_url).with(&public.url());
+    let alice = publisher(&cluster, "alice").await;
+    let package = NpmPackage::new("@acme/ui", "1.0.0");
+    alice.publish_npm(&package).await.expect_ok("a package");
+
+    let guide = std::fs::read_to_string(workspace().join(GUIDE)).expect("the guide");
+    let settings = |language: &str| {
+        let (_, rest) = guide
+            .split_once(&format!("```{language}\n"))
+            .expect("a block");
+        let (block, _) = rest.split_once("```").expect("its end");
+        for_cluster(&cluster, block)
+    };
+    let blocks = commands_of_guide(&cluster, "the tests of pnpm and Yarn run this");
+    let [for_npmrc, for_yarn4] = &blocks[..] else {
+        panic!("{} blocks", blocks.len());
+    };
+    for program in &PROGRAMS {
+        let job = network
+            .user(program.name)
+            .with("CRATEKEEPER_TOKEN", alice.token())
+            .with("YARN_REGISTRY", &public.url())
+            .with("YARN_NPM_REGISTRY_SERVER", &public.url())
+            .with("YARN_ENABLE_TELEMETRY", "false")
+            .with("YARN_NODE_LINKER", "node-modules");
+        job.write(".npmrc", format!("registry={}/\n", public.url()));
+        job.write("app/package.json", r#"{"name":"app","version":"1.0.0"}"#);
+        let add = program.add.replace("NAMES", "@acme/ui is-odd");
+        let log_in = if program.name == "yarn4" {
+            let without_tls = settings("yaml").replace("# unsafe", "unsafe");
+            job.write("app/.yarnrc.yml", without_tls);
+            format!(
+                "unset YARN_REGISTRY\n{}",
+                for_yarn4.replace("yarn ", "yarn4 ")
+            )
+        } else {
+            job.write("app/.npmrc", settings("ini"));
+            for_npmrc.clone()
+        };
+        job.ok(&format!("cd app\n{log_in}\n{add}")).await;
+        for name in ["@acme/ui", "is-odd"] {
+            let file = format!("app/node_modules/{name}/index.js");
+            assert!(job.home().join(file).exists(), "{}: {name}", program.name);
+        }
+    }
 }
 
 fn write_package(user: &PackageUser, name: &str, fields: serde_json::Value) {
