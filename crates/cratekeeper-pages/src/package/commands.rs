@@ -1,6 +1,6 @@
 //! What people copy to use packages of each format: how to set up the client, install a version and publish one.
 
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Format, PackageId, UNNAMED_BUILD};
 use maud::{Markup, html};
 
 use crate::Frame;
@@ -143,31 +143,29 @@ impl About<'_> {
         let server = format!(
             "  <servers>\n    <server>\n      <id>{registry}</id>\n      <username>{login}</username>\n      <password>${{env.CRATEKEEPER_TOKEN}}</password>\n    </server>\n  </servers>"
         );
-        let setup = if frame.serves_public_artifacts {
-            let mirror = format!(
-                "  <mirrors>\n    <mirror>\n      <id>{registry}</id>\n      <mirrorOf>*</mirrorOf>\n      <url>{url}/maven/</url>\n    </mirror>\n  </mirrors>"
-            );
-            let settings = format!("<settings>\n{server}\n{mirror}\n</settings>");
-            vec![(
-                "~/.m2/settings.xml, with a token in CRATEKEEPER_TOKEN",
-                settings,
-            )]
+        let mirror = if frame.serves_public_artifacts {
+            format!(
+                "  <mirrors>\n    <mirror>\n      <id>{registry}</id>\n      <mirrorOf>*</mirrorOf>\n      <url>{url}/maven/</url>\n    </mirror>\n  </mirrors>\n"
+            )
         } else {
-            let settings = format!("<settings>\n{server}\n</settings>");
-            let repository = format!(
-                "<repository>\n  <id>{registry}</id>\n  <url>{url}/maven/releases/</url>\n</repository>"
-            );
-            vec![
-                (
-                    "~/.m2/settings.xml, with a token in CRATEKEEPER_TOKEN",
-                    settings,
-                ),
-                (
-                    "Repository in pom.xml. Name exact versions, because a higher one could be that of a public artifact",
-                    repository,
-                ),
-            ]
+            String::new()
         };
+        let mut setup = vec![(
+            "~/.m2/settings.xml, with a token in CRATEKEEPER_TOKEN",
+            format!("<settings>\n{server}\n{mirror}</settings>"),
+        )];
+        let is_snapshot = version.ends_with(UNNAMED_BUILD);
+        let place = if is_snapshot { "" } else { "releases/" };
+        let repository = format!(
+            "<repository>\n  <id>{registry}</id>\n  <url>{url}/maven/{place}</url>\n</repository>"
+        );
+        if !frame.serves_public_artifacts {
+            let name = "Repository in pom.xml. Name exact versions, because a higher one could be that of a public artifact";
+            setup.push((name, repository));
+        } else if is_snapshot {
+            // Maven looks for snapshots in a mirror only if one of the project's repositories has them.
+            setup.push(("Repository in pom.xml", repository));
+        }
         Commands {
             setup,
             install: ("Dependency in pom.xml", dependency),
@@ -181,7 +179,9 @@ impl About<'_> {
         // All modules of the same owner usually begin with these two parts.
         let parts: Vec<&str> = name.split('/').take(2).collect();
         let private = parts.join("/");
-        let setup = format!("go env -w GOPRIVATE={private} GONOPROXY=none GOPROXY=\"{proxy}\"");
+        let setup = format!(
+            "go env -w GOPRIVATE=\"{private},$(go env GOPRIVATE)\" GONOPROXY=none GOPROXY=\"{proxy}\""
+        );
         let publish = format!(
             "git archive --format zip {version} | curl -fu \"{login}:$TOKEN\" -T - {url}/go/{name}/@v/{version}.zip"
         );
@@ -258,7 +258,7 @@ mod tests {
         uv publish --publish-url https://crates.example.com/pypi/ -u alice -p "$TOKEN"
         "#);
         assert_snapshot!(commands("go:example.com/acme/kit", "v1.2.0", false), @r#"
-        go env -w GOPRIVATE=example.com/acme GONOPROXY=none GOPROXY="https://crates.example.com/go,$(go env GOPROXY)"
+        go env -w GOPRIVATE="example.com/acme,$(go env GOPRIVATE)" GONOPROXY=none GOPROXY="https://crates.example.com/go,$(go env GOPROXY)"
         go get example.com/acme/kit@v1.2.0
         git archive --format zip v1.2.0 | curl -fu "alice:$TOKEN" -T - https://crates.example.com/go/example.com/acme/kit/@v/v1.2.0.zip
         "#);
