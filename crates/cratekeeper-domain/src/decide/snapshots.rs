@@ -11,6 +11,9 @@ use crate::{Mark, PackageEvent, PackageFile, PackageId, PackageVersion, UNNAMED_
 /// After this pause, a file belongs to another deployment.
 const PAUSE_MS_MAX: u64 = 10 * 60 * 1000;
 
+/// For this long, a client or a proxy may send the last file again. The rest of the pause is left for the next file.
+const RETRY_MS_MAX: u64 = PAUSE_MS_MAX / 2;
+
 /// Returns the event that makes a removed snapshot usable again. Its removal only removed the builds that existed.
 pub(super) fn restored(
     id: &PackageId,
@@ -28,7 +31,8 @@ pub(super) fn restored(
 }
 
 /// Gives the upload a build, and adds that to the names of its files. Files that arrive one after the other get a common build. The next one begins with
-/// a file that this build already has, because clients choose the files of one build together.
+/// a file that this build already has, because clients choose the files of one build together. A retry must not begin one: that build would get the POM
+/// of the next deployment, and clients would use the JAR of the previous one.
 pub(super) fn with_build(
     upload: Upload,
     known: Option<&PackageVersion>,
@@ -37,8 +41,10 @@ pub(super) fn with_build(
     if upload.build != UNNAMED_BUILD {
         return upload;
     }
-    let base = upload.version.strip_suffix(UNNAMED_BUILD);
-    let base = base.unwrap_or(&upload.version);
+    let base = upload
+        .version
+        .strip_suffix(UNNAMED_BUILD)
+        .unwrap_or(&upload.version);
     let renamed = |file: &PackageFile, build: &str| {
         let version = format!("{base}{build}");
         file.name.replacen(&upload.version, &version, 1)
@@ -47,15 +53,22 @@ pub(super) fn with_build(
     let built = files.filter(|file| !file.build.is_empty());
     let newest = built.clone().max_by_key(|file| file.sequence);
     let continued = newest.filter(|newest| {
-        let is_recent = caller.now_ms < newest.published_at_ms.saturating_add(PAUSE_MS_MAX);
+        let is_within = |ms| caller.now_ms < newest.published_at_ms.saturating_add(ms);
         let has = |file| {
             let name = renamed(file, &newest.build);
             known.is_some_and(|known| known.files.contains_key(&name))
         };
-        is_recent
+        // A POM often stays the same, so it can also begin the next deployment.
+        let is_retry = |file: &PackageFile| {
+            is_within(RETRY_MS_MAX)
+                && file.checksum == newest.file.checksum
+                && renamed(file, &newest.build) == newest.file.name
+                && file.name.rsplit('.').next() != Some("pom")
+        };
+        is_within(PAUSE_MS_MAX)
             && known.is_some_and(|known| known.mark != Mark::Removed)
             && newest.published_by.as_ref() == Some(&caller.account.login)
-            && !upload.files.iter().any(has)
+            && upload.files.iter().all(|file| !has(file) || is_retry(file))
     });
     let build = continued.map_or_else(
         || {
@@ -84,9 +97,10 @@ fn number(build: &str) -> Option<u64> {
 fn time(time_ms: u64) -> String {
     let format = format_description!("[year][month][day].[hour][minute][second]");
     let seconds = i64::try_from(time_ms / 1000).unwrap_or_default();
-    let time = OffsetDateTime::from_unix_timestamp(seconds).ok();
-    let time = time.and_then(|time| time.format(format).ok());
-    time.unwrap_or_default()
+    OffsetDateTime::from_unix_timestamp(seconds)
+        .ok()
+        .and_then(|time| time.format(format).ok())
+        .unwrap_or_default()
 }
 
 #[cfg(test)]
