@@ -22,9 +22,9 @@ pub fn is_completed_by(package: &Listed<'_>, version: &str, upload: u64) -> bool
 /// Returns whether clients could choose a build before the upload with this sequence. Only builds of snapshots have names. The package needs the facts
 /// about this build only.
 pub fn could_choose(package: &Listed<'_>, version: &str, build: &str, upload: u64) -> bool {
-    let known = package.package.versions.get(version);
-    let files = known.into_iter().flat_map(|known| &known.files);
-    let files = files.filter(|(_, file)| file.build == build && file.sequence < upload);
+    let today = package.package.versions.get(version);
+    let all = today.into_iter().flat_map(|it| &it.files);
+    let files = all.filter(|(_, file)| file.build == build && file.sequence < upload);
     let known = PackageVersion {
         files: files
             .map(|(name, file)| (name.clone(), file.clone()))

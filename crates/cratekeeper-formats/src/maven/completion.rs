@@ -1,11 +1,13 @@
 //! Versions without a main file. Some artifacts only have files with classifiers, such as one for each system. Only the client knows when the last one
-//! has arrived: it then sends a list of versions. The version gets a file that stands for this list.
+//! has arrived: it then sends a list of versions. The version gets a file that stands for this list. Maven 3.8 sends the list directly after the POM, so
+//! its versions are complete with their first file that has a classifier.
 
-use cratekeeper_domain::{PackageFile, PackageId, PackageVersion};
+use cratekeeper_domain::{PackageFile, PackageVersion};
 
-use super::metadata::builds;
+use super::metadata::{builds, is_complete};
 use super::path::Part;
 use super::upload::coordinates;
+use crate::package::Listed;
 
 /// Beginning of the names of these files. What follows is the version, or the build of a snapshot. No other file has a space in its name.
 const COMPLETION: &str = "maven-metadata.xml of ";
@@ -15,8 +17,8 @@ pub fn is_completion(name: &str) -> bool {
     name.starts_with(COMPLETION)
 }
 
-/// Returns whether a version, or this build of a snapshot, is complete without a main file.
-pub(super) fn is_completed(known: &PackageVersion, build: &str) -> bool {
+/// Returns whether the client of a version, or of this build of a snapshot, has sent its list without a main file.
+pub(super) fn expects_no_main_file(known: &PackageVersion, build: &str) -> bool {
     let mut files = known.files.values();
     files.any(|it| it.build == build && is_completion(&it.file.name))
 }
@@ -38,20 +40,16 @@ pub fn deployed(part: Part<'_>, list: &str) -> Option<(String, String)> {
 }
 
 /// Returns the file that completes a build which its client has just deployed. `None` if the build has a main file, or is complete already. The store has
-/// the content, because it is that of the POM.
-pub fn completing_file(
-    package: &PackageId,
-    version: &str,
-    build: &str,
-    known: &PackageVersion,
-) -> Option<PackageFile> {
-    let (_, artifact) = coordinates(package);
+/// the content, because it is that of the POM. The package needs the facts about this build only.
+pub fn completing_file(package: &Listed<'_>, version: &str, build: &str) -> Option<PackageFile> {
+    let known = package.package.available(version)?;
+    let (_, artifact) = coordinates(package.id);
     let mut builds = builds(artifact, version, known).into_iter();
     let files = builds.find(|files| files.first().is_some_and(|(_, file)| file.build == build))?;
     let (_, pom) = files.iter().find(|(name, _)| name.is_pom())?;
     let has_main = files.iter().any(|(name, _)| name.is_main());
-    let has_others = files.iter().any(|(name, _)| !name.classifier.is_empty());
-    let is_missing = !has_main && has_others && !is_completed(known, build);
+    let is_missing =
+        !has_main && !expects_no_main_file(known, build) && !is_complete(&files, known, package);
     is_missing.then(|| PackageFile {
         name: format!(
             "{COMPLETION}{}",

@@ -1,11 +1,10 @@
 //! Folders of a repository as HTML, like those of public repositories. Programs read there when a version was published, and people open them, too.
 
 use cratekeeper_domain::{Format, PackageId};
-use time::OffsetDateTime;
 use time::macros::format_description;
 
 use super::completion::is_completion;
-use super::metadata::listed_versions;
+use super::metadata::{formatted, listed_versions};
 use super::path::Repository;
 use crate::package::Listed;
 
@@ -40,17 +39,18 @@ pub fn render(
         Some(version) => {
             let known = package.package.available(version);
             let files = known.filter(|_| repository.has(version))?.files.iter();
-            let files = files.filter(|(name, _)| !is_completion(name));
-            let files = files.map(|(name, file)| (name.clone(), file.published_at_ms));
-            files.collect()
+            files
+                .filter(|(name, _)| !is_completion(name))
+                .map(|(name, file)| (name.clone(), file.published_at_ms))
+                .collect()
         }
         None => {
             let versions = listed_versions(package, repository).into_iter();
-            let versions = versions.map(|(version, known)| {
+            let dated = versions.map(|(version, known)| {
                 let times = known.files.values().map(|file| file.published_at_ms);
                 (format!("{version}/"), times.min().unwrap_or_default())
             });
-            versions.collect()
+            dated.collect()
         }
     };
     let title = match version {
@@ -60,22 +60,14 @@ pub fn render(
     let mut page = format!(
         "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><title>{title}</title></head>\n<body><h1>{title}</h1><pre>\n"
     );
+    let minute = format_description!("[year]-[month]-[day] [hour]:[minute]");
     // Names of versions and files contain nothing that has to be escaped in HTML. Dependabot only reads links with a title.
     for (name, time_ms) in rows {
         let address = name.replace('%', "%25").replace('#', "%23");
-        let date = minute(time_ms);
+        let date = formatted(time_ms, minute);
         page += &format!("<a href=\"{prefix}{address}\" title=\"{name}\">{name}</a>  {date}\n");
     }
     Some(page + "</pre></body></html>\n")
-}
-
-/// Formats a time like `2026-12-22 10:15`, in UTC.
-fn minute(time_ms: u64) -> String {
-    let format = format_description!("[year]-[month]-[day] [hour]:[minute]");
-    let seconds = i64::try_from(time_ms / 1000).unwrap_or(i64::MAX);
-    let time = OffsetDateTime::from_unix_timestamp(seconds).ok();
-    let time = time.and_then(|time| time.format(format).ok());
-    time.unwrap_or_default()
 }
 
 #[cfg(test)]

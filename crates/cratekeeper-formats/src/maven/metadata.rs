@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 
 use cratekeeper_domain::{Mark, PackageId, PackageVersion, PublishedFile, UNNAMED_BUILD};
 use time::OffsetDateTime;
+use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
 
-use super::completion::is_completed;
+use super::completion::expects_no_main_file;
 use super::document::Document;
 use super::file_name::{FileName, is_snapshot};
 use super::path::Repository;
@@ -41,7 +42,8 @@ pub fn versions(package: &Listed<'_>, repository: Repository) -> String {
         .iter()
         .flat_map(|(_, version)| version.files.values());
     if let Some(time_ms) = files.map(|file| file.published_at_ms).max() {
-        document.text("lastUpdated", &time(time_ms));
+        let second = format_description!("[year][month][day][hour][minute][second]");
+        document.text("lastUpdated", &formatted(time_ms, second));
     }
     document.close("versioning");
     document.finish()
@@ -160,7 +162,8 @@ pub(super) fn is_complete(build: &Build<'_>, known: &PackageVersion, package: &L
     let Some((_, pom)) = build.iter().find(|(name, _)| name.is_pom()) else {
         return false;
     };
-    if is_completed(known, &pom.build) {
+    let has_classifier = build.iter().any(|(name, _)| !name.classifier.is_empty());
+    if has_classifier && expects_no_main_file(known, &pom.build) {
         return true;
     }
     let facts = package.facts.get(&pom.sequence);
@@ -172,9 +175,8 @@ pub(super) fn is_complete(build: &Build<'_>, known: &PackageVersion, package: &L
     })
 }
 
-/// Formats a time like `20261222101500`.
-fn time(time_ms: u64) -> String {
-    let format = format_description!("[year][month][day][hour][minute][second]");
+/// Formats a time in UTC.
+pub(super) fn formatted(time_ms: u64, format: &[BorrowedFormatItem<'_>]) -> String {
     let seconds = i64::try_from(time_ms / 1000).unwrap_or(i64::MAX);
     let time = OffsetDateTime::from_unix_timestamp(seconds).ok();
     let time = time.and_then(|time| time.format(format).ok());
@@ -433,18 +435,13 @@ mod tests {
     #[test]
     fn an_artifact_without_a_main_file_is_complete_when_its_client_says_so() {
         let mut kit = Kit::new();
-        let id = PackageId::parse("maven:com.acme:kit").unwrap();
         let snapshot = "1.0-SNAPSHOT";
         for (version, build, prefix) in [
             ("1.0", "", "1.0"),
             (snapshot, "20261222.101500-1", "1.0-20261222.101500-1"),
         ] {
-            let completing = |kit: &Kit| {
-                let known = &kit.package.versions[version];
-                completing_file(&id, version, build, known)
-            };
+            let completing = |kit: &Kit| kit.render(|it| completing_file(it, version, build));
             kit.add(version, &format!("{prefix}.pom"), JAR);
-            assert_eq!(completing(&kit), None, "{version}");
             kit.add(version, &format!("{prefix}-linux.jar"), b"");
             let is_listed = |kit: &Kit| match build {
                 "" => kit.versions(Repository::Releases).contains("<version>"),
@@ -464,8 +461,25 @@ mod tests {
             assert!(!folder.unwrap().contains("maven-metadata"), "{version}");
         }
         kit.release("2.0");
-        let known = &kit.package.versions["2.0"];
-        assert_eq!(completing_file(&id, "2.0", "", known), None);
+        // Maven 4 sends each POM of a parent twice.
+        kit.add("3.0", "3.0.pom", br#"{"packaging":"pom"}"#);
+        kit.add("3.0", "3.0-build.pom", b"");
+        for complete in ["2.0", "3.0"] {
+            assert_eq!(kit.render(|it| completing_file(it, complete, "")), None);
+        }
+    }
+
+    #[test]
+    fn a_list_that_arrives_early_waits_for_a_file_with_a_classifier() {
+        let mut kit = Kit::new();
+        let completing = |kit: &Kit| kit.render(|it| completing_file(it, "1.0", ""));
+        kit.add("1.0", "1.0.pom", JAR);
+        kit.add_file("1.0", "", completing(&kit).unwrap(), b"");
+        assert_eq!(completing(&kit), None);
+        assert!(!kit.versions(Repository::All).contains("<version>"));
+        kit.add("1.0", "1.0-linux.jar", b"");
+        assert!(kit.versions(Repository::All).contains("<version>"));
+        assert!(kit.render(|it| is_completed_by(it, "1.0", kit.package.position)));
     }
 
     #[test]

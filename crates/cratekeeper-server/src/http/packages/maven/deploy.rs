@@ -3,14 +3,16 @@
 use axum::body::Body;
 use axum::extract::Path;
 use axum::response::Response;
-use cratekeeper_domain::{PackageChange, PackageId, Rejection, RejectionKind, Upload};
+use cratekeeper_domain::{PackageChange, PackageFile, PackageId, Rejection, RejectionKind, Upload};
 use cratekeeper_formats::maven::completion::{completing_file, deployed};
 use cratekeeper_formats::maven::hash::HashFunction;
 use cratekeeper_formats::maven::path::{self, MavenPath, Part, Repository};
 use cratekeeper_formats::maven::upload;
+use cratekeeper_formats::package::Listed;
 use http::header::USER_AGENT;
 
 use super::other_repository;
+use crate::app::App;
 use crate::http::error::{ApiError, created};
 use crate::http::limits::VERSION_LIST_BYTES_MAX;
 use crate::http::packages::documents::find_file;
@@ -18,6 +20,7 @@ use crate::http::packages::lookup::{catch_up, visible};
 use crate::http::packages::request::PackageRequest;
 use crate::http::packages::upload::{admit, publish, receive};
 use crate::http::request::body::{read_small, read_up_to};
+use crate::http::request::caller::Caller;
 
 pub(super) async fn write(
     request: PackageRequest,
@@ -78,10 +81,10 @@ async fn store(
     let by_gradle = agent.is_some_and(|it| it.as_bytes().starts_with(b"Gradle/"));
     admit(request, Some(&package)).await?;
     let received = receive(request, body, |piece| Ok(piece.into())).await?;
-    let published = publish(request, received, None, move |content, _| {
+    let publishing = publish(request, received, None, move |content, _| {
         upload::upload(&package, &version, &name, by_gradle, content)
     });
-    let published = published.await;
+    let published = publishing.await;
     published.or_else(|error| explain_repetition(error, is_signature))
 }
 
@@ -100,14 +103,7 @@ async fn complete(
     };
     // The files may have arrived through other nodes.
     catch_up(&request.app).await?;
-    let known = visible(
-        &request.app,
-        &request.app.visibility(Some(caller)),
-        &package,
-    )?;
-    let known = known.as_deref().and_then(|it| it.available(&version));
-    let file = known.and_then(|known| completing_file(&package, &version, &build, known));
-    let Some(file) = file else {
+    let Some(file) = missing_completion(&request.app, caller, &package, &version, &build)? else {
         return Ok(());
     };
     let upload = Box::new(Upload {
@@ -120,6 +116,28 @@ async fn complete(
     let change = PackageChange::Publish { upload, tag: None };
     caller.execute(change.of(package)).await?;
     Ok(())
+}
+
+fn missing_completion(
+    app: &App,
+    caller: &Caller,
+    id: &PackageId,
+    version: &str,
+    build: &str,
+) -> Result<Option<PackageFile>, ApiError> {
+    let Some(package) = visible(app, &app.visibility(Some(caller)), id)? else {
+        return Ok(None);
+    };
+    let Some(known) = package.available(version) else {
+        return Ok(None);
+    };
+    let listed = Listed {
+        id,
+        package: &package,
+        facts: &app.cluster.build_facts(known, build)?,
+        url: "",
+    };
+    Ok(completing_file(&listed, version, build))
 }
 
 /// Maven builds a different file each time, unless a setting prevents that. Signatures always differ, and the first one stays.
