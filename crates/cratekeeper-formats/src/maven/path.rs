@@ -4,6 +4,7 @@ use cratekeeper_domain::{Format, PackageId, Rejection, RejectionKind, shown};
 
 use super::file_name::{FileName, is_snapshot};
 use super::hash::HashFunction;
+use super::upload::coordinates;
 
 /// Name of the documents that list versions and builds. The server renders them.
 const METADATA: &str = "maven-metadata.xml";
@@ -23,6 +24,17 @@ pub struct MavenPath<'a> {
     pub part: Part<'a>,
     /// The path is that of a hash.
     pub hash: Option<HashFunction>,
+}
+
+impl MavenPath<'_> {
+    /// Returns whether the path can also be that of a folder. `com/acme/b2b/kit` looks like a file `kit` in the version `b2b` of `com:acme`.
+    pub fn could_be_folder(&self) -> bool {
+        let (_, artifact) = coordinates(&self.package);
+        match self.part {
+            Part::File { version, name } => FileName::parse(artifact, version, name).is_none(),
+            Part::Versions | Part::Builds { .. } => false,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

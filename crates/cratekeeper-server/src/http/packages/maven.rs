@@ -60,17 +60,29 @@ async fn find(
     path: &str,
 ) -> Result<Response, ApiError> {
     request.reader()?;
+    let missing = match path::parse(path) {
+        Ok(parsed) => {
+            let could_be_folder = parsed.could_be_folder();
+            match part_of_package(request, repository, parsed).await {
+                Err(error) if error.is_missing() && could_be_folder => error,
+                answered => return answered,
+            }
+        }
+        Err(rejection) => ApiError::missing(rejection.sentence),
+    };
+    folder(request, repository, path).await?.ok_or(missing)
+}
+
+async fn part_of_package(
+    request: &PackageRequest,
+    repository: Repository,
+    path: MavenPath<'_>,
+) -> Result<Response, ApiError> {
     let MavenPath {
         package,
         part,
         hash,
-    } = match path::parse(path) {
-        Ok(parsed) => parsed,
-        Err(rejection) => {
-            let missing = || ApiError::missing(rejection.sentence);
-            return folder(request, repository, path).await?.ok_or_else(missing);
-        }
-    };
+    } = path;
     if let Some(refused) = other_repository(request, repository, part) {
         return Err(ApiError::missing(refused));
     }

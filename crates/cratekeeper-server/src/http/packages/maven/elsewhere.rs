@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use axum::response::{IntoResponse, Response};
-use cratekeeper_domain::{Format, PackageId, Visibility};
+use cratekeeper_domain::{Format, NameOwner, PackageId, Visibility};
 use cratekeeper_formats::maven::hash::HashFunction;
 use cratekeeper_formats::maven::path::{self, ARCHETYPES, Repository};
 use cratekeeper_formats::maven::plugins;
@@ -12,6 +12,7 @@ use http::HeaderValue;
 use http::header::CONTENT_TYPE;
 
 use super::{other_repository, with_sha1};
+use crate::app::App;
 use crate::http::cargo::search::{look_through, not_prepared};
 use crate::http::error::{ApiError, found};
 use crate::http::packages::lookup::is_left_to_public;
@@ -23,9 +24,9 @@ pub(super) async fn find(
     repository: Repository,
     path: &str,
 ) -> Result<Option<Response>, ApiError> {
-    let public = request.app.settings.packages.maven_fallback.as_deref();
+    let fallback = request.app.settings.packages.maven_fallback.as_deref();
     // Public repositories have no snapshots.
-    let public = public.filter(|_| repository != Repository::Snapshots);
+    let public = fallback.filter(|_| repository != Repository::Snapshots);
     if let Some((group, hash)) = path::group(path)
         && !(public.is_some() && plugins::is_public(&group))
     {
@@ -40,16 +41,15 @@ pub(super) async fn find(
     match public {
         Some(public) if is_public(request, repository, path)? => {
             // As the client has encoded it.
-            let path = request.uri.path();
-            let path = path.strip_prefix("/maven/").unwrap_or(path);
-            let (_, path) = Repository::split(path);
-            found(&format!("{public}{path}")).map(Some)
+            let sent = request.uri.path();
+            let (_, encoded) = Repository::split(sent.strip_prefix("/maven/").unwrap_or(sent));
+            found(&format!("{public}{encoded}")).map(Some)
         }
         _ => Ok(None),
     }
 }
 
-/// Returns the artifacts of a group that the client can see.
+/// Returns the artifacts of a group that the client can see, except those whose names were given back to the public repository.
 async fn in_group(
     request: &PackageRequest,
     group: &str,
@@ -59,7 +59,13 @@ async fn in_group(
     let prefix = format!("{}:{group}:", Format::Maven.as_str());
     let looking = look_through(move || {
         let found = app.cluster.packages_below(&prefix, &visibility)?;
-        found.ok_or_else(not_prepared)
+        let mut ours = Vec::new();
+        for package in found.ok_or_else(not_prepared)? {
+            if !is_claimed_as_public(&app, &package)? || !is_left_to_public(&app, &package)? {
+                ours.push(package);
+            }
+        }
+        Ok(ours)
     });
     looking.await
 }
@@ -73,22 +79,28 @@ fn is_public(
     if path == ARCHETYPES {
         return Ok(true);
     }
-    let mut named = Vec::new();
-    if let Some((group, _)) = path::group(path) {
-        named.push(PackageId::new(Format::Maven, &format!("{group}:any"))?);
+    let app = &request.app;
+    let group = path::group(path).map(|(group, _)| format!("{group}:any"));
+    let is_group_ours = match &group {
+        Some(name) => !is_left_to_public(app, &PackageId::new(Format::Maven, name)?)?,
+        None => false,
+    };
+    let Ok(parsed) = path::parse(path) else {
+        return Ok(group.is_some() && !is_group_ours);
+    };
+    // The folder may be that of a private artifact.
+    if parsed.could_be_folder() || other_repository(request, repository, parsed.part).is_some() {
+        return Ok(false);
     }
-    if let Ok(parsed) = path::parse(path) {
-        if other_repository(request, repository, parsed.part).is_some() {
-            return Ok(false);
-        }
-        named.push(parsed.package);
-    }
-    for package in &named {
-        if !is_left_to_public(&request.app, package)? {
-            return Ok(false);
-        }
-    }
-    Ok(!named.is_empty())
+    // The versions of `com.acme:kit` have the same path as the plugins of the group `com.acme.kit`.
+    let is_artifact_meant = !is_group_ours || is_claimed_as_public(app, &parsed.package)?;
+    Ok(is_artifact_meant && is_left_to_public(app, &parsed.package)?)
+}
+
+fn is_claimed_as_public(app: &App, package: &PackageId) -> Result<bool, ApiError> {
+    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let namespace = access.namespace_of(package, &policy);
+    Ok(matches!(namespace, Some((_, NameOwner::Public))))
 }
 
 fn answer(list: &str, hash: Option<HashFunction>) -> Response {
