@@ -2,6 +2,7 @@
 
 use cratekeeper_domain::{PackageId, PackageVersion};
 
+use super::file_name::FileName;
 use super::metadata::builds;
 use super::upload::coordinates;
 
@@ -14,8 +15,7 @@ pub fn dependency_elements(
     let (_, artifact) = coordinates(package);
     let builds = builds(artifact, version, known);
     let names = builds.iter().flatten().map(|(name, _)| *name);
-    let usable = names.filter(|name| !name.is_signature() && !name.is_gradle_module());
-    let usable = usable.filter(|name| !["sources", "javadoc"].contains(&name.classifier));
+    let usable = names.filter(|name| !describes_others(name));
     // A POM alone describes others, such as the versions of a platform.
     let best = usable.min_by_key(|name| {
         let is_jar = name.extension == "jar";
@@ -24,12 +24,19 @@ pub fn dependency_elements(
     let Some(best) = best else {
         return Vec::new();
     };
-    let elements = [("type", best.extension), ("classifier", best.classifier)];
-    let elements = elements.into_iter();
-    let elements = elements.filter(|(_, text)| !["", "jar"].contains(text));
-    elements
+    [("type", best.extension), ("classifier", best.classifier)]
+        .into_iter()
+        .filter(|(_, text)| !["", "jar"].contains(text))
         .map(|(name, text)| (name, text.to_owned()))
         .collect()
+}
+
+/// Returns whether no build needs this file as a dependency. Maven 4 adds a POM with the classifier `build`, and plugins add bills of materials.
+fn describes_others(name: &FileName<'_>) -> bool {
+    name.is_signature()
+        || name.is_gradle_module()
+        || name.extension.starts_with("spdx")
+        || ["sources", "javadoc", "build", "site", "cyclonedx"].contains(&name.classifier)
 }
 
 #[cfg(test)]
@@ -69,6 +76,8 @@ mod tests {
             (&[".pom", "-linux.jar", "-sources.jar"], "classifier=linux"),
             (&[".pom", ".war", "-classes.jar"], "type=war"),
             (&[".pom", ".module", ".pom.asc"], "type=pom"),
+            (&[".pom", "-build.pom", "-site.xml"], "type=pom"),
+            (&[".pom", "-cyclonedx.json", ".spdx.json"], "type=pom"),
             (&[], ""),
         ] {
             assert_eq!(elements(files), expected, "{files:?}");

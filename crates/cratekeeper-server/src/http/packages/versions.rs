@@ -168,21 +168,25 @@ pub(crate) fn newest_first(package: &Package) -> Vec<(&str, &PackageVersion)> {
     versions
 }
 
-/// Returns the version that pages recommend. That is the newest one, unless builds cannot choose it yet, or it only names a commit of a Go module.
+/// Returns the version that pages recommend. That is the newest one, unless builds cannot choose it yet, or it is not a release: a Maven snapshot, or a
+/// commit of a Go module.
 pub(crate) fn recommended<'a>(
     cluster: &Cluster,
     id: &PackageId,
     package: &'a Package,
 ) -> Result<Option<&'a str>, ReadError> {
-    let versions = newest_first(package).into_iter();
-    let usable = versions.filter(|(_, known)| known.mark == Mark::Usable);
-    let mut usable = usable.map(|(version, _)| version);
+    let mut usable = newest_first(package)
+        .into_iter()
+        .filter(|(_, known)| known.mark == Mark::Usable)
+        .map(|(version, _)| version);
     let newest = usable.clone().next();
     let better = match id.format() {
         Format::Go => usable.find(|version| !names_commit(version)),
         Format::Maven => {
+            let mut releases_first: Vec<&str> = usable.collect();
+            releases_first.sort_by_key(|version| id.is_snapshot(version));
             let mut complete = None;
-            for version in usable.take(INCOMPLETE_VERSIONS_MAX) {
+            for version in releases_first.into_iter().take(INCOMPLETE_VERSIONS_MAX) {
                 if can_choose(cluster, id, package, version)? {
                     complete = Some(version);
                     break;
@@ -206,11 +210,11 @@ pub(crate) fn newest_version(
     };
     let recommended = recommended(cluster, id, package)?;
     let other = recommended.filter(|version| *version != newest.version);
-    let other = other.and_then(|version| {
+    let with_first_file = other.and_then(|version| {
         let files = package.versions.get(version)?.files.values();
         Some((version, files.min_by_key(|file| file.sequence)?))
     });
-    Ok(Some(match other {
+    Ok(Some(match with_first_file {
         Some((version, first)) => NewestVersion {
             version: version.to_owned(),
             published_ms: first.published_at_ms,
@@ -231,9 +235,9 @@ fn version_to_api(
     for count in days.into_iter().flat_map(|days| days.values()) {
         total.add(*count);
     }
-    let files = known.files.values();
-    let files = files.filter(|it| !is_completion(&it.file.name));
-    let files = files.map(|it| api::PackageFile {
+    let all = known.files.values();
+    let uploaded = all.filter(|it| !is_completion(&it.file.name));
+    let files = uploaded.map(|it| api::PackageFile {
         name: it.file.name.clone(),
         checksum: it.file.checksum.to_string(),
         bytes: it.file.bytes,
