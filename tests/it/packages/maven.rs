@@ -155,9 +155,8 @@ async fn builds_of_a_snapshot_replace_each_other() {
     // Its removal only removes what was there.
     let path = format!("/api/v1/package/version?id=maven:com.acme:kit&version={version}");
     let reason = json!({"reason": "a secret"}).to_string();
-    let removed = cluster
-        .admin()
-        .send(Method::DELETE, &path, Some(reason.into()));
+    let admin = cluster.admin();
+    let removed = admin.send(Method::DELETE, &path, Some(reason.into()));
     removed.await.expect_ok("a removal");
     assert_eq!(get(&alice, &jar).await.status, 404);
     third.send(&alice, MAVEN_3_SNAPSHOT).await;
@@ -167,6 +166,73 @@ async fn builds_of_a_snapshot_replace_each_other() {
     Deployment::release("1.0").send(&alice, MAVEN_3).await;
     assert_eq!(versions(&alice).await, ["1.0", version]);
     each_repository_has_its_versions(&alice, version, &newest).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retried_upload_does_not_mix_two_deployments() {
+    let cluster = serving_maven(1).start("maven_retried").await;
+    let alice = publisher(&cluster, "alice").await;
+    let pom = Deployment::release("1-SNAPSHOT").pom();
+    for (ending, content) in [
+        ("pom", &*pom),
+        ("jar", "first"),
+        ("jar", "first"),
+        ("pom", &pom),
+        ("jar", "second"),
+    ] {
+        let path = format!("1-SNAPSHOT/kit-1-SNAPSHOT.{ending}");
+        assert_eq!(put(&alice, &path, content).await.status, 201);
+    }
+    let list = get(&alice, "1-SNAPSHOT/maven-metadata.xml").await.text();
+    let jar = format!("1-SNAPSHOT/kit-{}.jar", texts(&list, "value")[0]);
+    assert_eq!(get(&alice, &jar).await.text(), "second");
+}
+
+/// The repository that pages name for releases has no snapshots.
+#[tokio::test(flavor = "multi_thread")]
+async fn pages_recommend_a_version_that_their_repository_has() {
+    let cluster = serving_maven(1).start("maven_recommended").await;
+    let alice = publisher(&cluster, "alice").await;
+    let visitor = Visitor::new(&cluster.public_url);
+    for (published, recommended, repository) in [
+        ("1.0-SNAPSHOT", "1.0-SNAPSHOT", "/maven/"),
+        ("1.0", "1.0", "/maven/releases/"),
+        ("1.1-SNAPSHOT", "1.0", "/maven/releases/"),
+    ] {
+        let deployment = Deployment::release(published);
+        deployment.send(&alice, SBT_SNAPSHOT).await;
+        let page = visitor.get("/packages/maven:com.acme:kit").await.text();
+        let version = format!("{recommended}&lt;/version");
+        let url = format!("{repository}&lt;/url");
+        assert!(page.contains(&version) && page.contains(&url), "{page}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn names_with_digits_have_files_and_folders() {
+    let cluster = serving_maven(1).start("maven_digits").await;
+    let admin = cluster.admin();
+    let folder = "/maven/com/acme/b2b/sbt-kit_2.12_1.0";
+    let pom = "<project><artifactId>sbt-kit</artifactId></project>";
+    // Files of sbt plugins lack the end of their artifact's name.
+    for (name, content) in [
+        ("sbt-kit-1.0.pom", pom),
+        ("sbt-kit-1.0.jar", "jar"),
+        ("README.txt", "text"),
+    ] {
+        let path = format!("{folder}/1.0/{name}");
+        let sent = admin.send(Method::PUT, &path, Some(content.into())).await;
+        assert_eq!(sent.status, 201, "{name}: {}", sent.text());
+        assert_eq!(admin.get(&path).await.text(), content);
+    }
+    for (ending, listed) in [
+        ("/maven-metadata.xml", "<release>1.0<"),
+        ("", ">1.0/<"),
+        ("/1.0/", ">README.txt<"),
+    ] {
+        let found = admin.get(&format!("{folder}{ending}")).await.text();
+        assert!(found.contains(listed), "{ending}: {found}");
+    }
 }
 
 /// There is a release `1.0`, and a snapshot with this file.
@@ -326,6 +392,18 @@ async fn a_version_can_lack_a_main_file(cluster: &Cluster, alice: &Client) {
     assert_eq!(folder.matches("<a ").count(), 2, "{folder}");
     let kept = get(alice, "1.2/maven-metadata.xml").await;
     assert_eq!(kept.status, 404);
+
+    // Maven 3.8 sends the list before the files with classifiers, and not again.
+    let early = Deployment::release("1.3").pom();
+    for (path, content) in [
+        ("1.3/kit-1.3.pom", &*early),
+        ("maven-metadata.xml", &list.replace("1.2", "1.3")),
+        ("1.3/kit-1.3-linux.jar", "jar"),
+    ] {
+        assert_eq!(versions(alice).await, ["1.0", "1.1", "1.2"], "{path}");
+        assert_eq!(put(alice, path, content).await.status, 201);
+    }
+    assert_eq!(versions(alice).await, ["1.0", "1.1", "1.2", "1.3"]);
 }
 
 /// With a public repository in the configuration, builds need only this one.
@@ -344,6 +422,8 @@ async fn private_artifacts_never_come_from_the_public_repository() {
         "com/acme/hidden/1.0/hidden-1.0.jar",
         "com/acme/maven-metadata.xml",
         "com/acme/open/tool/1.0/tool-1.0.jar",
+        "com/acme/shared/maven-metadata.xml",
+        "org/example/maven-metadata.xml",
         "org/example/lib/1.0/lib-1.0.jar",
         "org/example/lib/maven-metadata.xml",
         "org/apache/maven/plugins/maven-metadata.xml",
@@ -353,11 +433,14 @@ async fn private_artifacts_never_come_from_the_public_repository() {
         write(path);
     }
     let public = MavenRepository::start(&[files.path().to_owned()]).await;
-    let setup = serving_maven(1).set("packages.maven_fallback", public.url());
+    let setup = serving_maven(1)
+        .set("registry.read_access", "authenticated")
+        .set("packages.maven_fallback", public.url());
     let cluster = setup.start("maven_fallback").await;
     let alice = publisher(&cluster, "alice").await;
     Deployment::release("1.0").send(&alice, MAVEN_3).await;
     hide_names(&cluster).await;
+    give_names_back(&cluster).await;
     let anonymous = alice.with_token(NO_TOKEN);
     for (path, expected) in [
         ("org/example/lib/1.0/lib-1.0.jar", 200),
@@ -367,6 +450,10 @@ async fn private_artifacts_never_come_from_the_public_repository() {
         ("org/apache/maven/plugins/maven-metadata.xml", 200),
         ("archetype-catalog.xml", 200),
         ("com/acme/open/tool/1.0/tool-1.0.jar", 200),
+        ("com/acme/shared/maven-metadata.xml", 200),
+        ("org/example/maven-metadata.xml", 200),
+        // Programs that update dependencies request this folder.
+        ("com/acme/b2b/planned", 404),
         ("snapshots/org/example/lib/maven-metadata.xml", 404),
         ("com/acme/kit/9.9/kit-9.9.jar", 404),
         ("com/acme/planned/1.0/planned-1.0.jar", 404),
@@ -377,19 +464,23 @@ async fn private_artifacts_never_come_from_the_public_repository() {
     ] {
         let found = alice.get(&format!("/maven/{path}")).await;
         assert_eq!(found.status, expected, "{path}: {}", found.text());
+        assert!(
+            expected != 200 || path.ends_with("sha1") || found.text() == "public",
+            "{path}"
+        );
     }
     assert_eq!(versions(&alice).await, ["1.0"]);
     let hidden = anonymous.get("/maven/com/acme/hidden/1.0/hidden-1.0.jar");
     assert_eq!(hidden.await.status, 401);
     for (path, has_credential) in public.requests() {
-        let is_private = path.contains("acme") && !path.starts_with("com/acme/open/");
+        let is_shared = path.starts_with("com/acme/open/") || path.starts_with("com/acme/shared/");
+        let is_private = path.contains("acme") && !is_shared;
         assert!(!is_private, "the client has requested {path}");
         assert!(!has_credential, "a credential was sent for {path}");
     }
 }
 
-/// Hides an artifact from alice, and gives a group back to the public repository. All other names of the company are private, also before someone has
-/// published them.
+/// Hides an artifact from alice. All names of the company are private, also before someone has published them.
 async fn hide_names(cluster: &Cluster) {
     let admin = cluster.admin();
     let hidden = "/maven/com/acme/hidden/1.0/hidden-1.0.txt";
@@ -399,8 +490,24 @@ async fn hide_names(cluster: &Cluster) {
     let no_readers = json!({"readers": []}).to_string().into();
     let limited = admin.send(Method::PUT, limit, Some(no_readers)).await;
     limited.expect_ok("a reading limit");
-    let public = ["namespace", "claim", "maven:com.acme.open", "--public"];
-    cluster.command(&public).await;
+}
+
+/// Leaves a group and an artifact of the company to the public repository, and the name of a removed copy of a public plugin.
+async fn give_names_back(cluster: &Cluster) {
+    let copy = "/maven/org/example/lib-maven-plugin/1.0/lib-maven-plugin-1.0.jar";
+    let admin = cluster.admin();
+    let sent = admin.send(Method::PUT, copy, Some("jar".into())).await;
+    assert_eq!(sent.status, 201, "{}", sent.text());
+    let plugin = "maven:org.example:lib-maven-plugin";
+    let removal = format!("/api/v1/package/version?id={plugin}&version=1.0");
+    let reason = json!({"reason": "a copy"}).to_string().into();
+    let removed = admin.send(Method::DELETE, &removal, Some(reason)).await;
+    removed.expect_ok("a removal");
+    for name in ["maven:com.acme.open", "maven:com.acme:shared", plugin] {
+        cluster
+            .command(&["namespace", "claim", name, "--public"])
+            .await;
+    }
 }
 
 /// Maven sends no token until a 401 asks for one.

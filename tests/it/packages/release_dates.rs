@@ -25,9 +25,9 @@ async fn programs_find_release_dates_on_one_node() {
         let published_at = OffsetDateTime::parse(published_at.unwrap_or_default(), &Rfc3339);
         let seconds = published_at.expect("a time").unix_timestamp();
         let endings = [".tgz", ".whl", ".pom", ".zip", ".gem"];
-        let paths = paths(format, "kit").into_iter();
-        let file = paths.filter(|path| endings.iter().any(|ending| path.ends_with(ending)));
-        files_have_dates(&admin, &file.last().expect("a file"), seconds).await;
+        let mut paths = paths(format, "kit").into_iter();
+        let file = paths.rfind(|path| endings.iter().any(|ending| path.ends_with(ending)));
+        files_have_dates(&admin, &file.expect("a file"), seconds).await;
     }
     lists_contain_dates(&admin).await;
     images_have_dates(&admin).await;

@@ -108,11 +108,10 @@ impl Registry {
     fn write_program(&self, user: &PackageUser, version: &str) {
         let examples = self.examples("xml");
         let kit = |version| format!("<artifactId>kit</artifactId>\n      <version>{version}<");
-        let pom = examples[2].replace(&kit("1.0.0"), &kit(version));
-        let pom = match version.contains("SNAPSHOT") {
-            true => pom.replace("</project>", &format!("{}</project>", examples[3])),
-            false => pom,
-        };
+        let mut pom = examples[2].replace(&kit("1.0.0"), &kit(version));
+        if version.contains("SNAPSHOT") {
+            pom = pom.replace("</project>", &format!("{}</project>", examples[3]));
+        }
         assert!(pom.contains(&kit(version)), "{pom}");
         user.write("app/pom.xml", pom);
         user.write("app/src/main/java/App.java", &self.examples("java")[1]);
