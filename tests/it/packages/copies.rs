@@ -178,6 +178,7 @@ async fn backups_contain_packages_and_name_missing_ones() {
     assert!(verified.contains("11 other packages"), "{verified}");
     let other = format!("{place}-of-a-node");
     a_lost_file_returns(&cluster, Path::new(place), &other).await;
+    a_corrupt_file_does_not_stop_a_backup(&cluster, &format!("{place}-of-rot")).await;
     two_backups_at_the_same_time_are_complete(&cluster, &format!("{place}-twice")).await;
     a_backup_without_packages_is_no_surprise(&mut cluster, &other).await;
 }
@@ -192,6 +193,24 @@ async fn a_lost_file_returns(cluster: &Cluster, from: &Path, place: &str) {
     std::fs::copy(from.join("packages").join(&file), store.join(file)).expect("it is there");
     cluster.command(&create).await;
     cluster.command(&["backup", "verify", place]).await;
+}
+
+/// The backup names the file, and gets all others.
+async fn a_corrupt_file_does_not_stop_a_backup(cluster: &Cluster, place: &str) {
+    let intact = wheel("kit").bytes();
+    let checksum = Checksum::of(&intact).to_string();
+    let file = cluster.stored_tarball(&checksum).expect("it is stored");
+    std::fs::write(&file, vec![0; intact.len()]).expect("it is writable");
+    for command in [
+        &["backup", "create", "--to", place][..],
+        &["backup", "verify", place],
+    ] {
+        let outcome = crate::backups::run(cluster, command).await;
+        let said = outcome.stdout + &outcome.stderr;
+        let is_named = said.contains(&checksum) && said.contains(", 1 missing");
+        assert!(!outcome.success && is_named, "{said}");
+    }
+    std::fs::write(file, intact).expect("it is writable");
 }
 
 /// One of them may fail, but says why, and the next one continues.

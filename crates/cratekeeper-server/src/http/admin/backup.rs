@@ -13,9 +13,9 @@ use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Checksum, ObjectId};
 use cratekeeper_tarballs::{TarballError, TarballStream, Tarballs};
 use cratekeeper_wire::backup::frame_record;
-use futures::{Stream, stream};
+use futures::{Stream, StreamExt, stream};
 use http::Uri;
-use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
+use http::header::CONTENT_TYPE;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::app::App;
@@ -174,7 +174,7 @@ pub(crate) async fn tarballs(
 
 /// Read a file of a package, or a part of an image.
 ///
-/// A backup reads what the events refer to. If the body ends early, the stored file is corrupt.
+/// A backup reads what the events refer to. Compare the body with the hash in the event: it ends early if the stored file cannot be read or is corrupt.
 #[utoipa::path(
     get, path = "/api/v1/backup/packages/{id}", operation_id = "read_backup_package", tag = "history",
     params(("id" = String, Path, description = "SHA-256 of the file in hex, or the ID of the part of an image as in the events.")),
@@ -191,43 +191,48 @@ pub(crate) async fn package(
     _admin: Admin,
     Path(id): Path<String>,
 ) -> Result<Response, ApiError> {
-    let (bytes, stream) = match read_package(&app.tarballs, &id).await {
-        Err(PackageError::Tarball(TarballError::Absent(_))) => {
-            return Err(ApiError::missing("the registry does not have this file"));
-        }
-        Err(PackageError::Tarball(error)) => return Err(error.into()),
-        Err(PackageError::Id) => {
+    let pieces = match read_package(&app.tarballs, &id).await {
+        Ok(Some(pieces)) => pieces,
+        Ok(None) => {
             return Err(ApiError::invalid(
                 "invalid ID: expected a SHA-256 of 64 lowercase hex digits, or an object ID of 32",
             ));
         }
-        Ok(found) => found,
+        Err(TarballError::Absent(_)) => {
+            return Err(ApiError::missing("the registry does not have this file"));
+        }
+        Err(error) => return Err(error.into()),
     };
-    let headers = [
-        (CONTENT_TYPE, "application/octet-stream".to_owned()),
-        (CONTENT_LENGTH, bytes.to_string()),
-    ];
-    Ok((headers, Body::from_stream(stream)).into_response())
+    let body = Body::from_stream(until_error(pieces));
+    Ok(([(CONTENT_TYPE, "application/octet-stream")], body).into_response())
 }
 
-enum PackageError {
-    Id,
-    Tarball(TarballError),
-}
-
-impl From<TarballError> for PackageError {
-    fn from(error: TarballError) -> PackageError {
-        PackageError::Tarball(error)
-    }
-}
-
-async fn read_package(tarballs: &Tarballs, id: &str) -> Result<(u64, TarballStream), PackageError> {
+/// Returns `None` if the ID is invalid.
+async fn read_package(
+    tarballs: &Tarballs,
+    id: &str,
+) -> Result<Option<TarballStream>, TarballError> {
     if let Ok(checksum) = Checksum::parse(id) {
-        return Ok(tarballs.read(&checksum).await?);
+        return Ok(Some(tarballs.read(&checksum).await?.1));
     }
-    let object = ObjectId::parse(id).map_err(|_| PackageError::Id)?;
-    let bytes = tarballs.object_bytes(&object).await?;
-    let bytes = bytes.ok_or(TarballError::Absent(object.into()))?;
-    let stream = tarballs.read_object(&object, 0..bytes, None).await?;
-    Ok((bytes, stream))
+    let Ok(object) = ObjectId::parse(id) else {
+        return Ok(None);
+    };
+    let found = tarballs.object_bytes(&object).await?;
+    let bytes = found.ok_or(TarballError::Absent(object.into()))?;
+    Ok(Some(tarballs.read_object(&object, 0..bytes, None).await?))
+}
+
+/// Ends the body at an error, instead of closing the connection. That would look like a node or a proxy that has failed, and one corrupt file would
+/// stop every backup.
+fn until_error(pieces: TarballStream) -> impl Stream<Item = Result<Bytes, Infallible>> {
+    stream::unfold(pieces, |mut pieces| async move {
+        match pieces.next().await? {
+            Ok(piece) => Some((Ok(piece), pieces)),
+            Err(error) => {
+                tracing::error!(%error, "cannot read a package for a backup");
+                None
+            }
+        }
+    })
 }
