@@ -53,6 +53,23 @@ impl Archive {
         Err(broken.into())
     }
 
+    /// Returns the segments with the events up to `until`.
+    pub(super) fn segments_until(&self, until: u64) -> &[SegmentEntry] {
+        let segments = &self.manifest.segments;
+        &segments[..segments.partition_point(|segment| segment.first <= until)]
+    }
+
+    /// Like [`Archive::records`], but without the events after `until`.
+    pub(super) async fn records_until(
+        &self,
+        segment: &SegmentEntry,
+        until: u64,
+    ) -> anyhow::Result<Vec<Bytes>> {
+        let mut records = self.records(segment).await?;
+        records.truncate(usize::try_from(until - segment.first + 1).unwrap_or(usize::MAX));
+        Ok(records)
+    }
+
     /// Returns `None` if the segment is missing.
     async fn read(&self, segment: &SegmentEntry) -> anyhow::Result<Option<Vec<Bytes>>> {
         let object = self.shelf.get(&segment.file).await;

@@ -16,16 +16,13 @@ use indicatif::BinaryBytes;
 use reqwest::Response;
 
 use super::api::BackupApi;
-use super::tarballs::{Key, Needed, Place, sizes};
+use super::tarballs::{Lacking, Needed, Place, lacking};
 use crate::causes::with_causes;
 use crate::client::{in_time, status};
 use crate::spool::Spool;
 
 /// Maximum number of packages that are copied at the same time. Clients of the registry need the disks, too.
 const COPIES_MAX: usize = 4;
-/// Maximum number of requests for sizes at the same time, and of packages in each.
-const SIZE_REQUESTS_MAX: usize = 16;
-const SIZES_REQUESTED_MAX: usize = 32;
 /// How often a transfer is tried. It can break off because of the network, or because the bytes in the store are corrupt.
 const TRANSFERS_MAX: usize = 3;
 const LEFTOVER_AGE: Duration = Duration::from_secs(24 * 60 * 60);
@@ -50,9 +47,6 @@ pub(super) struct Copies {
     to: Tarballs,
     space: CopySpace,
 }
-
-/// A package that a store lacks. The last value is the size there, if it has other bytes.
-pub(super) type Lacking = (Key, Needed, Option<u64>);
 
 /// What became of some packages.
 #[derive(Debug, Default)]
@@ -82,30 +76,6 @@ impl From<TarballError> for Failed {
     }
 }
 
-/// Returns those that `store` does not have with the right size.
-pub(super) async fn lacking(
-    store: &Tarballs,
-    needed: Vec<(Key, Needed)>,
-) -> anyhow::Result<Vec<Lacking>> {
-    let looks = stream::iter(needed)
-        .chunks(SIZES_REQUESTED_MAX)
-        .map(async |some| {
-            let (keys, some): (Vec<Key>, Vec<Needed>) = some.into_iter().unzip();
-            let found = sizes(store, &some).await;
-            anyhow::Ok((keys, some, found.context("look for packages")?))
-        });
-    let mut lacking = Vec::new();
-    let mut looked = looks.buffered(SIZE_REQUESTS_MAX);
-    while let Some((keys, some, found)) = looked.try_next().await? {
-        for ((key, needed), found) in keys.into_iter().zip(some).zip(found) {
-            if found != Some(needed.bytes) {
-                lacking.push((key, needed, found));
-            }
-        }
-    }
-    Ok(lacking)
-}
-
 impl Copies {
     pub(super) async fn new(
         from: Origin,
@@ -121,12 +91,12 @@ impl Copies {
     }
 
     /// Copies what the destination does not have yet. Packages can share a file or a layer, which is then copied once.
-    pub(super) async fn copy(&self, needed: Vec<(Key, Needed)>) -> anyhow::Result<Copied> {
+    pub(super) async fn copy(&self, needed: Vec<Needed>) -> anyhow::Result<Copied> {
         let lacking = lacking(&self.to, needed).await?;
         let mut places = HashSet::new();
-        let once = lacking.iter().map(|(_, needed, _)| needed);
-        let once = once.filter(|needed| places.insert(needed.place));
-        let once: Vec<Needed> = once.cloned().collect();
+        let absent = lacking.iter().map(|(needed, _)| needed);
+        let distinct = absent.filter(|needed| places.insert(needed.place));
+        let once: Vec<Needed> = distinct.cloned().collect();
         self.must_fit(&once).await?;
         let copies = stream::iter(once).map(async |needed| {
             let copied = Box::pin(self.copy_one(&needed)).await;
@@ -151,11 +121,11 @@ impl Copies {
                 }
             }
         }
-        let lacking = lacking.into_iter().filter_map(|(key, needed, _)| {
+        let lost = lacking.into_iter().filter_map(|(needed, _)| {
             let found = *failed.get(&needed.place)?;
-            Some((key, needed, found))
+            Some((needed, found))
         });
-        all.lacking = lacking.collect();
+        all.lacking = lost.collect();
         Ok(all)
     }
 
@@ -283,10 +253,13 @@ impl Pieces {
     async fn next(&mut self) -> Result<Option<Bytes>, Failed> {
         match self {
             Pieces::Store(stream) => Ok(stream.try_next().await?),
-            Pieces::Api(response) => match in_time(response.chunk()).await {
-                Ok(Ok(piece)) => Ok(piece),
-                Ok(Err(_)) | Err(_) => Err(Failed::Corrupt),
-            },
+            // The body of a corrupt file ends early, but without an error.
+            Pieces::Api(response) => {
+                let piece = in_time(response.chunk()).await.map_err(Failed::Other)?;
+                piece
+                    .context("the transfer broke off")
+                    .map_err(Failed::Other)
+            }
         }
     }
 }
@@ -366,9 +339,7 @@ mod tests {
         let copied = copies.copy(needed.to_vec()).await.expect("it continues");
         assert_eq!((copied.packages, copied.bytes), (1, 6));
         let lacking = copied.lacking.iter();
-        let lacking: Vec<_> = lacking
-            .map(|(_, it, found)| (it.describe(), *found))
-            .collect();
+        let lacking: Vec<_> = lacking.map(|(it, found)| (it.describe(), *found)).collect();
         let expected = [
             ("c 1.0.0".to_owned(), Some(7)),
             ("d 1.0.0".to_owned(), None),

@@ -1,7 +1,7 @@
 //! Packages in a backup. If a registry keeps its packages in a directory, its backup gets them, too. They are in a store of its own with the same
 //! layout, which keeps everything that was ever copied there. Packages in a bucket stay there.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -11,9 +11,9 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tokio::time::Instant;
 
 use super::archive::Archive;
-use super::copies::{Copied, Copies, CopySpace, Origin, is_intact, lacking};
+use super::copies::{Copies, CopySpace, Origin, is_intact};
 use super::source::Source;
-use super::tarballs::{Key, Needed, Removals, Wanted};
+use super::tarballs::{Lacking, Needed, Removals, lacking};
 
 /// Directory of the packages in a backup.
 const STORE: &str = "packages";
@@ -25,6 +25,8 @@ const OWNER: &[u8] = b"backup\n";
 const EVENTS_PER_PAGE: u64 = 500;
 /// Maximum number of packages that are read at the same time to verify them.
 const READS_MAX: usize = 4;
+/// Maximum number of missing packages that a restore remembers, and that it names in a message. All of them can be missing.
+const MISSING_KEPT_MAX: usize = 1000;
 const MISSING_NAMED_MAX: usize = 10;
 /// Number of packages that a restore looks for together.
 const LOOKED_FOR_MAX: usize = 512;
@@ -50,13 +52,24 @@ pub(crate) struct AddedPackages {
 pub(crate) struct RestoredPackages {
     pub(crate) copied: u64,
     pub(crate) bytes: u64,
-    /// Packages that are neither in the store nor in the backup.
+    /// Number of packages that are neither in the store nor in the backup.
+    pub(crate) missing_count: usize,
+    /// The first of them.
     pub(crate) missing: Vec<MissingTarball>,
     /// Number of packages that were not looked for.
     pub(crate) unchecked: usize,
 }
 
 impl RestoredPackages {
+    fn note_missing(&mut self, lacking: Vec<Lacking>) {
+        self.missing_count += lacking.len();
+        let kept = lacking
+            .into_iter()
+            .take(MISSING_KEPT_MAX - self.missing.len());
+        self.missing
+            .extend(kept.map(|(needed, found)| needed.missing(found)));
+    }
+
     /// Says what is missing, in sentences for the operator.
     pub(crate) fn problems(&self) -> Vec<String> {
         let mut problems = Vec::new();
@@ -64,8 +77,8 @@ impl RestoredPackages {
             let named = self.missing.iter().take(MISSING_NAMED_MAX);
             let named: Vec<String> = named.map(ToString::to_string).collect();
             problems.push(format!(
-                "{} package files are missing, and their downloads will fail: {}{}. The backup does not contain them. Copy them from the store that the registry used before",
-                self.missing.len(),
+                "{} package files are missing, and their downloads will fail: {}{}. The backup does not contain them. Copy them from the store that the registry used before, or remove these versions",
+                self.missing_count,
                 named.join("; "),
                 if named.len() < self.missing.len() { "; …" } else { "" }
             ));
@@ -109,44 +122,40 @@ impl PackageArchive {
         Ok(PackageArchive(store))
     }
 
-    /// Checks that the backup has everything that `wanted` names. Unless `quick`, also reads all of it.
+    /// Checks that the backup has these packages, and adds the result to `all`. Unless `quick`, also reads them.
     pub(super) async fn verify(
         &self,
-        wanted: &Wanted,
+        needed: &[Needed],
         quick: bool,
-    ) -> anyhow::Result<CheckedTarballs> {
+        all: &mut CheckedTarballs,
+    ) -> anyhow::Result<()> {
         let PackageArchive(store) = self;
-        let mut seen = HashSet::new();
-        let once = wanted.0.iter();
-        let once = once.filter(|(_, needed)| seen.insert(needed.place));
-        let all: Vec<(Key, Needed)> = once.map(|(key, it)| (key.clone(), it.clone())).collect();
-        let checked = all.len() as u64;
-        let lacking = lacking(store, all.clone()).await?;
-        let mut corrupt = Vec::new();
-        if !quick {
-            let lost: HashSet<_> = lacking.iter().map(|(_, needed, _)| needed.place).collect();
-            let there = all.into_iter().map(|(_, needed)| needed);
-            let there = there.filter(|needed| !lost.contains(&needed.place));
-            let reads = stream::iter(there).map(async |needed| {
+        let mut places = HashSet::new();
+        let distinct = needed.iter().filter(|needed| places.insert(needed.place));
+        let once: Vec<Needed> = distinct.cloned().collect();
+        all.checked += once.len() as u64;
+        for (lost, found) in lacking(store, once.clone()).await? {
+            places.remove(&lost.place);
+            all.missing.push(lost.missing(found));
+        }
+        if quick {
+            return Ok(());
+        }
+        let there = once.into_iter().filter(|it| places.contains(&it.place));
+        let mut reads = stream::iter(there)
+            .map(async |needed| {
                 let intact = is_intact(store, &needed).await;
-                anyhow::Ok((!intact.context("read a package")?).then_some(needed))
-            });
-            let mut reads = reads.buffer_unordered(READS_MAX);
-            while let Some(read) = reads.try_next().await? {
-                corrupt.extend(read);
+                let unreadable = || format!("cannot read {}", needed.describe());
+                anyhow::Ok((intact.with_context(unreadable)?, needed))
+            })
+            .buffer_unordered(READS_MAX);
+        while let Some((intact, read)) = reads.try_next().await? {
+            if !intact {
+                let bytes = read.bytes;
+                all.missing.push(read.missing(Some(bytes)));
             }
         }
-        let corrupt = corrupt.into_iter().map(|needed| {
-            let bytes = needed.bytes;
-            needed.missing(Some(bytes))
-        });
-        let lacking = lacking.into_iter();
-        let lacking = lacking.map(|(_, needed, found)| needed.missing(found));
-        Ok(CheckedTarballs {
-            checked,
-            missing: lacking.chain(corrupt).collect(),
-            next: 0,
-        })
+        Ok(())
     }
 }
 
@@ -159,8 +168,8 @@ pub(super) struct Additions<'a> {
     after: u64,
     until: u64,
     added: AddedPackages,
-    /// Packages that the registry has lost. The number is the event after which the next backup looks for them again.
-    lost: BTreeMap<Key, (u64, MissingTarball)>,
+    /// If the registry has lost packages: the event after which the next backup looks for them again.
+    lost_after: Option<u64>,
 }
 
 impl<'a> Additions<'a> {
@@ -179,19 +188,14 @@ impl<'a> Additions<'a> {
             Source::Api(api) => Origin::Api(api.clone()),
             Source::Stopped(_, None) => bail!("the place of the packages is unknown"),
         };
-        let mut removals = Removals::default();
-        let mut batches = source.records(after, until);
-        while let Some(batch) = batches.recv().await {
-            removals.note(&batch?)?;
-        }
         Ok(Additions {
             source,
             copies: Copies::new(from, to.0, space).await?,
-            removals,
+            removals: source.removals(after, until).await?,
             after,
             until,
             added: AddedPackages::default(),
-            lost: BTreeMap::new(),
+            lost_after: None,
         })
     }
 
@@ -202,18 +206,17 @@ impl<'a> Additions<'a> {
     /// Copies the packages of the next events.
     pub(super) async fn copy_next(&mut self) -> anyhow::Result<()> {
         let end = self.until.min(self.after.saturating_add(EVENTS_PER_PAGE));
-        let mut wanted = Wanted::default();
+        let mut needed = Vec::new();
         let mut batches = self.source.records(self.after, end);
         while let Some(batch) = batches.recv().await {
-            wanted.note_lasting(&batch?, &self.removals)?;
+            needed.extend(self.removals.lasting(&batch?)?);
         }
-        // A part of an image can be pushed again, as another object.
-        self.lost.retain(|key, _| !wanted.0.contains_key(key));
-        let copied = self.copies.copy(wanted.0.into_iter().collect()).await?;
+        let copied = self.copies.copy(needed).await?;
         self.added.packages += copied.packages;
         self.added.bytes += copied.bytes;
-        for (key, needed, found) in copied.lacking {
-            self.lost.insert(key, (self.after, needed.missing(found)));
+        for (lost, found) in copied.lacking {
+            self.lost_after.get_or_insert(self.after);
+            self.added.missing.push(lost.missing(found));
         }
         self.after = end;
         Ok(())
@@ -221,19 +224,14 @@ impl<'a> Additions<'a> {
 
     /// Returns the event up to which the backup has all packages. Lost ones can return to the store of the registry.
     pub(super) fn reached(&self) -> u64 {
-        let lost = self.lost.values().map(|(after, _)| *after);
-        lost.min().unwrap_or(self.after)
+        self.lost_after.unwrap_or(self.after)
     }
 
     pub(super) async fn finish(self) -> AddedPackages {
         if self.added.packages > 0 {
             self.copies.remove_leftovers().await;
         }
-        let lost = self.lost.into_values();
-        AddedPackages {
-            missing: lost.map(|(_, missing)| missing).collect(),
-            ..self.added
-        }
+        self.added
     }
 }
 
@@ -244,15 +242,9 @@ pub(crate) async fn restore_packages(
     to: &Tarballs,
     space: &CopySpace,
 ) -> anyhow::Result<RestoredPackages> {
-    let mut wanted = Wanted::default();
-    for segment in &archive.manifest.segments {
-        if until < segment.first {
-            break;
-        }
-        let mut records = archive.records(segment).await?;
-        let most = usize::try_from(until - segment.first + 1).unwrap_or(usize::MAX);
-        records.truncate(most);
-        wanted.note(&records)?;
+    let mut removals = Removals::default();
+    for segment in archive.segments_until(until) {
+        removals.note(&archive.records_until(segment, until).await?)?;
     }
     let copies = match PackageArchive::find(&archive.shelf).await? {
         Some(PackageArchive(store)) => {
@@ -262,39 +254,46 @@ pub(crate) async fn restore_packages(
     };
     let (began, mut logged_at) = (Instant::now(), Instant::now());
     let mut restored = RestoredPackages::default();
-    let mut needed = wanted.0.into_iter();
-    loop {
-        if copies.is_none() && !to.is_directory() && began.elapsed() > LOOKING_TIME_MAX {
-            restored.unchecked = needed.count();
-            return Ok(restored);
-        }
-        let some: Vec<(Key, Needed)> = needed.by_ref().take(LOOKED_FOR_MAX).collect();
-        if some.is_empty() {
-            return Ok(restored);
-        }
-        let copied = match &copies {
-            Some(copies) => copies.copy(some).await?,
-            None => Copied {
-                lacking: lacking(to, some).await?,
-                ..Copied::default()
-            },
-        };
-        restored.copied += copied.packages;
-        restored.bytes += copied.bytes;
-        let lacking = copied.lacking.into_iter();
-        let missing = lacking.map(|(_, needed, found)| needed.missing(found));
-        restored.missing.extend(missing);
-        if logged_at.elapsed() >= LOGGED_EVERY {
-            logged_at = Instant::now();
-            let (copied, bytes, left) = (restored.copied, restored.bytes, needed.len());
-            tracing::info!(copied, bytes, left, "restoring packages");
+    for segment in archive.segments_until(until) {
+        let needed = removals.lasting(&archive.records_until(segment, until).await?)?;
+        for some in needed.chunks(LOOKED_FOR_MAX) {
+            match &copies {
+                Some(copies) => {
+                    let copied = copies.copy(some.to_vec()).await?;
+                    restored.copied += copied.packages;
+                    restored.bytes += copied.bytes;
+                    restored.note_missing(copied.lacking);
+                }
+                None if to.is_directory() || began.elapsed() <= LOOKING_TIME_MAX => {
+                    restored.note_missing(lacking(to, some.to_vec()).await?);
+                }
+                None => restored.unchecked += some.len(),
+            }
+            if logged_at.elapsed() >= LOGGED_EVERY {
+                logged_at = Instant::now();
+                let (copied, bytes) = (restored.copied, restored.bytes);
+                tracing::info!(copied, bytes, "restoring packages");
+            }
         }
     }
+    Ok(restored)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_restore_counts_more_missing_packages_than_it_remembers() {
+        let mut restored = RestoredPackages::default();
+        for _ in 0..2 {
+            let lost = (Needed::by_crate("anvils", b""), None);
+            restored.note_missing(vec![lost; MISSING_KEPT_MAX]);
+        }
+        assert_eq!(restored.missing.len(), MISSING_KEPT_MAX);
+        let problems = restored.problems().concat();
+        assert!(problems.starts_with("2000 package files"), "{problems}");
+    }
 
     #[tokio::test]
     async fn a_backup_adds_nothing_to_the_store_of_a_registry() {

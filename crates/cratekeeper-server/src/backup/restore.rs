@@ -6,7 +6,6 @@ use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use cratekeeper_cluster::{HistoryHead, RecordBatches, Restore, StoreCheck};
 use cratekeeper_domain::{Recorded, RequestId};
-use cratekeeper_wire::backup::SegmentEntry;
 use cratekeeper_wire::decode_record;
 use time::OffsetDateTime;
 use tokio::runtime::Handle;
@@ -162,13 +161,8 @@ pub(crate) fn order(
 fn records(runtime: &Handle, archive: Arc<Archive>, until: u64) -> RecordBatches {
     let (sender, receiver) = mpsc::channel(SEGMENTS_WAITING);
     runtime.spawn(async move {
-        let wanted = |segment: &&SegmentEntry| segment.first <= until;
-        for segment in archive.manifest.segments.iter().filter(wanted) {
-            let mut batch = archive.records(segment).await;
-            if let Ok(records) = &mut batch {
-                let most = usize::try_from(until - segment.first + 1).unwrap_or(usize::MAX);
-                records.truncate(most);
-            }
+        for segment in archive.segments_until(until) {
+            let batch = archive.records_until(segment, until).await;
             let failed = batch.is_err();
             let batch = batch.map_err(|error| format!("{error:#}"));
             if sender.send(batch).await.is_err() || failed {

@@ -10,7 +10,7 @@ use cratekeeper_tarballs::Tarballs;
 use tokio::sync::mpsc;
 
 use super::api::{BackupApi, Position};
-use super::tarballs::{Wanted, check_events, check_wanted};
+use super::tarballs::{Removals, check, check_events};
 
 /// Size of a batch. At most `BATCHES_WAITING` batches wait to be stored.
 pub(crate) const BATCH_BYTES: usize = 256 * 1024;
@@ -71,6 +71,16 @@ impl Source {
         receiver
     }
 
+    /// Returns what the events after `after` up to `until` remove.
+    pub(super) async fn removals(&self, after: u64, until: u64) -> anyhow::Result<Removals> {
+        let mut removals = Removals::default();
+        let mut batches = self.records(after, until);
+        while let Some(batch) = batches.recv().await {
+            removals.note(&batch?)?;
+        }
+        Ok(removals)
+    }
+
     /// Checks whether the tarballs of the events after `after` up to `until` exist. Returns `None` if this source has no store.
     pub(crate) async fn check_tarballs(
         &self,
@@ -86,12 +96,12 @@ impl Source {
                 }
                 Source::Api(api) => api.check_tarballs(after, until).await?,
                 Source::Stopped(_, Some(tarballs)) => {
-                    let mut wanted = Wanted::default();
+                    let removals = self.removals(after, until).await?;
                     let mut batches = self.records(after, until);
                     while let Some(batch) = batches.recv().await {
-                        wanted.note(&batch?)?;
+                        check(tarballs, removals.lasting(&batch?)?, &mut all).await?;
                     }
-                    return check_wanted(&wanted, tarballs).await.map(Some);
+                    break;
                 }
                 Source::Stopped(_, None) => return Ok(None),
             };

@@ -1,7 +1,7 @@
 //! What a history needs in the tarball store: the tarballs and files of its versions, and the objects of its images. Checks that a store has
 //! all of it.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 
 use anyhow::Context;
 use bytes::Bytes;
@@ -55,16 +55,14 @@ pub(super) enum Place {
 impl Needed {
     /// Returns what version 1.0.0 of a crate with these bytes needs.
     #[cfg(test)]
-    pub(super) fn by_crate(name: &str, bytes: &[u8]) -> (Key, Needed) {
-        let needed = Needed {
+    pub(super) fn by_crate(name: &str, bytes: &[u8]) -> Needed {
+        Needed {
             name: name.to_owned(),
             version: "1.0.0".to_owned(),
             file: None,
             place: Place::Tarball(Checksum::of(bytes)),
             bytes: bytes.len() as u64,
-        };
-        let part = Part::Version(needed.version.clone());
-        ((format!("crate:{name}"), part), needed)
+        }
     }
 
     /// Names the package and its version.
@@ -88,87 +86,38 @@ impl Needed {
     }
 }
 
-/// Tarballs that a history refers to and that were not removed, collected from its records in order.
-#[derive(Default)]
-pub(crate) struct Wanted(pub(super) BTreeMap<Key, Needed>);
-
-/// The stream that needs something, and for which part.
-pub(super) type Key = (String, Part);
+/// A package that a store lacks. The number is its size there, if it has other bytes.
+pub(super) type Lacking = (Needed, Option<u64>);
 
 /// A part of a stream that can need something. An image can have a manifest and a blob with the same digest.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
+enum Part {
     Version(String),
-    /// The documentation of this version, and its scripts and styles.
+    /// The documentation of this version, with its scripts and styles.
     Docs(String),
-    StaticDocs(String),
-    /// A file of this version of a package.
-    File(String, String),
-    /// All files of this version of a package. They can only be removed together.
+    /// The files of this version of a package. They can only be removed together.
     Files(String),
     Manifest(ContentDigest),
     Blob(ContentDigest),
 }
 
-impl Wanted {
-    pub(crate) fn note(&mut self, records: &[Bytes]) -> anyhow::Result<()> {
-        for record in records {
-            self.add(&decode_record(record)?);
-        }
-        Ok(())
-    }
-
-    /// Adds only what no later event removes.
-    pub(super) fn note_lasting(
-        &mut self,
-        records: &[Bytes],
-        removals: &Removals,
-    ) -> anyhow::Result<()> {
-        for record in records {
-            self.add_lasting(&decode_record(record)?, removals);
-        }
-        Ok(())
-    }
-
-    fn add_lasting(&mut self, recorded: &Recorded, removals: &Removals) {
-        let stream = recorded.stream.to_string();
-        for (part, needed) in needed(recorded) {
-            if !removals.follow(recorded.sequence, &stream, &part) {
-                self.0.insert((stream.clone(), part), needed);
-            }
-        }
-    }
-
-    fn add(&mut self, recorded: &Recorded) {
-        let stream = recorded.stream.to_string();
-        for part in removed(&recorded.event) {
-            match part {
-                Part::Files(version) => self.remove_files(&stream, &version),
-                part => {
-                    self.0.remove(&(stream.clone(), part));
-                }
-            }
-        }
-        for (part, needed) in needed(recorded) {
-            self.0.insert((stream.clone(), part), needed);
-        }
-    }
-
-    fn remove_files(&mut self, stream: &str, version: &str) {
-        let first = Part::File(version.to_owned(), String::new());
-        let from = self.0.range((stream.to_owned(), first)..);
-        let files = from.map(|(key, _)| key).take_while(|(other, part)| {
-            other == stream && matches!(part, Part::File(of, _) if of == version)
-        });
-        for key in files.cloned().collect::<Vec<_>>() {
-            self.0.remove(&key);
-        }
+impl Part {
+    /// Returns a hash, which needs much less memory than the names.
+    fn key(&self, stream: &StreamId) -> Checksum {
+        let name = match self {
+            Part::Version(version) => format!("{stream} version {version}"),
+            Part::Docs(version) => format!("{stream} docs {version}"),
+            Part::Files(version) => format!("{stream} files {version}"),
+            Part::Manifest(digest) => format!("{stream} manifest {digest}"),
+            Part::Blob(digest) => format!("{stream} blob {digest}"),
+        };
+        Checksum::of(name.as_bytes())
     }
 }
 
-/// The last event that removes or replaces a part. These are few, compared with all that a history needs.
+/// The last event that removes or replaces each part. A first pass over the history collects them. The second one can then handle a few records at a
+/// time, because a list of everything that a history needs can have gigabytes.
 #[derive(Default)]
-pub(super) struct Removals(BTreeMap<Key, u64>);
+pub(super) struct Removals(HashMap<Checksum, u64>);
 
 impl Removals {
     /// The records must be in order.
@@ -180,20 +129,27 @@ impl Removals {
     }
 
     fn add(&mut self, recorded: &Recorded) {
-        let stream = recorded.stream.to_string();
         for part in removed(&recorded.event) {
-            self.0.insert((stream.clone(), part), recorded.sequence);
+            self.0.insert(part.key(&recorded.stream), recorded.sequence);
         }
     }
 
-    /// Returns whether an event after `sequence` removes this part.
-    fn follow(&self, sequence: u64, stream: &str, part: &Part) -> bool {
-        let part = match part {
-            Part::File(version, _) => Part::Files(version.clone()),
-            part => part.clone(),
+    /// Returns what these records need, except for what a later event removes or replaces.
+    pub(super) fn lasting(&self, records: &[Bytes]) -> anyhow::Result<Vec<Needed>> {
+        let mut lasting = Vec::new();
+        for record in records {
+            lasting.extend(self.lasting_of(&decode_record(record)?));
+        }
+        Ok(lasting)
+    }
+
+    fn lasting_of(&self, recorded: &Recorded) -> Vec<Needed> {
+        let lasts = |part: &Part| {
+            let last = self.0.get(&part.key(&recorded.stream));
+            last.is_none_or(|last| *last <= recorded.sequence)
         };
-        let last = self.0.get(&(stream.to_owned(), part));
-        last.is_some_and(|last| sequence < *last)
+        let lasting = needed(recorded).into_iter().filter(|(part, _)| lasts(part));
+        lasting.map(|(_, needed)| needed).collect()
     }
 }
 
@@ -245,10 +201,9 @@ fn needed_docs(name: &CanonicalName, version: &Version, docs: &StoredDocs) -> Ve
         place: Place::Tarball(archive.checksum),
         bytes: archive.bytes,
     };
-    let pages = (Part::Docs(version.clone()), needed(&docs.pages));
-    let static_files = docs.static_files.as_ref().map(needed);
-    let static_files = static_files.map(|it| (Part::StaticDocs(version.clone()), it));
-    [pages].into_iter().chain(static_files).collect()
+    let archives = [&docs.pages].into_iter().chain(&docs.static_files);
+    let parts = archives.map(|it| (Part::Docs(version.clone()), needed(it)));
+    parts.collect()
 }
 
 fn needed_file(id: &PackageId, version: &str, file: &PackageFile) -> (Part, Needed) {
@@ -259,7 +214,7 @@ fn needed_file(id: &PackageId, version: &str, file: &PackageFile) -> (Part, Need
         place: Place::Tarball(file.checksum),
         bytes: file.bytes,
     };
-    (Part::File(version.to_owned(), file.name.clone()), needed)
+    (Part::Files(version.to_owned()), needed)
 }
 
 fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Part, Needed)> {
@@ -292,20 +247,22 @@ fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Part, Neede
     Some((part, needed))
 }
 
-/// Returns the parts that need nothing any more.
+/// Returns the parts that no longer need what earlier events have stored.
 fn removed(event: &Event) -> Vec<Part> {
-    let parts = |version: &Version, of: &[fn(String) -> Part]| {
-        let parts = of.iter().map(|part| part(version.to_string()));
-        parts.collect()
-    };
     match event {
         Event::Crate(CrateEvent::VersionRemoved { version, .. }) => {
-            parts(version, &[Part::Version, Part::Docs, Part::StaticDocs])
+            let parts = [Part::Version, Part::Docs].map(|part| part(version.to_string()));
+            parts.into()
         }
         // New documentation replaces the old one.
         Event::Crate(
             CrateEvent::DocsStored { version, .. } | CrateEvent::DocsRemoved { version },
-        ) => parts(version, &[Part::Docs, Part::StaticDocs]),
+        ) => vec![Part::Docs(version.to_string())],
+        // A part of an image can be pushed again, as another object. The sweep then deletes the first one.
+        Event::Image(ImageEvent::BlobAdded { digest, .. }) => vec![Part::Blob(*digest)],
+        Event::Image(ImageEvent::ManifestPushed { manifest }) => {
+            vec![Part::Manifest(manifest.digest)]
+        }
         Event::Image(ImageEvent::ManifestRemoved { digest }) => vec![Part::Manifest(*digest)],
         Event::Image(ImageEvent::BlobsRemoved { digests }) => {
             digests.iter().copied().map(Part::Blob).collect()
@@ -332,25 +289,31 @@ pub(crate) async fn check_events(
     let next = events.last().map_or(after, |last| last.sequence);
     let mut wanted = Vec::new();
     for recorded in &events {
-        for (part, needed) in needed(recorded) {
-            if is_still_needed(cluster, recorded, &part)? {
+        for (_, needed) in needed(recorded) {
+            if is_still_needed(cluster, recorded, &needed)? {
                 wanted.push(needed);
             }
         }
     }
-    Ok(CheckedTarballs {
+    let mut checked = CheckedTarballs {
         next,
-        ..look(tarballs, wanted).await?
-    })
+        ..CheckedTarballs::default()
+    };
+    check(tarballs, wanted, &mut checked).await?;
+    Ok(checked)
 }
 
 /// Returns whether the version, or the part of an image, was not removed since.
-fn is_still_needed(cluster: &Cluster, recorded: &Recorded, part: &Part) -> anyhow::Result<bool> {
-    if let (StreamId::Package(id), Part::File(version, name)) = (&recorded.stream, part) {
+fn is_still_needed(
+    cluster: &Cluster,
+    recorded: &Recorded,
+    needed: &Needed,
+) -> anyhow::Result<bool> {
+    if let (StreamId::Package(id), Some(name)) = (&recorded.stream, &needed.file) {
         let package = cluster.package(id)?;
         let version = package
             .as_deref()
-            .and_then(|known| known.available(version));
+            .and_then(|known| known.available(&needed.version));
         // Old builds of a Maven snapshot are missing there, too.
         return Ok(version.is_some_and(|version| version.files.contains_key(name)));
     }
@@ -373,41 +336,41 @@ fn is_still_needed(cluster: &Cluster, recorded: &Recorded, part: &Part) -> anyho
     })
 }
 
-pub(crate) async fn check_wanted(
-    wanted: &Wanted,
+/// Looks for these in the store, and adds the result to `all`.
+pub(super) async fn check(
     tarballs: &Tarballs,
-) -> anyhow::Result<CheckedTarballs> {
-    look(tarballs, wanted.0.values().cloned()).await
+    needed: Vec<Needed>,
+    all: &mut CheckedTarballs,
+) -> anyhow::Result<()> {
+    all.checked += needed.len() as u64;
+    for (lost, found) in lacking(tarballs, needed).await? {
+        all.missing.push(lost.missing(found));
+    }
+    Ok(())
 }
 
-async fn look(
+/// Returns those that the store does not have with the right size.
+pub(super) async fn lacking(
     tarballs: &Tarballs,
-    wanted: impl IntoIterator<Item = Needed>,
-) -> anyhow::Result<CheckedTarballs> {
-    let looks = stream::iter(wanted)
+    needed: Vec<Needed>,
+) -> anyhow::Result<Vec<Lacking>> {
+    let looks = stream::iter(needed)
         .chunks(REQUESTED_MAX)
         .map(async |some| {
             let found = sizes(tarballs, &some).await;
-            anyhow::Ok((some, found.context("look for tarballs")?))
+            anyhow::Ok((some, found.context("look for packages")?))
         });
-    let mut all = CheckedTarballs::default();
+    let mut lacking = Vec::new();
     let mut looked = looks.buffered(CONCURRENT_REQUESTS_MAX);
     while let Some((some, found)) = looked.try_next().await? {
-        for (needed, found) in some.into_iter().zip(found) {
-            all.checked += 1;
-            if found != Some(needed.bytes) {
-                all.missing.push(needed.missing(found));
-            }
-        }
+        let sized = some.into_iter().zip(found);
+        lacking.extend(sized.filter(|(needed, found)| *found != Some(needed.bytes)));
     }
-    Ok(all)
+    Ok(lacking)
 }
 
 /// Returns the size of each in the store, or `None` if it is missing.
-pub(super) async fn sizes(
-    tarballs: &Tarballs,
-    some: &[Needed],
-) -> Result<Vec<Option<u64>>, TarballError> {
+async fn sizes(tarballs: &Tarballs, some: &[Needed]) -> Result<Vec<Option<u64>>, TarballError> {
     let checksums = some.iter().filter_map(|needed| match needed.place {
         Place::Tarball(checksum) => Some(checksum),
         Place::Object(..) => None,
@@ -441,6 +404,23 @@ mod tests {
         }
     }
 
+    /// Returns how much the history needs after each of these events.
+    fn needed_after_each(events: impl IntoIterator<Item = (StreamId, Event)>) -> Vec<usize> {
+        let (mut history, mut removals) = (Vec::new(), Removals::default());
+        let mut counts = Vec::new();
+        for (sequence, event) in (1..).zip(events) {
+            let next = Recorded {
+                sequence,
+                ..recorded(event)
+            };
+            removals.add(&next);
+            history.push(next);
+            let lasting = history.iter().flat_map(|it| removals.lasting_of(it));
+            counts.push(lasting.count());
+        }
+        counts
+    }
+
     #[test]
     fn files_are_needed_until_their_version_is_removed() {
         let id = PackageId::parse("pypi:acme-kit").expect("an ID");
@@ -465,18 +445,14 @@ mod tests {
             mark,
             message: String::new(),
         };
-        let mut wanted = Wanted::default();
-        let mut left = Vec::new();
-        for event in [
+        let events = [
             published("1.0", &["a", "b"]),
             published("1.0.1", &["c"]),
             published("1.0", &["d"]),
             marked(Mark::Yanked),
             marked(Mark::Removed),
-        ] {
-            wanted.add(&recorded(event.in_stream(&id)));
-            left.push(wanted.0.len());
-        }
+        ];
+        let left = needed_after_each(events.map(|event| event.in_stream(&id)));
         assert_eq!(left, [2, 3, 4, 4, 1]);
     }
 
@@ -513,11 +489,10 @@ mod tests {
         });
         let events: Vec<Recorded> = events.collect();
         let copied = |after: usize, until: usize| {
-            let (mut wanted, mut removals) = (Wanted::default(), Removals::default());
+            let mut removals = Removals::default();
             events[after..].iter().for_each(|it| removals.add(it));
             let some = events[after..until].iter();
-            some.for_each(|it| wanted.add_lasting(it, &removals));
-            wanted.0.len()
+            some.flat_map(|it| removals.lasting_of(it)).count()
         };
         assert_eq!([copied(0, 1), copied(0, 3), copied(2, 4)], [0, 1, 1]);
     }
@@ -542,18 +517,14 @@ mod tests {
             version: version(),
             reason: String::new(),
         };
-        let mut wanted = Wanted::default();
-        let mut left = Vec::new();
-        for event in [
+        let events = [
             stored(Some(archive(2))),
             stored(None),
             CrateEvent::DocsRemoved { version: version() },
             stored(Some(archive(2))),
             version_removed,
-        ] {
-            wanted.add(&recorded(event.in_stream(&krate)));
-            left.push(wanted.0.len());
-        }
+        ];
+        let left = needed_after_each(events.map(|event| event.in_stream(&krate)));
         assert_eq!(left, [2, 1, 0, 2, 0]);
     }
 
@@ -571,23 +542,20 @@ mod tests {
             parts: [].into(),
             index_blobs: [].into(),
         });
-        let blob = ImageEvent::BlobAdded {
+        let blob = |object| ImageEvent::BlobAdded {
             digest,
             bytes: 2,
-            object: ObjectId([2; 16]),
+            object: ObjectId([object; 16]),
         };
         let digests = vec![digest];
-        let mut wanted = Wanted::default();
-        let mut left = Vec::new();
-        for event in [
+        let events = [
             ImageEvent::ManifestPushed { manifest },
-            blob,
+            blob(2),
+            blob(3),
             ImageEvent::BlobsRemoved { digests },
             ImageEvent::ManifestRemoved { digest },
-        ] {
-            wanted.add(&recorded(event.in_stream(&image)));
-            left.push(wanted.0.len());
-        }
-        assert_eq!(left, [1, 2, 1, 0]);
+        ];
+        let left = needed_after_each(events.map(|event| event.in_stream(&image)));
+        assert_eq!(left, [1, 2, 2, 1, 0]);
     }
 }

@@ -11,7 +11,7 @@ use cratekeeper_wire::backup::{BrokenBackup, Manifest};
 
 use super::archive::Archive;
 use super::packages::PackageArchive;
-use super::tarballs::{Wanted, check_wanted};
+use super::tarballs::{Removals, check};
 
 /// Result of a successful verification.
 pub(crate) struct Verified {
@@ -25,8 +25,8 @@ pub(crate) struct Verified {
     pub(crate) packages: Option<CheckedTarballs>,
 }
 
-/// Verifies a backup. An error names the sequence at which the backup is corrupt. `progress` contains the last verified sequence. If `quick`,
-/// compares only the sizes of packages.
+/// Verifies a backup. An error names the sequence at which the backup is corrupt. `progress` contains the last verified sequence, first of the
+/// events and then of their packages. If `quick`, compares only the sizes of packages.
 pub(crate) async fn verify(
     shelf: &Shelf,
     tarballs: Option<&Tarballs>,
@@ -44,11 +44,11 @@ pub(crate) async fn verify(
     };
     let scratch = tempfile::tempdir().context("make a directory to fold the events in")?;
     let mut replay = Some(Replay::create(&scratch.path().join("state"))?);
-    let mut wanted = Wanted::default();
+    let mut removals = Removals::default();
     for segment in &archive.manifest.segments {
         let records = archive.records(segment).await?;
         if tarballs.is_some() || packages.is_some() {
-            wanted.note(&records)?;
+            removals.note(&records)?;
         }
         let mut folding = replay.take().context("the replay comes back each time")?;
         let folded =
@@ -59,20 +59,25 @@ pub(crate) async fn verify(
     let mut replay = replay.context("the replay comes back each time")?;
     let counting = tokio::task::spawn_blocking(move || replay.count_packages());
     let other_packages = counting.await?.map_err(convert_error)?;
-    let tarballs = match tarballs {
-        Some(tarballs) => Some(check_wanted(&wanted, tarballs).await?),
-        None => None,
-    };
-    let packages = match packages {
-        Some(packages) => Some(packages.verify(&wanted, quick).await?),
-        None => None,
-    };
+    let (mut in_store, mut in_backup) = (CheckedTarballs::default(), CheckedTarballs::default());
+    if tarballs.is_some() || packages.is_some() {
+        for segment in &archive.manifest.segments {
+            progress.store(segment.first, Ordering::Relaxed);
+            let needed = removals.lasting(&archive.records(segment).await?)?;
+            if let Some(packages) = &packages {
+                packages.verify(&needed, quick, &mut in_backup).await?;
+            }
+            if let Some(tarballs) = tarballs {
+                check(tarballs, needed, &mut in_store).await?;
+            }
+        }
+    }
     Ok(Verified {
         manifest: archive.manifest,
         other_packages,
         took: began.elapsed(),
-        tarballs,
-        packages,
+        tarballs: tarballs.map(|_| in_store),
+        packages: packages.map(|_| in_backup),
     })
 }
 

@@ -132,6 +132,7 @@ impl Done {
             "packages": {
                 "copied": packages.copied,
                 "bytes": packages.bytes,
+                "missing_count": packages.missing_count,
                 "missing": packages.missing,
                 "unchecked": packages.unchecked,
             },
