@@ -338,6 +338,11 @@ pub(crate) async fn is_restored_only_by_newer_releases(test: &str, older: &Path)
         let advice = "use a newer release";
         assert!(refused.stderr.contains(advice), "{}", refused.stderr);
     }
+    // The way back after a downgrade.
+    let history_only = [&create[..], &["--without-packages"]].concat();
+    cluster.command(&history_only).await;
+    let shown = run_release(older, &cluster, &["backup", "show", text(&place)]).await;
+    assert!(shown.success, "{}", shown.stderr);
 }
 
 /// Publishes versions of a crate and waits for each.
@@ -524,8 +529,11 @@ async fn missing_tarball_is_reported(cluster: &Cluster, place: &Path) {
         "{}",
         outcome.stderr
     );
-    let again = json(cluster, &create).await;
-    assert_eq!(again["events"], 0, "the events were backed up all the same");
+    let again = run(cluster, &[&create[..], &["--output", "json"]].concat()).await;
+    assert!(!again.success, "the backup still lacks it");
+    let result: Value = serde_json::from_str(&again.stdout).expect("JSON");
+    assert_eq!(result["packages"]["missing"][0]["name"], "gone");
+    assert_eq!(result["events"], 0, "the first run has saved them");
     let all = refused(
         cluster,
         &[&create[..], &["--check-tarballs", "all"]].concat(),

@@ -72,8 +72,16 @@ async fn restore(cluster: &mut Cluster) {
     let [backup, directory, config] = paths.map(|path| text(path).to_owned());
     let create = ["backup", "create", "--to", &backup, "--config", &config];
     let create = [&create[..], &["--data-dir", &directory]].concat();
-    run_to(node, COPIED, &create).await;
-    run(node, &create).await;
+    let interrupted = async || {
+        run_to(node, COPIED, &create).await;
+        run(node, &create).await;
+        run(node, &["backup", "verify", &backup]).await;
+    };
+    interrupted().await;
+    // As if someone had moved the backup without them. Its manifest still lists them.
+    let packages = Path::new(&backup).join("packages");
+    std::fs::remove_dir_all(packages).expect("the backup has packages");
+    interrupted().await;
     node.wipe();
     let store = cluster.scratch.path().join("tarballs");
     std::fs::remove_dir_all(store).expect("the test's directory is writable");

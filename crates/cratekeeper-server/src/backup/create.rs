@@ -104,11 +104,13 @@ pub(crate) async fn create(
     let head = position.head;
     reservation.renew(shelf, options.every).await?;
     let mut backup = Backup::new(shelf, archive);
-    let packages = position.packages.as_ref();
-    let packages = packages.map(|at| at.in_backups && options.packages);
-    backup.expect_packages(packages);
+    let with_packages = match &position.packages {
+        _ if !options.packages => Some(false),
+        at => at.as_ref().map(|at| at.in_backups),
+    };
+    backup.expect_packages(with_packages);
     backup.fill(source, &head, progress).await?;
-    let packages = match packages {
+    let packages = match with_packages {
         Some(true) => Some(backup.add_packages(source, &options, progress).await?),
         Some(false) | None => None,
     };
@@ -337,15 +339,10 @@ impl Backup<'_> {
         options: &CreateOptions,
         progress: &AtomicU64,
     ) -> anyhow::Result<AddedPackages> {
-        let known = PackageArchive::find(self.shelf).await?;
+        let packages = self.package_archive().await?;
         let after = match options.check {
             CheckTarballs::All => 0,
-            _ if known.is_none() => 0,
-            _ => self.manifest.packages_until.unwrap_or(0),
-        };
-        let packages = match known {
-            Some(packages) => packages,
-            None => PackageArchive::create(self.shelf).await?,
+            CheckTarballs::New | CheckTarballs::None => self.manifest.packages_until.unwrap_or(0),
         };
         let until = self.manifest.last_sequence;
         let mut additions =
@@ -368,6 +365,17 @@ impl Backup<'_> {
             self.manifest.set_packages_until(Some(additions.reached()));
         }
         Ok(additions.finish().await)
+    }
+
+    /// Returns the packages of the backup, or begins with none.
+    async fn package_archive(&mut self) -> anyhow::Result<PackageArchive> {
+        if let Some(packages) = PackageArchive::find(self.shelf).await? {
+            return Ok(packages);
+        }
+        // Someone may have deleted them, or moved the backup without them. After an interruption, the next backup would rely on the manifest.
+        self.manifest.set_packages_until(Some(0));
+        self.write_manifest().await?;
+        PackageArchive::create(self.shelf).await
     }
 
     /// Saves what is there so far, and keeps the location reserved.

@@ -428,7 +428,10 @@ fn show(manifest: &Manifest) {
         (
             "packages",
             match manifest.packages_until {
-                Some(until) => format!("in this backup, up to event {until}"),
+                Some(until) if until < manifest.last_sequence => {
+                    format!("incomplete after event {until}")
+                }
+                Some(_) => "in this backup".to_owned(),
                 None => "not in this backup".to_owned(),
             },
         ),
