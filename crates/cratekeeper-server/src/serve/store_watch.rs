@@ -10,7 +10,7 @@ use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::FLAT_TARBALLS_LEVEL;
 use cratekeeper_tarballs::{Tarballs, Trouble};
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::in_use;
 use super::store::why_taken;
@@ -20,6 +20,8 @@ use crate::backup::check_events;
 const CLAIM_EVERY_TICKS: u64 = 12;
 const WRITE_INTERVAL: Duration = Duration::from_secs(5);
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// How often a node that is not ready looks whether it can check now.
+const READY_INTERVAL: Duration = Duration::from_millis(50);
 /// Pause before the next events while there are more.
 const CHECK_PAUSE: Duration = Duration::from_secs(1);
 /// Pause before events are checked again because tarballs are missing.
@@ -89,6 +91,7 @@ async fn watch_tarballs(cluster: &Cluster, tarballs: &Tarballs) {
     let (mut checked, mut gaps) = (None, VecDeque::new());
     let mut recheck_at = Instant::now() + RECHECK_INTERVAL;
     loop {
+        let was_ready = cluster.readiness().ready;
         let next = if Instant::now() >= recheck_at {
             let before = gaps.len();
             let checked = check_gap(cluster, tarballs, &mut gaps).await;
@@ -105,7 +108,18 @@ async fn watch_tarballs(cluster: &Cluster, tarballs: &Tarballs) {
             tracing::debug!(error = %format!("{error:#}"), "cannot check tarballs");
             CHECK_INTERVAL
         });
-        sleep(pause).await;
+        if was_ready {
+            sleep(pause).await;
+        } else {
+            // Otherwise, a restored node would be healthy for some seconds without its packages.
+            let _in_time = timeout(pause, become_ready(cluster)).await;
+        }
+    }
+}
+
+async fn become_ready(cluster: &Cluster) {
+    while !cluster.readiness().ready {
+        sleep(READY_INTERVAL).await;
     }
 }
 
