@@ -373,6 +373,25 @@ fn transfers_end_before_kubernetes_kills_the_node() {
 }
 
 #[test]
+fn backups_contain_packages_unless_that_is_turned_off() {
+    for helm in Helm::installed() {
+        for (value, is_off) in [("true", false), ("null", false), ("false", true)] {
+            let packages = format!("backup.packages={value}");
+            let set = ["--set", "backup.to=/backups", "--set", &packages];
+            let by_leader = helm.rendered(None, &set);
+            let pod = &by_leader.get("StatefulSet", NAME)["spec"]["template"]["metadata"];
+            let config = pod["annotations"]["cratekeeper/config"].to_string();
+            assert_eq!(config.contains("packages = "), is_off, "{config}");
+            assert_eq!(config.contains("packages = false"), is_off, "{config}");
+            let with_job = [&set[..], &["--set", "backup.cronJob.enabled=true"]].concat();
+            let by_job = helm.rendered(None, &with_job);
+            let job = by_job.get("CronJob", &format!("{NAME}-backup")).to_string();
+            assert_eq!(job.contains("--without-packages"), is_off, "{job}");
+        }
+    }
+}
+
+#[test]
 fn the_server_accepts_the_tokens_that_the_chart_creates() {
     const MANY: &str = r#"extraObjects=[{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "tokens"},
         "data": {"tokens": "{{ range until 200 }}{{ include \"cratekeeper.newToken\" $ }} {{ end }}"}}]"#;
