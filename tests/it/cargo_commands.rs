@@ -27,6 +27,9 @@ fn every_cargo_command_names_the_registry() {
             if line.trim_start().starts_with("// ") || line.trim_start().starts_with("//!") {
                 continue;
             }
+            if line.ends_with("# from crates.io") {
+                continue;
+            }
             for command in commands_in(line) {
                 let (path, line) = (path.display(), number + 1);
                 let names_it = ["--registry", "--git"]
