@@ -36,7 +36,7 @@ async fn every_operation_matches_the_openapi_document() {
     crates(&mut calls).await;
     packages::packages(&mut calls).await;
     access::people(&mut calls).await;
-    access::namespaces(calls).await;
+    access::namespaces(&mut calls).await;
     access::jobs(&mut calls, &gitlab, &cluster.public_url).await;
     mirrors(&mut calls, &upstream).await;
     policy(&mut calls).await;

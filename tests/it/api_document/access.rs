@@ -125,6 +125,7 @@ pub(super) async fn namespaces(calls: &mut Calls) {
     calls.call("release_namespace", released, 200, None).await;
     let dry_run = Some(json!({"dry_run": true}));
     calls.call("require_namespaces", all, 200, dry_run).await;
+    calls.refused("require_namespaces", all).await;
 }
 
 /// Calls what limits the readers of crates. Reading must need a token.
