@@ -192,10 +192,7 @@ pub fn decode_event(kind: &str, schema: u32, payload: &[u8]) -> Result<Event, De
 
 fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError> {
     Ok(match kind {
-        EventKind::CrateCreated => {
-            let name = CrateName::parse(&pb::CrateCreated::decode(payload)?.name)?;
-            CrateEvent::CrateCreated { name }.into()
-        }
+        EventKind::CrateCreated => crate_created(payload)?.into(),
         EventKind::VersionPublished => version_published(payload)?.into(),
         EventKind::VersionYanked => version_yanked(payload)?.into(),
         EventKind::VersionUnyanked => version_unyanked(payload)?.into(),
@@ -272,6 +269,11 @@ fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError>
         EventKind::DocsStored => docs::docs_stored(payload)?.into(),
         EventKind::DocsRemoved => docs::docs_removed(payload)?.into(),
     })
+}
+
+fn crate_created(payload: &[u8]) -> Result<CrateEvent, DecodeError> {
+    let name = CrateName::parse(&pb::CrateCreated::decode(payload)?.name)?;
+    Ok(CrateEvent::CrateCreated { name })
 }
 
 fn version_published(payload: &[u8]) -> Result<CrateEvent, DecodeError> {

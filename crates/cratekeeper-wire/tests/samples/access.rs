@@ -1,4 +1,4 @@
-//! Samples of the events of feature level 4: sign-in, sessions, teams, trusted pipelines and reading limits.
+//! Samples of the events about sign-in, sessions, teams, trusted pipelines, reading limits and namespaces.
 
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Claims, Event, IdentityEvent, IdentityHash, Job, NameOwner, Owner,
@@ -128,28 +128,28 @@ fn of_access() -> Vec<(&'static str, Event)> {
                 readers: owners(),
             },
         ),
-        (
-            "reading_opened",
-            AccessEvent::ReadingOpened {
-                crates: crates.clone(),
-            },
-        ),
-        (
-            "namespace_claimed",
-            AccessEvent::NamespaceClaimed {
-                pattern: Pattern::parse("maven:com.acme.*").expect("a pattern"),
-                owner: NameOwner::parse("team:platform").expect("an owner"),
-            },
-        ),
-        (
-            "namespace_released",
-            AccessEvent::NamespaceReleased { pattern: crates },
-        ),
-        ("namespaces_required", AccessEvent::NamespacesRequired),
+        ("reading_opened", AccessEvent::ReadingOpened { crates }),
     ];
     events
         .map(|(name, event)| (name, Event::from(event)))
         .into()
+}
+
+pub(super) fn of_namespaces() -> [(&'static str, Event); 3] {
+    let claimed = AccessEvent::NamespaceClaimed {
+        pattern: Pattern::parse("maven:com.acme.*").expect("a pattern"),
+        owner: NameOwner::parse("team:platform").expect("an owner"),
+    };
+    let pattern = Pattern::parse("secret-*").expect("a pattern");
+    let released = AccessEvent::NamespaceReleased { pattern };
+    [
+        ("namespace_claimed", claimed.into()),
+        ("namespace_released", released.into()),
+        (
+            "namespaces_required",
+            AccessEvent::NamespacesRequired.into(),
+        ),
+    ]
 }
 
 fn of_sessions() -> Vec<(&'static str, Event)> {

@@ -344,5 +344,6 @@ pub(crate) fn events() -> Vec<(&'static str, Event)> {
     };
     events.push(("docs_stored", stored.into()));
     events.push(("docs_removed", CrateEvent::DocsRemoved { version }.into()));
+    events.extend(access::of_namespaces());
     events
 }
