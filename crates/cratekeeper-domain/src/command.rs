@@ -422,8 +422,8 @@ impl Command {
         if self.scopes().contains(&Scope::ReadMatching) {
             check_read_matching_level(level)?;
         }
-        let formats = self.patterns().iter();
-        let others: Vec<&Pattern> = formats.filter(|it| !it.is_for_crates()).collect();
+        let mut others = self.patterns();
+        others.retain(|it| !it.is_for_crates());
         if !others.is_empty() {
             return others.iter().try_for_each(|it| it.check_level(level));
         }
@@ -481,7 +481,7 @@ impl Command {
                 | AccessCommand::ReleaseNamespace { .. }
                 | AccessCommand::RequireNamespaces,
             ) => true,
-            Command::Policy(_) => self.patterns().iter().any(is_new),
+            Command::Policy(_) => self.patterns().into_iter().any(is_new),
             _ => false,
         }
     }
@@ -505,16 +505,15 @@ impl Command {
     }
 
     /// Returns the patterns in events of the command. Those of newer formats need a higher level.
-    fn patterns(&self) -> &[Pattern] {
-        match self {
+    fn patterns(&self) -> Vec<&Pattern> {
+        let patterns: &[Pattern] = match self {
             Command::Policy(PolicyCommand::SetRules { private_names, .. }) => private_names,
             Command::Policy(PolicyCommand::Import { events }) => {
-                let mut lists = events.iter().filter_map(|event| match event {
-                    PolicyEvent::PrivateNamesSet { patterns } => Some(patterns.as_slice()),
+                let lists = events.iter().filter_map(|event| match event {
+                    PolicyEvent::PrivateNamesSet { patterns } => Some(patterns),
                     _ => None,
                 });
-                let is_new = |list: &&[Pattern]| !list.iter().all(Pattern::is_for_crates);
-                lists.find(is_new).unwrap_or_default()
+                return lists.flatten().collect();
             }
             Command::Account(AccountCommand::IssueToken(issue)) => &issue.crates,
             Command::Access(AccessCommand::TrustJobs { trust }) => &trust.crates,
@@ -522,7 +521,8 @@ impl Command {
                 AccessCommand::LimitReading { crates, .. } | AccessCommand::OpenReading { crates },
             ) => std::slice::from_ref(crates),
             _ => &[],
-        }
+        };
+        patterns.iter().collect()
     }
 }
 
@@ -728,6 +728,20 @@ mod tests {
     }
 
     #[test]
+    fn names_that_older_nodes_cannot_read_wait_for_their_feature_level() {
+        let set = |name| PolicyEvent::PrivateNamesSet {
+            patterns: vec![Pattern::parse(name).unwrap()],
+        };
+        let events = vec![set("pypi:acme-*"), set("npm:acme-*")];
+        let import = Command::from(PolicyCommand::Import { events });
+        insta::assert_snapshot!(import.check_level(11).unwrap_err(), @"namespaces need feature level 12, and the cluster is at level 11; upgrade all nodes, and remove `cluster.feature_level_max`");
+        assert_eq!(import.check_level(12), Ok(()));
+        let crates = Pattern::parse("npm:acme-ui").unwrap();
+        let open = Command::from(AccessCommand::OpenReading { crates });
+        insta::assert_snapshot!(open.check_level(11).unwrap_err(), @"npm packages without a scope need feature level 12, and the cluster is at level 11; upgrade all nodes, and remove `cluster.feature_level_max`");
+    }
+
+    #[test]
     fn reading_only_some_packages_waits_for_its_feature_level() {
         let images = vec![Pattern::parse("image:*").unwrap()];
         let issue = |scope| {
@@ -789,7 +803,7 @@ mod tests {
     #[test]
     fn snapshots_without_a_time_wait_for_their_feature_level() {
         let publish = |build: &str| {
-            let upload = Box::new(Upload {
+            let upload = Box::new(crate::Upload {
                 version: "1.0-SNAPSHOT".to_owned(),
                 files: Vec::new(),
                 description: String::new(),

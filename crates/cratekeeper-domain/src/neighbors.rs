@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::package_id::one_spelling;
 use crate::{
-    AccessCommand, Account, Actor, Command, Format, NameOwner, Owner, PackageCommand, PackageId,
-    Pattern, Policy, View,
+    AccessCommand, Account, Actor, Command, Format, NameOwner, Owner, PackageChange,
+    PackageCommand, PackageId, Pattern, View,
 };
 
 /// What a decision about a name knows of other packages.
@@ -32,6 +32,8 @@ pub(crate) struct ModuleAbove {
     pub(crate) module: Neighbor,
     /// Length of the ID below which everything belongs to the module.
     pub(crate) chars: usize,
+    /// False if the paths differ in spelling. Earlier releases accepted several modules like that, and `go` does not confuse them.
+    is_spelled_alike: bool,
 }
 
 /// Selects the neighbors that the decision about a command reads.
@@ -53,7 +55,11 @@ impl<'a> NeighborSearch<'a> {
     /// Returns `None` for commands that create no package and change no namespace.
     pub fn of(command: &'a Command, actor: &Actor, view: &'a View) -> Option<NeighborSearch<'a>> {
         match command {
-            Command::Package(PackageCommand { package, .. }) => {
+            // Names of Python packages have only one spelling, and no scope.
+            Command::Package(PackageCommand {
+                package,
+                change: PackageChange::Publish { .. },
+            }) if package.format() != Format::Pypi => {
                 let login = actor.login.as_ref();
                 let new = NewPackage {
                     id: package,
@@ -61,9 +67,9 @@ impl<'a> NeighborSearch<'a> {
                     view,
                 };
                 let known = view.package(package);
-                // A package can be hidden from everyone else, and must then look like a free name.
-                let is_own = known.is_some_and(|known| new.is_own(&known.ownership.owners));
-                (!is_own).then_some(NeighborSearch::NewPackage(new))
+                // A hidden package must look like a free name.
+                let exists = known.is_some_and(|it| new.can_see(package, &it.ownership.owners));
+                (!exists).then_some(NeighborSearch::NewPackage(new))
             }
             Command::Access(
                 AccessCommand::ClaimNamespace {
@@ -79,7 +85,11 @@ impl<'a> NeighborSearch<'a> {
     /// Returns the text with which the canonical IDs of all neighbors begin.
     pub fn prefix(&self) -> String {
         let format = match self {
-            NeighborSearch::NewPackage(new) => new.id.format(),
+            NeighborSearch::NewPackage(new) => match new.id.as_str().split_once('/') {
+                // An npm scope, or the host of a Go module. Both have only one spelling.
+                Some((first, _)) => return first.to_owned(),
+                None => new.id.format(),
+            },
             NeighborSearch::Namespace(patterns) => {
                 let formats = patterns.first().map(Pattern::format);
                 formats.unwrap_or(Format::Crate)
@@ -119,21 +129,14 @@ impl<'a> NeighborSearch<'a> {
 }
 
 impl NewPackage<'_> {
-    fn is_own(&self, owners: &BTreeSet<Owner>) -> bool {
-        let access = self.view.access();
-        self.caller.is_some_and(|it| access.includes(owners, it))
-    }
-
     fn can_see(&self, id: &PackageId, owners: &BTreeSet<Owner>) -> bool {
         !self.view.access().hides(id, owners, self.caller)
     }
 
     /// Returns whether the name of a neighbor belongs to a public registry. Then no one can publish it here, and it gives no right to other names.
     fn is_public(&self, neighbor: &PackageId) -> bool {
-        let default = Policy::default();
-        let policy = self.view.policy().unwrap_or(&default);
-        let namespace = self.view.access().namespace_of(neighbor, policy);
-        namespace.is_some_and(|(_, owner)| *owner == NameOwner::Public)
+        let namespace = self.view.namespace_of(neighbor);
+        matches!(namespace, Some((_, NameOwner::Public)))
     }
 }
 
@@ -153,13 +156,19 @@ impl Neighbors {
         let module = Neighbor { id, owners };
         if is_confusable {
             self.confusable = Some(module);
-        } else if let Some(chars) = above
-            && self
-                .module_above
-                .as_ref()
-                .is_none_or(|known| known.chars < chars)
-        {
-            self.module_above = Some(ModuleAbove { module, chars });
+        } else if let Some(chars) = above {
+            let start = &module.id.as_str()[..chars];
+            let is_spelled_alike = new.id.as_str().starts_with(start);
+            let is_closer = |known: &ModuleAbove| {
+                (known.is_spelled_alike, known.chars) < (is_spelled_alike, chars)
+            };
+            if self.module_above.as_ref().is_none_or(is_closer) {
+                self.module_above = Some(ModuleAbove {
+                    module,
+                    chars,
+                    is_spelled_alike,
+                });
+            }
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::package_id::{Format, one_spelling};
 use crate::rejection::{invalid, shown};
-use crate::{Access, PackageId, Pattern, Policy, Rejection, TeamName};
+use crate::{Access, PackageId, Pattern, Policy, Rejection, TeamName, View};
 
 /// Who can create packages in a namespace.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,28 +52,22 @@ pub struct Namespace {
 }
 
 impl Namespace {
-    /// Returns the patterns of a namespace as people write it: a pattern, a Maven group, a path of Go modules, or an npm scope.
-    pub fn patterns(text: &str) -> Result<Vec<Pattern>, Rejection> {
-        let text = text.trim_end_matches('/');
+    /// Returns the patterns of a namespace as people write it: a pattern, a Maven group, a path of Go modules or images, or an npm scope.
+    pub fn patterns(written: &str) -> Result<Vec<Pattern>, Rejection> {
+        let text = written.trim_end_matches('/');
         let (format, name) = Format::split(text)?;
-        let whole = |patterns: [String; 2]| {
-            let patterns = patterns.iter().filter(|it| !it.is_empty());
-            patterns.map(|it| Pattern::parse(it)).collect()
+        let endings: &[&str] = match format {
+            _ if name.is_empty() || name.ends_with('*') => &[""],
+            Format::Maven if !name.contains(':') => &[":*", ".*"],
+            Format::Go | Format::Image => &["", "/*"],
+            Format::Npm if name.starts_with('@') && !name.contains('/') => &["/*"],
+            _ => &[""],
         };
-        match format {
-            _ if name.ends_with('*') => Ok(vec![Pattern::parse(text)?]),
-            Format::Maven if !name.contains(':') => {
-                whole([format!("{text}:*"), format!("{text}.*")])
-            }
-            Format::Go => whole([text.to_owned(), format!("{text}/*")]),
-            Format::Npm if name.starts_with('@') && !name.contains('/') => {
-                whole([format!("{text}/*"), String::new()])
-            }
-            _ => Ok(vec![Pattern::parse(text)?]),
-        }
+        let pattern = |ending: &&str| Pattern::parse(&format!("{text}{ending}"));
+        endings.iter().map(pattern).collect()
     }
 
-    /// Returns the namespace that someone would claim for this package and those like it, as people write it.
+    /// Returns the usual namespace for this package, as people write it: its Maven group, its npm scope, or else only its name.
     pub fn suggested_for(id: &PackageId) -> String {
         let name = id.name();
         let namespace = match id.format() {
@@ -85,6 +79,38 @@ impl Namespace {
             Some(namespace) => format!("{}:{namespace}", id.format().as_str()),
             None => id.to_string(),
         }
+    }
+
+    /// Like [`Namespace::suggested_for`], but guesses the beginning that the names of a company share in the other formats.
+    pub fn guessed_for(id: &PackageId) -> String {
+        let text = id.as_str();
+        let guessed = match id.format() {
+            Format::Pypi | Format::Gem => {
+                let separator = text.find(['-', '_']);
+                separator.map(|at| format!("{}*", &text[..=at]))
+            }
+            // Many hosts have a folder for each company.
+            Format::Go => {
+                let slash = text.match_indices('/').take(2).last();
+                slash.map(|(at, _)| text[..at].to_owned())
+            }
+            _ => None,
+        };
+        guessed.unwrap_or_else(|| Namespace::suggested_for(id))
+    }
+}
+
+impl View {
+    /// Returns the private names of the policy.
+    pub(crate) fn private_names(&self) -> &[Pattern] {
+        self.policy()
+            .map_or(&[][..], |policy| &policy.private_names)
+    }
+
+    /// See [`Access::namespace_of`].
+    pub(crate) fn namespace_of(&self, id: &PackageId) -> Option<(&Pattern, &NameOwner)> {
+        self.access()
+            .namespace_around(id.as_str(), self.private_names())
     }
 }
 
@@ -103,10 +129,19 @@ impl Access {
         id: &PackageId,
         policy: &'a Policy,
     ) -> Option<(&'a Pattern, &'a NameOwner)> {
-        let name = one_spelling(id.as_str());
+        self.namespace_around(id.as_str(), &policy.private_names)
+    }
+
+    /// Like [`Access::namespace_of`], also for the beginning of an ID.
+    pub(crate) fn namespace_around<'a>(
+        &'a self,
+        text: &str,
+        private_names: &'a [Pattern],
+    ) -> Option<(&'a Pattern, &'a NameOwner)> {
+        let name = one_spelling(text);
         let claimed = longest_match(&self.namespaces, &name);
-        let private = policy.private_names.iter();
-        let private = private
+        let private = private_names
+            .iter()
             .filter(|pattern| pattern.is_for_name(&name))
             .max_by_key(|pattern| precision(pattern));
         match (claimed, private) {
@@ -117,6 +152,18 @@ impl Access {
             (None, Some(private)) => Some((private, &NameOwner::Company)),
             (None, None) => None,
         }
+    }
+
+    /// Returns whether a package is an npm package because of which every publisher can create others in its scope: no one owns the scope as a whole.
+    pub fn opens_scope(&self, id: &PackageId, policy: &Policy) -> bool {
+        let Some((scope, _)) = id.as_str().split_once('/') else {
+            return false;
+        };
+        let whole = self.namespace_around(&format!("{scope}/"), &policy.private_names);
+        id.format() == Format::Npm
+            && whole.is_none()
+            && !id.team().is_some_and(|team| self.teams.contains_key(&team))
+            && !matches!(self.namespace_of(id, policy), Some((_, NameOwner::Public)))
     }
 
     /// Returns whether clients must get this name from a public registry, if they ask here: no namespace of ours contains it. `is_published` is true
@@ -135,6 +182,20 @@ impl Access {
             None => !is_published,
         }
     }
+}
+
+/// Rejects a namespace with all names of a format whose clients reach the public registry through this one.
+pub(crate) fn must_leave_public_names(pattern: &Pattern) -> Result<(), Rejection> {
+    let format = pattern.format();
+    // All scopes of npm are `npm:@*`.
+    let is_whole = matches!(pattern.as_str().split_once(':'), Some((_, "*" | "@*")));
+    if !is_whole || format == Format::Image {
+        return Ok(());
+    }
+    invalid(format!(
+        "`{pattern}` would contain all public packages, too, so no one could use them; name a prefix, such as that of `{}`",
+        format.example(),
+    ))
 }
 
 /// Exact names are more precise than patterns, and long patterns than short ones.
@@ -189,6 +250,7 @@ mod tests {
                 "go:example.com/acme/",
                 "go:example.com/acme go:example.com/acme/*",
             ),
+            ("image:platform/", "image:platform image:platform/*"),
             ("npm:@acme", "npm:@acme/*"),
             ("npm:@acme/ui", "npm:@acme/ui"),
             ("npm:left-pad", "npm:left-pad"),
@@ -205,6 +267,21 @@ mod tests {
             ("pypi:requests", "pypi:requests"),
         ] {
             assert_eq!(Namespace::suggested_for(&id(package)), suggested);
+        }
+    }
+
+    #[test]
+    fn guessed_namespaces_also_contain_the_next_package() {
+        for (package, guessed) in [
+            ("pypi:Acme.Shop-cart", "pypi:acme-*"),
+            ("pypi:requests", "pypi:requests"),
+            ("gem:acme_kit", "gem:acme_*"),
+            ("go:example.com/acme/web/v2", "go:example.com/acme"),
+            ("go:go.example.com/kit", "go:go.example.com"),
+            ("maven:com.acme:shop-cart", "maven:com.acme"),
+            ("npm:@acme/shop-cart", "npm:@acme"),
+        ] {
+            assert_eq!(Namespace::guessed_for(&id(package)), guessed);
         }
     }
 

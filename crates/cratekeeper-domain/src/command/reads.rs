@@ -28,8 +28,7 @@ impl Command {
             }
             Command::PublishAll(_) => {}
             Command::Ownership(package, change) => {
-                streams.insert(package.stream());
-                streams.insert(StreamId::Access);
+                streams.extend([package.stream(), StreamId::Access]);
                 if let OwnershipCommand::AddOwners(owners) = change {
                     streams.extend(accounts(owners));
                 }
@@ -56,8 +55,7 @@ impl Command {
             Command::Installation(command) => {
                 streams.insert(StreamId::Installation);
                 if let InstallationCommand::Found(found) = command {
-                    streams.insert(StreamId::Account(found.admin.clone()));
-                    streams.insert(StreamId::Access);
+                    streams.extend([StreamId::Account(found.admin.clone()), StreamId::Access]);
                 }
             }
             Command::Upstream(command) => {

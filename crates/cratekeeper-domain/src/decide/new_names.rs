@@ -6,7 +6,7 @@ use super::{Caller, View, conflict, forbidden};
 use crate::neighbors::{ModuleAbove, Neighbor};
 use crate::{
     Account, Event, Format, NameOwner, Namespace, Owner, OwnershipEvent, PackageEvent, PackageId,
-    Pattern, Policy, Rejection, Role, Scope, Team, TeamName,
+    Pattern, Rejection, Role, Scope, Team, TeamName,
 };
 
 /// Namespaces that a refusal names.
@@ -55,35 +55,32 @@ pub(super) fn owners_of_new(
     caller: &Caller<'_>,
     view: &View,
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
-    let default = Policy::default();
-    let policy = view.policy().unwrap_or(&default);
-    let namespace = caller.access.namespace_of(package, policy);
-    let above = view.neighbors.module_above.as_ref();
-    // The most specific one decides, and a claim is stronger than an equal module.
-    let is_closer = |above: &&ModuleAbove| {
-        namespace
-            .is_none_or(|(pattern, _)| pattern.is_prefix() && pattern.as_str().len() <= above.chars)
-    };
-    if let Some(above) = above.filter(is_closer) {
+    let namespace = view.namespace_of(package);
+    if let Some(above) = &view.neighbors.module_above
+        && namespace.is_none_or(|(pattern, owner)| is_stronger(above, pattern, owner))
+    {
         return owners_below(&above.module, package, caller, view);
     }
     match namespace {
-        None => owners_without_namespace(package, caller, view, policy),
+        None => owners_without_namespace(package, caller, view),
         Some((_, NameOwner::Company)) => Ok(caller.first_owners().collect()),
-        Some((_, NameOwner::Team(team))) => owners_in_team(team, package, caller, view),
+        Some((pattern, NameOwner::Team(team))) => {
+            owners_in_team(team, pattern, package, caller, view)
+        }
         Some((pattern, NameOwner::Public)) => is_public(package, pattern),
     }
 }
 
+/// Returns whether a Go module decides about the paths below it, and not this namespace. The more specific one does. A claim of exactly its path can give
+/// these paths to a team, but not to everyone: it may only have allowed the module itself.
+fn is_stronger(above: &ModuleAbove, pattern: &Pattern, owner: &NameOwner) -> bool {
+    let chars = pattern.as_str().trim_end_matches(['*', '/']).len();
+    chars < above.chars || (chars == above.chars && *owner == NameOwner::Company)
+}
+
 /// Rejects new versions of a package whose name was given back to a public registry.
-pub(super) fn must_be_ours(
-    package: &PackageId,
-    caller: &Caller<'_>,
-    view: &View,
-) -> Result<(), Rejection> {
-    let default = Policy::default();
-    let policy = view.policy().unwrap_or(&default);
-    match caller.access.namespace_of(package, policy) {
+pub(super) fn must_be_ours(package: &PackageId, view: &View) -> Result<(), Rejection> {
+    match view.namespace_of(package) {
         Some((pattern, NameOwner::Public)) => is_public(package, pattern),
         _ => Ok(()),
     }
@@ -91,8 +88,7 @@ pub(super) fn must_be_ours(
 
 fn is_public<T>(package: &PackageId, pattern: &Pattern) -> Result<T, Rejection> {
     forbidden(format!(
-        "cannot publish `{package}`, because `{pattern}` belongs to a public registry; use another name, or ask an administrator to run `cratekeeper namespace claim {}`",
-        Namespace::suggested_for(package),
+        "cannot publish `{package}`, because `{pattern}` belongs to a public registry; use another name, or ask an administrator to run `cratekeeper namespace claim {package}`"
     ))
 }
 
@@ -148,6 +144,7 @@ fn owners_below(
 
 fn owners_in_team(
     name: &TeamName,
+    pattern: &Pattern,
     package: &PackageId,
     caller: &Caller<'_>,
     view: &View,
@@ -157,8 +154,7 @@ fn owners_in_team(
             return Ok(caller.first_owners().collect());
         }
         return forbidden(format!(
-            "`{package}` belongs to the team `{name}`, which was removed; ask an administrator to run `cratekeeper namespace claim {}`",
-            Namespace::suggested_for(package),
+            "`{package}` belongs to the team `{name}`, which was removed; ask an administrator to run `cratekeeper namespace claim '{pattern}'`"
         ));
     };
     let is_member = |account: &Account| team.has(account);
@@ -180,13 +176,11 @@ fn owners_without_namespace(
     package: &PackageId,
     caller: &Caller<'_>,
     view: &View,
-    policy: &Policy,
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
-    let team = package.team();
-    if let Some((name, team)) =
-        team.and_then(|name| Some((name.clone(), caller.access.teams.get(&name)?)))
+    if let Some(name) = package.team()
+        && let Some(team) = caller.access.teams.get(&name)
     {
-        return owners_by_name(name, team, package, caller);
+        return owners_by_name(name, team, package, caller, view);
     }
     let has_scope = package.name().starts_with('@');
     let is_open = match package.format() {
@@ -214,12 +208,12 @@ fn owners_without_namespace(
     };
     forbidden(format!(
         "no namespace contains `{package}`, so only administrators can create it. {}{advice}",
-        usable_names(package.format(), caller, policy),
+        usable_names(package.format(), caller, view),
     ))
 }
 
 /// Names the namespaces in which the caller can create packages of this format.
-fn usable_names(format: Format, caller: &Caller<'_>, policy: &Policy) -> String {
+fn usable_names(format: Format, caller: &Caller<'_>, view: &View) -> String {
     let is_usable = |owner: &NameOwner| match owner {
         NameOwner::Company => true,
         NameOwner::Team(team) => {
@@ -228,25 +222,21 @@ fn usable_names(format: Format, caller: &Caller<'_>, policy: &Policy) -> String 
         }
         NameOwner::Public => false,
     };
-    let claimed = caller.access.namespaces.values();
-    let claimed = claimed.filter(|it| is_usable(&it.owner));
-    let patterns = claimed.map(|it| &it.pattern).chain(&policy.private_names);
+    let claims = caller.access.namespaces.values();
+    let claimed = claims.filter(|it| is_usable(&it.owner));
+    let patterns = claimed.map(|it| &it.pattern).chain(view.private_names());
     let prefixes: BTreeSet<&str> = patterns
         .filter(|pattern| pattern.format() == format)
         .filter_map(|pattern| pattern.as_str().split_once(':')?.1.strip_suffix('*'))
         .collect();
-    let prefixes: Vec<String> = prefixes
-        .iter()
-        .take(SUGGESTIONS_MAX)
-        .map(|prefix| format!("`{prefix}`"))
-        .collect();
-    match prefixes.is_empty() {
-        true => String::new(),
-        false => format!(
-            "You can create names that begin with {}. ",
-            prefixes.join(" or ")
-        ),
+    if prefixes.is_empty() {
+        return String::new();
     }
+    let named: Vec<&str> = prefixes.into_iter().take(SUGGESTIONS_MAX).collect();
+    format!(
+        "You can create names that begin with `{}`. ",
+        named.join("` or `")
+    )
 }
 
 /// A name that begins with a team, such as `image:platform/api`, belongs to that team. Its jobs cannot create packages, unless someone claims the
@@ -256,14 +246,23 @@ fn owners_by_name(
     team: &Team,
     package: &PackageId,
     caller: &Caller<'_>,
+    view: &View,
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
     if !team.has(caller.account) && !caller.is_administrator() {
         let (noun, prefix) = match package.format() {
             Format::Npm => ("npm packages", format!("@{name}/")),
             _ => ("images", format!("{name}/")),
         };
+        let alternative = if caller.person_behind(view).is_some_and(|it| team.has(it)) {
+            let format = package.format().as_str();
+            format!(
+                "ask an administrator to allow their pipelines with `cratekeeper namespace claim '{format}:{prefix}*' --team {name}`"
+            )
+        } else {
+            "use another name".to_owned()
+        };
         return forbidden(format!(
-            "only members of the team `{name}` can create {noun} whose names begin with `{prefix}`; ask one of them to push `{}` first, or use another name",
+            "only members of the team `{name}` can create {noun} whose names begin with `{prefix}`; ask one of them to push `{}` first, or {alternative}",
             package.name(),
         ));
     }
@@ -277,9 +276,10 @@ mod tests {
 
     use crate::test_registry::{NOW_MS, Registry, krate, login, publish, team, version};
     use crate::{
-        AccessCommand, AccountEvent, BeginJob, Checksum, CrateCommand, Mark, NameOwner, Namespace,
-        OwnershipCommand, PackageChange, PackageCommand, PackageFile, PackageId, Pattern, Role,
-        Scope, SessionCommand, SessionId, TokenHash, Trust, TrustId, Upload, VersionMark,
+        AccessCommand, AccountEvent, BeginJob, Checksum, Command, CrateCommand, ImportedVersion,
+        Mark, NameOwner, Namespace, OwnershipCommand, PackageChange, PackageCommand, PackageFile,
+        PackageId, Pattern, Role, Scope, SessionCommand, SessionId, TokenHash, Trust, TrustId,
+        Upload, VersionMark,
     };
 
     const FORMATS: [&str; 5] = ["pypi", "npm", "maven", "go", "gem"];
@@ -361,17 +361,19 @@ mod tests {
             let (_, owner) = line.split_once("OwnerAdded { owner: ")?;
             Some(owner.trim_end_matches(" }"))
         });
-        match created.contains("PackageCreated") {
-            true => owners.collect::<Vec<_>>().join(" "),
-            false => created,
+        if created.contains("PackageCreated") {
+            owners.collect::<Vec<_>>().join(" ")
+        } else {
+            created
         }
     }
 
     /// Like [`create`], also for crates.
     fn publish_any(registry: &mut Registry, login: &str, id: &str) -> String {
-        match id.contains(':') {
-            true => create(registry, login, id),
-            false => registry.ask(login, publish(id, "1.0.0", "a")),
+        if id.contains(':') {
+            create(registry, login, id)
+        } else {
+            registry.ask(login, publish(id, "1.0.0", "a"))
         }
     }
 
@@ -384,7 +386,6 @@ mod tests {
     }
 
     fn require(registry: &mut Registry) {
-        assert_snapshot!(registry.ask("bob", AccessCommand::RequireNamespaces), @"Forbidden: the account `bob` has the role publisher, which does not allow `admin`; ask an administrator");
         registry.ask("root", AccessCommand::RequireNamespaces);
     }
 
@@ -396,6 +397,7 @@ mod tests {
             create(&mut registry, "bob", "pypi:old"),
             r#"Account(Login("bob"))"#
         );
+        assert_snapshot!(registry.ask("bob", AccessCommand::RequireNamespaces), @"Forbidden: the account `bob` has the role publisher, which does not allow `admin`; ask an administrator");
         require(&mut registry);
         for id in [
             "pypi:requests",
@@ -444,7 +446,7 @@ mod tests {
         crate:anvils_web VersionPublished 1.0.0
         "#);
         registry.ask("root", AccessCommand::RemoveTeam { team: team("shop") });
-        assert_snapshot!(create(&mut registry, "alice", "maven:com.acme:new"), @"Forbidden: `maven:com.acme:new` belongs to the team `shop`, which was removed; ask an administrator to run `cratekeeper namespace claim maven:com.acme`");
+        assert_snapshot!(create(&mut registry, "alice", "maven:com.acme:new"), @"Forbidden: `maven:com.acme:new` belongs to the team `shop`, which was removed; ask an administrator to run `cratekeeper namespace claim 'maven:com.acme:*'`");
         assert_snapshot!(create(&mut registry, "root", "maven:com.acme:new"), @r#"Account(Login("root"))"#);
     }
 
@@ -492,12 +494,20 @@ mod tests {
         registry.ask_with("alice", "alice's all", add.of(module));
         assert_snapshot!(create(&mut registry, "dave", "go:example.com/acme/web/v2"), @r#"Account(Login("alice")) Account(Login("dave"))"#);
         assert_snapshot!(create(&mut registry, "root", "go:example.com/acme/web/v3"), @r#"Account(Login("alice")) Account(Login("dave"))"#);
+    }
+
+    #[test]
+    fn only_a_team_or_a_longer_path_is_stronger_than_a_module() {
+        let mut registry = registry();
+        // As the refusal advises, before the first publish.
         claim(&mut registry, "go:example.com/acme/web", "company");
-        assert_snapshot!(create(&mut registry, "bob", "go:example.com/acme/web/open"), @r#"Account(Login("bob"))"#);
-        // A claim of everything above is less specific than the module.
-        claim(&mut registry, "go:example.com/acme/website/*", "company");
-        claim(&mut registry, "go:example.com/acme", "company");
-        assert_snapshot!(create(&mut registry, "alice", "go:example.com/acme/website/x"), @r#"Account(Login("alice"))"#);
+        create(&mut registry, "bob", "go:example.com/acme/web");
+        let auth = "go:example.com/acme/web/auth";
+        assert_snapshot!(create(&mut registry, "alice", auth), @"Forbidden: `go:example.com/acme/web/auth` belongs to the Go module `example.com/acme/web`, which is owned by bob; ask an owner to publish it first");
+        claim(&mut registry, "go:example.com/acme/web/open", "company");
+        assert_snapshot!(create(&mut registry, "alice", "go:example.com/acme/web/open"), @r#"Account(Login("alice"))"#);
+        claim(&mut registry, "go:example.com/acme/web", "team:shop");
+        assert_snapshot!(create(&mut registry, "alice", auth), @r#"Team(TeamName("shop"))"#);
     }
 
     #[test]
@@ -515,8 +525,8 @@ mod tests {
         }
         assert_snapshot!(create(&mut registry, "bob", "go:example.com/acme/tool/vendor"), @r#"Account(Login("bob"))"#);
         assert_snapshot!(create(&mut registry, "alice", "go:example.com/acme/tool/v3"), @r#"Account(Login("alice"))"#);
-        claim(&mut registry, "go:example.com/acme/tool", "company");
-        assert_snapshot!(create(&mut registry, "bob", "go:example.com/acme/tool"), @r#"Account(Login("bob"))"#);
+        claim(&mut registry, "go:example.com/acme/tool", "team:shop");
+        assert_snapshot!(create(&mut registry, "dave", "go:example.com/acme/tool"), @r#"Team(TeamName("shop"))"#);
     }
 
     #[test]
@@ -531,6 +541,15 @@ mod tests {
         registry.ask("root", remove);
         claim(&mut registry, "anvils", "public");
         assert_snapshot!(registry.ask("bob", publish("anvils", "1.1.0", "b")), @"Forbidden: cannot publish `anvils`, because `anvils` belongs to a public registry; use another name, or ask an administrator to run `cratekeeper namespace claim anvils`");
+        claim(&mut registry, "serde*", "public");
+        let mut import = publish("serde", "1.0.0", "a");
+        if let Command::Crate(CrateCommand::Publish(publish)) = &mut import {
+            publish.imported = Some(ImportedVersion {
+                published_at_ms: NOW_MS,
+                owners: vec![login("bob").into()],
+            });
+        }
+        assert_snapshot!(registry.ask("root", import), @"Forbidden: cannot publish `serde`, because `serde*` belongs to a public registry; use another name, or ask an administrator to run `cratekeeper namespace claim serde`");
     }
 
     #[test]
@@ -545,6 +564,9 @@ mod tests {
         require(&mut registry);
         assert_snapshot!(create(&mut registry, "bob", "go:example.net/uuid/v2"), @"Forbidden: cannot publish `go:example.net/uuid/v2`, because `go:example.net/*` belongs to a public registry; use another name, or ask an administrator to run `cratekeeper namespace claim go:example.net/uuid/v2`");
         assert_snapshot!(create(&mut registry, "bob", "npm:@types/react"), @"Forbidden: no namespace contains `npm:@types/react`, so only administrators can create it. For this one, ask an administrator to run `cratekeeper namespace claim npm:@types`");
+        // The advice must not take the whole scope from the public registry again.
+        claim(&mut registry, "npm:@types", "public");
+        assert_snapshot!(create(&mut registry, "bob", "npm:@types/ours"), @"Forbidden: cannot publish `npm:@types/ours`, because `npm:@types/*` belongs to a public registry; use another name, or ask an administrator to run `cratekeeper namespace claim npm:@types/ours`");
     }
 
     #[test]
@@ -629,12 +651,12 @@ mod tests {
     fn a_name_is_given_back_only_without_usable_versions() {
         let mut registry = registry();
         create(&mut registry, "bob", "pypi:requests");
-        assert_snapshot!(claim(&mut registry, "pypi:requests", "public"), @"Conflict: cannot leave these names to a public registry, because 1 of them have usable versions here, such as `pypi:requests`; claim such packages first, or remove their versions");
+        assert_snapshot!(claim(&mut registry, "pypi:requests", "public"), @"Conflict: cannot leave `pypi:requests` to a public registry, because builds can still get versions of it here; remove them first, or keep the name with `cratekeeper namespace claim pypi:requests`");
         registry.ask("root", removal("pypi:requests"));
         assert_snapshot!(claim(&mut registry, "pypi:requests", "public"), @r#"access NamespaceClaimed { pattern: Pattern("pypi:requests"), owner: Public }"#);
         assert_snapshot!(create(&mut registry, "root", "pypi:requests-new"), @r#"Account(Login("root"))"#);
-        assert_snapshot!(claim(&mut registry, "pypi:req*", "public"), @"Conflict: cannot leave these names to a public registry, because 1 of them have usable versions here, such as `pypi:requests-new`; claim such packages first, or remove their versions");
         assert_snapshot!(create(&mut registry, "root", "pypi:req"), @r#"Account(Login("root"))"#);
+        assert_snapshot!(claim(&mut registry, "pypi:req*", "public"), @"Conflict: cannot leave `pypi:req` and 1 more to a public registry, because builds can still get versions of them here; remove these first, or keep each name with `cratekeeper namespace claim`");
         assert_snapshot!(registry.ask_with("bob", "bob's all", new("pypi:requests")), @"Forbidden: cannot publish `pypi:requests`, because `pypi:requests` belongs to a public registry; use another name, or ask an administrator to run `cratekeeper namespace claim pypi:requests`");
         let release = AccessCommand::ReleaseNamespace {
             patterns: Namespace::patterns("pypi:Requests").unwrap(),

@@ -85,7 +85,7 @@ pub(super) fn publish(
             if publish_next(publish, krate, caller, view)? {
                 return Ok(Vec::new());
             }
-            must_be_ours(&name.id(), caller, view)?;
+            must_be_ours(&name.id(), view)?;
             vec![published.into()]
         }
     };
@@ -106,6 +106,7 @@ fn first_owners(
         let owners = owners_of_new(krate, caller, view)?.into_iter();
         return Ok(owners.map(Event::from).collect());
     }
+    must_be_ours(krate, view)?;
     let owners = each_once(named)?.into_iter().map(|owner| {
         must_be_usable(owner, caller, view)?;
         let owner = owner.clone();

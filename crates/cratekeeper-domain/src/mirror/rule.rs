@@ -2,6 +2,7 @@
 
 use std::mem::discriminant;
 
+use crate::access::namespace::must_leave_public_names;
 use crate::licenses::check_license_name;
 use crate::limits::{
     ADVISORY_ID_CHARS_MAX, CONTACT_CHARS_MAX, EXCEPTION_NAME_CHARS_MAX, EXCEPTIONS_MAX,
@@ -11,8 +12,8 @@ use crate::limits::{
 use crate::mirror::policy::PRIVATE_NAMES;
 use crate::rejection::{invalid, shown};
 use crate::{
-    AdvisoryKind, AdvisoryPattern, MirroredFacts, Pattern, Rejection, Requirement, UpstreamCrateId,
-    UpstreamName,
+    AdvisoryKind, AdvisoryPattern, Format, MirroredFacts, Pattern, Rejection, Requirement,
+    UpstreamCrateId, UpstreamName,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -274,6 +275,11 @@ pub fn validate_policy(
     if private_names.iter().any(|name| name.as_str() == "*") {
         return invalid("the private name `*` would refuse every mirrored crate");
     }
+    // Release 0.3.0 accepted `pypi:*`, and its policies must still apply.
+    let mut others = private_names
+        .iter()
+        .filter(|it| it.format() != Format::Pypi);
+    others.try_for_each(must_leave_public_names)?;
     let conditions = rules.iter().flat_map(|rule| &rule.conditions);
     let mut named = conditions.filter_map(|condition| match condition {
         Condition::Crate(pattern) => Some(pattern),
@@ -343,6 +349,8 @@ mod tests {
         let private = |name| validate_policy("", &[Pattern::parse(name).unwrap()], &[]);
         assert_eq!(private("pypi:acme-*"), Ok(()));
         assert_eq!(private("npm:@acme/*"), Ok(()));
+        assert_eq!(private("pypi:*"), Ok(()));
+        assert_snapshot!(private("go:*").unwrap_err(), @"`go:*` would contain all public packages, too, so no one could use them; name a prefix, such as that of `go:example.com/acme/kit`");
         assert_snapshot!(refused(&[rule("two\nlines", Effect::Hide, &young)]), @r"invalid rule name `two\nlines`: expected a single line of 1 to 50 characters");
     }
 
