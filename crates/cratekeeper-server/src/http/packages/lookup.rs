@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{CrateName, Format, ImageName, Owner, Package, PackageId, Visibility};
+use cratekeeper_domain::{
+    CrateName, Format, ImageName, Mark, Owner, Package, PackageId, Visibility,
+};
 use tokio::time::Instant;
 
 use crate::app::{App, ReadAccess};
@@ -49,6 +51,24 @@ pub(super) fn served(
     } else {
         package
     })
+}
+
+/// Rejects a removed version, for clients that would ask a public registry for it after "not found".
+pub(super) fn must_not_be_removed(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+    version: &str,
+) -> Result<(), ApiError> {
+    let package = served(app, visibility, id)?;
+    let known = package.as_ref().and_then(|it| it.versions.get(version));
+    if known.is_none_or(|it| it.mark != Mark::Removed) {
+        return Ok(());
+    }
+    Err(ApiError::forbidden(format!(
+        "version {version} of {} was removed by an administrator; use another version",
+        id.in_words()
+    )))
 }
 
 /// Returns the owners of a package of any format, if it exists.
