@@ -50,8 +50,8 @@ pub use events::{
 pub use index::{IndexConfig, MirrorConfig};
 pub use limits::{LimitList, Readers, ReadingLimit};
 pub use namespaces::{
-    ClaimedNamespace, MissingNamespaces, Namespace, NamespaceClaim, NamespaceList,
-    NamespaceRequirement,
+    ClaimedNamespace, MissingNamespace, MissingNamespaces, Namespace, NamespaceClaim,
+    NamespaceList, NamespaceRequirement, ReleasedNamespace,
 };
 pub use owners::{Logins, Owner, OwnerList, OwnersChanged};
 pub use packages::{

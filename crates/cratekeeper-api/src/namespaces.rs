@@ -29,7 +29,7 @@ pub struct Namespace {
 pub struct NamespaceClaim {
     /// A team such as `team:shop`, `company`, or `public`.
     pub owner: String,
-    /// Changes nothing, and only returns which packages would get another owner.
+    /// Changes nothing. Only checks the claim, and returns which packages would get another owner.
     #[serde(default)]
     pub dry_run: bool,
 }
@@ -44,6 +44,12 @@ pub struct ClaimedNamespace {
     pub remaining: usize,
 }
 
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ReleasedNamespace {
+    /// The patterns that are no longer claimed. Empty if there was no such claim.
+    pub patterns: Vec<String>,
+}
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NamespaceRequirement {
@@ -54,8 +60,17 @@ pub struct NamespaceRequirement {
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct MissingNamespaces {
-    /// Namespaces for the packages that have none. Claim them, so that publishers can still create packages like these.
-    pub missing: Vec<String>,
-    /// Packages of the last 90 days that publishers could not have created without a namespace.
+    /// Namespaces for the packages that have none. Claim those of your company, so that publishers can still create packages like these.
+    pub missing: Vec<MissingNamespace>,
+    /// Packages of the last 90 days that only administrators could have created.
     pub recently_created: Vec<String>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"namespace": "pypi:acme-*", "packages": ["pypi:acme-kit"]}))]
+pub struct MissingNamespace {
+    /// A guess from the beginning of the names. It can contain public packages, too.
+    pub namespace: String,
+    /// IDs of the packages in it that have no namespace.
+    pub packages: Vec<String>,
 }

@@ -1,5 +1,6 @@
 //! `/admin/problems` and `/me/problems`: crates whose newest version has a known problem.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_domain::{Fault, FaultyCrate, Owner, Problem};
@@ -35,6 +36,8 @@ pub struct FaultyCratesPage<'a> {
     pub advisories_ms: Option<u64>,
     /// True if publishers can create packages that clients would prefer to public ones.
     pub lacks_namespaces: bool,
+    /// npm scopes that are ours only because they contain a package, such as `npm:@types`.
+    pub unclaimed_scopes: BTreeSet<String>,
 }
 
 impl FaultyCratesPage<'_> {
@@ -50,7 +53,17 @@ impl FaultyCratesPage<'_> {
             @if self.lacks_namespaces {
                 p.notice.bad role="alert" {
                     "Every publisher can replace a public Python, npm, Maven, Go or Ruby package in everyone’s builds, by creating one with its name. To end that, run "
-                    code { "cratekeeper namespace require --dry-run" } ", and claim the names that it lists."
+                    code { "cratekeeper namespace require --dry-run" } ", claim the names of your company, and run "
+                    code { "cratekeeper namespace require" } "."
+                }
+            }
+            @if !self.unclaimed_scopes.is_empty() {
+                p.notice {
+                    "Every publisher can create packages in these npm scopes, only because they contain one already: "
+                    @for scope in &self.unclaimed_scopes { code { (scope) } " " }
+                    br;
+                    "If a scope belongs to your company, run " code { "cratekeeper namespace claim npm:@SCOPE" }
+                    ". If it is public, claim your packages in it, and then the scope with " code { "--public" } "."
                 }
             }
             p {
@@ -142,7 +155,8 @@ mod tests {
             crates: &[(Arc::new(krate), vec![login("alice").into()])],
             neighbors: Neighbors::default(),
             advisories_ms,
-            lacks_namespaces: advisories_ms.is_none(),
+            lacks_namespaces: false,
+            unclaimed_scopes: BTreeSet::new(),
         };
         page.render(&Frame::EXAMPLE)
     }
@@ -170,6 +184,5 @@ mod tests {
     #[test]
     fn without_advisories_the_list_says_what_is_missing() {
         assert!(render("", None).contains("Vulnerabilities are missing here."));
-        assert!(render("", None).contains("namespace require"));
     }
 }

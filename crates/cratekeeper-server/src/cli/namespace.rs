@@ -3,21 +3,25 @@
 use clap::Subcommand;
 use cratekeeper_api::{
     ClaimedNamespace, MissingNamespaces, NamespaceClaim, NamespaceList, NamespaceRequirement,
+    ReleasedNamespace,
 };
 use reqwest::Method;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::Output;
 use super::print::{self, line, note, table};
 use super::typed;
 use crate::client::{Api, parse};
 
+/// Packages that are shown as examples for a missing namespace.
+const EXAMPLES_MAX: usize = 3;
+
 #[derive(Debug, Subcommand)]
 pub(super) enum NamespaceCommand {
     /// Claim names for your company, for a team or for a public registry. Existing packages keep their owners.
     Claim {
-        /// Name of a package, prefix such as `pypi:acme-*`, Maven group such as `maven:com.acme`, path such as `go:example.com/acme`, or npm scope
-        /// such as `npm:@acme`.
+        /// Name of a package, prefix such as `pypi:acme-*`, Maven group such as `maven:com.acme`, path such as `go:example.com/acme` or
+        /// `image:platform`, or npm scope such as `npm:@acme`.
         #[arg(required = true, value_name = "NAMESPACE")]
         namespaces: Vec<String>,
         /// Only members of this team can create packages, and the team owns them. Default: everyone who may publish can create packages.
@@ -26,7 +30,7 @@ pub(super) enum NamespaceCommand {
         /// No one can create packages: clients get those of the public registry.
         #[arg(long, conflicts_with = "team")]
         public: bool,
-        /// Only show which packages would get the team as an additional owner.
+        /// Only check the claim, and show which packages would get the team as an additional owner.
         #[arg(long)]
         dry_run: bool,
     },
@@ -63,18 +67,15 @@ pub(super) async fn run(
                 (None, true) => "public".to_owned(),
                 (None, false) => "company".to_owned(),
             };
+            let claim = NamespaceClaim { owner, dry_run };
             for namespace in namespaces {
-                let claim = NamespaceClaim {
-                    owner: owner.clone(),
-                    dry_run,
-                };
                 claim_one(&namespace, &claim, api, output).await?;
             }
         }
         NamespaceCommand::Release { namespaces } => {
             for namespace in namespaces {
                 let answer = api.send(Method::DELETE, &path(&namespace), None).await?;
-                print::answer(output, &answer, || line(format!("released {namespace}")));
+                print::answer_as(output, &answer, |it| show_released(&it, &namespace))?;
             }
         }
         NamespaceCommand::Require { dry_run } => require(dry_run, api, output).await?,
@@ -101,39 +102,47 @@ async fn claim_one(
     api: &Api,
     output: Output,
 ) -> anyhow::Result<()> {
-    let mut all: Option<ClaimedNamespace> = None;
+    let mut packages = Vec::new();
     loop {
         let body = Some(json!(claim));
-        let answer: Value = api.send(Method::PUT, &path(namespace), body).await?;
+        let answer = api.send(Method::PUT, &path(namespace), body).await?;
         let mut claimed: ClaimedNamespace = parse(&answer)?;
-        if let Some(earlier) = all.take() {
-            claimed.new_packages.splice(0..0, earlier.new_packages);
-        }
-        let is_done = claimed.remaining == 0;
-        all = Some(claimed);
-        if is_done {
-            break;
+        packages.append(&mut claimed.new_packages);
+        if claimed.remaining == 0 {
+            claimed.new_packages = packages;
+            print::answer(output, &json!(claimed), || show_claimed(&claimed, claim));
+            return Ok(());
         }
     }
-    let Some(claimed) = all else { return Ok(()) };
-    print::answer(output, &json!(claimed), || show_claimed(&claimed, claim));
-    Ok(())
 }
 
 fn show_claimed(claimed: &ClaimedNamespace, claim: &NamespaceClaim) {
     let patterns = claimed.patterns.join(" and ");
     let who = match claim.owner.as_str() {
-        "company" => "everyone who may publish can create".to_owned(),
-        "public" => "no one can create".to_owned(),
-        team => format!("only members of {team} can create"),
+        "company" => "everyone who may publish".to_owned(),
+        "public" => "no one".to_owned(),
+        team => format!("only members of {team}"),
     };
-    match claim.dry_run {
-        true => line(format!("would claim {patterns}: {who} packages there")),
-        false => line(format!("claimed {patterns}: {who} packages there")),
-    }
+    let (claims, adds) = if claim.dry_run {
+        ("would claim", "would add")
+    } else {
+        ("claimed", "added")
+    };
+    line(format!(
+        "{claims} {patterns}: {who} can create packages there"
+    ));
     for package in &claimed.new_packages {
-        let verb = if claim.dry_run { "would add" } else { "added" };
-        line(format!("{verb} {} to the owners of {package}", claim.owner));
+        line(format!("{adds} {} to the owners of {package}", claim.owner));
+    }
+}
+
+fn show_released(released: &ReleasedNamespace, namespace: &str) {
+    if released.patterns.is_empty() {
+        line(format!(
+            "{namespace} was not claimed; `cratekeeper namespace list` shows what is"
+        ));
+    } else {
+        line(format!("released {}", released.patterns.join(" and ")));
     }
 }
 
@@ -141,24 +150,41 @@ async fn require(dry_run: bool, api: &Api, output: Output) -> anyhow::Result<()>
     let body = json!(NamespaceRequirement { dry_run });
     let answer = api.send(Method::POST, &["namespaces"], Some(body)).await?;
     print::answer_as(output, &answer, |missing: MissingNamespaces| {
-        if !dry_run {
-            line("from now on, only administrators can create packages that no namespace contains");
-        }
-        if missing.missing.is_empty() {
-            line("all packages are in a namespace, or belong to a team by their name");
-            return;
-        }
-        note("These packages have no namespace. To let others create packages like them, run:");
-        for namespace in &missing.missing {
-            line(format!("cratekeeper namespace claim '{namespace}'"));
-        }
-        if !missing.recently_created.is_empty() {
-            note(format!(
-                "Of the last 90 days, publishers could not have created {}",
-                missing.recently_created.join(", ")
-            ));
-        }
+        show_missing(&missing);
+        note(if dry_run {
+            "Nothing has changed. When you are ready, run `cratekeeper namespace require`."
+        } else {
+            "From now on, only administrators can create packages that no namespace contains."
+        });
     })
+}
+
+/// Prints only commands as output, so that people can edit and run it.
+fn show_missing(missing: &MissingNamespaces) {
+    if missing.missing.is_empty() {
+        note("All packages are in a namespace, or belong to a team by their name.");
+        return;
+    }
+    note(
+        "Some packages have no namespace. Their owners can still publish them. To allow new packages like them, claim the beginnings that belong to your company. Leave out those that public packages share: builds could no longer get these.",
+    );
+    for it in &missing.missing {
+        let (examples, others) = it.packages.split_at(it.packages.len().min(EXAMPLES_MAX));
+        let more = match others.len() {
+            0 => String::new(),
+            others => format!(", and {others} more"),
+        };
+        let (namespace, named) = (&it.namespace, examples.join(", "));
+        line(format!(
+            "cratekeeper namespace claim '{namespace}'    # {named}{more}"
+        ));
+    }
+    if !missing.recently_created.is_empty() {
+        note(format!(
+            "Without a claim, only administrators could have created these in the last 90 days: {}",
+            missing.recently_created.join(", ")
+        ));
+    }
 }
 
 fn list(list: NamespaceList) {

@@ -48,6 +48,9 @@ pub(super) async fn run(command: OwnerCommand, api: &Api, output: Output) -> any
                 );
             })
         }
+        OwnerCommand::Add { package, .. } if package.ends_with('*') => anyhow::bail!(
+            "cannot add owners to the pattern `{package}`: name one package, or ask an administrator to run `cratekeeper namespace claim '{package}' --team TEAM`"
+        ),
         OwnerCommand::Add { package, logins } => {
             change(Method::PUT, &package, logins, api, output).await
         }

@@ -1,20 +1,22 @@
 //! `/api/v1/namespaces`: who can create packages.
 
-use std::collections::BTreeSet;
+mod missing;
+
 use std::sync::Arc;
 
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use cratekeeper_api::{
-    self as api, ClaimedNamespace, Done, MissingNamespaces, NamespaceClaim, NamespaceList,
-    NamespaceRequirement,
+    self as api, ClaimedNamespace, MissingNamespaces, NamespaceClaim, NamespaceList,
+    NamespaceRequirement, ReleasedNamespace,
 };
 use cratekeeper_domain::{
-    Access, AccessCommand, Format, NameOwner, Namespace, Owner, OwnershipCommand, PackageId,
-    Pattern, Policy, Rejection, RejectionKind, Scope,
+    Access, AccessCommand, AccessEvent, Event, Format, NameOwner, Namespace, Owner,
+    OwnershipCommand, PackageId, Pattern, Scope,
 };
 use http::HeaderMap;
+use tokio::time::Instant;
 
 use crate::app::App;
 use crate::http::error::ApiError;
@@ -25,10 +27,6 @@ use crate::http::request::body::read_json;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::Admin;
 use crate::http::schema::PatternPath;
-use crate::http::time::now_ms;
-
-/// Period in which a new package shows what publishers still do.
-const RECENT_MS: u64 = 90 * 24 * 60 * 60 * 1000;
 
 /// List namespaces.
 ///
@@ -45,16 +43,19 @@ pub(crate) async fn list(
     State(app): State<Arc<App>>,
     caller: Caller,
 ) -> Result<Json<NamespaceList>, ApiError> {
-    caller.authenticate()?;
+    if caller.authenticate()?.reads_only().is_some() {
+        let sentence = "this token can only read some packages, so it cannot list namespaces; use one with the scope `read`";
+        return Err(ApiError::forbidden(sentence));
+    }
     if !caller.account.role.allows(Scope::PublishUpdate) {
         let sentence = "only accounts that may publish can list namespaces; ask an administrator";
-        return Err(Rejection::new(RejectionKind::Forbidden, sentence).into());
+        return Err(ApiError::forbidden(sentence));
     }
     let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
-    let claimed = access.namespaces.values();
-    let claimed = claimed.map(|it| to_api(&it.pattern, &it.owner, false));
-    let private = policy.private_names.iter();
-    let private = private.map(|pattern| to_api(pattern, &NameOwner::Company, true));
+    let claims = access.namespaces.values();
+    let claimed = claims.map(|it| to_api(&it.pattern, &it.owner, false));
+    let private_names = policy.private_names.iter();
+    let private = private_names.map(|pattern| to_api(pattern, &NameOwner::Company, true));
     let mut namespaces: Vec<api::Namespace> = claimed.chain(private).collect();
     namespaces.sort_by(|one, other| one.pattern.cmp(&other.pattern));
     Ok(Json(NamespaceList {
@@ -74,7 +75,7 @@ fn to_api(pattern: &Pattern, owner: &NameOwner, from_policy: bool) -> api::Names
 /// Claim a namespace.
 ///
 /// Decides who can create packages whose names match the pattern. Existing packages keep their owners, and a team becomes an additional owner. Also
-/// accepts a Maven group such as `maven:com.acme`, with all groups below it, a path of Go modules and an npm scope. Needs the scope `admin`.
+/// accepts a Maven group such as `maven:com.acme`, with all groups below it, a path of Go modules or images, and an npm scope. Needs the scope `admin`.
 #[utoipa::path(
     put, path = "/api/v1/namespaces/{*pattern}", operation_id = "claim_namespace", tag = "packages",
     params(PatternPath), request_body = NamespaceClaim,
@@ -99,11 +100,15 @@ pub(crate) async fn claim(
     let wanted: NamespaceClaim = read_json(&headers, body, app.settings.body_idle_timeout).await?;
     let patterns = Namespace::patterns(&pattern)?;
     let owner = NameOwner::parse(&wanted.owner)?;
-    if !wanted.dry_run {
-        let command = AccessCommand::ClaimNamespace {
-            patterns: patterns.clone(),
-            owner: owner.clone(),
-        };
+    let command = AccessCommand::ClaimNamespace {
+        patterns: patterns.clone(),
+        owner: owner.clone(),
+    };
+    if wanted.dry_run {
+        let deadline = Instant::now() + app.settings.publish_deadline;
+        let request = caller.request(command).await?;
+        app.cluster.foresee(&request, deadline).await?;
+    } else {
         caller.execute(command).await?;
     }
     let mut claimed = ClaimedNamespace {
@@ -111,8 +116,8 @@ pub(crate) async fn claim(
         new_packages: Vec::new(),
         remaining: 0,
     };
-    if let NameOwner::Team(team) = owner {
-        let team = Owner::Team(team);
+    if let NameOwner::Team(name) = owner {
+        let team = Owner::Team(name);
         let mut lacking = without_owner(&app, &caller, &patterns, &team).await?;
         if !wanted.dry_run {
             claimed.remaining = lacking.len().saturating_sub(NAMESPACE_PACKAGES_MAX);
@@ -162,7 +167,7 @@ async fn without_owner(
     delete, path = "/api/v1/namespaces/{*pattern}", operation_id = "release_namespace", tag = "packages",
     params(PatternPath),
     responses(
-        (status = 200, description = "No one has claimed this namespace. There may have been no claim before.", body = Done),
+        (status = 200, description = "No one has claimed this namespace. There may have been no claim before.", body = ReleasedNamespace),
         (status = 400, description = "Invalid pattern."),
         (status = 403, description = "The token does not have the scope `admin`."),
         (status = 409, description = "The pattern is a private name of the policy, or a package with a usable version would belong to a public registry."),
@@ -172,11 +177,17 @@ async fn without_owner(
 pub(crate) async fn release(
     Admin(caller): Admin,
     Path(PatternPath { pattern }): Path<PatternPath>,
-) -> Result<Json<Done>, ApiError> {
+) -> Result<Json<ReleasedNamespace>, ApiError> {
     let patterns = Namespace::patterns(&pattern)?;
     let command = AccessCommand::ReleaseNamespace { patterns };
-    caller.execute(command).await?;
-    Ok(Json(Done::DONE))
+    let events = caller.execute(command).await?.events;
+    let released = events.iter().filter_map(|event| match event {
+        Event::Access(AccessEvent::NamespaceReleased { pattern }) => Some(pattern.to_string()),
+        _ => None,
+    });
+    Ok(Json(ReleasedNamespace {
+        patterns: released.collect(),
+    }))
 }
 
 /// Require namespaces.
@@ -203,39 +214,9 @@ pub(crate) async fn require(
 ) -> Result<Json<MissingNamespaces>, ApiError> {
     let wanted: NamespaceRequirement =
         read_json(&headers, body, app.settings.body_idle_timeout).await?;
-    let missing = missing(&app, &caller).await?;
+    let missing = missing::find(&app, &caller).await?;
     if !wanted.dry_run {
         caller.execute(AccessCommand::RequireNamespaces).await?;
     }
     Ok(Json(missing))
-}
-
-async fn missing(app: &Arc<App>, caller: &Caller) -> Result<MissingNamespaces, ApiError> {
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
-    let (mut missing, mut recently_created) = (BTreeSet::new(), Vec::new());
-    for format in Format::ALL {
-        if matches!(format, Format::Crate | Format::Image) {
-            continue;
-        }
-        for package in packages(app, format, app.visibility(Some(caller))).await? {
-            if !lacks_namespace(&package, &access, &policy) {
-                continue;
-            }
-            missing.insert(Namespace::suggested_for(&package));
-            let created = app.cluster.package(&package)?;
-            if created.is_some_and(|it| now_ms() < it.created_at_ms + RECENT_MS) {
-                recently_created.push(package.to_string());
-            }
-        }
-    }
-    Ok(MissingNamespaces {
-        missing: missing.into_iter().collect(),
-        recently_created,
-    })
-}
-
-fn lacks_namespace(package: &PackageId, access: &Access, policy: &Policy) -> bool {
-    let team = package.team();
-    let has_team = team.is_some_and(|team| access.teams.contains_key(&team));
-    !has_team && access.namespace_of(package, policy).is_none()
 }

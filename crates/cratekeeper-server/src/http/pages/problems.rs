@@ -1,13 +1,13 @@
 //! Problems of the version that a page shows, and lists of all crates that have some.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use axum::response::Response;
 use cratekeeper_cluster::{ReadError, VersionSummary};
 use cratekeeper_domain::{
-    Account, CanonicalName, CrateName, Fault, FaultyCrate, Owner, Problem, SearchQuery,
-    VersionFacts, Visibility,
+    Account, CanonicalName, CrateName, Fault, FaultyCrate, Format, Namespace, Owner, Problem,
+    SearchQuery, VersionFacts, Visibility,
 };
 use cratekeeper_pages::{FaultyCratesPage, Problems};
 use http::Uri;
@@ -19,6 +19,7 @@ use crate::app::App;
 use crate::http::cargo::search::{look_through, not_prepared};
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCH_RESULTS_MAX;
+use crate::http::packages::documents::packages;
 use crate::http::request::query::parameter;
 use crate::problems::Examiner;
 
@@ -90,6 +91,11 @@ async fn page(
     let (crates, neighbors) = part_at(crates, &address, &number, ROWS_MAX);
     let app = Arc::clone(&visit.app);
     let crates = look_through(move || with_owners(&app, crates)).await?;
+    let unclaimed_scopes = if is_own {
+        BTreeSet::new()
+    } else {
+        unclaimed_scopes(visit).await?
+    };
     let page = FaultyCratesPage {
         address: uri.path(),
         is_own,
@@ -100,12 +106,24 @@ async fn page(
         neighbors,
         advisories_ms: Examiner::new(&visit.app, None)?.advisories_ms(),
         lacks_namespaces: !is_own && lacks_namespaces(&visit.app),
+        unclaimed_scopes,
     };
     Ok(page.render(&visit.frame()))
 }
 
 fn lacks_namespaces(app: &App) -> bool {
-    !app.settings.packages.formats.is_empty() && !app.cluster.access().requires_namespaces
+    let mut formats = app.settings.packages.formats.iter();
+    formats.any(|it| !matches!(it, Format::Crate | Format::Image))
+        && !app.cluster.access().requires_namespaces
+}
+
+/// Returns the npm scopes that are ours only because they contain a package.
+async fn unclaimed_scopes(visit: &Visit) -> Result<BTreeSet<String>, ApiError> {
+    let app = &visit.app;
+    let known = packages(app, Format::Npm, app.visibility(visit.signed_in())).await?;
+    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    let opening = known.iter().filter(|it| access.opens_scope(it, &policy));
+    Ok(opening.map(Namespace::suggested_for).collect())
 }
 
 fn with_owners(app: &App, crates: Vec<Arc<FaultyCrate>>) -> Result<Vec<OwnedCrate>, ApiError> {
