@@ -478,7 +478,7 @@ impl Cluster {
                 let path = "/api/v1/cluster/leader";
                 let admin = self.admin_at(place);
                 let _ = admin
-                    .try_send(reqwest::Method::POST, path, Some(to.into()), &headers)
+                    .try_send(Method::POST, path, Some(to.into()), &headers)
                     .await;
             }
             self.leader().await == place
@@ -575,7 +575,7 @@ impl Cluster {
 async fn state_of(node: &Node, token: &str) -> Option<Value> {
     let client = node.client(token);
     let answer = client
-        .try_send(reqwest::Method::GET, "/api/v1/cluster", None, &[])
+        .try_send(Method::GET, "/api/v1/cluster", None, &[])
         .await;
     answer
         .ok()

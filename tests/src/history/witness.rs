@@ -12,6 +12,7 @@ mod effects;
 mod images;
 mod krates;
 mod log;
+mod names;
 mod order;
 mod ownership;
 mod packages;

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use cratekeeper_domain::{
-    AccessEvent, Event, Format, IdentityEvent, Login, NameOwner, PackageId, Recorded, Scope,
-    SessionEvent, StreamId, TeamName, TrustId,
+    AccessEvent, Event, Format, IdentityEvent, Login, PackageId, Recorded, Scope, SessionEvent,
+    StreamId, TeamName, TrustId,
 };
 use cratekeeper_wire::EventKind;
 use serde_json::Value;
 
 use super::accounts::{Accounts, Rights};
+use super::names::NameLog;
 use super::ownership::OwnershipLog;
 use super::spans::Spans;
 
@@ -20,9 +21,7 @@ pub(super) struct AccessLog {
     sessions: BTreeMap<StreamId, SessionLog>,
     /// Patterns with a reading limit, in one spelling.
     limits: BTreeSet<String>,
-    /// Owners of namespaces, by pattern in one spelling.
-    namespaces: BTreeMap<String, NameOwner>,
-    requires_namespaces: bool,
+    pub(super) names: NameLog,
     /// Requests that began a session or trusted jobs, as the API shows them. Such a request may also create an account, for example.
     purposes: HashMap<String, EventKind>,
 }
@@ -76,6 +75,14 @@ impl AccessLog {
         self.purposes.get(&hex::encode(recorded.request.0)).copied()
     }
 
+    /// Returns who has trusted the pipeline, if a job is the author of this event.
+    pub(super) fn person_behind(&self, recorded: &Recorded) -> Option<&Login> {
+        let actor = &recorded.actor;
+        let session = StreamId::Session(actor.login.clone()?, actor.session.clone()?);
+        let trust = self.sessions.get(&session)?.trust.as_ref()?;
+        self.trusts.get(trust)?.by.as_ref()
+    }
+
     fn fold(&mut self, event: &AccessEvent, by: Option<&Login>) -> Result<(), String> {
         let is_new = match event {
             AccessEvent::TeamCreated { team } => {
@@ -126,19 +133,10 @@ impl AccessLog {
             AccessEvent::ReadingOpened { crates } => {
                 self.limits.remove(&one_spelling(crates.as_str()))
             }
-            AccessEvent::NamespaceClaimed { pattern, owner } => {
-                let known = self
-                    .namespaces
-                    .insert(one_spelling(pattern.as_str()), owner.clone());
-                known.as_ref() != Some(owner)
-            }
-            AccessEvent::NamespaceReleased { pattern } => {
-                let known = self.namespaces.remove(&one_spelling(pattern.as_str()));
-                known.is_some()
-            }
-            AccessEvent::NamespacesRequired => {
-                !std::mem::replace(&mut self.requires_namespaces, true)
-            }
+            // `NameLog` checks these.
+            AccessEvent::NamespaceClaimed { .. }
+            | AccessEvent::NamespaceReleased { .. }
+            | AccessEvent::NamespacesRequired => true,
         };
         if is_new {
             Ok(())

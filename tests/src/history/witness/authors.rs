@@ -2,8 +2,8 @@
 
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Actor, CrateEvent, Event, IdentityEvent, ImageEvent, Login, Mark,
-    Owner, OwnershipEvent, PackageEvent, Pattern, Recorded, Role, Scope, SessionEvent, StreamId,
-    Trust, UNNAMED_BUILD,
+    NameOwner, Owner, OwnershipEvent, PackageEvent, PackageId, Pattern, Recorded, Role, Scope,
+    SessionEvent, StreamId, Trust, UNNAMED_BUILD,
 };
 use cratekeeper_wire::EventKind;
 
@@ -221,25 +221,39 @@ impl Accounts {
         }
     }
 
-    /// An image or npm package belongs to the team with which its name begins. Only members create one.
+    /// Checks the events with which a package is created against its namespace. Without one, an image or npm package belongs to the team with which its
+    /// name begins.
     fn allow_creation(&self, author: &Author<'_>, recorded: &Recorded) -> Result<(), String> {
-        let StreamId::Package(id) = &recorded.stream else {
-            return Ok(());
+        let id = match &recorded.stream {
+            StreamId::Package(id) => id.clone(),
+            StreamId::Crate(name) => PackageId::parse(name.as_str()).map_err(|it| it.sentence)?,
+            _ => return Ok(()),
         };
-        let Some(team) = self.team_for(id) else {
-            return Ok(());
+        let (names, login) = (&self.access.names, author.login);
+        let (team, person) = match (names.owner(&id), self.team_for(&id)) {
+            // The owners of that module can decide instead.
+            _ if names.is_below_module(&id) => return Ok(()),
+            (Some(NameOwner::Public), _) => return Err("the name is public".to_owned()),
+            (Some(_), _) | (None, None) if author.administers() => return Ok(()),
+            (Some(NameOwner::Team(team)), _) => (team, self.access.person_behind(recorded)),
+            (None, Some(team)) => (team, None),
+            (None, None) if names.needs_claim(&id) => {
+                return Err("no namespace contains the name".to_owned());
+            }
+            (Some(NameOwner::Company), _) | (None, None) => return Ok(()),
         };
-        let login = author.login;
-        if !self.is_member(login.as_str(), team) && !author.administers() {
+        let is_member = |login: &Login| self.is_member(login.as_str(), team);
+        if !is_member(login) && !person.is_some_and(is_member) && !author.administers() {
             return Err(format!("`{login}` is not a member of `{team}`"));
         }
-        match &recorded.event {
-            Event::Ownership(OwnershipEvent::OwnerAdded { owner })
-                if *owner != Owner::Team(team.clone()) =>
-            {
-                Err(format!("the package belongs to `{team}`"))
-            }
-            _ => Ok(()),
+        let Event::Ownership(OwnershipEvent::OwnerAdded { owner }) = &recorded.event else {
+            return Ok(());
+        };
+        let is_pipeline = person.is_some() && *owner == Owner::Account(login.clone());
+        if is_pipeline || *owner == Owner::Team(team.clone()) {
+            Ok(())
+        } else {
+            Err(format!("the package belongs to `{team}`"))
         }
     }
 

@@ -107,7 +107,9 @@ impl Log {
                 [self.accounts.allow(None, recorded), Ok(())]
             }
         };
-        for why in checks.into_iter().filter_map(Result::err) {
+        let is_new = self.accounts.access.names.fold(recorded);
+        let repeated = (!is_new).then(|| "it changes nothing".to_owned());
+        for why in checks.into_iter().filter_map(Result::err).chain(repeated) {
             let (sequence, stream) = (recorded.sequence, &recorded.stream);
             verdict.violation(format!("event {sequence} of {stream} cannot be: {why}"));
         }
