@@ -6,7 +6,7 @@ mod dependencies;
 mod gem;
 mod go;
 mod maven;
-mod names;
+pub(crate) mod names;
 mod npm;
 mod python;
 mod readmes;

@@ -1,15 +1,54 @@
 //! No one can take the name of a public package, or one that belongs to a team.
 
+mod commands;
+mod real_clients;
+mod upgrades;
+mod versions;
+
+use cratekeeper_tests::history::{Final, History, Promises, witness};
 use cratekeeper_tests::{
-    Answer, Client, ClientNetwork, Cluster, IdentityProvider, PUBLISHER_SCOPES, PythonIndex, Wheel,
-    previous_release, wait_until,
+    Client, Cluster, IdentityProvider, PUBLISHER_SCOPES, PythonIndex, Setup, Visitor,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::all_formats::{FORMATS, id, publish, publisher, serving_all_formats};
+use super::all_formats::{FORMATS, id, limit, serving_all_formats};
 use super::python::with_public_index;
+use crate::images::token_for;
 use crate::trusted_jobs::{gitlab_job, trust};
+use versions::{publish, published, refused};
+
+/// The account of the pipeline in these tests.
+const PIPELINE: &str = "gitlab.acme.kit";
+
+/// A node that serves all formats, including images, and accepts jobs of this issuer.
+pub(crate) fn trusting(gitlab: &IdentityProvider) -> Setup {
+    Setup::nodes(1)
+        .set("packages.formats", [&FORMATS[..], &["image"]].concat())
+        .set("issuer.gitlab", gitlab.issuer_settings())
+}
+
+/// Returns an ID or a pattern of the company for each format, including crates and images.
+fn in_each_format(name: &str) -> Vec<String> {
+    let others = [format!("acme-{name}"), format!("image:acme/{name}")];
+    let ids = FORMATS.map(|format| id(format, name));
+    ids.into_iter().chain(others).collect()
+}
+
+/// Creates a publisher with a token for everything.
+async fn publisher(admin: &Client, login: &str) -> Client {
+    admin.publisher(login).await;
+    let all = [
+        "*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*",
+    ];
+    token_for(admin, login, &all).await
+}
+
+/// Creates a team whose only member is alice.
+async fn team_of_alice(cluster: &Cluster, team: &str) {
+    cluster.command(&["team", "create", team]).await;
+    cluster.command(&["team", "add", team, "alice"]).await;
+}
 
 async fn claim(admin: &Client, namespace: &str, owner: &str) -> Value {
     let body = json!({"owner": owner}).to_string().into();
@@ -18,188 +57,288 @@ async fn claim(admin: &Client, namespace: &str, owner: &str) -> Value {
     claimed.expect_ok(namespace).json()
 }
 
-fn created(answer: Answer) {
-    assert!(answer.status < 300, "{}", answer.text());
+/// Lets a pipeline publish what these patterns match, and returns a client for one of its jobs.
+async fn trusted_job(
+    cluster: &Cluster,
+    gitlab: &IdentityProvider,
+    person: &Client,
+    patterns: &[String],
+) -> Client {
+    let pipeline = json!({"issuer": "gitlab", "claims": {"project_path": "acme/kit"},
+        "login": PIPELINE, "scopes": PUBLISHER_SCOPES, "crates": patterns});
+    trust(person, pipeline).await;
+    person.with_token(&gitlab.job_token(gitlab_job(gitlab, "acme/kit"), &cluster.public_url))
+}
+
+/// Returns the owners of a package in order, separated by spaces.
+async fn owners(client: &Client, id: &str) -> String {
+    let path = if id.contains(':') {
+        format!("/api/v1/package/owners?id={id}")
+    } else {
+        format!("/api/v1/crates/{id}/owners")
+    };
+    let listed = client.get(&path).await.expect_ok(&path).json();
+    let users = listed["users"].as_array().expect("a list");
+    let mut logins: Vec<&str> = users.iter().filter_map(|it| it["login"].as_str()).collect();
+    logins.sort_unstable();
+    logins.join(" ")
+}
+
+/// Checks every event against a second implementation of the rules.
+async fn assert_explained(cluster: &Cluster) {
+    let last = Final::new(cluster.one_history().await);
+    let verdict = witness(&History::default(), &last, Promises::ALWAYS);
+    assert_eq!(verdict.violations, Vec::<String>::new());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn publishers_cannot_replace_public_packages() {
+async fn other_spellings_belong_to_the_same_owners() {
+    let cluster = serving_all_formats(1).start("spellings_of_names").await;
+    claims_ignore_spelling(&cluster).await;
+    assert_explained(&cluster).await;
+}
+
+pub(crate) async fn claims_ignore_spelling(cluster: &Cluster) {
+    let admin = cluster.admin();
+    let alice = publisher(&admin, "alice").await;
+    let bob = publisher(&admin, "bob").await;
+    team_of_alice(cluster, "shop").await;
+    for (namespace, other) in [
+        ("maven:com.acme.shop", "maven:com.acme.Shop:cart"),
+        ("go:example.com/acme/shop", "go:example.com/acme/Shop/cart"),
+        ("gem:acme_shop_*", "gem:acme-Shop_cart"),
+    ] {
+        claim(&admin, namespace, "team:shop").await;
+        let answer = publish(&bob, other, "1.0.0").await;
+        let text = answer.text();
+        assert!(
+            answer.status == 403 && text.contains("belongs to the team `shop`"),
+            "another spelling escapes the claim: {other}: {text}"
+        );
+    }
+    for (first, other) in [
+        ("maven:com.acme:tool", "maven:com.Acme:Tool"),
+        ("go:example.com/acme/tool", "go:example.com/Acme/tool"),
+        ("gem:Acme_Tool", "gem:acme-tool"),
+    ] {
+        published(&alice, first, "1.0.0").await;
+        refused(&bob, other, 409, "use that spelling").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_names_that_are_not_ours_lead_to_the_public_index() {
     let public = PythonIndex::start().await;
-    public.add(Wheel::new("requests", "2.32.0"));
-    let cluster = with_public_index(1, &public).start("public_names").await;
+    let cluster = with_public_index(1, &public).start("removed_names").await;
+    removals_do_not_redirect_clients(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hidden_names_in_a_namespace_are_only_taken() {
+    let public = PythonIndex::start().await;
+    let setup = serving_all_formats(1)
+        .set("packages.pypi_fallback", public.simple())
+        .set("registry.read_access", "authenticated");
+    let cluster = setup.start("hidden_names").await;
     let admin = cluster.admin();
     let bob = publisher(&admin, "bob").await;
-    let own = Wheel::new("requests", "99.0");
-    let refused = bob.publish_wheel(&own).await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
-    let advice = "ask an administrator to run `cratekeeper namespace claim pypi:requests`";
-    assert!(refused.text().contains(advice), "{}", refused.text());
-
-    // An administrator can, and then the name is ours, also after a removal.
-    admin.publish_wheel(&own).await.expect_ok("a package");
-    let removal = [
-        "package",
-        "remove",
-        "pypi:requests",
-        "99.0",
-        "--reason",
-        "a mistake",
-    ];
-    cluster.command(&removal).await;
-    let listed = bob.get("/pypi/simple/requests/").await;
-    let listed = listed.expect_ok("our empty package").text();
-    assert!(!listed.contains("99.0"), "{listed}");
-    cluster
-        .command(&["namespace", "claim", "pypi:requests", "--public"])
-        .await;
-    assert_eq!(bob.get("/pypi/simple/requests/").await.status, 302);
-
-    let network = ClientNetwork::new(&cluster.scratch, "public names", &["pip"]).await;
-    if let Some(network) = network {
-        let network = network.with(&cluster.public_url).with(&public.url());
-        let user = network.user("bob").with("PIP_CONFIG_FILE", "/dev/null");
-        let index = format!("{}/pypi/simple/", cluster.public_url);
-        let install = format!(
-            "pip install --quiet --no-cache-dir --index-url {index} --target new requests; ls new"
-        );
-        user.ok(&install).await.says(&["requests-2.32.0.dist-info"]);
+    for (hidden, other) in [
+        ("pypi:acme-lagoon", "pypi:Acme_Lagoon"),
+        ("gem:Acme_Lagoon", "gem:acme-lagoon"),
+        ("go:example.com/acme/lagoon", "go:example.com/acme/lagoon/a"),
+    ] {
+        published(&admin, hidden, "1.0.0").await;
+        limit(&admin, hidden).await;
+        refused(&bob, other, 409, "is already taken").await;
     }
+    for path in ["/pypi/simple/acme-lagoon/", "/pypi/simple/acme-vacant/"] {
+        assert_eq!(bob.get(path).await.status, 404, "{path}");
+    }
+    assert_eq!(public.requests(), []);
+}
+
+pub(crate) async fn removals_do_not_redirect_clients(cluster: &Cluster) {
+    let admin = cluster.admin();
+    let carol = publisher(&admin, "carol").await;
+    let package = "pypi:requests";
+    // Unlike a client, it follows no redirect.
+    let visitor = Visitor::new(&cluster.public_url);
+    let status = async || visitor.get("/pypi/simple/requests/").await.status;
+    refused(&carol, package, 403, "namespace claim pypi:requests").await;
+    assert_eq!(status().await, 302);
+    published(&admin, package, "1.0.0").await;
+    let give_back = ["namespace", "claim", package, "--public"];
+    for change in ["unyank", "yank"] {
+        cluster
+            .command(&["package", change, package, "1.0.0"])
+            .await;
+        let said = cluster.refused_command(&give_back).await;
+        assert!(said.contains("can still get versions"), "{said}");
+    }
+
+    let mut removal = cluster.tool(&["package", "remove", package, "1.0.0"]);
+    let output = removal.output().await.expect("the binary starts");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{said}");
+    assert!(said.contains(&give_back.join(" ")), "{said}");
+    assert_eq!(
+        status().await,
+        200,
+        "clients are redirected after a removal"
+    );
+
+    cluster.command(&give_back).await;
+    assert_eq!(status().await, 302);
+    refused(&admin, package, 403, "belongs to a public registry").await;
+    cluster.command(&["namespace", "release", package]).await;
+    assert_eq!(status().await, 200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn modules_below_a_module_belong_to_its_owners() {
+    let cluster = serving_all_formats(1).start("modules_below").await;
+    only_owners_create_modules_below(&cluster).await;
+}
+
+pub(crate) async fn only_owners_create_modules_below(cluster: &Cluster) {
+    let admin = cluster.admin();
+    let alice = publisher(&admin, "alice").await;
+    let bob = publisher(&admin, "bob").await;
+    // Only the first one is in a namespace of the company.
+    let (web, tool) = ("go:example.com/acme/web", "go:example.net/tool");
+    refused(&alice, tool, 403, "namespace claim go:example.net/tool").await;
+    claim(&admin, tool, "company").await;
+    for module in [web, tool] {
+        published(&alice, module, "1.0.0").await;
+        for (rest, version) in [("auth", "1.0.0"), ("v2", "2.0.0")] {
+            let below = format!("{module}/{rest}");
+            let answer = publish(&bob, &below, version).await;
+            assert_eq!(answer.status, 403, "{below}: {}", answer.text());
+            assert!(answer.text().contains("owned by alice"), "{below}");
+            published(&alice, &below, version).await;
+        }
+    }
+    published(&bob, "go:example.com/acme/website", "1.0.0").await;
+
+    cluster.command(&["owner", "add", web, "bob"]).await;
+    let next = "go:example.com/acme/web/v3";
+    published(&bob, next, "3.0.0").await;
+    assert_eq!(owners(&admin, next).await, "alice bob");
+    assert_explained(cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn go_is_not_sent_elsewhere_for_a_removed_version() {
+    let cluster = serving_all_formats(1).start("removed_modules").await;
+    let admin = cluster.admin();
+    let module = "go:example.net/uuid";
+    published(&admin, module, "1.0.0").await;
+    let statuses = async || {
+        let mut statuses = Vec::new();
+        for file in ["list", "v1.0.0.info", "v1.0.0.mod", "v1.0.0.zip"] {
+            let path = format!("/go/example.net/uuid/@v/{file}");
+            statuses.push(admin.get(&path).await.status);
+        }
+        statuses
+    };
+    cluster
+        .command(&["package", "remove", module, "v1.0.0"])
+        .await;
+    // After 404, `go` asks the next proxy.
+    assert_eq!(statuses().await, [200, 403, 403, 403]);
+    claim(&admin, module, "public").await;
+    assert_eq!(statuses().await, [404; 4]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_claim_counts_for_the_next_publish() {
     let mut cluster = serving_all_formats(3).start("claims").await;
+    let alice = publisher(&cluster.admin(), "alice").await;
+    let bob = publisher(&cluster.admin(), "bob").await;
+    team_of_alice(&cluster, "shop").await;
+    let old = "maven:com.acme:old";
+    published(&bob, old, "1.0.0").await;
+
+    // One claim is the last change of the leader, and the other one waits for the next leader.
     let leader = cluster.leader().await;
-    let others = [(leader + 1) % 3, (leader + 2) % 3];
-    let admin = cluster.admin_at(others[0]);
-    admin.publisher("alice").await;
-    let bob = publisher(&admin, "bob").await;
-    created(publish(&bob, "maven", "old").await);
-    cluster.command(&["team", "create", "shop"]).await;
-    cluster.command(&["team", "add", "shop", "alice"]).await;
+    let [one, other] = [(leader + 1) % 3, (leader + 2) % 3];
+    claim(&cluster.admin_at(leader), "gem:acme_shop*", "team:shop").await;
     cluster.nodes[leader].kill();
-    let claimed = claim(&admin, "maven:com.acme", "team:shop").await;
-    assert_eq!(claimed["new_packages"], json!(["maven:com.acme:old"]));
-    let bob = cluster.nodes[others[1]].client(bob.token());
-    let refused = publish(&bob, "maven", "new").await;
-    assert_eq!(refused.status, 403, "{}", refused.text());
-    created(publish(&bob, "maven", "old").await);
-    cluster.nodes[leader].start_and_wait().await;
-    cluster.one_history().await;
+    let claimed = claim(&cluster.admin_at(one), "maven:com.acme", "team:shop").await;
+    assert_eq!(claimed["new_packages"], json!([old]));
+    let new = ["maven:com.acme:new", "gem:acme_shop"];
+    for place in [other, one, leader] {
+        if place == leader {
+            cluster.nodes[leader].start_and_wait().await;
+        }
+        for id in new {
+            let client = cluster.nodes[place].client(bob.token());
+            refused(&client, id, 403, "belongs to the team `shop`").await;
+        }
+    }
+
+    published(&bob, old, "1.1.0").await;
+    published(&alice, old, "1.2.0").await;
+    assert_eq!(owners(&alice, old).await, "bob team:shop");
+    for id in new {
+        published(&alice, id, "1.0.0").await;
+        assert_eq!(owners(&alice, id).await, "team:shop");
+    }
+    assert_explained(&cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pipelines_publish_what_their_prefix_matches() {
     let gitlab = IdentityProvider::start().await;
-    let setup = serving_all_formats(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let cluster = setup.start("pipelines_with_prefixes").await;
+    let cluster = trusting(&gitlab).start("pipelines_with_prefixes").await;
     let admin = cluster.admin();
     let alice = publisher(&admin, "alice").await;
-    for format in FORMATS {
-        created(publish(&alice, format, "known").await);
+    for id in in_each_format("known") {
+        published(&alice, &id, "1.0.0").await;
     }
-    let patterns = [
-        "npm:@acme/*",
-        "pypi:acme-*",
-        "maven:com.acme:*",
-        "go:example.com/acme/*",
-        "gem:acme_*",
-    ];
-    let pipeline = json!({"issuer": "gitlab", "claims": {"project_path": "acme/kit"},
-        "login": "gitlab.acme.kit", "scopes": PUBLISHER_SCOPES, "crates": patterns});
-    trust(&alice, pipeline).await;
-    let job = gitlab.job_token(gitlab_job(&gitlab, "acme/kit"), &cluster.public_url);
-    let job = admin.with_token(&job);
-    for format in FORMATS {
-        for name in ["known", "new"] {
-            created(publish(&job, format, name).await);
+    team_of_alice(&cluster, "shop").await;
+    for pattern in in_each_format("shop*") {
+        claim(&admin, &pattern, "team:shop").await;
+    }
+    let job = trusted_job(&cluster, &gitlab, &alice, &in_each_format("*")).await;
+    let (with_alice, with_team) = (format!("alice {PIPELINE}"), format!("{PIPELINE} team:shop"));
+    for (name, expected) in [
+        ("known", &with_alice),
+        ("new", &with_alice),
+        ("shop", &with_team),
+    ] {
+        for id in in_each_format(name) {
+            published(&job, &id, "1.1.0").await;
+            assert_eq!(owners(&alice, &id).await, *expected, "{id}");
         }
-        let path = format!("/api/v1/package/owners?id={}", id(format, "new"));
-        let owners = alice.get(&path).await.expect_ok(&path).text();
-        assert!(
-            owners.contains("gitlab.acme.kit") && owners.contains("alice"),
-            "{owners}"
-        );
     }
+
+    // Now alice could not create these herself.
+    cluster.command(&["team", "remove", "shop", "alice"]).await;
+    for id in in_each_format("shopping") {
+        refused(&job, &id, 403, "belongs to the team `shop`").await;
+    }
+    assert_explained(&cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn released_packages_keep_their_owners() {
-    let Some(previous) = previous_release() else {
-        return;
-    };
-    let setup = serving_all_formats(1).binary(previous);
-    let mut cluster = setup.start("released_names").await;
-    let admin = cluster.admin();
-    let (alice, bob) = (
-        publisher(&admin, "alice").await,
-        publisher(&admin, "bob").await,
-    );
-    for format in FORMATS {
-        created(publish(&alice, format, "kit").await);
-    }
-    // It has accepted both.
-    let spellings = |version: &str| {
-        let capital = publish_artifact("Tool", version);
-        [(&alice, capital), (&bob, publish_artifact("tool", version))]
-    };
-    for (owner, (path, pom)) in spellings("1.0") {
-        let published = owner.send(Method::PUT, &path, Some(pom.into())).await;
-        created(published);
-    }
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].use_binary(None);
-    cluster.nodes[0].start_and_wait().await;
-    wait_for_namespaces(&cluster).await;
-
-    for (owner, (path, pom)) in spellings("1.1") {
-        let published = owner.send(Method::PUT, &path, Some(pom.into())).await;
-        created(published);
-    }
-    // No release may fail because of the upgrade.
-    for format in FORMATS {
-        created(publish(&bob, format, "new").await);
-    }
-    let missing = cluster
-        .command(&["namespace", "require", "--dry-run"])
-        .await;
-    for namespace in ["'npm:@acme'", "'maven:com.acme'"] {
-        assert!(missing.contains(namespace), "{missing}");
-    }
-    cluster.command(&["namespace", "require"]).await;
-    for format in FORMATS {
-        created(publish(&alice, format, "kit").await);
-        let refused = publish(&bob, format, "later").await;
-        let is_open = format == "npm";
-        assert_eq!(
-            refused.status == 403,
-            !is_open,
-            "{format}: {}",
-            refused.text()
-        );
-    }
-    cluster.one_history().await;
+async fn a_namespace_gives_jobs_no_other_names() {
+    let gitlab = IdentityProvider::start().await;
+    let cluster = trusting(&gitlab).start("patterns_of_jobs").await;
+    jobs_create_only_what_their_patterns_match(&cluster, &gitlab).await;
 }
 
-fn publish_artifact(name: &str, version: &str) -> (String, String) {
-    let path = format!("/maven/org/shop/{name}/{version}/{name}-{version}.pom");
-    let pom = format!(
-        "<project><modelVersion>4.0.0</modelVersion><groupId>org.shop</groupId><artifactId>{name}</artifactId><version>{version}</version></project>"
-    );
-    (path, pom)
-}
-
-/// The level rises a moment after the last node was upgraded.
-async fn wait_for_namespaces(cluster: &Cluster) {
-    let admin = cluster.admin();
-    wait_until(
-        "the level rises",
-        std::time::Duration::from_secs(20),
-        async || {
-            let path = "/api/v1/namespaces/gem:unused";
-            let body = json!({"owner": "company"}).to_string().into();
-            admin.send(Method::PUT, path, Some(body)).await.status == 200
-        },
-    )
-    .await;
+pub(crate) async fn jobs_create_only_what_their_patterns_match(
+    cluster: &Cluster,
+    gitlab: &IdentityProvider,
+) {
+    let alice = publisher(&cluster.admin(), "alice").await;
+    let job = trusted_job(cluster, gitlab, &alice, &in_each_format("kit*")).await;
+    for id in in_each_format("other") {
+        let status = publish(&job, &id, "1.0.0").await.status;
+        assert_eq!(status, 403, "a job creates {id}, outside its patterns");
+    }
+    for id in in_each_format("kits") {
+        published(&job, &id, "1.0.0").await;
+    }
 }

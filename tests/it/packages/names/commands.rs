@@ -1,0 +1,94 @@
+//! What administrators see when they claim names, and when they make mistakes.
+
+use cratekeeper_tests::Visitor;
+
+use super::versions::{published, refused};
+use super::{owners, publisher, team_of_alice};
+use crate::packages::all_formats::serving_all_formats;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dry_run_refuses_what_the_claim_would_refuse() {
+    let cluster = serving_all_formats(1).start("dry_claims").await;
+    let admin = cluster.admin();
+    let alice = publisher(&admin, "alice").await;
+    team_of_alice(&cluster, "shop").await;
+    published(&alice, "pypi:acme-kit", "1.0.0").await;
+    let sequence = admin.sequence().await;
+    let dry_run = ["namespace", "claim", "--dry-run"];
+    for (arguments, reason) in [
+        (["pypi:*", "--team=shop"], "all public packages"),
+        (["pypi:acme-*", "--team=shops"], "there is no team `shops`"),
+        (["pypi:acme-*", "--public"], "cannot leave `pypi:acme-kit`"),
+    ] {
+        let command = [&dry_run[..], &arguments].concat();
+        let said = cluster.refused_command(&command).await;
+        assert!(said.contains(reason), "{said}");
+    }
+    let command = [&dry_run[..], &["pypi:acme-*", "--team=shop"]].concat();
+    let said = cluster.command(&command).await;
+    let expected = "would add team:shop to the owners of pypi:acme-kit";
+    assert!(said.contains(expected), "{said}");
+    let add = ["owner", "add", "pypi:acme-*", "team:shop"];
+    let advice = cluster.refused_command(&add).await;
+    assert!(advice.contains("claim 'pypi:acme-*' --team"), "{advice}");
+    assert_eq!(admin.sequence().await, sequence);
+    assert_eq!(owners(&alice, "pypi:acme-kit").await, "alice");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn private_names_are_namespaces_that_only_the_policy_releases() {
+    let cluster = serving_all_formats(1).start("private_namespaces").await;
+    let alice = publisher(&cluster.admin(), "alice").await;
+    refused(&alice, "gem:shop_cart", 403, "names that begin with `acme`").await;
+    let shown = cluster.command(&["policy", "show"]).await;
+    let policy = shown.replace("private_names = []", r#"private_names = ["gem:shop_*"]"#);
+    let file = cluster.scratch.path().join("policy.toml");
+    std::fs::write(&file, policy).expect("the test's directory is writable");
+    let path = file.to_str().expect("a test's path is UTF-8");
+    cluster.command(&["policy", "apply", path]).await;
+    published(&alice, "gem:shop_cart", "1.0.0").await;
+
+    let listed = cluster.command(&["namespace", "list"]).await;
+    let is_private = |line: &str| line.starts_with("gem:shop_*") && line.ends_with("policy apply");
+    assert!(listed.lines().any(is_private), "{listed}");
+    let release = |namespace| ["namespace", "release", namespace];
+    let said = cluster.refused_command(&release("gem:shop_*")).await;
+    assert!(said.contains("`private_names` of the policy"), "{said}");
+    let mistyped = cluster.command(&release("maven:com.acne")).await;
+    assert!(mistyped.contains("was not claimed"), "{mistyped}");
+    let released = cluster.command(&release("maven:com.acme")).await;
+    assert_eq!(released, "released maven:com.acme:* and maven:com.acme.*\n");
+    refused(&alice, "maven:com.acme:kit", 403, "no namespace contains").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_scope_that_is_ours_only_because_of_a_package_is_a_problem() {
+    let cluster = serving_all_formats(1).start("unclaimed_scopes").await;
+    let admin = cluster.admin();
+    let bob = publisher(&admin, "bob").await;
+    let visitor = Visitor::new(&cluster.public_url).with_token(admin.token());
+    let is_listed = async || {
+        let page = visitor.get("/admin/problems").await;
+        let text = page.expect_ok("the problems").text();
+        assert!(!text.contains("npm:@acme"), "{text}");
+        assert!(!text.contains("namespace require"), "{text}");
+        text.contains("<code>npm:@types</code>")
+    };
+    published(&bob, "npm:@acme/ui", "1.0.0").await;
+    for id in ["npm:@types/ours", "npm:acme-ui"] {
+        refused(&bob, id, 403, "only administrators can create it").await;
+        published(&admin, id, "1.0.0").await;
+    }
+    assert!(is_listed().await);
+
+    let give_back = ["namespace", "claim", "npm:@types/*", "--public"];
+    let said = cluster.refused_command(&give_back).await;
+    let keep = ["namespace", "claim", "npm:@types/ours"];
+    assert!(said.contains(&keep.join(" ")), "{said}");
+    cluster.command(&keep).await;
+    assert!(is_listed().await);
+    cluster.command(&give_back).await;
+    assert!(!is_listed().await);
+    refused(&bob, "npm:@types/node", 403, "belongs to a public registry").await;
+    published(&admin, "npm:@types/ours", "1.1.0").await;
+}

@@ -1,0 +1,170 @@
+//! Packages, owners, tokens and pipelines that release 0.3.0 has stored, before there were namespaces.
+
+use std::time::Duration;
+
+use cratekeeper_domain::NEWEST_LEVEL;
+use cratekeeper_tests::{Cluster, IdentityProvider, Visitor, previous_release, wait_until};
+
+use super::versions::{publish, published, refused};
+use super::{
+    assert_explained, claim, in_each_format, owners, publisher, team_of_alice, trusted_job,
+    trusting,
+};
+
+/// Returns `None` if the release cannot be built.
+async fn without_namespaces(gitlab: &IdentityProvider, test: &str) -> Option<Cluster> {
+    let setup = trusting(gitlab).binary(previous_release()?);
+    Some(setup.start(test).await)
+}
+
+async fn upgrade(cluster: &mut Cluster) {
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].use_binary(None);
+    cluster.nodes[0].start_and_wait().await;
+    let admin = cluster.admin();
+    wait_until("the level rises", Duration::from_secs(30), async || {
+        admin.cluster().await["feature_level"] == NEWEST_LEVEL
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn released_packages_keep_their_owners() {
+    let gitlab = IdentityProvider::start().await;
+    let Some(mut cluster) = without_namespaces(&gitlab, "released_names").await else {
+        return;
+    };
+    let admin = cluster.admin();
+    let alice = publisher(&admin, "alice").await;
+    let bob = publisher(&admin, "bob").await;
+    let mut packages = in_each_format("kit");
+    packages.extend(
+        [
+            "maven:com.acme:Kit",
+            "go:example.com/acme/Kit",
+            "gem:Acme-Kit",
+            "go:example.com/acme/kit/tools",
+        ]
+        .map(str::to_owned),
+    );
+    let of_alice = in_each_format("kit");
+    let people = |id: &String| {
+        if of_alice.contains(id) {
+            ("alice", &alice, &bob)
+        } else {
+            ("bob", &bob, &alice)
+        }
+    };
+    for id in &packages {
+        published(people(id).1, id, "1.0.0").await;
+    }
+    upgrade(&mut cluster).await;
+
+    for version in ["1.1.0", "1.2.0"] {
+        for id in &packages {
+            let (login, owner, other) = people(id);
+            published(owner, id, version).await;
+            refused(other, id, 403, &format!("owned by {login}")).await;
+            assert_eq!(owners(owner, id).await, login, "{id}");
+        }
+        cluster.command(&["namespace", "require"]).await;
+    }
+    refused(&bob, "maven:com.acme:KIT", 409, "use that spelling").await;
+    // `go` does not confuse the two spellings, so each owner decides about the paths below theirs.
+    for (next, owner, other) in [
+        ("go:example.com/acme/kit/v2", &alice, &bob),
+        ("go:example.com/acme/Kit/v3", &bob, &alice),
+    ] {
+        let version = format!("{}.0.0", &next[next.len() - 1..]);
+        assert_eq!(publish(other, next, &version).await.status, 403, "{next}");
+        published(owner, next, &version).await;
+    }
+    assert_explained(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
+    let gitlab = IdentityProvider::start().await;
+    let Some(mut cluster) = without_namespaces(&gitlab, "required_names").await else {
+        return;
+    };
+    let admin = cluster.admin();
+    let bob = publisher(&admin, "bob").await;
+    for id in in_each_format("kit") {
+        published(&bob, &id, "1.0.0").await;
+    }
+    upgrade(&mut cluster).await;
+
+    let others = ["npm:@shop/ui", "go:example.com/acme/kit/tools"].map(str::to_owned);
+    for id in in_each_format("new").into_iter().chain(others) {
+        published(&bob, &id, "1.0.0").await;
+    }
+    let visitor = Visitor::new(&cluster.public_url).with_token(admin.token());
+    let is_reported = async || {
+        let page = visitor.get("/admin/problems").await;
+        let text = page.expect_ok("the problems").text();
+        text.contains("cratekeeper namespace require")
+    };
+    let mut dry_run = cluster.tool(&["namespace", "require", "--dry-run"]);
+    let output = dry_run.output().await.expect("the binary starts");
+    let claims = String::from_utf8_lossy(&output.stdout);
+    let namespaces: Vec<&str> = claims.split('\'').skip(1).step_by(2).collect();
+    let expected = "gem:acme_* go:example.com/acme maven:com.acme npm:@acme npm:@shop pypi:acme-*";
+    assert_eq!(namespaces.join(" "), expected, "{claims}");
+    let notes = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        notes.contains("pypi:acme-new") && notes.contains("npm:@shop/ui"),
+        "{notes}"
+    );
+    // Packages that existed have allowed these.
+    assert!(
+        !notes.contains("@acme/new") && !notes.contains("kit/tools"),
+        "{notes}"
+    );
+    assert!(is_reported().await);
+
+    cluster.command(&["namespace", "require"]).await;
+    assert!(!is_reported().await);
+    let is_open = |id: &String| !id.contains(':') || id.starts_with("image:") || id.contains('@');
+    let (open, closed): (Vec<_>, Vec<_>) = in_each_format("later").into_iter().partition(is_open);
+    for id in open {
+        published(&bob, &id, "1.0.0").await;
+    }
+    for id in closed.iter().map(String::as_str).chain(["npm:@types/node"]) {
+        refused(&bob, id, 403, "no namespace contains").await;
+    }
+    cluster
+        .command(&[&["namespace", "claim"], &namespaces[..]].concat())
+        .await;
+    for id in closed {
+        published(&bob, &id, "1.0.0").await;
+    }
+    assert_explained(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upgrade_lets_no_job_create_packages_of_a_team() {
+    let gitlab = IdentityProvider::start().await;
+    let Some(mut cluster) = without_namespaces(&gitlab, "released_pipelines").await else {
+        return;
+    };
+    let admin = cluster.admin();
+    let alice = publisher(&admin, "alice").await;
+    team_of_alice(&cluster, "acme").await;
+    let job = trusted_job(&cluster, &gitlab, &alice, &in_each_format("*")).await;
+    published(&job, "pypi:acme-kit", "1.0.0").await;
+    upgrade(&mut cluster).await;
+
+    published(&job, "pypi:acme-kit", "1.1.0").await;
+    published(&job, "pypi:acme-new", "1.0.0").await;
+    for (namespace, id) in [
+        ("image:acme/*", "image:acme/api"),
+        ("npm:@acme/*", "npm:@acme/ui"),
+    ] {
+        let advice = format!("namespace claim '{namespace}' --team acme");
+        refused(&job, id, 403, &advice).await;
+        claim(&admin, namespace, "team:acme").await;
+        published(&job, id, "1.0.0").await;
+    }
+    assert_explained(&cluster).await;
+}
