@@ -1,7 +1,7 @@
 //! Jobs of CI systems build and publish without a stored secret. They identify themselves with the tokens of their issuers, which the tests
 //! run, too.
 
-mod exchange;
+pub(crate) mod exchange;
 mod keyless_builds;
 mod owners;
 mod precedence;

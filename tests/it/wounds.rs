@@ -9,6 +9,7 @@ mod joint_publishes;
 mod lock_files;
 mod members;
 mod mirrors;
+mod names;
 mod packages;
 mod past_index;
 mod power;
@@ -66,6 +67,7 @@ fn detectors() -> Vec<&'static Detector> {
         sign_in::DETECTORS,
         images::DETECTORS,
         packages::DETECTORS,
+        names::DETECTORS,
         imports::DETECTORS,
         joint_publishes::DETECTORS,
         past_index::DETECTORS,

@@ -276,6 +276,34 @@ pub const WOUNDS: &[Named] = &[
         sentence: "A version of a Python package accepts other code if the name of the file is spelled differently.",
     },
     Named {
+        name: "namespace-not-required",
+        sentence: "A publisher can create a package with the name of a public one.",
+    },
+    Named {
+        name: "claim-respects-case",
+        sentence: "A stranger can create a name in the namespace of a team by spelling it differently.",
+    },
+    Named {
+        name: "module-above-ignored",
+        sentence: "A stranger can create a Go module in a folder of someone else's module.",
+    },
+    Named {
+        name: "job-creates-any-name",
+        sentence: "A job can create packages that the patterns of its pipeline do not match.",
+    },
+    Named {
+        name: "removal-frees-the-name",
+        sentence: "Clients get a public package after all versions of the private one were removed.",
+    },
+    Named {
+        name: "deleted-crates-are-no-malware",
+        sentence: "Malware can be downloaded if its advisory has no category.",
+    },
+    Named {
+        name: "exchange-begins-a-session",
+        sentence: "Each job that exchanges its identity token adds an event, even if it only reads.",
+    },
+    Named {
         name: "npm-revision-ignored",
         sentence: "A change of an npm package is accepted although its `_rev` is outdated.",
     },

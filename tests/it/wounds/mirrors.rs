@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::views::file_never_goes_back;
 use super::{Detector, Stage};
+use crate::mirror::malware::deleted_malware_is_refused;
 use crate::mirror::{
     corrupt_tarballs_never_arrive, denying, file_path, mirroring, one_answer_removes_nothing,
     rules_apply_to_stored_tarballs, set_rules, tarball_path,
@@ -34,6 +35,11 @@ pub(super) const DETECTORS: &[Detector] = &[
         name: "one client, a node that lags, and a rule",
         scenario: |stage| rules_never_go_back(stage).boxed_local(),
         wounds: &[("rules-missing-from-etag", "went back")],
+    },
+    Detector {
+        name: "malware that its registry has deleted",
+        scenario: |stage| deleted_malware(stage).boxed_local(),
+        wounds: &[("deleted-crates-are-no-malware", "can be downloaded")],
     },
 ];
 
@@ -89,4 +95,10 @@ async fn rules_never_go_back(stage: Stage) {
         let change = set_rules(&leader, rules);
         file_never_goes_back(&cluster, lagging, &path, change).await;
     }
+}
+
+async fn deleted_malware(stage: Stage) {
+    let upstream = Upstream::start().await;
+    let mut cluster = stage.start(mirroring(1, &upstream)).await;
+    deleted_malware_is_refused(&mut cluster, &upstream).await;
 }

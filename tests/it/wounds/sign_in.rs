@@ -9,6 +9,7 @@ use crate::sign_in::{
     expiring_tokens_link_nothing, former_members_publish_nothing, sessions_end_on_all_nodes,
     signing_in,
 };
+use crate::trusted_jobs::exchange::{closed_with_github, reading_jobs_add_no_event};
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {
@@ -30,6 +31,11 @@ pub(super) const DETECTORS: &[Detector] = &[
         name: "a form of another website",
         scenario: |stage| remembered_password(stage).boxed_local(),
         wounds: &[("password-of-a-browser-accepted", "a website can call")],
+    },
+    Detector {
+        name: "jobs that only read",
+        scenario: |stage| reading_jobs(stage).boxed_local(),
+        wounds: &[("exchange-begins-a-session", "an exchange is an event")],
     },
 ];
 
@@ -54,4 +60,10 @@ async fn expiring_token(stage: Stage) {
     let cluster = stage.start(signing_in(1, &provider)).await;
     cluster.admin().create_account("bob", "publisher").await;
     expiring_tokens_link_nothing(&cluster, &provider).await;
+}
+
+async fn reading_jobs(stage: Stage) {
+    let github = IdentityProvider::start().await;
+    let cluster = stage.start(closed_with_github(3, &github)).await;
+    reading_jobs_add_no_event(&cluster, &github).await;
 }
