@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::package_id::one_spelling;
 use crate::{
     AccessCommand, Account, Actor, Command, Format, NameOwner, Owner, PackageChange,
-    PackageCommand, PackageId, Pattern, View,
+    PackageCommand, PackageId, Pattern, StreamId, View,
 };
 
 /// What a decision about a name knows of other packages.
@@ -141,6 +141,11 @@ impl NewPackage<'_> {
 }
 
 impl Neighbors {
+    /// Returns the stream of the Go module above the new one, which the decision reads, too.
+    pub fn further_read(&self) -> Option<StreamId> {
+        Some(self.module_above.as_ref()?.module.id.stream())
+    }
+
     fn add(&mut self, new: &NewPackage<'_>, id: PackageId, owners: BTreeSet<Owner>) {
         let (new_name, name) = (one_spelling(new.id.as_str()), one_spelling(id.as_str()));
         let is_confusable = name == new_name;

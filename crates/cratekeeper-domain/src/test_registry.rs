@@ -183,11 +183,13 @@ impl Registry {
         if let Command::Image(command) = command {
             view.image = self.images.view(command);
         }
+        let with_state = |it: StreamId| Some((it.clone(), self.view.streams.get(&it)?.clone()));
         let person = command.further_reads(actor, &view);
-        let person = person.and_then(|it| Some((it.clone(), self.view.streams.get(&it)?.clone())));
-        view.streams.extend(person);
+        view.streams.extend(person.and_then(with_state));
         let found = NeighborSearch::of(command, actor, &view).map(|it| self.neighbors(&it));
         view.neighbors = found.unwrap_or_default();
+        let module = view.neighbors.further_read();
+        view.streams.extend(module.and_then(with_state));
         let now_ms = self.now_ms;
         match decide(command, actor, &view, &self.settings, now_ms) {
             Err(rejection) => format!("{:?}: {}", rejection.kind, rejection.sentence),

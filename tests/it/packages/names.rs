@@ -322,6 +322,24 @@ async fn pipelines_publish_what_their_prefix_matches() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn no_token_publishes_below_a_module_that_requires_pipelines() {
+    let gitlab = IdentityProvider::start().await;
+    let cluster = trusting(&gitlab).start("pipelines_below_modules").await;
+    let alice = publisher(&cluster.admin(), "alice").await;
+    let (web, auth) = ("go:example.com/acme/web", "go:example.com/acme/web/auth");
+    published(&alice, web, "1.0.0").await;
+    let job = trusted_job(&cluster, &gitlab, &alice, &[format!("{web}*")]).await;
+    cluster.command(&["trust", "require", web]).await;
+
+    refused(&alice, auth, 403, "which only pipelines can publish").await;
+    published(&job, auth, "1.0.0").await;
+    let next = publish(&alice, auth, "1.1.0").await;
+    assert_eq!(next.status, 403, "{}", next.text());
+    published(&job, auth, "1.1.0").await;
+    assert_explained(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_namespace_gives_jobs_no_other_names() {
     let gitlab = IdentityProvider::start().await;
     let cluster = trusting(&gitlab).start("patterns_of_jobs").await;

@@ -86,6 +86,9 @@ impl Node {
         let search = NeighborSearch::of(&request.command, &request.actor, &seen.view);
         if let Some(search) = search {
             let found = neighbors::find(&self.state, &search).map_err(storage)?;
+            if let Some(module) = found.further_read() {
+                seen.read(self, module)?;
+            }
             seen.view.neighbors = found;
         }
         Ok(seen)

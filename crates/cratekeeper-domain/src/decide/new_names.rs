@@ -130,7 +130,9 @@ fn owners_below(
         || caller.person_behind(view).is_some_and(includes)
         || caller.is_administrator()
     {
-        return Ok(caller.and_pipeline(owners.clone()));
+        let mut events = caller.and_pipeline(owners.clone());
+        events.extend(only_jobs_below(&module.id, package, caller, view)?);
+        return Ok(events);
     }
     if caller.hides(module) {
         return is_taken(package);
@@ -140,6 +142,26 @@ fn owners_below(
         module.id.in_words(),
         Owner::in_words(owners),
     ))
+}
+
+/// If only pipelines can publish a module, the same holds below it. Otherwise, a leaked token could replace one of its folders.
+fn only_jobs_below(
+    module: &PackageId,
+    package: &PackageId,
+    caller: &Caller<'_>,
+    view: &View,
+) -> Result<Option<OwnershipEvent>, Rejection> {
+    let known = view.package(module);
+    if !known.is_some_and(|it| it.ownership.only_jobs_publish) {
+        return Ok(None);
+    }
+    if !caller.authenticate()?.is_job() {
+        return forbidden(format!(
+            "cannot create `{package}` with a token: it belongs to {}, which only pipelines can publish. Let a pipeline with the scope `publish-new` create it",
+            module.in_words(),
+        ));
+    }
+    Ok(Some(OwnershipEvent::OnlyJobsPublish { on: true }))
 }
 
 fn owners_in_team(

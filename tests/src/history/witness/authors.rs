@@ -74,7 +74,9 @@ fn is_push(event: &Event) -> bool {
 /// The scopes of which the author needs one. `creates` is true for events of the request that created the package.
 fn scopes_for(event: &Event, creates: bool, is_new: bool) -> &'static [Scope] {
     match event {
-        Event::Ownership(OwnershipEvent::OwnerAdded { .. }) if creates => &[Scope::PublishNew],
+        Event::Ownership(
+            OwnershipEvent::OwnerAdded { .. } | OwnershipEvent::OnlyJobsPublish { on: true },
+        ) if creates => &[Scope::PublishNew],
         event if is_push(event) && creates => &[Scope::PublishNew],
         event if is_push(event) && is_new => &[Scope::PublishUpdate, Scope::PublishNew],
         event if is_push(event) => &[Scope::PublishUpdate],
