@@ -73,7 +73,7 @@ pub const FEATURE_LEVELS: [FeatureLevel; 12] = [
     FeatureLevel {
         level: 12,
         since: "0.4.0",
-        allows: "namespaces, which decide who can create a package; tokens that read only some packages; tokens that jobs exchange without an event; Maven snapshots whose builds get their time from the leader; indexes of images that name layers or lack platforms",
+        allows: "namespaces, which decide who can create a package; npm packages without a scope; tokens that read only some packages; tokens that jobs exchange without an event; Maven snapshots whose builds get their time from the leader; indexes of images that name layers or lack platforms",
     },
 ];
 
