@@ -123,6 +123,7 @@ pub(super) async fn namespaces(calls: &mut Calls) {
     calls.refused("list_namespaces", all).await;
     let released = "/api/v1/namespaces/gem:acme_*";
     calls.call("release_namespace", released, 200, None).await;
+    calls.refused("release_namespace", released).await;
     let dry_run = Some(json!({"dry_run": true}));
     calls.call("require_namespaces", all, 200, dry_run).await;
     calls.refused("require_namespaces", all).await;

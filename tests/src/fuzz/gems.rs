@@ -70,8 +70,9 @@ fn must_fit_into_the_index(file: ValidatedFile) {
     let [_, line] = lines[..] else {
         panic!("{} lines: {info}", lines.len());
     };
+    let dated = line.strip_suffix(",created_at:1970-01-01T00:00:00Z");
     // As clients read it.
-    let (version, rest) = line.split_once(' ').expect("a version");
+    let (version, rest) = dated.expect("a time").split_once(' ').expect("a version");
     assert_eq!(version, file.version);
     let (dependencies, requirements) = rest.split_once('|').expect("requirements");
     let parts = dependencies.split(',').chain(requirements.split(','));
