@@ -165,7 +165,7 @@ impl Neighbors {
             let start = &module.id.as_str()[..chars];
             let is_spelled_alike = new.id.as_str().starts_with(start);
             let is_closer = |known: &ModuleAbove| {
-                (known.is_spelled_alike, known.chars) < (is_spelled_alike, chars)
+                (known.chars, known.is_spelled_alike) < (chars, is_spelled_alike)
             };
             if self.module_above.as_ref().is_none_or(is_closer) {
                 self.module_above = Some(ModuleAbove {

@@ -519,6 +519,14 @@ mod tests {
     }
 
     #[test]
+    fn the_nearest_module_decides_in_any_spelling() {
+        let mut registry = registry();
+        create(&mut registry, "alice", "go:example.com/acme/web");
+        create(&mut registry, "bob", "go:example.com/acme");
+        assert_snapshot!(create(&mut registry, "bob", "go:example.com/acme/Web/v2"), @"Forbidden: `go:example.com/acme/Web/v2` belongs to the Go module `example.com/acme/web`, which is owned by alice; ask an owner to publish it first");
+    }
+
+    #[test]
     fn only_a_team_or_a_longer_path_is_stronger_than_a_module() {
         let mut registry = registry();
         // As the refusal advises, before the first publish.
