@@ -24,7 +24,7 @@ pub(super) fn about(
         // Tokens with these options read nothing else, so people expect the same here.
         if !patterns.is_empty() && scopes.iter().any(|it| it == "read") {
             advice.push(format!(
-                "These jobs can read all packages. To let them read only those in --package, run `cratekeeper trust remove {}`, and repeat the command with `--scope read-matching` instead of `--scope read`",
+                "These jobs can read all packages. To let them read only those in --package, run `cratekeeper trust remove {}`, and repeat the command with `--scope read-matching` instead of `--scope read`. The removal also ends all other scopes and packages of this pipeline, so name those again",
                 created.id
             ));
         }
@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn people_learn_that_their_jobs_read_everything() {
-        assert_snapshot!(advice(&[], &["nuts"], &["nuts"], &["read"]), @"These jobs can read all packages. To let them read only those in --package, run `cratekeeper trust remove 0102030405060708`, and repeat the command with `--scope read-matching` instead of `--scope read`");
+        assert_snapshot!(advice(&[], &["nuts"], &["nuts"], &["read"]), @"These jobs can read all packages. To let them read only those in --package, run `cratekeeper trust remove 0102030405060708`, and repeat the command with `--scope read-matching` instead of `--scope read`. The removal also ends all other scopes and packages of this pipeline, so name those again");
         assert_eq!(advice(&[], &["nuts"], &["nuts"], &["read-matching"]), "");
     }
 
