@@ -297,6 +297,14 @@ async fn branches_and_commits_are_found(registry: &Registry, alice: &PackageUser
     let feed = registry.admin.get("/feed.atom").await.text();
     assert!(feed.contains(" v1.2.1 published") && !feed.contains(&version));
 
+    // After "not found", `go` would ask the next proxy for the branch.
+    let id = format!("go:{module}");
+    let removal = ["package", "remove", &id, &version];
+    registry.cluster.command(&removal).await;
+    let branch = format!("go get {module}@main");
+    user.refused(&branch, &["removed by an administrator"])
+        .await;
+
     let url = registry.cluster.public_url.clone();
     let mistaken = user.with("GOPROXY", &url);
     let advice = format!("write {url}/go");

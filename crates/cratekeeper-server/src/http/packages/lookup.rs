@@ -53,15 +53,19 @@ pub(super) fn served(
     })
 }
 
-/// Rejects a removed version, for clients that would ask a public registry for it after "not found".
+/// Rejects a removed version, or a branch that names one, for clients that would ask a public registry for it after "not found".
 pub(super) fn must_not_be_removed(
     app: &App,
     visibility: &Visibility,
     id: &PackageId,
     version: &str,
 ) -> Result<(), ApiError> {
-    let package = served(app, visibility, id)?;
-    let known = package.as_ref().and_then(|it| it.versions.get(version));
+    let Some(package) = served(app, visibility, id)? else {
+        return Ok(());
+    };
+    let named = package.dist_tags.get(version);
+    let version = named.map_or(version, String::as_str);
+    let known = package.versions.get(version);
     if known.is_none_or(|it| it.mark != Mark::Removed) {
         return Ok(());
     }
