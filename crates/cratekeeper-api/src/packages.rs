@@ -100,7 +100,8 @@ pub struct Manifest {
     pub tags: Vec<ImageTag>,
     /// Size of the manifest and of all that it names. Null if it names too much to add it up.
     pub total_bytes: Option<u64>,
-    /// Digests of the manifests for single platforms, if this one combines several. Some build tools add a manifest for each attestation.
+    /// Digests of the manifests for single platforms, if this one combines several. With `images.missing_platforms`, the image may lack some.
+    /// Some build tools add a manifest for each attestation.
     pub platforms: Vec<String>,
     /// Number of manifests for several platforms that contain this one.
     pub indexes: u64,

@@ -96,7 +96,7 @@ async fn stored_again(app: &App, manifest: ImageManifest) -> Result<ImageManifes
     })
 }
 
-/// Returns a manifest that was removed recently, and those of its platforms that were removed after it. Each one comes before the indexes that name it.
+/// Returns a manifest that was removed recently, and those of its platforms that were, too. Each one comes before the indexes that name it.
 fn removed_with_parts(
     app: &App,
     image: &ImageName,
