@@ -1,12 +1,15 @@
 //! Fuzzes archives of Go modules. An archive that was written for clients must stay the same when it is uploaded again.
 
+use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
 
 use cratekeeper_domain::PackageId;
 use cratekeeper_formats::go::module_zip;
+use cratekeeper_formats::package::ValidatedFile;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use rawzip::{CompressionMethod, ZipArchive, ZipArchiveWriter};
+use serde_json::Value;
 
 use super::must_be_a_sentence;
 
@@ -22,7 +25,7 @@ pub(super) fn archive(bytes: &[u8]) {
     };
     let mut again = Vec::new();
     let repeated = module_zip(&id, VERSION, Cursor::new(&written), &mut again);
-    assert_eq!(repeated.as_ref(), Ok(&file));
+    assert_eq!(repeated.map(without_commit), Ok(without_commit(file)));
     assert_eq!(again, written, "a repeated upload has other content");
 
     let archive = ZipArchive::from_slice(&written).expect("it is an archive");
@@ -34,6 +37,16 @@ pub(super) fn archive(bytes: &[u8]) {
         count += 1;
     }
     assert!(count > 0, "an empty module");
+}
+
+/// Only the archive of Git names its commit. That for clients is the same for all commits with these files.
+fn without_commit(file: ValidatedFile) -> ValidatedFile {
+    let mut facts: BTreeMap<String, Value> = serde_json::from_slice(&file.facts).expect("JSON");
+    facts.remove("commit");
+    ValidatedFile {
+        facts: serde_json::to_vec(&facts).expect("it was JSON"),
+        ..file
+    }
 }
 
 pub(super) fn seeds() -> Vec<Vec<u8>> {
