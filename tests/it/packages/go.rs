@@ -298,9 +298,10 @@ async fn branches_and_commits_are_found(registry: &Registry, alice: &PackageUser
     assert!(feed.contains(" v1.2.1 published") && !feed.contains(&version));
 
     // After "not found", `go` would ask the next proxy for the branch.
-    let id = format!("go:{module}");
-    let removal = ["package", "remove", &id, &version];
-    registry.cluster.command(&removal).await;
+    let path = format!("/api/v1/package/version?id=go:{module}&version={version}");
+    let reason = json!({"reason": "a secret"}).to_string().into();
+    let removed = registry.admin.send(Method::DELETE, &path, Some(reason));
+    removed.await.expect_ok("a removal");
     let branch = format!("go get {module}@main");
     user.refused(&branch, &["removed by an administrator"])
         .await;
