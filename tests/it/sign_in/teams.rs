@@ -6,7 +6,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 const REGISTRY: [&str; 2] = ["--registry", "mine"];
-const ROUNDS: usize = 6;
+const ROUNDS: usize = 18;
 const CLIENTS: usize = 4;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -90,5 +90,7 @@ async fn lost_file(stage: Stage) {
     published.expect_ok("a package");
     let place = cluster.scratch.path().join("backup");
     let place = place.to_str().expect("a test's path is UTF-8");
-    a_lost_file_is_named(&cluster, &["backup", "create", "--to", place]).await;
+    // Otherwise, the attempt to copy the file finds the loss, too.
+    let create = ["backup", "create", "--without-packages", "--to", place];
+    a_lost_file_is_named(&cluster, &create).await;
 }
