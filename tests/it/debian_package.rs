@@ -89,14 +89,14 @@ fn configuration() -> String {
 fn upgrade(debian: &Debian) {
     let process = "systemctl show --property MainPID --value cratekeeper";
     let before = debian.ok(process);
-    // The previous release accepts this name, so its program must continue.
-    let issuer = "[issuer.-a]\\nurl = \"https://a.example.com\"\\n";
-    debian.ok(&format!("printf '{issuer}' >> {CONFIGURATION}"));
+    // The previous release accepts this level, so its program must continue.
+    let mistyped = "[log]\\nlevel = \"inof\"\\n";
+    debian.ok(&format!("printf '{mistyped}' >> {CONFIGURATION}"));
     let said = debian.run("dpkg --install /current/*.deb");
     let said = said.expect_err("the new release rejects the configuration");
     assert!(said.contains("still runs the previous release"), "{said}");
     assert_eq!(debian.ok(process), before, "{said}");
-    debian.ok(&format!("sed --in-place '/issuer/,$d' {CONFIGURATION}"));
+    debian.ok(&format!("sed --in-place '/^.log.$/,$d' {CONFIGURATION}"));
 
     debian.ok(&format!("echo 'unknown = 1' >> {CONFIGURATION}"));
     let said = debian.run("dpkg --install /current/*.deb");
