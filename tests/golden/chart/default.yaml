@@ -62,7 +62,7 @@ spec:
     - Ingress
   ingress:
     - ports:
-        - port: peer
+        - port: 8081
           protocol: TCP
       from:
         - podSelector:
@@ -71,7 +71,7 @@ spec:
               app.kubernetes.io/instance: "crates"
               app.kubernetes.io/component: node
     - ports:
-        - port: http
+        - port: 8080
           protocol: TCP
 ---
 # Source: cratekeeper/templates/rollback.yaml
@@ -312,6 +312,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 90
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet:
               path: /livez
@@ -319,6 +320,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet:
               path: /readyz

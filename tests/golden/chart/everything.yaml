@@ -378,7 +378,7 @@ spec:
         - port: 5353
           protocol: TCP
     - ports:
-        - port: http
+        - port: 8080
           protocol: TCP
       to:
         - podSelector:
@@ -442,7 +442,7 @@ spec:
     - Egress
   ingress:
     - ports:
-        - port: peer
+        - port: 8081
           protocol: TCP
       from:
         - podSelector:
@@ -451,7 +451,7 @@ spec:
               app.kubernetes.io/instance: "crates"
               app.kubernetes.io/component: node
     - ports:
-        - port: http
+        - port: 8080
           protocol: TCP
       from:
         # The jobs of this release.
@@ -462,7 +462,7 @@ spec:
         - ipBlock:
             cidr: 10.0.0.0/8
     - ports:
-        - port: ops
+        - port: 9090
           protocol: TCP
       from:
         - namespaceSelector: {}
@@ -478,7 +478,7 @@ spec:
         - port: 5353
           protocol: TCP
     - ports:
-        - port: peer
+        - port: 8081
           protocol: TCP
       to:
         - podSelector:
@@ -866,6 +866,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 90
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet:
               path: /livez
@@ -873,6 +874,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet:
               path: /readyz

@@ -172,7 +172,7 @@ spec:
     - Ingress
   ingress:
     - ports:
-        - port: peer
+        - port: 8081
           protocol: TCP
       from:
         - podSelector:
@@ -181,7 +181,7 @@ spec:
               app.kubernetes.io/instance: "crates"
               app.kubernetes.io/component: node
     - ports:
-        - port: http
+        - port: 8080
           protocol: TCP
 ---
 # Source: cratekeeper/templates/poddisruptionbudget.yaml
@@ -340,6 +340,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 90
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet:
               path: /livez
@@ -347,6 +348,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet:
               path: /readyz
@@ -806,6 +808,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 90
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet:
               path: /livez
@@ -813,6 +816,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet:
               path: /readyz

@@ -241,7 +241,7 @@ spec:
     - Ingress
   ingress:
     - ports:
-        - port: peer
+        - port: 8081
           protocol: TCP
       from:
         - podSelector:
@@ -250,10 +250,10 @@ spec:
               app.kubernetes.io/instance: "crates"
               app.kubernetes.io/component: node
     - ports:
-        - port: http
+        - port: 8080
           protocol: TCP
     - ports:
-        - port: ops
+        - port: 9090
           protocol: TCP
       from:
         - namespaceSelector:
@@ -553,6 +553,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 90
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet:
               path: /livez
@@ -560,6 +561,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet:
               path: /readyz

@@ -65,7 +65,7 @@ spec:
     - Ingress
   ingress:
     - ports:
-        - port: peer
+        - port: 8081
           protocol: TCP
       from:
         - podSelector:
@@ -74,7 +74,7 @@ spec:
               app.kubernetes.io/instance: "crates"
               app.kubernetes.io/component: node
     - ports:
-        - port: http
+        - port: 8080
           protocol: TCP
 ---
 # Source: cratekeeper/templates/peer-tls-selfsigned.yaml
@@ -268,6 +268,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 90
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet:
               path: /livez
@@ -275,6 +276,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet:
               path: /readyz
@@ -697,6 +699,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 90
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet:
               path: /livez
@@ -704,6 +707,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 6
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet:
               path: /readyz

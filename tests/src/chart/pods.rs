@@ -86,6 +86,13 @@ impl Workload {
             .flat_map(|container| list(container, "/ports"));
         ports.map(|port| text(port, "/name")).collect()
     }
+
+    /// Returns the name of the port with this number.
+    pub(super) fn port_name(&self, number: &Value) -> Option<&str> {
+        let mut ports = list(self.main_container(), "/ports");
+        let found = ports.find(|port| port["containerPort"] == *number);
+        found.map(|port| text(port, "/name"))
+    }
 }
 
 pub(super) fn check(rendering: &Rendering, findings: &mut Findings) {
@@ -198,6 +205,10 @@ fn check_node_pods(document: &Document, findings: &mut Findings) {
     for probe in ["startupProbe", "livenessProbe"] {
         let path = text(container, &format!("/{probe}/httpGet/path"));
         findings.expect(path == "/livez", || format!("{name}: {probe} asks {path}"));
+        let grace = container[probe]["terminationGracePeriodSeconds"].as_u64();
+        findings.expect(grace.is_some_and(|seconds| seconds <= 10), || {
+            format!("{name}: after {probe} has failed, a process that hangs stays for minutes")
+        });
     }
     let drain = text(container, "/lifecycle/preStop/exec/command/3").parse::<u64>();
     let grace = workload.spec()["terminationGracePeriodSeconds"].as_u64();

@@ -39,6 +39,7 @@ pub(super) fn check(rendering: &Rendering, findings: &mut Findings) {
         });
     }
     for policy in rendering.of_kind("NetworkPolicy") {
+        check_port_numbers(policy, findings);
         if text(
             &policy.value,
             "/metadata/labels/app.kubernetes.io~1component",
@@ -111,6 +112,16 @@ fn check_worker_policy(policy: &Document, workloads: &[Workload], findings: &mut
     }
 }
 
+/// The network of OpenShift knows no names of ports, and opens all ports instead.
+fn check_port_numbers(policy: &Document, findings: &mut Findings) {
+    let rules = list(&policy.value, "/spec/ingress").chain(list(&policy.value, "/spec/egress"));
+    for port in rules.flat_map(|rule| list(rule, "/ports")) {
+        findings.expect(port["port"].is_u64(), || {
+            format!("NetworkPolicy/{} has no number in {port}", policy.name)
+        });
+    }
+}
+
 fn check_policy(policy: &Document, workloads: &[Workload], findings: &mut Findings) {
     let selector = &policy.value["spec"]["podSelector"]["matchLabels"];
     let guarded = selected(workloads, selector, &policy.name, findings);
@@ -119,17 +130,17 @@ fn check_policy(policy: &Document, workloads: &[Workload], findings: &mut Findin
         format!("NetworkPolicy/{} does not guard all nodes", policy.name)
     });
     for rule in list(&policy.value, "/spec/ingress") {
-        let ports: Vec<&str> = list(rule, "/ports")
-            .map(|port| text(port, "/port"))
-            .collect();
+        let mut ports = Vec::new();
         for workload in &guarded {
-            for port in &ports {
-                findings.expect(workload.port_names().contains(port), || {
+            for port in list(rule, "/ports").map(|port| &port["port"]) {
+                let name = workload.port_name(port);
+                findings.expect(name.is_some(), || {
                     format!(
                         "NetworkPolicy/{} opens {port}, which {} does not have",
                         policy.name, workload.name
                     )
                 });
+                ports.extend(name);
             }
         }
         let from: Vec<&Value> = list(rule, "/from").collect();

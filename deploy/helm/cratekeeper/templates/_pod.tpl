@@ -168,6 +168,10 @@ httpGet:
 periodSeconds: {{ .times.periodSeconds }}
 timeoutSeconds: {{ .times.timeoutSeconds }}
 failureThreshold: {{ .times.failureThreshold }}
+{{- /* A process that hangs cannot drain, so the grace period of the pod would only delay its restart. */}}
+{{- if eq .path "/livez" }}
+terminationGracePeriodSeconds: 10
+{{- end }}
 {{- end -}}
 
 {{- define "cratekeeper.container" -}}

@@ -122,7 +122,7 @@ spec:
         - port: 5353
           protocol: TCP
     - ports:
-        - port: http
+        - port: 8080
           protocol: TCP
       to:
         - podSelector:

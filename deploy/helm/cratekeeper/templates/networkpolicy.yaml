@@ -1,5 +1,6 @@
 {{- if .Values.networkPolicy.enabled -}}
 {{- $nodes := include "cratekeeper.nodeLabels" . -}}
+{{- /* Ports have numbers here. For a name, the network of OpenShift opens all ports. */ -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -15,14 +16,14 @@ spec:
     {{- end }}
   ingress:
     - ports:
-        - port: peer
+        - port: 8081
           protocol: TCP
       from:
         - podSelector:
             matchLabels:
               {{- $nodes | nindent 14 }}
     - ports:
-        - port: http
+        - port: 8080
           protocol: TCP
       {{- with .Values.networkPolicy.http.from }}
       from:
@@ -34,7 +35,7 @@ spec:
       {{- end }}
     {{- with .Values.networkPolicy.ops.from }}
     - ports:
-        - port: ops
+        - port: 9090
           protocol: TCP
       from:
         {{- toYaml . | nindent 8 }}
@@ -52,7 +53,7 @@ spec:
         - port: 5353
           protocol: TCP
     - ports:
-        - port: peer
+        - port: 8081
           protocol: TCP
       to:
         - podSelector:
