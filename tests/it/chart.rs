@@ -81,7 +81,7 @@ fn chart_and_release_have_the_same_version() {
 }
 
 /// Each row is `(--set …, part of the error message)`.
-const WRONG: [(&[&str], &str); 43] = [
+const WRONG: [(&[&str], &str); 45] = [
     (&["replicas=2"], "choose 1, 3 or 5"),
     (&["replicas=4"], "choose 1, 3 or 5"),
     (&["replicas=6"], "replicas"),
@@ -151,6 +151,14 @@ const WRONG: [(&[&str], &str); 43] = [
             "upstreams.a.proxy=http://me:x@proxy",
         ],
         "CRATEKEEPER_UPSTREAM__A__PROXY",
+    ),
+    (
+        &["webhooks.a.url=https://a/secret", "webhooks.a.format=slack"],
+        "webhooks.a.existingSecret",
+    ),
+    (
+        &["webhooks.a.url=https://a/secret", "webhooks.a.format=teams"],
+        "the URL of a chat is a secret",
     ),
     (&["upstreams.a.contact=me"], "index"),
     (
@@ -552,6 +560,7 @@ fn the_notes_show_the_cargo_configuration_and_warnings() {
             notes.contains("get secret crates-cratekeeper-admin-token"),
             "{notes}"
         );
+        assert!(notes.contains("logs crates-cratekeeper-0\n"), "{notes}");
         // Only root may listen on port 80.
         assert!(
             notes.contains("port-forward service/crates-cratekeeper 8080:80\n"),

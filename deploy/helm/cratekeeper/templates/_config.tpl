@@ -120,6 +120,12 @@ because other names would mean another CA. */}}
 {{- end -}}
 {{- $_ := set $config $section $fixed -}}
 {{- end -}}
+{{- range $section, $keys := $config -}}
+{{- if and (hasPrefix "webhook." $section) $keys.url (has $keys.format (list "slack" "teams")) -}}
+{{- $value := printf "webhooks.%s" (trimPrefix "webhook." $section) -}}
+{{- fail (printf "%s.url: the URL of a chat is a secret, and secrets cannot be in a ConfigMap. Put it into a Secret, name that in %s.existingSecret, and its key in %s.url_file" $value $value $value) -}}
+{{- end -}}
+{{- end -}}
 {{- /* With a short grace period, transfers have less time. Otherwise, Kubernetes would kill the node. */ -}}
 {{- with .Values.terminationGracePeriodSeconds -}}
 {{- $left := sub (int .) (add (include "cratekeeper.drainSeconds" $) 10) -}}
