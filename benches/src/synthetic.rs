@@ -10,8 +10,8 @@ use bytes::Bytes;
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Actor, Checksum, Claims, CrateEvent, CrateName, Dependency,
     DependencyKind, Event, InstallationEvent, Login, NEWEST_LEVEL, OwnershipEvent, RequestId, Role,
-    Scope, StreamId, TokenId, TokenText, Trust, TrustId, Version, VersionFacts, index_path,
-    render_index_line,
+    Scope, StreamId, TokenId, TokenText, TrustId, TrustedPipeline, Version, VersionFacts,
+    index_path, render_index_line,
 };
 use cratekeeper_wire::backup::{MANIFEST, Manifest, SegmentBuilder};
 use cratekeeper_wire::{Append, CHAIN_START, decode_append, encode_append, record_bytes};
@@ -147,7 +147,7 @@ impl History {
             crates: Vec::new(),
             expires_at_ms: None,
         };
-        let trust = Trust {
+        let trust = TrustedPipeline {
             id: TrustId::from_random([7; 8]),
             login: admin.clone(),
             issuer: ISSUER.to_owned(),

@@ -26,7 +26,8 @@ use crate::access::namespace::longest_match;
 use crate::access::trust::{source_of, strangers_event};
 use crate::{
     AccessEvent, Account, Claims, Format, Grant, GrantSource, Login, Namespace, Owner, PackageId,
-    Pattern, Recorded, Rejection, RejectionKind, Role, Scope, Team, TeamName, Trust, TrustId,
+    Pattern, Recorded, Rejection, RejectionKind, Role, Scope, Team, TeamName, TrustId,
+    TrustedPipeline,
 };
 
 /// State of the stream `access`.
@@ -51,7 +52,7 @@ pub struct Access {
 /// A trusted pipeline, and what has happened to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrustedJobs {
-    pub trust: Trust,
+    pub trust: TrustedPipeline,
     /// Who trusted the pipeline.
     pub by: Option<Login>,
     pub since_ms: u64,
@@ -141,7 +142,7 @@ impl Access {
         }
     }
 
-    fn fold_trust(&mut self, trust: &Trust, recorded: &Recorded) {
+    fn fold_trust(&mut self, trust: &TrustedPipeline, recorded: &Recorded) {
         match self.trusts.get_mut(&trust.id) {
             Some(known) => {
                 if known.by != recorded.actor.login {
@@ -274,7 +275,7 @@ impl Access {
             ));
         };
         Ok(Grant {
-            source: GrantSource::Trust(&trust.id),
+            source: GrantSource::TrustedPipeline(&trust.id),
             scopes: &trust.scopes,
             crates: &trust.crates,
             expires_at_ms: Some(expires_at_ms),
@@ -282,7 +283,7 @@ impl Access {
     }
 
     /// Returns the permanent IDs that the session of a job with these claims would pin. There are none after the first session.
-    pub fn ids_to_pin(&self, trust: &Trust, claims: &Claims) -> Claims {
+    pub fn ids_to_pin(&self, trust: &TrustedPipeline, claims: &Claims) -> Claims {
         match self.trusts.get(&trust.id) {
             Some(known) if known.ids.is_empty() => trust.permanent_ids(claims),
             _ => Claims::new(),
@@ -290,7 +291,7 @@ impl Access {
     }
 
     /// Returns the trusted pipeline that matches a job with these claims. If several match, the one with the most claims applies.
-    pub fn trust_for(&self, issuer: &str, claims: &Claims) -> Result<&Trust, Rejection> {
+    pub fn trust_for(&self, issuer: &str, claims: &Claims) -> Result<&TrustedPipeline, Rejection> {
         let refuse = |sentence| Err(Rejection::new(RejectionKind::Unauthenticated, sentence));
         if let Some(event) = strangers_event(claims) {
             return refuse(format!(

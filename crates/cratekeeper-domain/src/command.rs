@@ -15,9 +15,9 @@ use crate::package_id::Format;
 use crate::{
     Advisory, Checksum, Claims, CrateName, Event, IdentityHash, Login, NameOwner, Owner, PackageId,
     PackedLines, Pattern, PolicyEvent, Rejection, Role, Rule, Scope, SessionId, StoredDocs,
-    StreamId, TeamName, TokenHash, TokenId, Trust, TrustId, UpstreamCrateId, UpstreamEvent,
-    UsedVersion, Version, VersionFacts, check_access_level, check_docs_level, check_members_level,
-    check_mirror_level,
+    StreamId, TeamName, TokenHash, TokenId, TrustId, TrustedPipeline, UpstreamCrateId,
+    UpstreamEvent, UsedVersion, Version, VersionFacts, check_access_level, check_docs_level,
+    check_members_level, check_mirror_level,
 };
 
 pub use image::{ImageChange, ImageCommand};
@@ -253,7 +253,7 @@ pub enum AccessCommand {
     },
     /// Also creates the account of the pipeline, unless it exists.
     TrustJobs {
-        trust: Trust,
+        trust: TrustedPipeline,
     },
     DistrustJobs {
         trust: TrustId,
@@ -757,7 +757,7 @@ mod tests {
         };
         let trust = |scope| {
             Command::from(AccessCommand::TrustJobs {
-                trust: Trust {
+                trust: TrustedPipeline {
                     id: TrustId::from_random([1; 8]),
                     login: login("alice"),
                     issuer: "https://gitlab.example.com".to_owned(),

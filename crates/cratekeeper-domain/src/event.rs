@@ -4,7 +4,7 @@ use crate::{
     Advisory, Checksum, Claims, ContentDigest, CrateName, FirstSeen, IdentityHash, ImageManifest,
     ImageName, Job, Login, Mark, NameOwner, ObjectId, Owner, PackageFile, PackageId, PackedLines,
     Pattern, Role, Rule, Scope, SessionId, StoredDocs, StreamId, Tag, TeamName, TokenHash, TokenId,
-    Trust, TrustId, UpstreamCrateId, Version, VersionFacts,
+    TrustId, TrustedPipeline, UpstreamCrateId, Version, VersionFacts,
 };
 
 /// A fact, stored forever. A new kind of event needs a [feature level](crate::FEATURE_LEVELS), because older releases cannot read it.
@@ -205,7 +205,7 @@ pub enum AccessEvent {
         login: Login,
     },
     JobsTrusted {
-        trust: Trust,
+        trust: TrustedPipeline,
     },
     JobsDistrusted {
         trust: TrustId,

@@ -52,7 +52,7 @@ pub use access::pipeline;
 pub use access::session::{Job, Session, SessionId};
 pub use access::team::{Team, TeamName};
 pub use access::token::{Scope, TokenHash, TokenId, TokenText};
-pub use access::trust::{Claims, Trust, TrustId};
+pub use access::trust::{Claims, TrustId, TrustedPipeline};
 pub use access::visibility::Visibility;
 pub use access::{Access, ReadingLimit, TrustedJobs};
 pub use checksum::Checksum;

@@ -211,7 +211,7 @@ impl AccountPage<'_> {
     fn held_token(&self) -> Option<&TokenId> {
         match self.held.source {
             GrantSource::Token(token) => Some(token),
-            GrantSource::Session | GrantSource::Trust(_) => None,
+            GrantSource::Session | GrantSource::TrustedPipeline(_) => None,
         }
     }
 

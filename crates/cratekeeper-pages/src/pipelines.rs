@@ -1,6 +1,6 @@
 //! What pages show about pipelines: their jobs, and which of them are trusted.
 
-use cratekeeper_domain::{Claims, Job, Trust, TrustedJobs};
+use cratekeeper_domain::{Claims, Job, TrustedJobs, TrustedPipeline};
 use maud::{Markup, html};
 
 use crate::addresses::account;
@@ -53,7 +53,7 @@ pub(crate) fn trust_item(trusted: &TrustedJobs, may_remove: bool, now_ms: u64) -
     }
 }
 
-fn removal(trust: &Trust) -> Markup {
+fn removal(trust: &TrustedPipeline) -> Markup {
     let button = html! {
         form method="post" {
             (form_name("distrust"))

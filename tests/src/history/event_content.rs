@@ -8,8 +8,8 @@ use cratekeeper_domain::{
     DependencyKind, Effect, Event, IdentityEvent, IdentityHash, ImageEvent, ImageManifest,
     InstallationEvent, Job, Login, ManifestType, Mark, NameOwner, ObjectId, Owner, OwnershipEvent,
     PackageEvent, PackageFile, PackedLines, Pattern, PolicyEvent, Rejection, Role, Rule, Scope,
-    SessionEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash, TokenId, Trust, TrustId,
-    Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
+    SessionEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash, TokenId, TrustId,
+    TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
 };
 
 use super::events::time_ms;
@@ -226,7 +226,7 @@ pub(super) fn event_content(content: EventContent) -> Result<Event, Box<dyn Erro
             scopes,
             crates,
         } => {
-            let trust = Trust {
+            let trust = TrustedPipeline {
                 id: TrustId::parse(&trust)?,
                 login: Login::parse(&login)?,
                 issuer,

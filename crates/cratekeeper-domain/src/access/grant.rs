@@ -39,7 +39,7 @@ pub enum GrantSource<'a> {
     /// A person has signed in.
     Session,
     /// The trusted pipeline that a job matches.
-    Trust(&'a TrustId),
+    TrustedPipeline(&'a TrustId),
 }
 
 impl<'a> Grant<'a> {
@@ -77,7 +77,7 @@ impl<'a> Grant<'a> {
     }
 
     pub fn is_job(&self) -> bool {
-        matches!(self.source, GrantSource::Trust(_))
+        matches!(self.source, GrantSource::TrustedPipeline(_))
     }
 }
 
@@ -95,7 +95,7 @@ impl std::fmt::Display for GrantSource<'_> {
         match self {
             GrantSource::Token(token) => write!(f, "token `{token}`"),
             GrantSource::Session => f.write_str("session"),
-            GrantSource::Trust(trust) => write!(f, "trusted pipeline `{trust}`"),
+            GrantSource::TrustedPipeline(trust) => write!(f, "trusted pipeline `{trust}`"),
         }
     }
 }

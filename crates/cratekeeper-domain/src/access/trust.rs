@@ -20,7 +20,7 @@ pub type Claims = BTreeMap<String, String>;
 
 /// A trusted pipeline: jobs with certain claims can act as an account.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Trust {
+pub struct TrustedPipeline {
     pub id: TrustId,
     pub login: Login,
     /// URL of the issuer, as its tokens name it.
@@ -61,7 +61,7 @@ pub(crate) struct Mismatch<'a> {
     pub(crate) found: Option<&'a str>,
 }
 
-impl Trust {
+impl TrustedPipeline {
     pub(crate) fn validate(&self) -> Result<(), Rejection> {
         let fits = |text: &str| !text.is_empty() && is_line(text, TRUST_CLAIM_CHARS_MAX);
         let claims = self.claims.len();
@@ -92,12 +92,12 @@ impl Trust {
     }
 
     /// Returns whether the other pipeline lets the same jobs act as the same account.
-    pub fn is_for_same_jobs(&self, other: &Trust) -> bool {
+    pub fn is_for_same_jobs(&self, other: &TrustedPipeline) -> bool {
         self.login == other.login && self.has_same_claims(other)
     }
 
     /// Returns whether exactly the same jobs match both pipelines.
-    pub fn has_same_claims(&self, other: &Trust) -> bool {
+    pub fn has_same_claims(&self, other: &TrustedPipeline) -> bool {
         self.issuer == other.issuer
             && self.claims.len() == other.claims.len()
             && self
@@ -115,7 +115,7 @@ impl Trust {
     }
 
     /// Returns whether a job could match both pipelines.
-    pub(crate) fn overlaps(&self, other: &Trust) -> bool {
+    pub(crate) fn overlaps(&self, other: &TrustedPipeline) -> bool {
         let fits = |(name, value): (&String, &String)| {
             let expected = other.claims.get(name);
             expected.is_none_or(|it| Claim::new(name, &other.claims).overlap(value, it))
@@ -127,7 +127,7 @@ impl Trust {
     }
 
     /// Returns whether the expected `sub` names another repository or project than the other pipeline.
-    fn has_subject_outside(&self, other: &Trust) -> bool {
+    fn has_subject_outside(&self, other: &TrustedPipeline) -> bool {
         let source = self.claims.get("sub").and_then(|sub| source_in(sub));
         source.is_some_and(|(name, path)| {
             let expected = other.claims.get(name);
@@ -137,7 +137,7 @@ impl Trust {
 
     /// Returns whether both pipelines have the same repository, project or service account. If a single claim were enough, a third pipeline
     /// could share only the other claim of the second one.
-    pub fn has_same_source(&self, other: &Trust) -> bool {
+    pub fn has_same_source(&self, other: &TrustedPipeline) -> bool {
         let mut names = SOURCES.iter();
         self.issuer == other.issuer
             && self.names_one_source()
@@ -145,7 +145,7 @@ impl Trust {
     }
 
     /// Describes how to change another pipeline so that it is for the same jobs: `without ref_protected and with environment=release`.
-    pub(crate) fn difference_from(&self, other: &Trust) -> String {
+    pub(crate) fn difference_from(&self, other: &TrustedPipeline) -> String {
         let extra = other.claims.keys();
         let extra = extra.filter(|name| !self.claims.contains_key(*name));
         let extra = extra.map(|name| format!("without {name}"));

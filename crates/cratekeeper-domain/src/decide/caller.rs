@@ -98,7 +98,7 @@ impl<'a> Caller<'a> {
 
     /// Returns who lets this job act as the account. `None` if the caller is no job.
     pub(super) fn trusted_by(&self) -> Option<&'a Login> {
-        let GrantSource::Trust(trust) = self.grant.as_ref().ok()?.source else {
+        let GrantSource::TrustedPipeline(trust) = self.grant.as_ref().ok()?.source else {
             return None;
         };
         self.access.trusts.get(trust)?.by.as_ref()

@@ -295,7 +295,7 @@ mod tests {
     use crate::{
         AccessCommand, AccountEvent, BeginJob, Claims, ContentDigest, ImageChange, ImageCommand,
         ImageManifest, ImageName, ManifestType, NameOwner, ObjectId, Owner, OwnershipCommand,
-        Pattern, Role, Scope, SessionCommand, SessionId, Tag, TokenHash, Trust, TrustId,
+        Pattern, Role, Scope, SessionCommand, SessionId, Tag, TokenHash, TrustId, TrustedPipeline,
     };
 
     const API: &str = "platform/api";
@@ -519,7 +519,7 @@ mod tests {
         let mut registry = pushed();
         let job = login("gitlab.platform.api");
         let claims = Claims::from([("project_path".to_owned(), "platform/api".to_owned())]);
-        let trust = Trust {
+        let trust = TrustedPipeline {
             id: TrustId::from_random([1; 8]),
             login: job.clone(),
             issuer: "https://gitlab.example.com".to_owned(),

@@ -300,8 +300,8 @@ mod tests {
     use crate::{
         AccessCommand, AccountEvent, BeginJob, Checksum, Command, CrateCommand, ImportedVersion,
         Mark, NameOwner, Namespace, OwnershipCommand, PackageChange, PackageCommand, PackageFile,
-        PackageId, Pattern, Role, Scope, SessionCommand, SessionId, TokenHash, Trust, TrustId,
-        Upload, VersionMark,
+        PackageId, Pattern, Role, Scope, SessionCommand, SessionId, TokenHash, TrustId,
+        TrustedPipeline, Upload, VersionMark,
     };
 
     const FORMATS: [&str; 5] = ["pypi", "npm", "maven", "go", "gem"];
@@ -636,7 +636,7 @@ mod tests {
             let claims = [("project_path".to_owned(), format!("{by}/kit"))];
             let claims: std::collections::BTreeMap<_, _> = claims.into();
             let ci = login(&format!("gitlab.{by}.kit"));
-            let trust = Trust {
+            let trust = TrustedPipeline {
                 id: TrustId::from_random([number; 8]),
                 login: ci.clone(),
                 issuer: "https://gitlab.example.com".to_owned(),

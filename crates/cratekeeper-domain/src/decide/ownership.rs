@@ -272,7 +272,7 @@ mod tests {
     use crate::test_registry::{Registry, krate, login, publish};
     use crate::{
         AccessCommand, AccountCommand, Command, Owner, OwnershipCommand, Pattern, Role, Scope,
-        Trust, TrustId,
+        TrustId, TrustedPipeline,
     };
 
     fn registry() -> Registry {
@@ -354,7 +354,7 @@ mod tests {
         let trust = |by: &str, number: u8, login: &str| {
             let claims = [("project_path".to_owned(), format!("{by}/foo"))];
             AccessCommand::TrustJobs {
-                trust: Trust {
+                trust: TrustedPipeline {
                     id: TrustId::from_random([number; 8]),
                     login: self::login(login),
                     issuer: "https://gitlab.example.com".to_owned(),
@@ -388,7 +388,7 @@ mod tests {
     fn a_pipeline_that_is_no_longer_trusted_is_no_person() {
         let mut registry = registry();
         let login = "gitlab.alice.foo";
-        let trust = Trust {
+        let trust = TrustedPipeline {
             id: TrustId::from_random([1; 8]),
             login: self::login(login),
             issuer: "https://gitlab.example.com".to_owned(),

@@ -11,12 +11,12 @@ use crate::limits::TRUSTS_MAX;
 use crate::rejection::invalid;
 use crate::{
     Access, AccessEvent, Account, AccountEvent, Event, Login, Rejection, Role, Scope, StreamId,
-    Trust, TrustId, TrustedJobs,
+    TrustId, TrustedJobs, TrustedPipeline,
 };
 
 /// Also creates the account, unless it exists. `issuers` are those in the configuration: URL → name.
 pub(super) fn trust(
-    trust: &Trust,
+    trust: &TrustedPipeline,
     caller: &Caller<'_>,
     view: &View,
     issuers: &BTreeMap<String, String>,
@@ -81,7 +81,7 @@ pub(super) fn trust(
 }
 
 /// If two trusted pipelines had the same claims, their jobs would match both equally well, so these jobs could do nothing.
-fn must_be_the_only_one(trust: &Trust, access: &Access) -> Result<(), Rejection> {
+fn must_be_the_only_one(trust: &TrustedPipeline, access: &Access) -> Result<(), Rejection> {
     let mut others = access.trusts.values().map(|it| &it.trust);
     match others.find(|it| it.id != trust.id && it.has_same_claims(trust)) {
         None => Ok(()),
@@ -93,7 +93,7 @@ fn must_be_the_only_one(trust: &Trust, access: &Access) -> Result<(), Rejection>
 }
 
 /// A trusted pipeline cannot do more than its creator.
-fn must_not_exceed(trust: &Trust, caller: &Caller<'_>) -> Result<(), Rejection> {
+fn must_not_exceed(trust: &TrustedPipeline, caller: &Caller<'_>) -> Result<(), Rejection> {
     let held = caller.authenticate()?;
     let source = held.source;
     if held.is_job() {
@@ -127,7 +127,7 @@ fn must_not_exceed(trust: &Trust, caller: &Caller<'_>) -> Result<(), Rejection> 
 /// and can only add jobs of the same repository. A new account must have the name of its source: otherwise, someone could take the login of a
 /// colleague or of another pipeline, and get the crates that others give to it.
 fn must_control_account(
-    trust: &Trust,
+    trust: &TrustedPipeline,
     account: Option<&Account>,
     caller: &Caller<'_>,
     issuers: &BTreeMap<String, String>,
@@ -188,7 +188,10 @@ fn must_outlast_jobs(caller: &Caller<'_>) -> Result<(), Rejection> {
 }
 
 /// Otherwise, the jobs of others would act as this account, or match no trusted pipeline any more.
-fn must_leave_jobs_of_others(trust: &Trust, caller: &Caller<'_>) -> Result<(), Rejection> {
+fn must_leave_jobs_of_others(
+    trust: &TrustedPipeline,
+    caller: &Caller<'_>,
+) -> Result<(), Rejection> {
     let own = Some(&caller.account.login);
     let trusts = caller.access.trusts.values();
     let mut of_others = trusts.filter(|it| it.by.as_ref() != own);
@@ -241,8 +244,8 @@ mod tests {
     use crate::test_registry::{NOW_MS, Registry, krate, login, publish};
     use crate::{
         AccessCommand, AccountCommand, AccountEvent, BeginJob, Claims, Command, Owner,
-        OwnershipCommand, Pattern, Role, Scope, SessionCommand, SessionId, TokenHash, Trust,
-        TrustId,
+        OwnershipCommand, Pattern, Role, Scope, SessionCommand, SessionId, TokenHash, TrustId,
+        TrustedPipeline,
     };
 
     const ISSUER: &str = "https://gitlab.example.com";
@@ -254,8 +257,8 @@ mod tests {
             .collect()
     }
 
-    fn trust(id: u8, expected: &[(&str, &str)]) -> Trust {
-        Trust {
+    fn trust(id: u8, expected: &[(&str, &str)]) -> TrustedPipeline {
+        TrustedPipeline {
             id: TrustId::from_random([id; 8]),
             login: login("gitlab.acme.anvils"),
             issuer: ISSUER.to_owned(),
@@ -275,7 +278,7 @@ mod tests {
         registry
     }
 
-    fn create(trust: Trust) -> AccessCommand {
+    fn create(trust: TrustedPipeline) -> AccessCommand {
         AccessCommand::TrustJobs { trust }
     }
 
@@ -511,7 +514,7 @@ mod tests {
         let mut registry = registry();
         // Release 0.2.0 allowed both.
         let mut older = |id, login: &str, expected: &[(&str, &str)]| {
-            let trust = Trust {
+            let trust = TrustedPipeline {
                 login: self::login(login),
                 ..trust(id, expected)
             };

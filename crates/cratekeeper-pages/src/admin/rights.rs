@@ -219,7 +219,7 @@ fn session(account: &Account) -> Credential {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::{Claims, Pattern, Trust, TrustId, TrustedJobs};
+    use cratekeeper_domain::{Claims, Pattern, TrustId, TrustedJobs, TrustedPipeline};
 
     use super::*;
     use crate::samples;
@@ -309,7 +309,7 @@ mod tests {
     #[test]
     fn pipelines_have_the_rights_of_their_trust() {
         let mut access = Access::default();
-        let trust = Trust {
+        let trust = TrustedPipeline {
             id: TrustId::from_random([3; 8]),
             login: samples::login("gitlab.acme.anvils"),
             issuer: "https://gitlab.example.com".to_owned(),

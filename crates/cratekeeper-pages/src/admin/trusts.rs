@@ -116,7 +116,7 @@ impl TrustsPage<'_> {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::{Claims, Trust, TrustId};
+    use cratekeeper_domain::{Claims, TrustId, TrustedPipeline};
 
     use super::*;
     use crate::samples;
@@ -126,7 +126,7 @@ mod tests {
     #[test]
     fn pipelines_show_their_claims_and_can_be_removed() {
         let trusted = TrustedJobs {
-            trust: Trust {
+            trust: TrustedPipeline {
                 id: TrustId::from_random([3; 8]),
                 login: samples::login("gitlab.acme.anvils"),
                 issuer: ISSUER.to_owned(),

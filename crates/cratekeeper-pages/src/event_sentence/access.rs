@@ -84,7 +84,9 @@ pub(super) fn of_session(event: &SessionEvent, author: Option<&Login>, login: &s
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::{Claims, Job, Owner, Pattern, SessionId, TokenHash, Trust, TrustId};
+    use cratekeeper_domain::{
+        Claims, Job, Owner, Pattern, SessionId, TokenHash, TrustId, TrustedPipeline,
+    };
 
     use super::super::tests::{record, text};
     use super::*;
@@ -103,7 +105,7 @@ mod tests {
             pattern: crates(),
             owner,
         };
-        let trust = Trust {
+        let trust = TrustedPipeline {
             id: id(),
             login: samples::login("gitlab.acme.anvils"),
             issuer: String::new(),

@@ -3,12 +3,12 @@
 mod admin;
 pub(crate) mod assets;
 mod badge;
+mod contents;
 mod diff;
 mod downloads;
 pub(crate) mod feed;
 mod form;
 pub(crate) mod home;
-mod image;
 mod invitation;
 mod issuers;
 mod krate;
@@ -43,7 +43,7 @@ use crate::http::packages::{
     without_gems_path, without_go_path, without_maven_path, without_npm_path, without_python_path,
 };
 use crate::http::response::protocol::{Protocol, format_of};
-use package::Packages;
+use contents::Inspector;
 use visit::Visit;
 
 /// Routes of the pages, except `/`, `/me` and `/feed.atom`, which the document of the API describes.
@@ -80,7 +80,7 @@ pub(crate) fn routes() -> Router<Arc<App>> {
             "/upstream/{upstream}/{name}/diff/{*versions}",
             get(mirrored::diff::show),
         )
-        .route("/packages/{*id}", get(image::show).post(image::change))
+        .route("/packages/{*id}", get(package::show).post(package::change))
         .route("/admin/cluster", get(admin::cluster::cluster))
         .route("/admin/problems", get(problems::all))
         .route("/admin/history", get(admin::history::history))
@@ -110,7 +110,7 @@ pub(crate) fn routes() -> Router<Arc<App>> {
             get(admin::webhooks::list).post(admin::webhooks::change),
         )
         .merge(krate::routes())
-        .layer(Extension(Arc::new(Packages::default())))
+        .layer(Extension(Arc::new(Inspector::default())))
 }
 
 /// Answers requests that match no route, with a page if a browser asks.

@@ -1,7 +1,7 @@
 //! Events of teams, trusted pipelines, reading limits and namespaces ⇄ their payloads. Commands contain the same pipelines, claims and limits.
 
 use cratekeeper_domain::{
-    AccessEvent, Claims, Login, NameOwner, Owner, Pattern, TeamName, Trust, TrustId,
+    AccessEvent, Claims, Login, NameOwner, Owner, Pattern, TeamName, TrustId, TrustedPipeline,
 };
 use prost::Message;
 
@@ -148,7 +148,7 @@ pub(super) fn namespaces_required(payload: &[u8]) -> Result<AccessEvent, DecodeE
     Ok(AccessEvent::NamespacesRequired)
 }
 
-pub(crate) fn encode_trust(trust: &Trust) -> pb::Trust {
+pub(crate) fn encode_trust(trust: &TrustedPipeline) -> pb::Trust {
     pb::Trust {
         id: trust.id.to_string(),
         login: trust.login.to_string(),
@@ -159,8 +159,8 @@ pub(crate) fn encode_trust(trust: &Trust) -> pb::Trust {
     }
 }
 
-pub(crate) fn decode_trust(trust: pb::Trust) -> Result<Trust, DecodeError> {
-    Ok(Trust {
+pub(crate) fn decode_trust(trust: pb::Trust) -> Result<TrustedPipeline, DecodeError> {
+    Ok(TrustedPipeline {
         id: TrustId::parse(&trust.id)?,
         login: Login::parse(&trust.login)?,
         issuer: trust.issuer,

@@ -2,7 +2,8 @@
 
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Claims, Event, IdentityEvent, IdentityHash, Job, NameOwner, Owner,
-    OwnershipEvent, Pattern, Role, Scope, SessionEvent, TeamName, TokenHash, Trust, TrustId,
+    OwnershipEvent, Pattern, Role, Scope, SessionEvent, TeamName, TokenHash, TrustId,
+    TrustedPipeline,
 };
 
 use super::login;
@@ -16,8 +17,8 @@ pub(crate) fn owners() -> Vec<Owner> {
     vec![login("alice").into(), Owner::Team(team())]
 }
 
-pub(crate) fn trust() -> Trust {
-    Trust {
+pub(crate) fn trust() -> TrustedPipeline {
+    TrustedPipeline {
         id: TrustId::from_random([8, 7, 6, 5, 4, 3, 2, 1]),
         login: login("gitlab.acme.anvils"),
         issuer: "https://gitlab.example.com".to_owned(),

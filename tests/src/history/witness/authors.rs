@@ -3,7 +3,7 @@
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Actor, CrateEvent, Event, IdentityEvent, ImageEvent, Login, Mark,
     NameOwner, Owner, OwnershipEvent, PackageEvent, PackageId, Pattern, Recorded, Role, Scope,
-    SessionEvent, StreamId, Trust, UNNAMED_BUILD,
+    SessionEvent, StreamId, TrustedPipeline, UNNAMED_BUILD,
 };
 use cratekeeper_wire::EventKind;
 
@@ -26,7 +26,7 @@ impl Author<'_> {
     }
 
     /// Owners trust only jobs that may do less than themselves.
-    fn may_trust(&self, trust: &Trust) -> bool {
+    fn may_trust(&self, trust: &TrustedPipeline) -> bool {
         let needed = trust.scopes.iter().chain([&Scope::ChangeOwners]);
         let held = &self.rights.crates;
         let covered = |new: &Pattern| match &held[..] {

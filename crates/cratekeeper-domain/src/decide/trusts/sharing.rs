@@ -5,11 +5,11 @@ use super::{must_not_exceed, responsible_for};
 use crate::access::grant::reaches;
 use crate::decide::ownership::existing;
 use crate::decide::{Caller, View, forbidden, missing};
-use crate::{Owner, Ownership, PackageId, Pattern, Rejection, Scope, Trust, TrustedJobs};
+use crate::{Owner, Ownership, PackageId, Pattern, Rejection, Scope, TrustedJobs, TrustedPipeline};
 
 /// Returns the crates that the caller lets the jobs of someone else publish, if nothing else changes. The pipeline may already name them.
 pub(super) fn crates_shared_by(
-    trust: &Trust,
+    trust: &TrustedPipeline,
     known: &TrustedJobs,
     caller: &Caller<'_>,
     view: &View,
@@ -17,7 +17,7 @@ pub(super) fn crates_shared_by(
     let before = &known.trust;
     let crates = trust.crates.iter().cloned();
     let (named, added): (Vec<_>, Vec<_>) = crates.partition(|it| before.crates.contains(it));
-    let extended = Trust {
+    let extended = TrustedPipeline {
         crates: [&before.crates[..], &added].concat(),
         ..before.clone()
     };
@@ -35,14 +35,14 @@ pub(super) fn crates_shared_by(
 /// Checks whether the caller may let the jobs of someone else publish these crates. Only the jobs get new rights.
 pub(super) fn may_share(
     crates: &[Pattern],
-    trust: &Trust,
+    trust: &TrustedPipeline,
     caller: &Caller<'_>,
     view: &View,
 ) -> Result<(), Rejection> {
     for pattern in crates {
         own_crate(pattern, trust, caller, view)?;
     }
-    let shared = Trust {
+    let shared = TrustedPipeline {
         crates: crates.to_vec(),
         ..trust.clone()
     };
@@ -51,10 +51,10 @@ pub(super) fn may_share(
 }
 
 /// Otherwise, the account could also change these crates in jobs that their owner does not know.
-fn must_be_the_only_jobs(shared: &Trust, caller: &Caller<'_>) -> Result<(), Rejection> {
+fn must_be_the_only_jobs(shared: &TrustedPipeline, caller: &Caller<'_>) -> Result<(), Rejection> {
     let login = &shared.login;
     let packages: Vec<PackageId> = shared.crates.iter().filter_map(Pattern::package).collect();
-    let may_change = |it: &Trust| {
+    let may_change = |it: &TrustedPipeline| {
         let is_admin = it.scopes.contains(&Scope::Admin);
         let mut packages = packages.iter();
         !Scope::only_read(&it.scopes) && packages.any(|id| reaches(&it.crates, is_admin, id))
@@ -74,7 +74,7 @@ fn must_be_the_only_jobs(shared: &Trust, caller: &Caller<'_>) -> Result<(), Reje
 
 /// Checks a trusted pipeline for an account with which others publish their crates, too. Its creator can only add crates of their own.
 pub(super) fn must_leave_crates_of_others(
-    trust: &Trust,
+    trust: &TrustedPipeline,
     known: Option<&TrustedJobs>,
     caller: &Caller<'_>,
     view: &View,
@@ -98,7 +98,7 @@ pub(super) fn must_leave_crates_of_others(
 /// Returns the owners of the package with this ID, if the caller owns it.
 fn own_crate<'a>(
     pattern: &Pattern,
-    trust: &Trust,
+    trust: &TrustedPipeline,
     caller: &Caller<'_>,
     view: &'a View,
 ) -> Result<&'a Ownership, Rejection> {
@@ -125,7 +125,7 @@ mod tests {
     use crate::test_registry::{NOW_MS, Registry, krate, login, publish};
     use crate::{
         AccessCommand, AccountEvent, ContentDigest, ImageChange, ImageName, ObjectId, Owner,
-        OwnershipCommand, Pattern, Role, Scope, Trust, TrustId,
+        OwnershipCommand, Pattern, Role, Scope, TrustId, TrustedPipeline,
     };
 
     const PIPELINE: &str = "gitlab.acme.tools";
@@ -137,7 +137,7 @@ mod tests {
         let claims = claims.into_iter();
         let crates = crates.iter().map(|text| Pattern::parse(text).unwrap());
         AccessCommand::TrustJobs {
-            trust: Trust {
+            trust: TrustedPipeline {
                 id: TrustId::from_random([id; 8]),
                 login: login(PIPELINE),
                 issuer: "https://gitlab.example.com".to_owned(),

@@ -30,7 +30,7 @@ pub(crate) fn event_to_api(recorded: &Recorded) -> api::Event {
 mod tests {
     use cratekeeper_domain::{
         AccessEvent, AccountEvent, Actor, Claims, Event, Job, Login, Pattern, RequestId, Scope,
-        SessionEvent, SessionId, StreamId, TokenHash, Trust, TrustId,
+        SessionEvent, SessionId, StreamId, TokenHash, TrustId, TrustedPipeline,
     };
     use cratekeeper_wire::EventKind;
 
@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn a_trust_is_shown_with_its_claims() {
         let claim = ("project_path".to_owned(), "acme/anvils".to_owned());
-        let trust = Trust {
+        let trust = TrustedPipeline {
             id: TrustId::from_random([1; 8]),
             login: Login::parse("gitlab.acme.anvils").expect("a login"),
             issuer: "https://gitlab.example.com".to_owned(),

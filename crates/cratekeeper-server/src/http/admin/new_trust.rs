@@ -9,7 +9,7 @@ use cratekeeper_api::CreatedTrust;
 use cratekeeper_cluster::{ReadError, Request};
 use cratekeeper_domain::{
     Access, AccessCommand, Login, Owner, OwnershipCommand, PackageId, Pattern, Rejection,
-    RejectionKind, Scope, Trust, TrustedJobs,
+    RejectionKind, Scope, TrustedJobs, TrustedPipeline,
 };
 use tokio::time::Instant;
 
@@ -25,7 +25,7 @@ use extended::{extended, lacking, packages_of_both};
 pub(crate) async fn trust_jobs(
     app: &Arc<App>,
     caller: &Caller,
-    wanted: Trust,
+    wanted: TrustedPipeline,
 ) -> Result<CreatedTrust, ApiError> {
     // If there were two trusted pipelines for the same jobs, both would match equally well, and none would apply. So the first one gets the
     // additional crates and scopes.
@@ -39,7 +39,7 @@ pub(crate) async fn trust_jobs(
         }
         None => {
             must_not_mix_rights(caller, &access, &wanted)?;
-            Trust {
+            TrustedPipeline {
                 login: login_for(app, caller, &access, &wanted)?,
                 ..wanted.clone()
             }
@@ -60,7 +60,12 @@ pub(crate) async fn trust_jobs(
 
 /// Returns a trusted pipeline for the same jobs with everything that the caller wants in addition, if it may get that. An older release may have named
 /// its account differently. The pipeline keeps it if the caller wants the usual login.
-fn included(app: &App, caller: &Caller, known: &TrustedJobs, wanted: &Trust) -> Option<Trust> {
+fn included(
+    app: &App,
+    caller: &Caller,
+    known: &TrustedJobs,
+    wanted: &TrustedPipeline,
+) -> Option<TrustedPipeline> {
     let (trust, issuers) = (&known.trust, &app.settings.domain.issuers);
     let has_same_login = trust.login == wanted.login
         || (trust.login.is_for_pipelines(issuers) && wants_usual_login(app, wanted));
@@ -78,8 +83,8 @@ fn included(app: &App, caller: &Caller, known: &TrustedJobs, wanted: &Trust) -> 
 }
 
 /// A pipeline only gains rights. Callers who want to limit what its jobs read must not believe that they have done so.
-fn must_not_read_more(trust: &Trust, wanted: &Trust) -> Result<(), Rejection> {
-    let reads_all = |it: &Trust| {
+fn must_not_read_more(trust: &TrustedPipeline, wanted: &TrustedPipeline) -> Result<(), Rejection> {
+    let reads_all = |it: &TrustedPipeline| {
         let mut scopes = it.scopes.iter();
         scopes.any(|scope| matches!(scope, Scope::Read | Scope::Admin))
     };
@@ -94,7 +99,11 @@ fn must_not_read_more(trust: &Trust, wanted: &Trust) -> Result<(), Rejection> {
 }
 
 /// Says how a pipeline of the caller can get everything that was chosen for it, if it cannot have different rights to its packages.
-fn must_not_mix_rights(caller: &Caller, access: &Access, wanted: &Trust) -> Result<(), ApiError> {
+fn must_not_mix_rights(
+    caller: &Caller,
+    access: &Access,
+    wanted: &TrustedPipeline,
+) -> Result<(), ApiError> {
     let is_mixed = |it: &&TrustedJobs| {
         it.trust.has_same_claims(wanted)
             && manages(caller, it)
@@ -126,7 +135,7 @@ fn manages(caller: &Caller, known: &TrustedJobs) -> bool {
 }
 
 /// Returns whether the jobs can only publish, apart from what the caller wants. Someone else has chosen their scopes.
-fn only_publishes(known: &Trust, wanted: &Trust) -> bool {
+fn only_publishes(known: &TrustedPipeline, wanted: &TrustedPipeline) -> bool {
     let is_harmless = |scope: &Scope| {
         matches!(
             scope,
@@ -137,7 +146,7 @@ fn only_publishes(known: &Trust, wanted: &Trust) -> bool {
     scopes.all(|scope| is_harmless(scope) || wanted.scopes.contains(scope))
 }
 
-fn wants_usual_login(app: &App, wanted: &Trust) -> bool {
+fn wants_usual_login(app: &App, wanted: &TrustedPipeline) -> bool {
     let issuer = app.settings.domain.issuers.get(&wanted.issuer);
     issuer.is_some_and(|it| Login::of_jobs(it, &wanted.claims).as_ref() == Ok(&wanted.login))
 }
@@ -148,7 +157,7 @@ fn login_for(
     app: &App,
     caller: &Caller,
     access: &Access,
-    wanted: &Trust,
+    wanted: &TrustedPipeline,
 ) -> Result<Login, ApiError> {
     if !wants_usual_login(app, wanted) {
         return Ok(wanted.login.clone());
@@ -180,7 +189,7 @@ async fn share_packages(
     app: &Arc<App>,
     caller: &Caller,
     login: &Login,
-    trust: &Trust,
+    trust: &TrustedPipeline,
 ) -> Result<BTreeSet<String>, ApiError> {
     let mut shared = BTreeSet::new();
     if Scope::only_read(&trust.scopes) {

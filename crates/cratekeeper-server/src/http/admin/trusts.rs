@@ -9,7 +9,7 @@ use cratekeeper_api::{
     self as api, CreatedTrust, Done, Explanation, IdentityToken, Issuer, NewTrust, TrustList,
 };
 use cratekeeper_domain::{
-    AccessCommand, Login, PackageId, Pattern, Scope, Trust, TrustId, TrustedJobs,
+    AccessCommand, Login, PackageId, Pattern, Scope, TrustId, TrustedJobs, TrustedPipeline,
 };
 use http::{HeaderMap, Uri};
 
@@ -140,7 +140,7 @@ pub(crate) async fn create(
     Ok(Json(trust_jobs(&app, &caller, trust).await?))
 }
 
-fn validate(app: &App, new: NewTrust) -> Result<Trust, ApiError> {
+fn validate(app: &App, new: NewTrust) -> Result<TrustedPipeline, ApiError> {
     let issuer = app.issuers.all().find(|(name, _)| *name == new.issuer);
     let (_, issuer) = issuer.ok_or_else(|| {
         let name = &new.issuer;
@@ -150,7 +150,7 @@ fn validate(app: &App, new: NewTrust) -> Result<Trust, ApiError> {
     })?;
     let scopes = new.scopes.iter().map(|scope| Scope::parse(scope));
     let crates = new.crates.iter().map(|krate| Pattern::parse(krate));
-    Ok(Trust {
+    Ok(TrustedPipeline {
         id: TrustId::from_random(random_bytes()),
         login: Login::parse(&new.login)?,
         issuer: issuer.to_owned(),

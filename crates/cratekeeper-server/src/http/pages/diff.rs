@@ -7,7 +7,7 @@ use cratekeeper_pages::{
 };
 use http::Uri;
 
-use super::package::{PackageDiff, compare_files, compare_packages};
+use super::contents::{PackageDiff, compare_files, compare_packages};
 use super::visit::Visit;
 use crate::app::App;
 use crate::http::error::{ApiError, see_other};

@@ -17,9 +17,9 @@ use cratekeeper_pages::{
 };
 use http::Uri;
 
+use super::contents::{Contents, Inspector, Tarball};
 use super::diff::previous;
 use super::list_parts::part_of;
-use super::package::{Contents, Package, Packages};
 use super::search::suggest_similar;
 use super::visit::Visit;
 use crate::app::App;
@@ -56,11 +56,11 @@ struct Usable {
 
 pub(crate) async fn krate(
     visit: Visit,
-    Extension(packages): Extension<Arc<Packages>>,
+    Extension(inspector): Extension<Arc<Inspector>>,
     Path((upstream, name)): Path<(String, String)>,
     uri: Uri,
 ) -> Response {
-    let page = page(&visit, &packages, &upstream, &name, uri).await;
+    let page = page(&visit, &inspector, &upstream, &name, uri).await;
     if page.as_ref().is_err_and(ApiError::is_missing) {
         suggest_similar(&visit, &name).await;
     }
@@ -69,7 +69,7 @@ pub(crate) async fn krate(
 
 async fn page(
     visit: &Visit,
-    packages: &Arc<Packages>,
+    inspector: &Arc<Inspector>,
     upstream: &str,
     name: &str,
     uri: Uri,
@@ -87,7 +87,7 @@ async fn page(
         && !lists_dependents
         && !recorded.is_private
     {
-        stored = stored_package(&visit.app, packages, mirror, &krate, &recorded).await;
+        stored = stored_package(&visit.app, inspector, mirror, &krate, &recorded).await;
     }
     let tab = if lists_dependents {
         let versions: Vec<Version> = recorded.usable.into_iter().map(|it| it.version).collect();
@@ -137,7 +137,7 @@ fn requested(visit: &Visit, upstream: &str, name: &str) -> Result<UpstreamCrateI
 /// Returns the newest package that the mirror has stored. A private tarball does not count, even if the index of the upstream names its checksum.
 async fn stored_package(
     app: &Arc<App>,
-    packages: &Arc<Packages>,
+    inspector: &Arc<Inspector>,
     mirror: &Mirror,
     krate: &UpstreamCrateId,
     recorded: &Recorded,
@@ -154,12 +154,12 @@ async fn stored_package(
         if let Ok(true) = app.tarballs.contains(&usable.checksum).await
             && let Ok(true) = mirror.fetches.is_verified(&tarball).await
         {
-            let package = Package {
+            let tarball = Tarball {
                 url: VersionUrl::on_docs_rs(&name, &usable.version),
                 name,
                 checksum: usable.checksum,
             };
-            return Some((usable.clone(), packages.contents(app, package).await));
+            return Some((usable.clone(), inspector.contents(app, tarball).await));
         }
     }
     None

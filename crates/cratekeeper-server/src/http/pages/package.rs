@@ -1,208 +1,142 @@
-//! What pages show from inside of tarballs.
+//! `/packages/{id}`: an image or a file package, with its tags or versions and its history. Crates have their own pages.
 
-mod build_facts;
-mod cache;
-mod comparison;
-mod image_contents;
-mod inspection;
-mod lookup;
-mod manifest;
-mod readme;
-mod sent_file;
-mod tarball;
-mod text_diff;
+mod changes;
+mod clean_up;
+mod contents;
+mod dependencies;
+mod files;
+mod history;
+mod restoration;
+mod tags;
+mod versions;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
-use cratekeeper_domain::{
-    Checksum, CrateName, ImageManifest, ImageName, PackageId, PackageVersion,
-};
-use cratekeeper_formats::about::About;
-use cratekeeper_pages::{ImageContents, Readme, VersionUrl};
-use parking_lot::Mutex;
-use tokio::sync::watch;
-use tokio::time::timeout;
-use tracing::Instrument;
+use axum::extract::{Extension, Path};
+use axum::response::Response;
+use cratekeeper_domain::{Format, Owner, Package, PackageId, PackageNeeds};
+use cratekeeper_pages::{PackageHead, RefusedForm};
+use http::{HeaderMap, Uri};
 
+use super::contents::Inspector;
+use super::visit::Visit;
+use super::{badge, settings};
 use crate::app::App;
-use crate::http::error::ApiError;
-use crate::http::limits::{README_WAIT_MAX, READMES_WAITING_MAX};
-use crate::http::packages::needs::KnownNeeds;
-use cache::Cache;
-use inspection::Inspection;
+use crate::http::cargo::owners::manages_package;
+use crate::http::error::{ApiError, see_other};
+use crate::http::packages::lookup::package;
+use crate::http::packages::needs::needs_of;
+use crate::http::packages::versions::recommended;
+use crate::http::request::query::parameter;
 
-pub(crate) use comparison::{PackageDiff, compare_files, compare_packages};
-pub(crate) use lookup::look_up;
-pub(crate) use sent_file::send_file;
+pub(super) use changes::change;
+pub(super) use history::is_about_blobs;
 
-/// What the page of a crate shows from inside of its tarball.
-pub(crate) struct Contents {
-    pub(crate) readme: Readme,
-    /// False if other crates cannot depend on the package.
-    pub(crate) has_library: bool,
-    /// Names of the programs that `cargo install` builds.
-    pub(crate) programs: Vec<String>,
-    pub(crate) description: Option<String>,
-    /// License and links.
-    pub(crate) about: About,
-    /// Only for a manifest of an image.
-    pub(crate) image: Option<Arc<ImageContents>>,
+/// An image or a file package that the visitor can see.
+pub(super) struct OpenPackage {
+    package: Arc<Package>,
+    pub(super) owners: Vec<Owner>,
+    pub(super) only_jobs_publish: bool,
+    pub(super) head: PackageHead,
+    /// The version that the visitor has chosen, or the newest usable one. Images have none.
+    shown: Option<String>,
+    /// What that version needs.
+    needs: PackageNeeds,
 }
 
-/// The tarball of a version.
-pub(crate) struct Package {
-    pub(crate) name: CrateName,
-    pub(crate) checksum: Checksum,
-    /// Where its files have pages.
-    pub(crate) url: VersionUrl,
-}
-
-/// Where the links of a readme lead, and the file with the readme. A mirrored crate can have the same tarball as a private one, and its page must not
-/// lead to that.
-type Key = (String, Checksum);
-
-/// `None` until the tarball was read.
-type Reading = watch::Receiver<Option<Arc<Contents>>>;
-
-/// Reads the contents of packages, and keeps those that were shown last.
-#[derive(Default)]
-pub(crate) struct Packages {
-    state: Mutex<State>,
-    pub(crate) needs: KnownNeeds,
-}
-
-#[derive(Default)]
-struct State {
-    cache: Cache,
-    reading: HashMap<Key, Reading>,
-}
-
-impl Packages {
-    /// Returns the contents of a version. If this takes too long, the page is sent without them, and the next one has them.
-    pub(crate) async fn contents(
-        self: &Arc<Self>,
-        app: &Arc<App>,
-        package: Package,
-    ) -> Arc<Contents> {
-        let (app, checksum) = (Arc::clone(app), package.checksum);
-        let key = (package.url.code(""), checksum);
-        let reading = async move { tarball::read(&app, &checksum, Inspection::new(package)).await };
-        self.find(key, reading).await
-    }
-
-    /// Like [`Packages::contents`], for a package that is not a crate. `None` if none of its files says anything.
-    pub(crate) async fn contents_of_other(
-        self: &Arc<Self>,
-        app: &Arc<App>,
-        id: &PackageId,
-        version: &str,
-        known: &PackageVersion,
-    ) -> Option<Arc<Contents>> {
-        let file = readme::telling_file(id.format(), known)?;
-        let key = (id.to_string(), file.checksum);
-        let (app, id, version) = (Arc::clone(app), id.clone(), version.to_owned());
-        let reading = async move { readme::read(&app, &id, &version, &file).await };
-        Some(self.find(key, reading).await)
-    }
-
-    /// Like [`Packages::contents`], for a manifest of an image.
-    pub(crate) async fn contents_of_image(
-        self: &Arc<Self>,
-        app: &Arc<App>,
-        image: &ImageName,
-        manifest: ImageManifest,
-    ) -> Arc<Contents> {
-        let digest = manifest.digest;
-        let key = (digest.to_string(), Checksum::of(digest.as_bytes()));
-        let (app, image) = (Arc::clone(app), image.clone());
-        let reading = async move { image_contents::read(&app, &image, &manifest).await };
-        self.find(key, reading).await
-    }
-
-    async fn find(
-        self: &Arc<Self>,
-        key: Key,
-        reading: impl Future<Output = Result<Contents, ApiError>> + Send + 'static,
-    ) -> Arc<Contents> {
-        let kept = self.state.lock().cache.get(&key);
-        if let Some(contents) = kept {
-            count("cached");
-            return contents;
+pub(super) async fn show(
+    visit: Visit,
+    Extension(inspector): Extension<Arc<Inspector>>,
+    Path(id): Path<String>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
+    let answer = match PackageId::parse(&id) {
+        Ok(id) if id.format() == Format::Crate => see_other(&format!("/crates/{id}")),
+        Ok(id) if parameter(uri.query(), "tab").as_deref() == Some("badge") => {
+            return badge::of_package(&visit, &id, &headers);
         }
-        let contents = match self.read(key, reading) {
-            Some(reading) => wait(reading).await,
-            None => None,
-        };
-        count(match contents.as_ref().map(|contents| &contents.readme) {
-            Some(Readme::Later) => "failed",
-            Some(Readme::Html(_) | Readme::Missing) => "read",
-            None => "late",
-        });
-        contents.unwrap_or_else(|| Arc::new(Contents::unknown()))
-    }
-
-    /// Starts to read the tarball, unless another page has done so. Returns `None` if too many tarballs are waiting.
-    fn read(
-        self: &Arc<Self>,
-        key: Key,
-        work: impl Future<Output = Result<Contents, ApiError>> + Send + 'static,
-    ) -> Option<Reading> {
-        let mut state = self.state.lock();
-        if let Some(reading) = state.reading.get(&key) {
-            return Some(reading.clone());
-        }
-        if state.reading.len() >= READMES_WAITING_MAX {
-            return None;
-        }
-        let (sender, reading) = watch::channel(None);
-        state.reading.insert(key.clone(), reading.clone());
-        let packages = Arc::clone(self);
-        let work = async move {
-            sender.send_replace(Some(packages.finish(key, work.await)));
-        };
-        tokio::spawn(work.in_current_span());
-        Some(reading)
-    }
-
-    /// Keeps the contents, or logs why there are none. The next page then tries again.
-    fn finish(&self, key: Key, read: Result<Contents, ApiError>) -> Arc<Contents> {
-        let mut state = self.state.lock();
-        state.reading.remove(&key);
-        match read {
-            Ok(contents) => {
-                let contents = Arc::new(contents);
-                state.cache.insert(key, Arc::clone(&contents));
-                contents
-            }
-            Err(error) => {
-                let (address, checksum) = &key;
-                tracing::error!(address, %checksum, error = error.described(), "cannot show what a package contains");
-                Arc::new(Contents::unknown())
+        Ok(id) => {
+            let wanted = |key| parameter(uri.query(), key);
+            match (wanted("file"), wanted("download")) {
+                (Some(path), _) => files::file(&visit, &id, &uri, &path, &headers).await,
+                (None, Some(name)) => files::download(&visit, &id, &uri, &name).await,
+                (None, None) => return visit.answer(page(&visit, &inspector, &id, &uri).await),
             }
         }
-    }
+        Err(rejection) => Err(rejection.into()),
+    };
+    answer.unwrap_or_else(|error| visit.answer(Err(error)))
 }
 
-impl Contents {
-    fn unknown() -> Contents {
-        Contents {
-            readme: Readme::Later,
-            has_library: true,
-            programs: Vec::new(),
-            description: None,
-            about: About::default(),
-            image: None,
+async fn page(
+    visit: &Visit,
+    inspector: &Arc<Inspector>,
+    id: &PackageId,
+    uri: &Uri,
+) -> Result<String, ApiError> {
+    let open = || OpenPackage::load(visit, id);
+    match (parameter(uri.query(), "tab").as_deref(), id.image()) {
+        (Some("history"), _) => history::page(visit, open()?, uri).await,
+        (Some("settings"), _) => {
+            settings::page(visit, id.as_str(), uri, RefusedForm::default()).await
         }
+        (Some("contents"), Some(image)) => {
+            contents::page(visit, inspector, open()?, image, uri).await
+        }
+        (Some("clean-up"), Some(image)) => clean_up::page(visit, open()?, image, uri).await,
+        (_, Some(image)) => tags::page(visit, inspector, open()?, image, uri).await,
+        (_, None) => versions::page(visit, inspector, open()?, uri).await,
     }
 }
 
-/// Returns the contents, or `None` if reading them takes too long.
-async fn wait(mut reading: Reading) -> Option<Arc<Contents>> {
-    let read = timeout(README_WAIT_MAX, reading.wait_for(Option::is_some)).await;
-    read.ok()?.ok()?.clone()
-}
+impl OpenPackage {
+    pub(super) fn load(visit: &Visit, id: &PackageId) -> Result<OpenPackage, ApiError> {
+        let (app, visitor) = (&visit.app, visit.signed_in());
+        let known = package(app, &app.visibility(visitor), id)?;
+        let only_jobs_publish = known.ownership.only_jobs_publish;
+        let owners = known.ownership.owners.clone();
+        let access = app.cluster.access();
+        let limit = access.limit_of(id);
+        let mut open = OpenPackage {
+            head: PackageHead {
+                id: id.clone(),
+                version: None,
+                readers: limit.map(|limit| limit.readers.clone()),
+                manages: visitor.is_some_and(|it| manages_package(app, it, id, &owners)),
+                versions: known.versions.len(),
+                dependencies: 0,
+            },
+            package: known,
+            owners: owners.into_iter().collect(),
+            only_jobs_publish,
+            shown: None,
+            needs: PackageNeeds::default(),
+        };
+        open.choose(app, None)?;
+        Ok(open)
+    }
 
-fn count(outcome: &'static str) {
-    metrics::counter!("cratekeeper_readmes_total", "outcome" => outcome).increment(1);
+    /// Shows this version, or the newest one.
+    fn choose(&mut self, app: &App, version: Option<String>) -> Result<(), ApiError> {
+        let (id, package) = (&self.head.id, Arc::clone(&self.package));
+        let shown = match &version {
+            Some(version) => {
+                let equal = package.equal_versions(id.format(), version);
+                let (known, _) = equal.first().ok_or_else(|| {
+                    let what = id.in_words();
+                    ApiError::missing(format!("{what} has no version `{version}`"))
+                })?;
+                Some(*known)
+            }
+            None => recommended(&app.cluster, id, &package)?,
+        };
+        let available = shown.and_then(|version| package.available(version));
+        let needs = available.map(|known| needs_of(&app.cluster, id.format(), known));
+        self.needs = needs.transpose()?.unwrap_or_default();
+        self.head.dependencies = self.needs.packages.len();
+        self.head.version = version;
+        self.shown = shown.map(str::to_owned);
+        Ok(())
+    }
 }

@@ -16,10 +16,10 @@ use cratekeeper_pages::{Neighbors, OwnerRow, RefusedForm, SettingsHead, Settings
 use http::{HeaderMap, Uri};
 
 use super::form::{Form, report_change, same_page, unknown_change};
-use super::image::OpenImage;
 use super::issuers::known_issuers;
 use super::krate::OpenCrate;
 use super::list_parts::part_at;
+use super::package::OpenPackage;
 use super::visit::Visit;
 use crate::app::App;
 use crate::http::admin::reading_limits::check_read_access;
@@ -72,7 +72,7 @@ impl Managed {
         visit.caller()?;
         let (managed, manages) = match PackageId::parse(id) {
             Ok(id) if id.format() != Format::Crate => {
-                let open = OpenImage::load(visit, &id)?;
+                let open = OpenPackage::load(visit, &id)?;
                 let manages = open.head.manages;
                 let managed = Managed {
                     id,

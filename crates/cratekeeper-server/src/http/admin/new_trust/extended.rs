@@ -1,10 +1,13 @@
 //! What a trusted pipeline becomes if someone trusts its jobs again, for other packages or with other scopes.
 
-use cratekeeper_domain::{Pattern, Scope, Trust};
+use cratekeeper_domain::{Pattern, Scope, TrustedPipeline};
 
 /// Returns the pipeline with the wanted packages and scopes. All packages of a pipeline have the same scopes, so this returns `None` if its jobs would
 /// get a right to a package for which no one has chosen it.
-pub(super) fn extended(known: &Trust, wanted: &Trust) -> Option<Trust> {
+pub(super) fn extended(
+    known: &TrustedPipeline,
+    wanted: &TrustedPipeline,
+) -> Option<TrustedPipeline> {
     let mut trust = known.clone();
     if known.crates.is_empty() && known.scopes.contains(&Scope::Admin) {
         return Some(trust);
@@ -24,7 +27,7 @@ pub(super) fn extended(known: &Trust, wanted: &Trust) -> Option<Trust> {
 }
 
 /// Returns the wanted scopes that the jobs do not have yet.
-pub(super) fn lacking(known: &Trust, wanted: &Trust) -> Vec<Scope> {
+pub(super) fn lacking(known: &TrustedPipeline, wanted: &TrustedPipeline) -> Vec<Scope> {
     let reads_all = [known, wanted]
         .iter()
         .any(|it| it.scopes.contains(&Scope::Read));
@@ -45,12 +48,12 @@ fn missing_in<T: Clone + PartialEq>(known: &[T], wanted: &[T]) -> Vec<T> {
 }
 
 /// Returns whether a pipeline with the packages and scopes of both could do what neither of them allows.
-fn mixes_rights(known: &Trust, wanted: &Trust) -> bool {
-    let has_new_scopes = |known: &Trust, wanted: &Trust| {
+fn mixes_rights(known: &TrustedPipeline, wanted: &TrustedPipeline) -> bool {
+    let has_new_scopes = |known: &TrustedPipeline, wanted: &TrustedPipeline| {
         let lacking = lacking(known, wanted);
         lacking.iter().any(|scope| *scope != Scope::Read)
     };
-    let gives_more = |from: &Trust, to: &Trust| {
+    let gives_more = |from: &TrustedPipeline, to: &TrustedPipeline| {
         has_new_scopes(to, from) && !includes_packages(&from.crates, &to.crates)
     };
     // Someone who only adds packages accepts the scopes that the pipeline has, unless its jobs should only read these packages.
@@ -67,7 +70,7 @@ fn includes_packages(these: &[Pattern], others: &[Pattern]) -> bool {
 }
 
 /// Returns the patterns of both pipelines. None means all crates, and images must be named.
-pub(super) fn packages_of_both(known: &Trust, wanted: &Trust) -> Vec<Pattern> {
+pub(super) fn packages_of_both(known: &TrustedPipeline, wanted: &TrustedPipeline) -> Vec<Pattern> {
     let mut packages = known.crates.clone();
     packages.extend(missing_in(&known.crates, &wanted.crates));
     if known.crates.is_empty() || wanted.crates.is_empty() {
@@ -86,9 +89,9 @@ mod tests {
 
     use super::*;
 
-    fn trust(scopes: &[Scope], patterns: &[&str]) -> Trust {
+    fn trust(scopes: &[Scope], patterns: &[&str]) -> TrustedPipeline {
         let patterns = patterns.iter().map(|text| Pattern::parse(text));
-        Trust {
+        TrustedPipeline {
             id: TrustId::from_random([1; 8]),
             login: Login::parse("gitlab.acme.api").expect("a login"),
             issuer: "https://gitlab.example.com".to_owned(),

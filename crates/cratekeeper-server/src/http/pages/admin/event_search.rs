@@ -11,7 +11,7 @@ use url::form_urlencoded;
 use crate::http::admin::event_json::event_to_api;
 use crate::http::error::ApiError;
 use crate::http::limits::{EVENT_STREAM_BATCH, HISTORY_PAGE_EVENTS, HISTORY_READ_MAX};
-use crate::http::pages::image::is_about_blobs;
+use crate::http::pages::package::is_about_blobs;
 use crate::http::request::query::parameter;
 use crate::http::time::parse_rfc3339;
 

@@ -4,7 +4,9 @@ use std::future::ready;
 
 use axum::body::Body;
 use axum::response::Response;
-use cratekeeper_domain::{AccessCommand, Claims, Pattern, Scope, Trust, TrustId, TrustedJobs};
+use cratekeeper_domain::{
+    AccessCommand, Claims, Pattern, Scope, TrustId, TrustedJobs, TrustedPipeline,
+};
 use cratekeeper_pages::{RefusedForm, TrustsPage};
 use http::{HeaderMap, Uri};
 use url::form_urlencoded::byte_serialize;
@@ -49,7 +51,7 @@ fn page(visit: &Visit, uri: &Uri, refused: &RefusedForm) -> Result<String, ApiEr
 }
 
 fn matches(trusted: &TrustedJobs, filter: &str) -> bool {
-    let Trust { login, claims, .. } = &trusted.trust;
+    let TrustedPipeline { login, claims, .. } = &trusted.trust;
     login.as_str().contains(filter) || claims.values().any(|value| value.contains(filter))
 }
 
@@ -77,7 +79,7 @@ async fn change_trust(visit: &Visit, uri: &Uri, form: Form) -> Result<Response, 
     same_page(uri)
 }
 
-fn trust(form: &Form) -> Result<Trust, ApiError> {
+fn trust(form: &Form) -> Result<TrustedPipeline, ApiError> {
     let mut claims = Claims::new();
     for line in lines(form.text("claims")) {
         let (name, value) = line.split_once('=').ok_or_else(|| {
@@ -89,7 +91,7 @@ fn trust(form: &Form) -> Result<Trust, ApiError> {
     }
     let scopes = form.texts("scope").map(Scope::parse);
     let crates = words(form.text("crates")).map(Pattern::parse);
-    Ok(Trust {
+    Ok(TrustedPipeline {
         id: TrustId::from_random(random_bytes()),
         login: form.login("login")?,
         issuer: form.text("issuer").to_owned(),

@@ -9,8 +9,8 @@ use serde::Deserialize;
 use super::OpenCrate;
 use crate::http::error::ApiError;
 use crate::http::limits::SHOWN_FILE_BYTES_MAX;
+use crate::http::pages::contents::look_up;
 use crate::http::pages::list_parts::part_of;
-use crate::http::pages::package::look_up;
 use crate::http::pages::visit::Visit;
 
 #[derive(Deserialize)]

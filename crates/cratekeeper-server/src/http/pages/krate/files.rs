@@ -9,7 +9,7 @@ use http::{HeaderMap, HeaderValue, Method};
 use crate::http::cargo::download;
 use crate::http::cargo::lookup::{read_access, tarball};
 use crate::http::error::ApiError;
-use crate::http::pages::package::send_file;
+use crate::http::pages::contents::send_file;
 use crate::http::pages::visit::Visit;
 use crate::http::schema::VersionPath;
 

@@ -17,25 +17,25 @@ use crate::http::cargo::documentation::must_be_shown;
 use crate::http::cargo::search::look_through;
 use crate::http::error::{ApiError, see_other};
 use crate::http::pages::admin::administrators_form;
+use crate::http::pages::contents::{Inspector, Tarball};
 use crate::http::pages::downloads::downloads_box;
 use crate::http::pages::form::unknown_change;
-use crate::http::pages::package::{Package, Packages};
 use crate::http::pages::visit::Visit;
 
 pub(super) async fn newest(
     visit: Visit,
-    Extension(packages): Extension<Arc<Packages>>,
+    Extension(inspector): Extension<Arc<Inspector>>,
     Path(name): Path<String>,
 ) -> Response {
-    visit.answer(page(&visit, &packages, &name, None).await)
+    visit.answer(page(&visit, &inspector, &name, None).await)
 }
 
 pub(super) async fn version(
     visit: Visit,
-    Extension(packages): Extension<Arc<Packages>>,
+    Extension(inspector): Extension<Arc<Inspector>>,
     Path((name, version)): Path<(String, String)>,
 ) -> Response {
-    visit.answer(page(&visit, &packages, &name, Some(&version)).await)
+    visit.answer(page(&visit, &inspector, &name, Some(&version)).await)
 }
 
 /// Removes a version permanently. Its page then says so.
@@ -68,7 +68,7 @@ pub(super) async fn remove(
 
 async fn page(
     visit: &Visit,
-    packages: &Arc<Packages>,
+    inspector: &Arc<Inspector>,
     name: &str,
     version: Option<&str>,
 ) -> Result<String, ApiError> {
@@ -78,12 +78,12 @@ async fn page(
     let contents = if version.removed {
         None
     } else {
-        let package = Package {
+        let tarball = Tarball {
             name: krate.name.clone(),
             checksum: version.checksum,
             url: VersionUrl::new(&krate.name, &version.version),
         };
-        Some(packages.contents(&visit.app, package).await)
+        Some(inspector.contents(&visit.app, tarball).await)
     };
     let (app, visibility) = (
         Arc::clone(&visit.app),

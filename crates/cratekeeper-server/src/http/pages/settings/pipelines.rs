@@ -1,7 +1,9 @@
 //! How owners add a pipeline to a package.
 
 use cratekeeper_cluster::Request;
-use cratekeeper_domain::{Login, Owner, OwnershipCommand, PackageId, Pattern, Trust, TrustId};
+use cratekeeper_domain::{
+    Login, Owner, OwnershipCommand, PackageId, Pattern, TrustId, TrustedPipeline,
+};
 use tokio::time::Instant;
 
 use crate::http::admin::new_trust::trust_jobs;
@@ -22,7 +24,7 @@ pub(super) async fn add_pipeline(
     let issuer = known_issuers(app).find(|issuer| issuer.url == form.text("issuer"));
     let issuer = issuer.ok_or_else(unknown_change)?;
     let claims = issuer.claims(form)?;
-    let trust = Trust {
+    let trust = TrustedPipeline {
         id: TrustId::from_random(random_bytes()),
         login: Login::of_jobs(issuer.name, &claims)?,
         issuer: issuer.url.to_owned(),

@@ -11,7 +11,7 @@ use cratekeeper_formats::image::attached::Ties;
 use cratekeeper_pages::{CleanUpPage, RemovableRow};
 use http::Uri;
 
-use super::OpenImage;
+use super::OpenPackage;
 use crate::app::App;
 use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
@@ -31,7 +31,7 @@ const ROWS_MAX: usize = 40;
 
 pub(super) async fn page(
     visit: &Visit,
-    open: OpenImage,
+    open: OpenPackage,
     image: ImageName,
     uri: &Uri,
 ) -> Result<String, ApiError> {
@@ -58,7 +58,7 @@ pub(super) async fn page(
 }
 
 /// Returns the visitor, who must manage the image.
-fn owner<'a>(visit: &'a Visit, open: &OpenImage) -> Result<&'a Caller, ApiError> {
+fn owner<'a>(visit: &'a Visit, open: &OpenPackage) -> Result<&'a Caller, ApiError> {
     let caller = visit.caller()?;
     if open.head.manages {
         return Ok(caller);
@@ -138,7 +138,7 @@ fn rows(
 /// Removes the versions that the visitor has chosen, and returns their number.
 pub(super) async fn remove(
     visit: &Visit,
-    open: &OpenImage,
+    open: &OpenPackage,
     image: ImageName,
     form: &Form,
 ) -> Result<String, ApiError> {

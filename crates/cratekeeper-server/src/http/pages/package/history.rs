@@ -7,7 +7,7 @@ use cratekeeper_domain::{Event, ImageEvent, ImageName, PackageId, Recorded, Tag}
 use cratekeeper_pages::{EventRow, Neighbors, PackageHistoryPage};
 use http::Uri;
 
-use super::OpenImage;
+use super::OpenPackage;
 use super::restoration::is_recent;
 use crate::app::App;
 use crate::http::admin::crate_history::{job, token_name};
@@ -18,7 +18,7 @@ use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::pages::visit::Visit;
 use crate::http::request::query::{number, parameter};
 
-pub(super) async fn page(visit: &Visit, open: OpenImage, uri: &Uri) -> Result<String, ApiError> {
+pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<String, ApiError> {
     let before = number(uri.query(), "before")?;
     let tag = parameter(uri.query(), "tag");
     let tag = tag.map(|tag| Tag::parse(&tag)).transpose()?;

@@ -13,7 +13,7 @@ use crate::http::cargo::index::revalidated;
 use crate::http::error::ApiError;
 use crate::http::limits::README_ARCHIVE_BYTES_MAX;
 use crate::http::packages::lookup::{package, read_access};
-use crate::http::pages::package::send_file;
+use crate::http::pages::contents::send_file;
 use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
 use crate::http::request::query::parameter;

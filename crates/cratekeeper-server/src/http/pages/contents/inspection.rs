@@ -11,14 +11,14 @@ use serde::Deserialize;
 
 use super::manifest::Manifest;
 use super::tarball::Collector;
-use super::{Contents, Package};
+use super::{Contents, Tarball};
 use crate::http::limits::README_BYTES_MAX;
 
 /// Maximum size of the files that are kept until the manifest arrives and names the readme. Few files precede it, because cargo sorts them.
 const EARLY_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 pub(super) struct Inspection {
-    package: Package,
+    tarball: Tarball,
     manifest: Option<Manifest>,
     /// Files that may be the readme, by path.
     files: HashMap<String, Vec<u8>>,
@@ -48,9 +48,9 @@ struct Git {
 }
 
 impl Inspection {
-    pub(super) fn new(package: Package) -> Inspection {
+    pub(super) fn new(tarball: Tarball) -> Inspection {
         Inspection {
-            package,
+            tarball,
             manifest: None,
             files: HashMap::new(),
             file_bytes: 0,
@@ -71,7 +71,7 @@ impl Inspection {
     /// Returns the name of a program that cargo finds at this path.
     fn program(&self, path: &str) -> Option<String> {
         if path == "src/main.rs" {
-            return Some(self.package.name.to_string());
+            return Some(self.tarball.name.to_string());
         }
         let file = path.strip_prefix("src/bin/")?;
         let name = file
@@ -120,7 +120,7 @@ impl Collector for Inspection {
         let repository = manifest.repository.as_deref();
         let files = repository
             .and_then(|it| RepositoryFiles::new(it, git.sha1.as_deref(), folder, self.paths));
-        let url = self.package.url.with_repository(files);
+        let url = self.tarball.url.with_repository(files);
         let url = Some(&url);
         let mut readmes = manifest.readmes.iter();
         let readme = readmes.find_map(|path| Some((path, self.files.get(path)?)));
@@ -157,10 +157,10 @@ mod tests {
     use super::super::tarball::collect_from;
     use super::*;
 
-    fn package() -> Package {
+    fn tarball() -> Tarball {
         let name = CrateName::parse("anvils").expect("a name");
         let version = Version::parse("1.2.0").expect("a version");
-        Package {
+        Tarball {
             url: VersionUrl::new(&name, &version),
             name,
             checksum: Checksum([0; 32]),
@@ -169,7 +169,7 @@ mod tests {
 
     /// Returns the text of the readme, and the names of the programs.
     fn inspect(files: &[(&str, &[u8])]) -> (String, String) {
-        let contents = collect_from(files, Inspection::new(package()));
+        let contents = collect_from(files, Inspection::new(tarball()));
         let readme = match contents.readme {
             Readme::Html(html) => html.to_string(),
             other => format!("{other:?}"),
@@ -230,7 +230,7 @@ mod tests {
     fn packages_without_a_library_are_recognized() {
         let has_library = |manifest: &str, path: &str| {
             let files = [("Cargo.toml", manifest.as_bytes()), (path, &b""[..])];
-            collect_from(&files, Inspection::new(package())).has_library
+            collect_from(&files, Inspection::new(tarball())).has_library
         };
         assert!(has_library("[package]", "src/lib.rs"));
         assert!(has_library(

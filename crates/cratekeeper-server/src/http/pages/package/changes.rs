@@ -9,7 +9,7 @@ use cratekeeper_domain::{
 use http::{HeaderMap, Uri};
 
 use super::restoration::restore;
-use super::{OpenImage, clean_up};
+use super::{OpenPackage, clean_up};
 use crate::http::error::ApiError;
 use crate::http::pages::admin::administrator;
 use crate::http::pages::form::{Form, report_change, unknown_change};
@@ -18,7 +18,7 @@ use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
 use crate::http::request::query::parameter;
 
-impl OpenImage {
+impl OpenPackage {
     /// Returns whether the visitor may yank versions, or remove tags.
     pub(super) fn may_yank(&self, visit: &Visit) -> bool {
         let visitor = visit.signed_in().filter(|_| self.head.manages);
@@ -61,7 +61,7 @@ async fn change_content(
 ) -> Result<Response, ApiError> {
     visit.caller()?;
     let form = Form::read(&visit.app, headers, body).await?;
-    let open = OpenImage::load(visit, &PackageId::parse(id)?)?;
+    let open = OpenPackage::load(visit, &PackageId::parse(id)?)?;
     let changed = match open.head.id.image() {
         Some(image) if parameter(uri.query(), "tab").as_deref() == Some("clean-up") => {
             clean_up::remove(visit, &open, image, &form).await?
@@ -73,7 +73,11 @@ async fn change_content(
 }
 
 /// Yanks, unyanks or removes a version. A yanked version keeps the warning that it had, so that undoing the yank brings it back.
-async fn change_version(visit: &Visit, open: &OpenImage, form: &Form) -> Result<String, ApiError> {
+async fn change_version(
+    visit: &Visit,
+    open: &OpenPackage,
+    form: &Form,
+) -> Result<String, ApiError> {
     let fields = [
         ("remove", Mark::Removed),
         ("yank", Mark::Yanked),

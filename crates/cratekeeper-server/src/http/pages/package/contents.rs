@@ -7,14 +7,14 @@ use cratekeeper_domain::{ContentDigest, ImageName, StoredManifest, Tag};
 use cratekeeper_pages::{Attachment, ContentsPage, ImageContents, PlatformRow, ShownImage};
 use http::Uri;
 
-use super::OpenImage;
+use super::OpenPackage;
 use super::tags;
 use crate::app::App;
 use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::packages::attachments::{Attached, newest_tag};
 use crate::http::packages::manifests::Reader;
-use crate::http::pages::package::{Contents, Packages};
+use crate::http::pages::contents::{Contents, Inspector};
 use crate::http::pages::visit::Visit;
 use crate::http::request::query::parameter;
 
@@ -35,13 +35,13 @@ impl Inside {
     /// Reads a manifest. `platform` is the one that the visitor has chosen.
     pub(super) async fn read(
         app: &Arc<App>,
-        packages: &Arc<Packages>,
+        inspector: &Arc<Inspector>,
         image: &ImageName,
         known: StoredManifest,
         platform: Option<&ContentDigest>,
     ) -> Result<Inside, ApiError> {
         let manifest = known.manifest.clone();
-        let of_tag = packages.contents_of_image(app, image, manifest).await;
+        let of_tag = inspector.contents_of_image(app, image, manifest).await;
         // Someone may have copied only some platforms of a public image.
         let mut platforms = Vec::new();
         for (name, digest) in of_tag.image.iter().flat_map(|it| &it.platforms) {
@@ -68,7 +68,7 @@ impl Inside {
         };
         let manifest = part.manifest.clone();
         Ok(Inside {
-            of_platform: packages.contents_of_image(app, image, manifest).await,
+            of_platform: inspector.contents_of_image(app, image, manifest).await,
             of_tag,
             platform: part,
             platforms,
@@ -78,8 +78,8 @@ impl Inside {
 
 pub(super) async fn page(
     visit: &Visit,
-    packages: &Arc<Packages>,
-    mut open: OpenImage,
+    inspector: &Arc<Inspector>,
+    mut open: OpenPackage,
     image: ImageName,
     uri: &Uri,
 ) -> Result<String, ApiError> {
@@ -96,7 +96,7 @@ pub(super) async fn page(
         (Some(tag), _) => manifest_of(app, &image, tag)?,
         (None, Some(digest)) => app.cluster.image_manifest(&image, digest)?,
         // This page says that there are no tags.
-        (None, None) => return tags::page(visit, packages, open, image, uri).await,
+        (None, None) => return tags::page(visit, inspector, open, image, uri).await,
     };
     let reference = tag.as_ref().map(Tag::to_string);
     open.head.version.clone_from(&reference);
@@ -105,7 +105,7 @@ pub(super) async fn page(
     let missing = || ApiError::missing(format!("the image `{image}` has no content `{reference}`"));
     let known = known.ok_or_else(missing)?;
     let root = known.manifest.digest;
-    let inside = Inside::read(app, packages, &image, known, digest.as_ref()).await?;
+    let inside = Inside::read(app, inspector, &image, known, digest.as_ref()).await?;
     let shown = inside.platform.manifest;
     let (app, digests) = (Arc::clone(app), [root, shown.digest]);
     let reading = look_through(move || {

@@ -15,7 +15,7 @@ use cratekeeper_pages::{
 };
 use http::Uri;
 
-use super::OpenImage;
+use super::OpenPackage;
 use super::dependencies::{dependencies, dependents_of, part_of};
 use crate::app::App;
 use crate::downloads::PackageDownloads;
@@ -24,8 +24,8 @@ use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::packages::versions::{newest_first, newest_version, recommended};
+use crate::http::pages::contents::Inspector;
 use crate::http::pages::downloads::{downloads_box, recent_of};
-use crate::http::pages::package::Packages;
 use crate::http::pages::visit::Visit;
 use crate::http::request::query::parameter;
 
@@ -36,8 +36,8 @@ const CHOICE_MAX: usize = 20;
 
 pub(super) async fn page(
     visit: &Visit,
-    packages: &Arc<Packages>,
-    mut open: OpenImage,
+    inspector: &Arc<Inspector>,
+    mut open: OpenPackage,
     uri: &Uri,
 ) -> Result<String, ApiError> {
     let (app, visitor) = (&visit.app, visit.signed_in());
@@ -47,7 +47,7 @@ pub(super) async fn page(
     }
     let tab = parameter(uri.query(), "tab");
     let dependents = match tab.as_deref() {
-        Some("dependents") => Some(dependents_of(visit, packages, &open.head.id, uri).await?),
+        Some("dependents") => Some(dependents_of(visit, inspector, &open.head.id, uri).await?),
         _ => None,
     };
     let (may_yank, visibility) = (open.may_yank(visit), app.visibility(visitor));
@@ -57,7 +57,7 @@ pub(super) async fn page(
         look_through(move || read(&app, &visibility, open, &uri))
     };
     let mut page = reading.await?;
-    let readme = look_inside(visit, packages, &package, &mut page).await;
+    let readme = look_inside(visit, inspector, &package, &mut page).await;
     match &mut page.content {
         PackageContent::Readme(shown) => *shown = readme,
         PackageContent::Versions(rows, _) => {
@@ -76,7 +76,7 @@ pub(super) async fn page(
 /// Adds what the files of the shown version say about it, and returns its readme.
 async fn look_inside(
     visit: &Visit,
-    packages: &Arc<Packages>,
+    inspector: &Arc<Inspector>,
     package: &Package,
     page: &mut PackagePage,
 ) -> Readme {
@@ -88,7 +88,7 @@ async fn look_inside(
     let Some(known) = package.available(version) else {
         return Readme::Missing;
     };
-    let reading = packages.contents_of_other(&visit.app, &page.head.id, version, known);
+    let reading = inspector.contents_of_file_package(&visit.app, &page.head.id, version, known);
     let Some(contents) = reading.await else {
         return Readme::Missing;
     };
@@ -121,7 +121,7 @@ fn without_section(address: &str) -> &str {
 fn read(
     app: &App,
     visibility: &Visibility,
-    open: OpenImage,
+    open: OpenPackage,
     uri: &Uri,
 ) -> Result<PackagePage, ApiError> {
     let (id, package) = (&open.head.id, &open.package);

@@ -9,7 +9,7 @@ use cratekeeper_formats::image::attached::SIGNATURE;
 use cratekeeper_pages::{DownloadsBox, ImageAbout, ImagePage, Neighbors, Referrers, TagRow};
 use http::Uri;
 
-use super::OpenImage;
+use super::OpenPackage;
 use super::contents::Inside;
 use super::versions::links_of;
 use crate::app::App;
@@ -20,8 +20,8 @@ use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::packages::attachments::{Attached, newest_tag, set_by_people};
 use crate::http::packages::manifests::Reader;
+use crate::http::pages::contents::Inspector;
 use crate::http::pages::downloads::{begin_ms, downloads_box};
-use crate::http::pages::package::Packages;
 use crate::http::pages::visit::Visit;
 use crate::http::request::query::parameter;
 
@@ -48,8 +48,8 @@ struct Found {
 
 pub(super) async fn page(
     visit: &Visit,
-    packages: &Arc<Packages>,
-    mut open: OpenImage,
+    inspector: &Arc<Inspector>,
+    mut open: OpenPackage,
     image: ImageName,
     uri: &Uri,
 ) -> Result<String, ApiError> {
@@ -68,7 +68,7 @@ pub(super) async fn page(
     let created_at_ms = open.package.created_at_ms;
     let found = look_through(move || find(&app, &name, created_at_ms, &asked)).await?;
     let about = match &found.shown {
-        Some(shown) => about(&visit.app, packages, &image, &shown.digest).await?,
+        Some(shown) => about(&visit.app, inspector, &image, &shown.digest).await?,
         None => ImageAbout::default(),
     };
     let page = ImagePage {
@@ -93,14 +93,14 @@ pub(super) async fn page(
 /// Returns what the image with this digest says about itself.
 async fn about(
     app: &Arc<App>,
-    packages: &Arc<Packages>,
+    inspector: &Arc<Inspector>,
     image: &ImageName,
     digest: &ContentDigest,
 ) -> Result<ImageAbout, ApiError> {
     let Some(known) = app.cluster.image_manifest(image, digest)? else {
         return Ok(ImageAbout::default());
     };
-    let inside = Inside::read(app, packages, image, known, None).await?;
+    let inside = Inside::read(app, inspector, image, known, None).await?;
     // Builders often write labels only to the images for single platforms.
     let [own, more] = [&inside.of_tag, &inside.of_platform];
     let platforms = inside.platforms.iter().map(|(name, _)| name.as_str());

@@ -8,15 +8,15 @@ use cratekeeper_domain::{Mark, Package, PackageId, PackageNeeds, Visibility};
 use cratekeeper_pages::{Neighbors, PackageDependencies, PackageDependentRow, PackageDependents};
 use http::Uri;
 
-use super::OpenImage;
+use super::OpenPackage;
 use crate::app::App;
 use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::packages::lookup::visible;
 use crate::http::packages::needs::{dependent, needs_of};
+use crate::http::pages::contents::Inspector;
 use crate::http::pages::list_parts::part_at;
-use crate::http::pages::package::Packages;
 use crate::http::pages::visit::Visit;
 use crate::http::request::query::parameter;
 
@@ -39,7 +39,7 @@ pub(super) fn part_of<T>(
 pub(super) fn dependencies(
     app: &App,
     visibility: &Visibility,
-    open: &OpenImage,
+    open: &OpenPackage,
     uri: &Uri,
 ) -> Result<PackageDependencies, ReadError> {
     let (id, package) = (&open.head.id, &open.package);
@@ -102,16 +102,16 @@ fn numbers(version: &str) -> Vec<u64> {
 
 pub(super) async fn dependents_of(
     visit: &Visit,
-    packages: &Arc<Packages>,
+    inspector: &Arc<Inspector>,
     id: &PackageId,
     uri: &Uri,
 ) -> Result<PackageDependents, ApiError> {
-    let (app, packages) = (Arc::clone(&visit.app), Arc::clone(packages));
+    let (app, inspector) = (Arc::clone(&visit.app), Arc::clone(inspector));
     let visibility = app.visibility(visit.signed_in());
     let (id, uri) = (id.clone(), uri.clone());
     let looking = look_through(move || {
         let cluster = &app.cluster;
-        let all = packages.needs.dependents(cluster, &id, &visibility)?;
+        let all = inspector.needs.dependents(cluster, &id, &visibility)?;
         let total = all.len();
         let (part, neighbors) = part_of(all, &uri, "dependents", DEPENDENTS_MAX);
         let mut rows = Vec::with_capacity(part.len());

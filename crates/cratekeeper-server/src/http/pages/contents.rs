@@ -1,0 +1,208 @@
+//! What pages show from inside of packages: readmes, source code and comparisons.
+
+mod build_facts;
+mod cache;
+mod comparison;
+mod image_contents;
+mod inspection;
+mod lookup;
+mod manifest;
+mod readme;
+mod sent_file;
+mod tarball;
+mod text_diff;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use cratekeeper_domain::{
+    Checksum, CrateName, ImageManifest, ImageName, PackageId, PackageVersion,
+};
+use cratekeeper_formats::about::About;
+use cratekeeper_pages::{ImageContents, Readme, VersionUrl};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::timeout;
+use tracing::Instrument;
+
+use crate::app::App;
+use crate::http::error::ApiError;
+use crate::http::limits::{README_WAIT_MAX, READMES_WAITING_MAX};
+use crate::http::packages::needs::KnownNeeds;
+use cache::Cache;
+use inspection::Inspection;
+
+pub(crate) use comparison::{PackageDiff, compare_files, compare_packages};
+pub(crate) use lookup::look_up;
+pub(crate) use sent_file::send_file;
+
+/// What the page of a crate shows from inside of its tarball.
+pub(crate) struct Contents {
+    pub(crate) readme: Readme,
+    /// False if other crates cannot depend on the package.
+    pub(crate) has_library: bool,
+    /// Names of the programs that `cargo install` builds.
+    pub(crate) programs: Vec<String>,
+    pub(crate) description: Option<String>,
+    /// License and links.
+    pub(crate) about: About,
+    /// Only for a manifest of an image.
+    pub(crate) image: Option<Arc<ImageContents>>,
+}
+
+/// The tarball of a version.
+pub(crate) struct Tarball {
+    pub(crate) name: CrateName,
+    pub(crate) checksum: Checksum,
+    /// Where its files have pages.
+    pub(crate) url: VersionUrl,
+}
+
+/// Where the links of a readme lead, and the file with the readme. A mirrored crate can have the same tarball as a private one, and its page must not
+/// lead to that.
+type Key = (String, Checksum);
+
+/// `None` until the tarball was read.
+type Reading = watch::Receiver<Option<Arc<Contents>>>;
+
+/// Reads the contents of packages, and keeps those that were shown last.
+#[derive(Default)]
+pub(crate) struct Inspector {
+    state: Mutex<State>,
+    pub(crate) needs: KnownNeeds,
+}
+
+#[derive(Default)]
+struct State {
+    cache: Cache,
+    reading: HashMap<Key, Reading>,
+}
+
+impl Inspector {
+    /// Returns the contents of a version. If this takes too long, the page is sent without them, and the next one has them.
+    pub(crate) async fn contents(
+        self: &Arc<Self>,
+        app: &Arc<App>,
+        tarball: Tarball,
+    ) -> Arc<Contents> {
+        let (app, checksum) = (Arc::clone(app), tarball.checksum);
+        let key = (tarball.url.code(""), checksum);
+        let reading = async move { tarball::read(&app, &checksum, Inspection::new(tarball)).await };
+        self.find(key, reading).await
+    }
+
+    /// Like [`Inspector::contents`], for a file package. `None` if none of its files says anything.
+    pub(crate) async fn contents_of_file_package(
+        self: &Arc<Self>,
+        app: &Arc<App>,
+        id: &PackageId,
+        version: &str,
+        known: &PackageVersion,
+    ) -> Option<Arc<Contents>> {
+        let file = readme::telling_file(id.format(), known)?;
+        let key = (id.to_string(), file.checksum);
+        let (app, id, version) = (Arc::clone(app), id.clone(), version.to_owned());
+        let reading = async move { readme::read(&app, &id, &version, &file).await };
+        Some(self.find(key, reading).await)
+    }
+
+    /// Like [`Inspector::contents`], for a manifest of an image.
+    pub(crate) async fn contents_of_image(
+        self: &Arc<Self>,
+        app: &Arc<App>,
+        image: &ImageName,
+        manifest: ImageManifest,
+    ) -> Arc<Contents> {
+        let digest = manifest.digest;
+        let key = (digest.to_string(), Checksum::of(digest.as_bytes()));
+        let (app, image) = (Arc::clone(app), image.clone());
+        let reading = async move { image_contents::read(&app, &image, &manifest).await };
+        self.find(key, reading).await
+    }
+
+    async fn find(
+        self: &Arc<Self>,
+        key: Key,
+        reading: impl Future<Output = Result<Contents, ApiError>> + Send + 'static,
+    ) -> Arc<Contents> {
+        let kept = self.state.lock().cache.get(&key);
+        if let Some(contents) = kept {
+            count("cached");
+            return contents;
+        }
+        let contents = match self.read(key, reading) {
+            Some(reading) => wait(reading).await,
+            None => None,
+        };
+        count(match contents.as_ref().map(|contents| &contents.readme) {
+            Some(Readme::Later) => "failed",
+            Some(Readme::Html(_) | Readme::Missing) => "read",
+            None => "late",
+        });
+        contents.unwrap_or_else(|| Arc::new(Contents::unknown()))
+    }
+
+    /// Starts to read the tarball, unless another page has done so. Returns `None` if too many tarballs are waiting.
+    fn read(
+        self: &Arc<Self>,
+        key: Key,
+        work: impl Future<Output = Result<Contents, ApiError>> + Send + 'static,
+    ) -> Option<Reading> {
+        let mut state = self.state.lock();
+        if let Some(reading) = state.reading.get(&key) {
+            return Some(reading.clone());
+        }
+        if state.reading.len() >= READMES_WAITING_MAX {
+            return None;
+        }
+        let (sender, reading) = watch::channel(None);
+        state.reading.insert(key.clone(), reading.clone());
+        let inspector = Arc::clone(self);
+        let work = async move {
+            sender.send_replace(Some(inspector.finish(key, work.await)));
+        };
+        tokio::spawn(work.in_current_span());
+        Some(reading)
+    }
+
+    /// Keeps the contents, or logs why there are none. The next page then tries again.
+    fn finish(&self, key: Key, read: Result<Contents, ApiError>) -> Arc<Contents> {
+        let mut state = self.state.lock();
+        state.reading.remove(&key);
+        match read {
+            Ok(contents) => {
+                let contents = Arc::new(contents);
+                state.cache.insert(key, Arc::clone(&contents));
+                contents
+            }
+            Err(error) => {
+                let (address, checksum) = &key;
+                tracing::error!(address, %checksum, error = error.described(), "cannot show what a package contains");
+                Arc::new(Contents::unknown())
+            }
+        }
+    }
+}
+
+impl Contents {
+    fn unknown() -> Contents {
+        Contents {
+            readme: Readme::Later,
+            has_library: true,
+            programs: Vec::new(),
+            description: None,
+            about: About::default(),
+            image: None,
+        }
+    }
+}
+
+/// Returns the contents, or `None` if reading them takes too long.
+async fn wait(mut reading: Reading) -> Option<Arc<Contents>> {
+    let read = timeout(README_WAIT_MAX, reading.wait_for(Option::is_some)).await;
+    read.ok()?.ok()?.clone()
+}
+
+fn count(outcome: &'static str) {
+    metrics::counter!("cratekeeper_readmes_total", "outcome" => outcome).increment(1);
+}
