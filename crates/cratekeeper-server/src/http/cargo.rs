@@ -7,7 +7,6 @@ pub(crate) mod download;
 pub(crate) mod downloads;
 pub(crate) mod facts;
 pub(crate) mod index;
-pub(crate) mod last_owners;
 pub(crate) mod lookup;
 pub(crate) mod owners;
 pub(crate) mod past_index;

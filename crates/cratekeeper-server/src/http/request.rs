@@ -1,4 +1,4 @@
-//! Reads requests: the caller, the client's address, and the body.
+//! What requests of all formats share: the caller and its rights, the client's address, the query, and the body.
 
 pub(crate) mod authorization;
 pub(crate) mod body;
@@ -11,6 +11,9 @@ pub(crate) mod cookies;
 pub(crate) mod credential;
 pub(crate) mod extractors;
 pub(crate) mod job;
+pub(crate) mod look_through;
+pub(crate) mod owners;
+pub(crate) mod paging;
 pub(crate) mod query;
 pub(crate) mod rate_limit;
 pub(crate) mod unread;

@@ -12,10 +12,10 @@ use http::Uri;
 use crate::app::App;
 use crate::http::admin::event_json::event_to_api;
 use crate::http::cargo::lookup::summary;
-use crate::http::cargo::owners::manages;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::look_through;
+use crate::http::request::owners::manages;
 use crate::http::request::query::{ListQuery, limit, number};
 use crate::http::schema::CratePath;
 

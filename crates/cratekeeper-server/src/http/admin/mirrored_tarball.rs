@@ -15,12 +15,12 @@ use http::{HeaderMap, HeaderValue, Method};
 
 use crate::app::App;
 use crate::http::admin::upstreams::{not_recorded, requested};
-use crate::http::cargo::download::tarball_response;
 use crate::http::error::ApiError;
 use crate::http::packages::lookup::catch_up;
 use crate::http::request::body::Incoming;
 use crate::http::request::confirmed::Confirmed;
 use crate::http::request::extractors::Admin;
+use crate::http::response::tarball::tarball_response;
 use crate::http::schema::MirroredVersionPath;
 use crate::http::uploads::{receive_file, validate_file};
 use crate::mirror::{MirroredTarball, has_license};

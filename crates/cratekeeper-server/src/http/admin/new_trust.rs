@@ -14,11 +14,11 @@ use cratekeeper_domain::{
 use tokio::time::Instant;
 
 use crate::app::App;
-use crate::http::cargo::search::{look_through, not_prepared};
 use crate::http::error::ApiError;
 use crate::http::limits::TRUST_CRATES_MAX;
 use crate::http::packages::lookup::owners;
 use crate::http::request::caller::Caller;
+use crate::http::request::look_through::{look_through, not_prepared};
 use extended::{extended, lacking, packages_of_both};
 
 /// Trusts a pipeline, and makes its account an owner of the packages that its jobs may change, as far as the caller owns them.

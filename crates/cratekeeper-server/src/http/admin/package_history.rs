@@ -14,13 +14,13 @@ use http::Uri;
 use crate::app::App;
 use crate::http::admin::crate_history::{job, token_name};
 use crate::http::admin::event_json::{event_to_api, job_to_api};
-use crate::http::cargo::owners::manages_package;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::HISTORY_READ_MAX;
 use crate::http::packages::PackageParameter;
 use crate::http::packages::lookup::package;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::look_through;
+use crate::http::request::owners::manages_package;
 use crate::http::request::query::{ListQuery, limit, number, parameter};
 
 /// Number of events that are read from a stream in one call.

@@ -11,11 +11,11 @@ use http::HeaderMap;
 
 use crate::app::App;
 use crate::http::admin::policy_file::{parse_private_names, parse_rules, read_policy};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::LIST_ITEMS_MAX;
 use crate::http::request::confirmed::Confirmed;
 use crate::http::request::extractors::PolicyEditor;
+use crate::http::request::look_through::look_through;
 use crate::http::time::now_ms;
 use crate::mirror::newly_refused;
 

@@ -15,11 +15,11 @@ use http::{HeaderMap, Uri};
 
 use crate::app::App;
 use crate::http::admin::new_trust::trust_jobs;
-use crate::http::cargo::owners::manages_package;
 use crate::http::error::ApiError;
 use crate::http::packages::lookup::{no_package, owners};
 use crate::http::request::body::read_json;
 use crate::http::request::caller::Caller;
+use crate::http::request::owners::manages_package;
 use crate::http::request::query::parameter;
 use crate::http::time::rfc3339;
 use crate::random::random_bytes;

@@ -11,12 +11,12 @@ use futures::future::try_join_all;
 use http::HeaderMap;
 
 use crate::app::App;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::{WAITING_EVENTS_COUNTED_MAX, WAITING_EVENTS_READ_MAX};
 use crate::http::request::body::read_json;
 use crate::http::request::confirmed::Confirmed;
 use crate::http::request::extractors::Admin;
+use crate::http::request::look_through::look_through;
 use crate::http::time::rfc3339;
 use crate::webhooks::{Message, Position, Wanted, Webhook, resend, stored_position};
 

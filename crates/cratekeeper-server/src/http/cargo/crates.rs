@@ -14,10 +14,10 @@ use crate::downloads::PackageDownloads;
 use crate::http::cargo::documentation::first_page;
 use crate::http::cargo::facts::facts_to_api;
 use crate::http::cargo::lookup::{published, summary};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::look_through;
 use crate::http::schema::{CratePath, VersionPath};
 use crate::http::time::rfc3339;
 

@@ -15,9 +15,10 @@ use crate::app::App;
 use crate::http::cargo::crates::version_to_api;
 use crate::http::cargo::facts::dependency_to_api;
 use crate::http::cargo::lookup::{published, summary};
-use crate::http::cargo::search::{PageParameters, look_through, not_prepared, window};
 use crate::http::error::ApiError;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::paging::{PageParameters, window};
 use crate::http::schema::{CratePath, VersionPath};
 
 /// List the dependencies of a version.

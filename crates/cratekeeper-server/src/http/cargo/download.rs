@@ -8,16 +8,17 @@ use axum::response::Response;
 use cratekeeper_domain::PackageId;
 use cratekeeper_tarballs::Download;
 use futures::StreamExt;
-use http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_TYPE, ETAG};
+use http::header::ETAG;
 use http::{HeaderMap, HeaderValue, Method};
 
 use crate::app::{App, ReadAccess};
-use crate::http::cargo::index::revalidated;
 use crate::http::cargo::lookup;
 use crate::http::error::{ApiError, found, not_modified};
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
+use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
+use crate::http::response::tarball::tarball_response;
 use crate::http::schema::VersionPath;
 
 /// Download a tarball.
@@ -122,21 +123,4 @@ fn count_download(
         }
         _ => app.downloads.count(id, version, by_job),
     }
-}
-
-/// Returns a tarball of this size, if it is known. Never sets `content-encoding`, because curl would decompress the file, and its
-/// checksum would not match.
-pub(crate) fn tarball_response(body: Body, bytes: Option<u64>, file_name: &str) -> Response {
-    let mut response = Response::new(body);
-    let headers = response.headers_mut();
-    if let Some(bytes) = bytes {
-        headers.insert(CONTENT_LENGTH, HeaderValue::from(bytes));
-    }
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/gzip"));
-    // Without this header, browsers save every tarball as `download`.
-    let disposition = format!("attachment; filename=\"{file_name}\"");
-    if let Ok(disposition) = HeaderValue::try_from(disposition) {
-        headers.insert(CONTENT_DISPOSITION, disposition);
-    }
-    response
 }

@@ -17,9 +17,9 @@ use crate::app::App;
 use crate::downloads::{Count, PackageDownloads};
 use crate::http::cargo::crates::{number_of, numbered};
 use crate::http::cargo::lookup::{published, summary};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::look_through;
 use crate::http::schema::{CratePath, VersionPath};
 
 /// Number of versions that have numbers of their own. crates.io has the same.

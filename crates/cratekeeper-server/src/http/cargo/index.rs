@@ -12,7 +12,7 @@ use bytes::Bytes;
 use cratekeeper_api::IndexConfig;
 use cratekeeper_cluster::IndexFile;
 use cratekeeper_domain::name_at_index_path;
-use http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, VARY};
+use http::header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, VARY};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use http_body_util::Full;
 use metrics::Counter;
@@ -24,6 +24,7 @@ use crate::http::error::ApiError;
 use crate::http::request::caller::{Caller, LoginForLog};
 use crate::http::request::credential::reader_now;
 use crate::http::request::extractors::{KnownReader, Reader, UrlHere};
+use crate::http::response::caching::{depends_on_host, freshness};
 use crate::http::response::compressed::{Encoding, Form, compressed, made};
 use crate::http::response::envelope;
 use crate::http::response::etag;
@@ -64,13 +65,6 @@ pub(crate) fn config_response(app: &App, config: impl Serialize) -> Response {
     freshness(app, headers);
     depends_on_host(app, headers);
     response
-}
-
-/// Tells caches that each address of the registry has its own answer. Some do not distinguish them.
-pub(crate) fn depends_on_host(app: &App, headers: &mut HeaderMap) {
-    if !app.settings.other_urls.is_empty() {
-        headers.append(VARY, HeaderValue::from_static("host"));
-    }
 }
 
 /// Get the index file of a crate.
@@ -298,29 +292,6 @@ pub(crate) fn index_response(
     headers.append(VARY, HeaderValue::from_static("accept-encoding"));
     freshness(app, headers);
     response
-}
-
-/// Like [`revalidated`], for what everyone may read who may read the registry. If some crates are hidden, this can change at any time.
-pub(crate) fn freshness(app: &App, headers: &mut HeaderMap) {
-    let read_access = if app.cluster.access().limits.is_empty() {
-        app.settings.read_access
-    } else {
-        ReadAccess::Authenticated
-    };
-    revalidated(read_access, headers);
-}
-
-/// Caches may store an answer but must revalidate it before each use. With authentication, they must not share it between clients.
-pub(crate) fn revalidated(read_access: ReadAccess, headers: &mut HeaderMap) {
-    match read_access {
-        ReadAccess::Public => {
-            headers.insert(CACHE_CONTROL, HeaderValue::from_static("public, no-cache"));
-        }
-        ReadAccess::Authenticated => {
-            headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
-            headers.append(VARY, HeaderValue::from_static("authorization"));
-        }
-    }
 }
 
 fn no_crate() -> ApiError {

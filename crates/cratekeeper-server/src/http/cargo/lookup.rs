@@ -7,9 +7,9 @@ use cratekeeper_cluster::{CrateSummary, IndexFile, ReadError, TarballEntry, Vers
 use cratekeeper_domain::{CanonicalName, CrateName, StoredDocs, Version, VersionFacts, Visibility};
 
 use crate::app::{App, ReadAccess};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
+use crate::http::request::look_through::look_through;
 
 /// Returns the crate, whichever spelling of its name is used.
 pub(crate) fn summary(

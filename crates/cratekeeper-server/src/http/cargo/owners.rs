@@ -1,27 +1,24 @@
 //! `/api/v1/crates/{name}/owners`: the accounts and teams that may publish and yank a crate and choose its owners.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{FromRequestParts, Path, State};
 use cratekeeper_api::{self as api, Logins, OwnerList, OwnersChanged};
-use cratekeeper_cluster::CrateSummary;
-use cratekeeper_domain::{
-    Account, CrateName, Owner, OwnershipCommand, PackageId, Scope, Visibility,
-};
+use cratekeeper_domain::{Command, CrateName, Owner, OwnershipCommand, Scope, Visibility};
 use http::HeaderMap;
 use http::request::Parts;
 
 use crate::app::App;
-use crate::http::cargo::last_owners::removal;
-use crate::http::cargo::lookup::summary;
+use crate::http::cargo::lookup::{summary, visible};
 use crate::http::error::ApiError;
-use crate::http::request::body::{parse_json, read_small};
+use crate::http::request::body::read_small;
 use crate::http::request::caller::Caller;
 use crate::http::request::confirmed::Confirmed;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::owners::{owners_in, removal_from};
+use crate::http::response::owners::{changed, owner_to_api};
 use crate::http::schema::CratePath;
 
 /// List the owners of a crate.
@@ -129,55 +126,6 @@ fn asked_for(
     Ok((krate, owners_in(body)?))
 }
 
-/// Returns the accounts and teams that a request names.
-pub(crate) fn owners_in(body: &[u8]) -> Result<Vec<Owner>, ApiError> {
-    let asked: Logins = parse_json(body)?;
-    if asked.users.is_empty() {
-        return Err(ApiError::invalid(
-            "`users` is empty; name at least one account or team",
-        ));
-    }
-    let owners = asked.users.iter().map(|owner| Owner::typed(owner));
-    Ok(owners.collect::<Result<_, _>>()?)
-}
-
-/// Returns whether the caller owns the crate, or may act for any owner as an administrator.
-pub(crate) fn manages(app: &App, caller: &Caller, krate: &CrateSummary) -> bool {
-    let owners = krate.owners.iter().cloned().collect();
-    manages_package(app, caller, &krate.name.id(), &owners)
-}
-
-/// Like [`manages`], for a package of any format with these owners.
-pub(crate) fn manages_package(
-    app: &App,
-    caller: &Caller,
-    package: &PackageId,
-    owners: &BTreeSet<Owner>,
-) -> bool {
-    app.cluster.access().includes(owners, &caller.account)
-        || caller.require(Scope::Admin, Some(package)).is_ok()
-}
-
-/// Returns the name to show next to a login. Pipelines need none, but no one should take their account for that of a person.
-pub(crate) fn shown_name(app: &App, account: &Account) -> Option<String> {
-    let issuers = &app.settings.domain.issuers;
-    let is_pipeline =
-        || account.identity.is_none() && app.cluster.access().is_pipeline(&account.login, issuers);
-    let name = account.name.clone();
-    name.or_else(|| is_pipeline().then(|| "pipeline".to_owned()))
-}
-
-/// Returns the answer to a change of owners, such as `alice and bob now own crate anvils`.
-pub(crate) fn changed(owners: &[Owner], since: &str, package: &str) -> OwnersChanged {
-    let names: Vec<String> = owners.iter().map(ToString::to_string).collect();
-    let own = if owners.len() == 1 { "owns" } else { "own" };
-    OwnersChanged {
-        ok: true,
-        msg: format!("{} {since} {own} {package}", names.join(" and ")),
-        users: None,
-    }
-}
-
 /// Returns the owners. cargo requires an `id` that fits 32 bits, and prints `login (name)`.
 fn owners_of(app: &App, visibility: &Visibility, name: &str) -> Result<Vec<api::Owner>, ApiError> {
     let krate = summary(app, visibility, name)?;
@@ -185,23 +133,14 @@ fn owners_of(app: &App, visibility: &Visibility, name: &str) -> Result<Vec<api::
     owners.map(|owner| owner_to_api(app, owner)).collect()
 }
 
-pub(crate) fn owner_to_api(app: &App, owner: &Owner) -> Result<api::Owner, ApiError> {
-    let (id, name, kind) = match owner {
-        Owner::Account(login) => {
-            let account = app.cluster.account(login)?;
-            let id = account.as_ref().map(|account| account.id);
-            (id, account.and_then(|it| shown_name(app, &it)), "user")
-        }
-        Owner::Team(team) => {
-            let access = app.cluster.access();
-            (access.teams.get(team).map(|team| team.id), None, "team")
-        }
-    };
-    Ok(api::Owner {
-        // A removed team stays in the list, but has no ID any more.
-        id: id.unwrap_or_default(),
-        login: owner.to_string(),
-        name,
-        kind: kind.to_owned(),
-    })
+/// Returns the command that removes owners of a crate, or an error if all others are disabled.
+fn removal(
+    app: &App,
+    caller: &Caller,
+    krate: &CrateName,
+    owners: Vec<Owner>,
+) -> Result<Command, ApiError> {
+    let found = visible(app, &app.visibility(Some(caller)), krate)?;
+    let known = found.map(|found| found.owners.into_iter().collect());
+    removal_from(app, &krate.id(), &known.unwrap_or_default(), owners)
 }

@@ -10,11 +10,12 @@ use cratekeeper_domain::{Checksum, name_at_index_path};
 use http::header::{CONTENT_TYPE, ETAG};
 use http::{HeaderMap, HeaderValue, StatusCode};
 
-use super::index::{auth_required, config_response, freshness};
+use super::index::{auth_required, config_response};
 use super::lookup;
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::request::extractors::{KnownReader, Reader, UrlHere};
+use crate::http::response::caching::freshness;
 use crate::http::response::etag;
 use crate::http::time::past_moment;
 

@@ -15,12 +15,12 @@ use tokio::time::Instant;
 
 use crate::app::App;
 use crate::checkpoint::{Checkpoint, encode_hash};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::{PROOFS_BODY_BYTES_MAX, PROOFS_MAX};
 use crate::http::request::body::{parse_json, read_up_to};
 use crate::http::request::confirmed::Confirmed;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::look_through;
 use crate::http::time::rfc3339;
 
 /// The log answers one request at a time. Those that wait for it must not take the turns of searches, because one soon after a start reads the rest

@@ -7,20 +7,15 @@ use axum::extract::State;
 use cratekeeper_api::{PageMeta, SearchResults};
 use cratekeeper_domain::{SearchOrder, SearchQuery};
 use http::Uri;
-use tokio::sync::Semaphore;
 
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::cargo::crates::crates_io_crate;
 use crate::http::cargo::lookup::all_visible;
 use crate::http::error::ApiError;
-use crate::http::limits::{
-    SEARCH_PER_PAGE_DEFAULT, SEARCH_PER_PAGE_MAX, SEARCH_RESULTS_MAX, SEARCHES_MAX,
-};
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::paging::{PageParameters, window};
 use crate::http::request::query::parameter;
-
-static SEARCHES: Semaphore = Semaphore::const_new(SEARCHES_MAX);
 
 #[derive(utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -40,21 +35,6 @@ struct SearchParameters {
     /// how many crates depend on a crate, and how often it was downloaded in the last 90 days. A crate whose name is the text always comes
     /// first.
     sort: Option<String>,
-}
-
-#[derive(utoipa::IntoParams)]
-#[into_params(parameter_in = Query)]
-#[expect(
-    dead_code,
-    reason = "only its description is used; what is malformed is not refused"
-)]
-pub(crate) struct PageParameters {
-    /// Results per page, from 1 to 100. Other values are adjusted to this range. Default: 10.
-    #[param(minimum = 1, maximum = 100)]
-    per_page: Option<usize>,
-    /// Page number, starting at 1. Pages end at the 10000th result. Default: 1.
-    #[param(minimum = 1)]
-    page: Option<usize>,
 }
 
 /// Search crates.
@@ -107,42 +87,6 @@ fn separate_arguments(text: &str) -> String {
     separated
 }
 
-/// Runs work that reads many crates. Only a few such calls run at the same time.
-pub(crate) async fn look_through<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
-) -> Result<T, ApiError> {
-    let turn = SEARCHES.acquire().await;
-    let searching = spawn_blocking(move || {
-        // Held until the search is finished, even if the client has disconnected.
-        let _turn = turn;
-        work()
-    });
-    let found = searching.await;
-    found.map_err(|fault| ApiError::broken("the search failed", fault))?
-}
-
-pub(crate) fn not_prepared() -> ApiError {
-    ApiError::unavailable("search is being prepared on this node; try again in a moment")
-}
-
-/// Returns the requested page. Invalid numbers are replaced and others limited, because a search is never rejected.
-pub(crate) fn window(query: Option<&str>) -> (usize, usize) {
-    let per_page = number(query, "per_page")
-        .unwrap_or(SEARCH_PER_PAGE_DEFAULT)
-        .clamp(1, SEARCH_PER_PAGE_MAX);
-    (per_page, page_number(query, per_page))
-}
-
-/// Returns the number of the requested page, starting at 1.
-pub(crate) fn page_number(query: Option<&str>, per_page: usize) -> usize {
-    let page = number(query, "page").unwrap_or(1);
-    page.clamp(1, SEARCH_RESULTS_MAX / per_page)
-}
-
-fn number(query: Option<&str>, key: &str) -> Option<usize> {
-    parameter(query, key)?.parse().ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -152,14 +96,5 @@ mod tests {
         assert_eq!(separate_arguments("json+owner:alice"), "json owner:alice");
         assert_eq!(separate_arguments("keyword:c+++json"), "keyword:c++ json");
         assert_eq!(separate_arguments("json keyword:c++"), "json keyword:c++");
-    }
-
-    #[test]
-    fn page_numbers_and_page_sizes_are_limited() {
-        assert_eq!(window(None), (10, 1));
-        assert_eq!(window(Some("per_page=500&page=2")), (100, 2));
-        assert_eq!(window(Some("per_page=0&page=0")), (1, 1));
-        assert_eq!(window(Some("per_page=100&page=999999")), (100, 100));
-        assert_eq!(window(Some("per_page=-1&page=x")), (10, 1));
     }
 }

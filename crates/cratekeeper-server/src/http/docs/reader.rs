@@ -12,8 +12,8 @@ use super::own_host;
 use crate::app::{App, ReadAccess};
 use crate::http::cargo::documentation::{NEEDS_OWN_HOST, must_be_shown};
 use crate::http::cargo::lookup;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
+use crate::http::request::look_through::look_through;
 
 /// Someone who opens documentation.
 pub(super) struct DocsReader {

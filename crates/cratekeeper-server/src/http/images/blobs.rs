@@ -10,9 +10,9 @@ use http::{HeaderMap, Method};
 
 use super::{CONTENT_DIGEST, ImageRequest, manifests, set};
 use crate::app::App;
-use crate::http::cargo::index::revalidated;
 use crate::http::error::{ApiError, accepted, not_modified, temporarily_at};
 use crate::http::packages::lookup;
+use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 use crate::http::response::ranges::{content, no_such_part, wanted_part};
 

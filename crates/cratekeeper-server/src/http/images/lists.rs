@@ -16,12 +16,12 @@ use url::form_urlencoded;
 use super::client::Reader;
 use super::{ImageRequest, measured, set};
 use crate::app::App;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::{
     LIST_ITEMS_MAX, MANIFESTS_READ_MAX, REFERRERS_BYTES_MAX, REFERRERS_READ_MAX,
 };
 use crate::http::packages::lookup;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::{number, parameter};
 
 const FILTERS: HeaderName = HeaderName::from_static("oci-filters-applied");

@@ -22,14 +22,14 @@ use super::client::foresee;
 use super::content::read_small;
 use super::{CONTENT_DIGEST, ImageRequest, Images, set};
 use crate::app::App;
-use crate::http::cargo::index::revalidated;
-use crate::http::cargo::search::look_through;
 use crate::http::error::{ApiError, accepted, created, not_modified};
 use crate::http::limits::MANIFESTS_READ_MAX;
 use crate::http::packages::lookup;
 use crate::http::request::body::read_up_to;
 use crate::http::request::caller::Caller;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameters;
+use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 use crate::http::time::http_date;
 

@@ -14,12 +14,12 @@ use http::{HeaderMap, HeaderValue, Method};
 use super::lookup;
 use crate::app::App;
 use crate::causes::with_causes;
-use crate::http::cargo::download::tarball_response;
-use crate::http::cargo::index::freshness;
 use crate::http::error::{ApiError, found, not_modified};
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
+use crate::http::response::caching::freshness;
 use crate::http::response::etag;
+use crate::http::response::tarball::tarball_response;
 use crate::http::schema::MirroredVersionPath;
 use crate::mirror::{FailureKind, Follower, Mirror, MirrorFailure, MirroredTarball, Origin};
 

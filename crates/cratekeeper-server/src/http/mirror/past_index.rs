@@ -13,9 +13,9 @@ use super::lookup;
 use super::offline_file::offline_file;
 use crate::app::App;
 use crate::http::cargo::past_index::past_file_response;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::request::extractors::{KnownReader, UrlHere};
+use crate::http::request::look_through::look_through;
 use crate::http::time::past_moment;
 
 /// Get the configuration of a mirror for the index of an earlier time.

@@ -9,12 +9,13 @@ use cratekeeper_domain::{Format, PackageId, SearchQuery, Visibility};
 use http::Uri;
 
 use crate::app::App;
-use crate::http::cargo::search::{PageParameters, look_through, not_prepared, window};
 use crate::http::error::ApiError;
 use crate::http::packages::attachments::newest_tag;
 use crate::http::packages::lookup::visible;
 use crate::http::packages::versions::newest_version;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::paging::{PageParameters, window};
 use crate::http::request::query::parameter;
 use crate::http::time::rfc3339;
 

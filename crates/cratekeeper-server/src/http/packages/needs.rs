@@ -11,9 +11,9 @@ use cratekeeper_domain::{
 use cratekeeper_formats::needs::needs;
 use parking_lot::Mutex;
 
-use crate::http::cargo::search::not_prepared;
 use crate::http::error::ApiError;
 use crate::http::limits::PACKAGE_NEEDS_KEPT_BYTES_MAX;
+use crate::http::request::look_through::not_prepared;
 use crate::kept::Kept;
 
 /// Number of events that are read at the same time to find the facts about the newest version.

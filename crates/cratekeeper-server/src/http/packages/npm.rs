@@ -24,9 +24,9 @@ use super::documents::{document, file};
 use super::lookup::visible;
 use super::request::PackageRequest;
 use crate::app::App;
-use crate::http::cargo::search::{look_through, not_prepared};
 use crate::http::error::ApiError;
 use crate::http::limits::{SEARCH_PER_PAGE_MAX, SEARCH_RESULTS_MAX};
+use crate::http::request::look_through::{look_through, not_prepared};
 use crate::http::request::query::parameter;
 
 const JSON_TYPE: &str = "application/json";

@@ -13,16 +13,15 @@ use time::Date;
 
 use crate::app::App;
 use crate::downloads::{Count, PackageDownloads};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
-use crate::http::packages::PackageParameter;
 use crate::http::packages::list::texts;
 use crate::http::packages::lookup::package;
 use crate::http::packages::manifests::{ManifestParameters, ManifestQuery, read_page};
-use crate::http::packages::versions;
+use crate::http::packages::{PackageParameter, versions};
 use crate::http::request::body::read_json;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::ListQuery;
 use crate::http::time::rfc3339;
 

@@ -10,14 +10,14 @@ use cratekeeper_domain::{Owner, OwnershipCommand, PackageId, Scope};
 use http::{HeaderMap, Uri};
 
 use crate::app::App;
-use crate::http::cargo::last_owners::removal_from;
-use crate::http::cargo::owners::{changed, owner_to_api, owners_in};
 use crate::http::error::ApiError;
 use crate::http::packages::PackageParameter;
 use crate::http::packages::lookup::{package, visible};
 use crate::http::request::body::read_small;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::owners::{owners_in, removal_from};
+use crate::http::response::owners::{changed, owner_to_api};
 
 /// List the owners of a package.
 #[utoipa::path(

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use cratekeeper_domain::{Format, Owner, PackageId, SearchQuery};
 
 use crate::app::App;
-use crate::http::cargo::last_owners::can_act;
-use crate::http::cargo::search::{look_through, not_prepared};
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCH_RESULTS_MAX;
 use crate::http::packages::lookup::owners;
 use crate::http::request::caller::Caller;
+use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::owners::can_act;
 
 /// Returns the IDs of the packages that no one could manage without this owner, in order.
 pub(crate) async fn only_managed_by(

@@ -11,13 +11,13 @@ use http::{HeaderMap, HeaderValue};
 
 use super::visit::Visit;
 use crate::http::cargo::crates::max_version;
-use crate::http::cargo::index::revalidated;
 use crate::http::cargo::lookup::summary;
-use crate::http::cargo::search::look_through;
 use crate::http::error::{ApiError, not_modified};
 use crate::http::packages::attachments::newest_tag;
 use crate::http::packages::lookup::{package, read_access};
 use crate::http::packages::versions::recommended;
+use crate::http::request::look_through::look_through;
+use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 
 pub(super) async fn of_crate(

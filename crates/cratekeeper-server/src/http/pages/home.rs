@@ -14,8 +14,8 @@ use super::search::{list_crate, search_crates};
 use super::visit::{AnyVisit, Visit};
 use crate::app::App;
 use crate::http::cargo::lookup::visible;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
+use crate::http::request::look_through::look_through;
 
 /// Number of crates in each list.
 const CRATES_MAX: usize = 10;

@@ -29,9 +29,9 @@ use crate::http::admin::crate_history::job;
 use crate::http::cargo::crates::{default_version, highest, max_version};
 use crate::http::cargo::documentation::nearest;
 use crate::http::cargo::lookup::{no_version, summary};
-use crate::http::cargo::owners::manages;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
+use crate::http::request::look_through::look_through;
+use crate::http::request::owners::manages;
 
 /// Number of versions in the menu next to the name of a crate. The page with all versions has the others.
 const VERSIONS_OFFERED_MAX: usize = 20;

@@ -24,8 +24,8 @@ use super::search::suggest_similar;
 use super::visit::Visit;
 use crate::app::App;
 use crate::http::admin::upstreams::{mirrored_crate, sees_logins};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 use crate::mirror::{Mirror, MirroredTarball};
 

@@ -22,11 +22,11 @@ use super::contents::Inspector;
 use super::visit::Visit;
 use super::{badge, settings};
 use crate::app::App;
-use crate::http::cargo::owners::manages_package;
 use crate::http::error::{ApiError, see_other};
 use crate::http::packages::lookup::package;
 use crate::http::packages::needs::needs_of;
 use crate::http::packages::versions::recommended;
+use crate::http::request::owners::manages_package;
 use crate::http::request::query::parameter;
 
 pub(super) use changes::change;

@@ -16,10 +16,10 @@ use super::admin::administrator;
 use super::list_parts::part_at;
 use super::visit::Visit;
 use crate::app::App;
-use crate::http::cargo::search::{look_through, not_prepared};
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCH_RESULTS_MAX;
 use crate::http::packages::documents::packages;
+use crate::http::request::look_through::{look_through, not_prepared};
 use crate::http::request::query::parameter;
 use crate::problems::Examiner;
 

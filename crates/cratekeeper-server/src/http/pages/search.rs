@@ -22,9 +22,10 @@ use crate::app::App;
 use crate::http::cargo::crates::max_version;
 use crate::http::cargo::documentation::nearest;
 use crate::http::cargo::lookup::visible;
-use crate::http::cargo::search::{look_through, not_prepared, page_number};
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCH_RESULTS_MAX;
+use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::paging::page_number;
 use crate::http::request::query::parameter;
 use crate::http::time::now_ms;
 

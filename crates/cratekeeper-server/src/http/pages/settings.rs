@@ -23,12 +23,12 @@ use super::package::OpenPackage;
 use super::visit::Visit;
 use crate::app::App;
 use crate::http::admin::reading_limits::check_read_access;
-use crate::http::cargo::last_owners::removal_from;
-use crate::http::cargo::owners::shown_name;
 use crate::http::error::{ApiError, see_other};
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::packages::lookup;
+use crate::http::request::owners::removal_from;
 use crate::http::request::query::parameter;
+use crate::http::response::owners::shown_name;
 use pipelines::add_pipeline;
 
 /// Precedes the name of an owner in the report about its removal. Other reports are names of forms, which could also be logins.

@@ -7,10 +7,10 @@ use cratekeeper_api::{MissingNamespace, MissingNamespaces};
 use cratekeeper_domain::{Access, Format, Namespace, PackageId, Policy};
 
 use crate::app::App;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::packages::documents::packages;
 use crate::http::request::caller::Caller;
+use crate::http::request::look_through::look_through;
 use crate::http::time::now_ms;
 
 /// Period in which a new package shows what publishers still do.

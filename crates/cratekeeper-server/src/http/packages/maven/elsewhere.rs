@@ -13,10 +13,10 @@ use http::header::CONTENT_TYPE;
 
 use super::{other_repository, with_sha1};
 use crate::app::App;
-use crate::http::cargo::search::{look_through, not_prepared};
 use crate::http::error::{ApiError, found};
 use crate::http::packages::lookup::is_left_to_public;
 use crate::http::packages::request::PackageRequest;
+use crate::http::request::look_through::{look_through, not_prepared};
 
 /// Call it after this node has caught up, because otherwise a public artifact could replace a new private one.
 pub(super) async fn find(

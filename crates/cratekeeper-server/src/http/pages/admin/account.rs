@@ -19,13 +19,14 @@ use super::{administrator, administrators_form};
 use crate::app::App;
 use crate::http::admin::accounts::account;
 use crate::http::cargo::lookup::summary;
-use crate::http::cargo::search::{look_through, not_prepared, page_number};
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCH_RESULTS_MAX;
 use crate::http::packages::lookup::package;
 use crate::http::packages::sole_owners::only_managed_by;
 use crate::http::pages::form::{Form, report_change, unknown_change};
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::paging::page_number;
 use crate::http::request::query::parameter;
 use crate::random::random_bytes;
 

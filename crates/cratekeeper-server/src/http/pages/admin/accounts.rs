@@ -11,11 +11,11 @@ use http::{HeaderMap, Uri};
 use super::invitations::invite_newcomer;
 use super::{administrator, administrators_form};
 use crate::app::App;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::pages::form::Form;
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 use crate::random::random_bytes;
 

@@ -18,9 +18,9 @@ use super::administrator;
 use super::event_search::{BATCH, EventSearch};
 use crate::app::App;
 use crate::http::admin::crate_history::{job, token_name};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::number;
 
 /// `GET /admin/history`.

@@ -10,9 +10,9 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::look_up;
 use crate::app::{App, ReadAccess};
-use crate::http::cargo::index::revalidated;
 use crate::http::error::{ApiError, not_modified};
 use crate::http::limits::SENT_FILE_BYTES_MAX;
+use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 use crate::http::response::held::held;
 

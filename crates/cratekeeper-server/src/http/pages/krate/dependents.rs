@@ -15,11 +15,11 @@ use super::OpenCrate;
 use super::used_by::{excludes, series};
 use crate::app::App;
 use crate::http::cargo::dependencies::use_by;
-use crate::http::cargo::search::{look_through, not_prepared};
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCH_RESULTS_MAX;
 use crate::http::pages::list_parts::part_at;
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::{look_through, not_prepared};
 use crate::http::request::query::parameter;
 use crate::http::response::csv;
 

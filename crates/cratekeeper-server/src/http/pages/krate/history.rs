@@ -12,10 +12,10 @@ use http::Uri;
 use super::{OpenCrate, job};
 use crate::app::App;
 use crate::http::admin::crate_history::crate_events;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::number;
 
 pub(super) async fn list(visit: Visit, Path(name): Path<String>, uri: Uri) -> Response {

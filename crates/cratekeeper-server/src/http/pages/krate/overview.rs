@@ -14,13 +14,13 @@ use super::OpenCrate;
 use super::used_by::used_by;
 use crate::app::App;
 use crate::http::cargo::documentation::must_be_shown;
-use crate::http::cargo::search::look_through;
 use crate::http::error::{ApiError, see_other};
 use crate::http::pages::admin::administrators_form;
 use crate::http::pages::contents::{Inspector, Tarball};
 use crate::http::pages::downloads::downloads_box;
 use crate::http::pages::form::unknown_change;
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 
 pub(super) async fn newest(
     visit: Visit,

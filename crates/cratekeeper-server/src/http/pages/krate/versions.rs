@@ -13,13 +13,13 @@ use http::{HeaderMap, Uri};
 use super::{OpenCrate, before, find, job};
 use crate::app::App;
 use crate::http::cargo::documentation::first_page;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::pages::downloads::recent_of;
 use crate::http::pages::form::{Form, report_change};
 use crate::http::pages::list_parts::part_of;
 use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
+use crate::http::request::look_through::look_through;
 use crate::problems::Examiner;
 
 pub(super) async fn list(visit: Visit, Path(name): Path<String>, uri: Uri) -> Response {

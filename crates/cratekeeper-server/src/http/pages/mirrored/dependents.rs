@@ -7,11 +7,11 @@ use cratekeeper_pages::{DependentRow, MirroredTab};
 
 use crate::app::App;
 use crate::http::cargo::crates::max_version;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::pages::krate::used_by::{excludes, series};
 use crate::http::pages::list_parts::part_at;
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::problems::mirrored_source;
 
 /// Number of crates on a page. Their descriptions need space.

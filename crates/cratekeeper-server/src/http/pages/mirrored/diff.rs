@@ -12,11 +12,11 @@ use tokio::try_join;
 
 use super::{not_used_yet, requested};
 use crate::app::App;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::mirror::{download, lookup};
 use crate::http::pages::diff::{Asked, Comparable, Comparison, previous};
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 
 /// What is recorded about a crate.
 struct Recorded {

@@ -10,12 +10,12 @@ use http::Uri;
 use super::OpenPackage;
 use super::tags;
 use crate::app::App;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::packages::attachments::{Attached, newest_tag};
 use crate::http::packages::manifests::Reader;
 use crate::http::pages::contents::{Contents, Inspector};
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 
 /// Most people run containers on this platform.

@@ -10,7 +10,6 @@ use http::Uri;
 
 use super::OpenPackage;
 use crate::app::App;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::packages::lookup::visible;
@@ -18,6 +17,7 @@ use crate::http::packages::needs::{dependent, needs_of};
 use crate::http::pages::contents::Inspector;
 use crate::http::pages::list_parts::part_at;
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 
 /// Number of dependents on a page. Their descriptions need space.

@@ -8,8 +8,6 @@ use futures::TryStreamExt;
 use http::header::{CONTENT_TYPE, VARY};
 use http::{HeaderMap, HeaderValue, Uri};
 
-use crate::http::cargo::download::tarball_response;
-use crate::http::cargo::index::revalidated;
 use crate::http::error::ApiError;
 use crate::http::limits::README_ARCHIVE_BYTES_MAX;
 use crate::http::packages::lookup::{package, read_access};
@@ -17,6 +15,8 @@ use crate::http::pages::contents::send_file;
 use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
 use crate::http::request::query::parameter;
+use crate::http::response::caching::revalidated;
+use crate::http::response::tarball::tarball_response;
 
 pub(super) async fn file(
     visit: &Visit,

@@ -12,10 +12,10 @@ use super::restoration::is_recent;
 use crate::app::App;
 use crate::http::admin::crate_history::{job, token_name};
 use crate::http::admin::package_history::{changes_tag, package_events};
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::{number, parameter};
 
 pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<String, ApiError> {

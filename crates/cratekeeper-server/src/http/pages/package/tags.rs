@@ -15,7 +15,6 @@ use super::versions::links_of;
 use crate::app::App;
 use crate::downloads::PackageDownloads;
 use crate::http::admin::crate_history::job;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::packages::attachments::{Attached, newest_tag, set_by_people};
@@ -23,6 +22,7 @@ use crate::http::packages::manifests::Reader;
 use crate::http::pages::contents::Inspector;
 use crate::http::pages::downloads::{begin_ms, downloads_box};
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 
 /// What a visitor has asked for.

@@ -20,13 +20,13 @@ use super::dependencies::{dependencies, dependents_of, part_of};
 use crate::app::App;
 use crate::downloads::PackageDownloads;
 use crate::http::admin::crate_history::job;
-use crate::http::cargo::search::look_through;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::packages::versions::{newest_first, newest_version, recommended};
 use crate::http::pages::contents::Inspector;
 use crate::http::pages::downloads::{downloads_box, recent_of};
 use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 
 /// Number of files on a page. Their names and checksums need space.

@@ -1,0 +1,36 @@
+//! Headers that tell caches what they may keep, and for whom.
+
+use http::header::{CACHE_CONTROL, VARY};
+use http::{HeaderMap, HeaderValue};
+
+use crate::app::{App, ReadAccess};
+
+/// Caches may store an answer but must revalidate it before each use. With authentication, they must not share it between clients.
+pub(crate) fn revalidated(read_access: ReadAccess, headers: &mut HeaderMap) {
+    match read_access {
+        ReadAccess::Public => {
+            headers.insert(CACHE_CONTROL, HeaderValue::from_static("public, no-cache"));
+        }
+        ReadAccess::Authenticated => {
+            headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
+            headers.append(VARY, HeaderValue::from_static("authorization"));
+        }
+    }
+}
+
+/// Like [`revalidated`], for what everyone may read who may read the registry. If some crates are hidden, this can change at any time.
+pub(crate) fn freshness(app: &App, headers: &mut HeaderMap) {
+    let read_access = if app.cluster.access().limits.is_empty() {
+        app.settings.read_access
+    } else {
+        ReadAccess::Authenticated
+    };
+    revalidated(read_access, headers);
+}
+
+/// Tells caches that each address of the registry has its own answer. Some do not distinguish them.
+pub(crate) fn depends_on_host(app: &App, headers: &mut HeaderMap) {
+    if !app.settings.other_urls.is_empty() {
+        headers.append(VARY, HeaderValue::from_static("host"));
+    }
+}
