@@ -1,5 +1,7 @@
 //! The shape of the repository itself: which crate may use which, what files are called and how they begin.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -106,11 +108,11 @@ const FORBIDDEN_NAMES: [&str; 10] = [
 
 #[test]
 fn crates_use_only_what_lies_below_them() {
-    let metadata = MetadataCommand::new()
+    let answer = MetadataCommand::new()
         .current_dir(workspace())
         .no_deps()
         .exec();
-    let metadata = metadata.expect("cargo metadata works");
+    let metadata = answer.expect("cargo metadata works");
     for package in metadata.packages {
         let name = package.name.as_str();
         if OUTSIDE.contains(&name) {
@@ -138,86 +140,128 @@ fn crates_use_only_what_lies_below_them() {
     }
 }
 
-/// The modules of the cluster crate from top to bottom. This list and the next two leave out small modules, which every module may use.
-/// Modules on one line may use each other.
-const CLUSTER_LAYERS: [&str; 9] = [
-    "simulation",
-    "cluster",
-    "node",
-    "peer",
-    "node_file",
-    "raft",
-    "snapshot",
-    "store",
-    "raft_types",
-];
+/// The modules of a folder from top to bottom. Each uses only those on later lines.
+struct Layers {
+    folder: &'static str,
+    /// How the paths of these modules begin.
+    prefix: &'static str,
+    lines: &'static [&'static str],
+    /// Modules that still use one above them. This list may only shrink.
+    upward: &'static [(&'static str, &'static str)],
+}
 
-const SERVER_LAYERS: [&str; 8] = [
-    "cli",
-    "dev",
-    "simulation",
-    "serve",
-    "http",
-    "observe",
-    "config",
-    "backup",
-];
+const CLUSTER_LAYERS: Layers = Layers {
+    folder: "crates/cratekeeper-cluster/src",
+    prefix: "crate::",
+    lines: &[
+        "simulation",
+        "cluster",
+        "node",
+        "peer",
+        "node_file raft",
+        "snapshot",
+        "store",
+        "raft_types",
+        "api net",
+        "blocking causes certificates clock contact disk_space identity",
+        "simulated_calls simulated_disk",
+    ],
+    upward: &[],
+};
 
-/// Inside of the server's folder `http`.
-const HTTP_LAYERS: [&str; 11] = [
-    "routes document",
-    "pages",
-    "admin",
-    "mirror",
-    "images",
-    "packages",
-    "docs",
-    "cargo",
-    "uploads",
-    "response",
-    "request",
-];
+const SERVER_LAYERS: Layers = Layers {
+    folder: "crates/cratekeeper-server/src",
+    prefix: "crate::",
+    lines: &[
+        "cli",
+        "dev simulation",
+        "serve",
+        "http",
+        "observe",
+        "config",
+        "app backup",
+        "client problems webhooks",
+        "downloads issuers mirror new_versions other_urls sign_in",
+        "checkpoint docs_url exception_command listen running_requests spool",
+        "blocking causes kept random secret_file shell terminal text_file timestamp",
+    ],
+    // `App` contains their state, and their work needs `App`.
+    upward: &[("problems", "app"), ("webhooks", "app")],
+};
+
+const HTTP_LAYERS: Layers = Layers {
+    folder: "crates/cratekeeper-server/src/http",
+    prefix: "crate::http::",
+    lines: &[
+        "routes",
+        "document pages",
+        "admin images",
+        "docs mirror packages",
+        "cargo",
+        "uploads",
+        "response",
+        "request",
+        "error",
+        "limits schema time",
+    ],
+    // The document of the API is one of the routes that it describes.
+    upward: &[("document", "routes")],
+};
 
 #[test]
 fn modules_of_the_cluster_use_only_those_below_them() {
-    assert_layers("crates/cratekeeper-cluster/src", "crate::", &CLUSTER_LAYERS);
+    CLUSTER_LAYERS.assert_kept();
 }
 
 #[test]
 fn modules_of_the_server_use_only_those_below_them() {
-    let server = "crates/cratekeeper-server/src";
-    assert_layers(server, "crate::", &SERVER_LAYERS);
-    assert_layers(&format!("{server}/http"), "crate::http::", &HTTP_LAYERS);
+    SERVER_LAYERS.assert_kept();
+    HTTP_LAYERS.assert_kept();
 }
 
-/// Checks the imports of the modules in `folder`. Their paths begin with `prefix`.
-fn assert_layers(folder: &str, prefix: &str, layers: &[&str]) {
-    let root = workspace().join(folder);
-    let layer = |module: &str| {
-        let mut lines = layers.iter().map(|line| line.split(' '));
-        let found = lines.position(|mut line| line.any(|name| name == module));
-        found.unwrap_or(layers.len())
-    };
-    let mut files = Vec::new();
-    collect(&root, &mut files);
-    for file in files {
-        let path = file.strip_prefix(&root).expect("it is below");
-        let top = path.iter().next().expect("a file has a path");
-        let own = Path::new(top).with_extension("");
-        let own = own.to_str().expect("a module has a name");
-        // Tests may use everything.
-        if path.to_string_lossy().contains("_tests") || own == "lib" {
-            continue;
+impl Layers {
+    fn assert_kept(&self) {
+        let root = workspace().join(self.folder);
+        let mut files = Vec::new();
+        collect(&root, &mut files);
+        let mut unused = self.upward.to_vec();
+        for file in files {
+            let path = file.strip_prefix(&root).expect("it is below");
+            let top = path.iter().next().expect("a file has a path");
+            let own = top.to_str().expect("a name").trim_end_matches(".rs");
+            // Tests may use everything.
+            if path.to_string_lossy().contains("_tests") || ["lib", "main"].contains(&own) {
+                continue;
+            }
+            let layer = self.of(own).unwrap_or_else(|| {
+                panic!("add `{own}` to the layers of {} in this file", self.folder)
+            });
+            for used in self.used_in(&read(&file), path.components().count()) {
+                let edge = (own, used.as_str());
+                unused.retain(|known| *known != edge);
+                let is_below = self.of(&used).is_none_or(|other| other > layer);
+                assert!(
+                    is_below || used == own || self.upward.contains(&edge),
+                    "{} uses `{used}`, which does not lie below `{own}`",
+                    path.display()
+                );
+            }
         }
-        let text = read(&file);
-        let text = text.split("#[cfg(test)]\nmod tests").next();
-        for used in modules_after(prefix, &without_comments(text.unwrap_or_default())) {
-            assert!(
-                layer(own) <= layer(used),
-                "{} uses `{used}`, which lies above",
-                path.display()
-            );
-        }
+        assert!(unused.is_empty(), "remove {unused:?} from `upward`");
+    }
+
+    fn of(&self, module: &str) -> Option<usize> {
+        let mut lines = self.lines.iter().map(|line| line.split(' '));
+        lines.position(|mut line| line.any(|name| name == module))
+    }
+
+    /// Returns what a file imports from the folder, without its tests. Its path below the folder has `depth` parts.
+    fn used_in(&self, text: &str, depth: usize) -> Vec<String> {
+        let before_tests = text.split("#[cfg(test)]\nmod tests").next();
+        let code = without_comments(before_tests.unwrap_or_default());
+        let relative = "super::".repeat(depth);
+        let names = modules_after(self.prefix, &code).chain(modules_after(&relative, &code));
+        names.map(str::to_owned).collect()
     }
 }
 
@@ -271,9 +315,9 @@ fn no_file_has_a_vague_name() {
 }
 
 /// Words that newcomers stumble over, in code, comments and messages.
-const WORDS_TO_AVOID: [&str; 6] = ["anew", "beside", "nobody", "somebody", "told", "whoever"];
+const WORDS_TO_AVOID: [&str; 5] = ["anew", "beside", "nobody", "somebody", "told"];
 /// How many of them are left: this list, and names of points and wounds. Lower this number whenever you remove some.
-const WORDS_LEFT: usize = 20;
+const WORDS_LEFT: usize = 19;
 
 #[test]
 fn words_to_avoid_only_become_fewer() {
@@ -287,6 +331,78 @@ fn words_to_avoid_only_become_fewer() {
         found <= WORDS_LEFT,
         "{found} words to avoid instead of {WORDS_LEFT}: use others than {WORDS_TO_AVOID:?}"
     );
+}
+
+/// How often a variable gets a second meaning in the next statement. Lower this number whenever you remove some.
+const SECOND_MEANINGS_LEFT: usize = 1353;
+
+#[test]
+fn second_meanings_of_variables_only_become_fewer() {
+    let mut files = sources();
+    // A new one is probably in a file that has just changed.
+    files.sort_by_cached_key(|path| Reverse(path.metadata().and_then(|it| it.modified()).ok()));
+    let in_file = |path: &PathBuf| {
+        let lines = second_meanings(&read(path)).into_iter();
+        let places = lines.map(|line| format!("{}:{line}", path.display()));
+        places.collect::<Vec<_>>()
+    };
+    let found: Vec<String> = files.iter().flat_map(in_file).collect();
+    assert!(
+        found.len() <= SECOND_MEANINGS_LEFT,
+        "`let x = …; let x = …` occurs {} times instead of {SECOND_MEANINGS_LEFT}. Chain the calls, or use another name. In the newest files:\n{}",
+        found.len(),
+        found[..found.len().min(20)].join("\n")
+    );
+}
+
+#[test]
+fn a_second_meaning_counts_only_in_the_next_statement_of_the_same_block() {
+    let count = |lines: &[&str]| second_meanings(&lines.join("\n"));
+    assert_eq!(count(&["let a = 1;", "// why", "let mut a: u8 = 2;"]), [3]);
+    assert_eq!(count(&["let a = f(", "    1,", ");", "let a = 2;"]), [4]);
+    assert!(count(&["let a = 1;", "g(a);", "let a = 2;"]).is_empty());
+    assert!(count(&["let a = {", "    let a = 1;", "};"]).is_empty());
+    assert!(
+        count(&[
+            "if b {",
+            "    let a = 1;",
+            "} else {",
+            "    let a = 2;",
+            "}"
+        ])
+        .is_empty()
+    );
+}
+
+/// Returns the numbers of the lines with a `let` for the same name as the statement before. It relies on the indentation of rustfmt.
+fn second_meanings(code: &str) -> Vec<usize> {
+    let mut found = Vec::new();
+    // For each indentation, the name that the last statement has bound.
+    let mut bound = BTreeMap::new();
+    for (number, line) in (1..).zip(code.lines()) {
+        let text = line.trim_start();
+        if text.is_empty() || text.starts_with("//") {
+            continue;
+        }
+        let indentation = line.len() - text.len();
+        bound.retain(|other, _| *other <= indentation);
+        if text.starts_with([')', ']', '}']) {
+            continue;
+        }
+        let name = bound_name(text);
+        if bound.insert(indentation, name) == Some(name) && name.is_some() {
+            found.push(number);
+        }
+    }
+    found
+}
+
+fn bound_name(statement: &str) -> Option<&str> {
+    let pattern = statement.strip_prefix("let ")?.trim_start_matches("mut ");
+    let end = pattern.find(|letter: char| !letter.is_alphanumeric() && letter != '_')?;
+    let (name, rest) = pattern.split_at(end);
+    let is_variable = rest.starts_with(": ") || rest.starts_with(" =");
+    (is_variable && name != "_").then_some(name)
 }
 
 #[test]

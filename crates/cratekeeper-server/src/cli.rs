@@ -23,6 +23,7 @@ mod print;
 mod publish;
 mod rebuild;
 mod recover;
+mod release;
 mod restore;
 mod smoke;
 mod team;
@@ -286,7 +287,7 @@ async fn serve(arguments: ServeArguments) -> anyhow::Result<()> {
     let (config, settings) = configuration::read(arguments.configuration.clone())?;
     let observed = observe::install(&config, &settings)?;
     tracing::info!(
-        version = crate::release::VERSION.as_str(),
+        version = release::VERSION.as_str(),
         configuration = crate::config::one_line(&config)?,
         "starting"
     );

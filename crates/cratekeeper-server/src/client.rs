@@ -1,5 +1,8 @@
 //! Calls the registry's API with the caller's token. If the registry rejects a call, the error contains its message.
 
+mod caller_token;
+mod cargo_login;
+
 use std::path::Path;
 use std::time::Duration;
 
@@ -14,8 +17,8 @@ use serde_json::Value;
 use tokio::time::timeout;
 use url::Url;
 
-use crate::caller_token::CallerToken;
 use crate::causes::with_causes;
+use caller_token::CallerToken;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longer than the registry needs for any answer, so that its own explanation arrives. Adding a node takes longest, up to 120 s.

@@ -4,8 +4,6 @@
 mod app;
 mod backup;
 mod blocking;
-mod caller_token;
-mod cargo_login;
 mod causes;
 mod checkpoint;
 mod cli;
@@ -25,7 +23,6 @@ mod observe;
 mod other_urls;
 mod problems;
 mod random;
-mod release;
 mod running_requests;
 mod secret_file;
 mod serve;

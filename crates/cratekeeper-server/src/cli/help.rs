@@ -69,7 +69,7 @@ pub(crate) fn arguments() -> Arguments {
 }
 
 pub(super) fn command() -> Command {
-    let mut command = Arguments::command().version(crate::release::VERSION.as_str());
+    let mut command = Arguments::command().version(super::release::VERSION.as_str());
     let options = command.get_arguments();
     let ignored = options.filter(|option| FOR_THE_API.contains(&option.get_id().as_str()));
     // Scripts can still pass them.

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 
-use crate::cargo_login::{CargoFiles, CargoToken};
+use super::cargo_login::{CargoFiles, CargoToken};
 use crate::text_file::read_text;
 
 /// Where the token comes from.
