@@ -1,5 +1,7 @@
 //! The shape of the repository itself: which crate may use which, what files are called and how they begin.
 
+mod floors;
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,0 +1,160 @@
+//! The floors of the domain crate: no file uses anything from a floor above it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cratekeeper_tests::workspace;
+
+use super::{collect, read, without_comments};
+
+const DOMAIN: &str = "crates/cratekeeper-domain/src";
+
+/// The floors from top to bottom, each with its modules. A file is on the floor of the folder that contains it.
+const FLOORS: [(&str, &str); 4] = [
+    ("decisions", "decide command neighbors"),
+    (
+        "states",
+        "access installation krate mirror package problems stream",
+    ),
+    ("events", "event version_change"),
+    (
+        "values",
+        "checksum equal_files equal_versions feature_level hex_id image index_line licenses limits manifest name package_id package_name \
+         package_needs publish_frame python_version rejection requirement search stored_docs tarball text_file version version_facts",
+    ),
+];
+
+/// Files that still use a module above them, each with that module. This list may only shrink.
+const POINTING_UP: &[(&str, &str)] = &[
+    ("access/account.rs", "decide"),
+    ("access/grant.rs", "decide"),
+    ("access/namespace.rs", "decide"),
+    ("access/session.rs", "decide"),
+    ("event.rs", "access"),
+    ("event.rs", "mirror"),
+    ("event.rs", "package"),
+    ("event.rs", "stream"),
+    ("image.rs", "access"),
+    ("manifest.rs", "command"),
+    ("manifest/json.rs", "access"),
+    ("manifest/json.rs", "command"),
+    ("manifest/json.rs", "mirror"),
+    ("manifest/listing.rs", "mirror"),
+    ("package_id.rs", "access"),
+    ("package_id.rs", "stream"),
+    ("search.rs", "access"),
+    ("search.rs", "mirror"),
+    ("search/filters.rs", "access"),
+    ("version_change.rs", "package"),
+];
+
+#[test]
+fn files_of_the_domain_use_nothing_from_a_floor_above() {
+    let root = workspace().join(DOMAIN);
+    let lib = without_comments(&read(&root.join("lib.rs")));
+    let exported = modules_by_export(&lib);
+    let mut files = Vec::new();
+    collect(&root, &mut files);
+    let mut found = BTreeSet::new();
+    for file in files {
+        let path = file.strip_prefix(&root).expect("it is below");
+        let name = path.to_str().expect("a source has a name");
+        if name == "lib.rs" || name.starts_with("test_registry") || name.ends_with("tests.rs") {
+            continue;
+        }
+        let text = without_comments(&read(&file));
+        let code = text.split("#[cfg(test)]\nmod tests {").next();
+        let own = floor_of(first_word(name));
+        for used in names_at_root(code.unwrap_or_default(), path.iter().count()) {
+            let module = exported.get(used).copied().unwrap_or(used);
+            if floor_of(module) < own {
+                found.insert((name.to_owned(), module.to_owned()));
+            }
+        }
+    }
+    let listed: BTreeSet<(String, String)> = POINTING_UP
+        .iter()
+        .map(|&(file, module)| (file.to_owned(), module.to_owned()))
+        .collect();
+    let new: Vec<_> = found.difference(&listed).collect();
+    assert!(
+        new.is_empty(),
+        "these files of {DOMAIN} use a module on a floor above them: {new:?}. Move the code up, or what it uses down."
+    );
+    let repaired: Vec<_> = listed.difference(&found).collect();
+    assert!(
+        repaired.is_empty(),
+        "these no longer point up: {repaired:?}. Remove them from POINTING_UP."
+    );
+}
+
+#[test]
+fn every_way_to_name_the_root_is_found() {
+    let code = "use crate::{\n    A, b::{c, D},\n    e::F as G,\n}; $crate::h::i(); use super::j; super::super::k::L";
+    assert_eq!(names_at_root(code, 2), ["A", "b", "e", "h", "k"]);
+    let exported = modules_by_export("mod a;\npub use a::b::{C, d};\npub use e::F as G;");
+    assert_eq!(["C", "d", "G"].map(|name| exported[name]), ["a", "a", "e"]);
+}
+
+/// Returns the number of floors above a module.
+fn floor_of(module: &str) -> usize {
+    let contains = |modules: &str| modules.split_whitespace().any(|name| name == module);
+    let floor = FLOORS.iter().position(|(_, modules)| contains(modules));
+    floor.unwrap_or_else(|| {
+        panic!(
+            "`{module}` in {DOMAIN} has no floor. Move it into a folder that has one, or add it to FLOORS and to ARCHITECTURE.md: {FLOORS:?}"
+        )
+    })
+}
+
+/// Returns the module at the top of the crate for each name that `lib.rs` exports.
+fn modules_by_export(lib: &str) -> BTreeMap<&str, &str> {
+    let mut modules = BTreeMap::new();
+    for statement in lib.split("pub use ").skip(1) {
+        let (path, _) = statement.split_once(';').expect("a statement ends");
+        for item in path.split(',') {
+            if let Some(name) = item.rsplit(is_separator).find(|word| !word.is_empty()) {
+                modules.insert(name, first_word(path));
+            }
+        }
+    }
+    modules
+}
+
+/// Returns the first part of each path that begins at the root of the crate. `depth` is 1 for a file next to `lib.rs`.
+fn names_at_root(code: &str, depth: usize) -> Vec<&str> {
+    let upward = "super::".repeat(depth);
+    let paths = code.split("crate::").skip(1);
+    paths
+        .chain(code.split(&upward).skip(1))
+        .flat_map(first_parts)
+        .collect()
+}
+
+/// Returns `a` for `a::b`, and `a` and `d` for `{a::{b, c}, d}`.
+fn first_parts(path: &str) -> Vec<&str> {
+    if !path.starts_with('{') {
+        return vec![first_word(path)];
+    }
+    let (mut parts, mut open) = (Vec::new(), 0);
+    for (at, letter) in path.char_indices() {
+        match letter {
+            '{' => open += 1,
+            '}' if open == 1 => break,
+            '}' => open -= 1,
+            _ => {}
+        }
+        if open == 1 && matches!(letter, '{' | ',') {
+            parts.push(first_word(path[at + 1..].trim_start()));
+        }
+    }
+    parts.retain(|part| !part.is_empty());
+    parts
+}
+
+fn first_word(text: &str) -> &str {
+    text.split(is_separator).next().unwrap_or_default()
+}
+
+fn is_separator(letter: char) -> bool {
+    !letter.is_alphanumeric() && letter != '_'
+}
