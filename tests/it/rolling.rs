@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use cratekeeper_domain::{NAMES_LEVEL, NEWEST_LEVEL};
+use cratekeeper_domain::{Feature, NEWEST_LEVEL};
 use cratekeeper_tests::{
     Answer, Balance, Cluster, Package, Setup, figure, first_release, older_release,
     previous_release, wait_until,
@@ -130,7 +130,10 @@ async fn upgrade_and_downgrade(test: &str, previous: &Path, level: u32) {
     // While one node runs the previous release, the feature level does not rise, and a downgrade is possible.
     assert_eq!(feature_level(&cluster).await, level);
     let refused = claim_a_namespace(&cluster).await;
-    let reason = format!("need feature level {NAMES_LEVEL}, and the cluster is at level {level}");
+    let reason = format!(
+        "need feature level {}, and the cluster is at level {level}",
+        Feature::NAMESPACES.level
+    );
     assert_eq!(refused.status, 503, "{}", refused.text());
     assert!(refused.detail().contains(&reason), "{}", refused.detail());
     for place in [1, 0] {

@@ -9,10 +9,10 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use cratekeeper_domain::{
-    AccountCommand, Actor, Advisory, AdvisoryKind, Checksum, Command, CrateName, Event,
-    FIX_PARTS_LEVEL, InstallationEvent, Login, PackedLines, PolicyCommand, RecordUses, RequestId,
-    Requirement, Role, SearchQuery, Settings, SignInRules, TokenHash, TokenId, UpstreamCommand,
-    UpstreamCrateId, UsedVersion, Verdict, Version, Visibility, parse_upstream_file,
+    AccountCommand, Actor, Advisory, AdvisoryKind, Checksum, Command, CrateName, Event, Feature,
+    InstallationEvent, Login, PackedLines, PolicyCommand, RecordUses, RequestId, Requirement, Role,
+    SearchQuery, Settings, SignInRules, TokenHash, TokenId, UpstreamCommand, UpstreamCrateId,
+    UsedVersion, Verdict, Version, Visibility, parse_upstream_file,
 };
 use cratekeeper_wire::pb::state::TokenRow;
 use prost::Message;
@@ -697,7 +697,7 @@ async fn only_parts_of_security_fixes_change_the_files_of_other_crates() {
     let node = place.start(0).await;
     until(|| {
         let level = node.feature_level();
-        level.is_ok_and(|level| level >= FIX_PARTS_LEVEL)
+        level.is_ok_and(|level| level >= Feature::FIX_PARTS.level)
     })
     .await;
     let krate = |name: &str| UpstreamCrateId::parse(&format!("crates-io/{name}")).expect("a crate");

@@ -6,18 +6,13 @@ mod reads;
 
 use std::collections::BTreeSet;
 
-use crate::feature_level::{
-    check_imports_level, check_index_blobs_level, check_invitations_level,
-    check_joint_publishes_level, check_named_overrides_level, check_names_level,
-    check_read_matching_level,
-};
+use crate::Feature;
 use crate::package_id::Format;
 use crate::{
     Advisory, Checksum, Claims, CrateName, Event, IdentityHash, Login, NameOwner, Owner, PackageId,
     PackedLines, Pattern, PolicyEvent, Rejection, Role, Rule, Scope, SessionId, StoredDocs,
     StreamId, TeamName, TokenHash, TokenId, TrustId, TrustedPipeline, UpstreamCrateId,
-    UpstreamEvent, UsedVersion, Version, VersionFacts, check_access_level, check_docs_level,
-    check_members_level, check_mirror_level,
+    UpstreamEvent, UsedVersion, Version, VersionFacts,
 };
 
 pub use image::{ImageChange, ImageCommand};
@@ -414,13 +409,13 @@ impl Command {
     /// forwarded, because a leader of an older release cannot read it.
     pub fn check_level(&self, level: u32) -> Result<(), Rejection> {
         if self.scopes().contains(&Scope::Docs) {
-            check_docs_level(level)?;
+            Feature::DOCS.check(level)?;
         }
         if self.needs_namespaces() {
-            check_names_level(level)?;
+            Feature::NAMESPACES.check(level)?;
         }
         if self.scopes().contains(&Scope::ReadMatching) {
-            check_read_matching_level(level)?;
+            Feature::READ_MATCHING.check(level)?;
         }
         let mut others = self.patterns();
         others.retain(|it| !it.is_for_crates());
@@ -429,7 +424,7 @@ impl Command {
         }
         match self {
             Command::Image(command) if command.names_blobs_in_index() => {
-                check_index_blobs_level(level)
+                Feature::INDEX_BLOBS.check(level)
             }
             Command::Image(_) => Format::Image.check_level(level),
             Command::Package(command) => command.check_level(level),
@@ -438,10 +433,10 @@ impl Command {
             }
             Command::Ownership(_, change) => change.check_level(level),
             Command::Policy(command) if command.has_named_overrides() => {
-                check_named_overrides_level(level)
+                Feature::NAMED_OVERRIDES.check(level)
             }
             Command::Upstream(_) | Command::Policy(_) | Command::Use(_) => {
-                check_mirror_level(level)
+                Feature::MIRRORS.check(level)
             }
             Command::Access(_)
             | Command::Session(_)
@@ -449,24 +444,24 @@ impl Command {
                 AccountCommand::SetRole { .. }
                 | AccountCommand::LinkIdentity { .. }
                 | AccountCommand::EndSessions { .. },
-            ) => check_access_level(level),
+            ) => Feature::ACCESS.check(level),
             Command::Account(AccountCommand::IssueToken(issue))
                 if issue.scopes.contains(&Scope::Policy) =>
             {
-                check_mirror_level(level)
+                Feature::MIRRORS.check(level)
             }
             Command::Account(AccountCommand::IssueToken(issue)) if issue.scopes.is_empty() => {
-                check_invitations_level(level)
+                Feature::INVITATIONS.check(level)
             }
             Command::Installation(
                 InstallationCommand::RemoveNode { .. } | InstallationCommand::Administer,
-            ) => check_members_level(level),
+            ) => Feature::MEMBERS.check(level),
             Command::Crate(CrateCommand::Publish(publish)) if publish.imported.is_some() => {
-                check_imports_level(level)
+                Feature::IMPORTS.check(level)
             }
-            Command::PublishAll(_) => check_joint_publishes_level(level),
+            Command::PublishAll(_) => Feature::JOINT_PUBLISHES.check(level),
             Command::Crate(CrateCommand::StoreDocs { .. } | CrateCommand::RemoveDocs { .. }) => {
-                check_docs_level(level)
+                Feature::DOCS.check(level)
             }
             Command::Crate(_) | Command::Account(_) | Command::Installation(_) => Ok(()),
         }
@@ -558,7 +553,7 @@ impl OwnershipCommand {
             }
             OwnershipCommand::AddOwners(_)
             | OwnershipCommand::RemoveOwners(_)
-            | OwnershipCommand::RequireJobs(_) => check_access_level(level),
+            | OwnershipCommand::RequireJobs(_) => Feature::ACCESS.check(level),
         }
     }
 }

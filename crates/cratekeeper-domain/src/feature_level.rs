@@ -77,196 +77,121 @@ pub const FEATURE_LEVELS: [FeatureLevel; 12] = [
     },
 ];
 
-/// Level that allows reader nodes, which never vote. An older leader would make them voters.
-pub const READERS_LEVEL: u32 = 2;
-
-/// Level that allows the event `HistoryRestored`. An older node would not know this event.
-pub const RESTORED_LEVEL: u32 = 2;
-
-/// Level that allows the events of mirrored crates and of the policy. An older node would stop at them.
-///
-/// Release 0.2.0 brings this level, and must know all its events. An event, condition or scope of a later release needs another level.
-pub const MIRROR_LEVEL: u32 = 3;
-
-/// Level that allows sign-in, teams, trusted jobs and reading limits. An older node would stop at their events, and at the name of their
-/// stream.
-pub const ACCESS_LEVEL: u32 = 4;
-
-/// Level from which on the leader decides whether an administrator may change the members, and the history records it with the author. An
-/// older node would stop at the event `NodeRemoved`, and does not send the caller to the leader.
-pub const MEMBERS_LEVEL: u32 = 5;
-
-/// Level that allows `allow` rules which override only some rules. An older node would stop at them.
-const NAMED_OVERRIDES_LEVEL: u32 = 5;
-
-/// Level from which on tokens without scopes are invitations. To an older leader, they are invalid.
-const INVITATIONS_LEVEL: u32 = 6;
-
-/// Level from which on the crates of a security fix are never too young. An older node would still hide them.
-pub const FIX_PARTS_LEVEL: u32 = 6;
-
-/// Level from which on a node forwards all commands through one stream. An older leader only knows single calls.
-pub const COMMAND_STREAMS_LEVEL: u32 = 7;
-
-/// Level from which on a tarball store has one directory for each first byte of a checksum. An older node does not find these tarballs.
-pub const FLAT_TARBALLS_LEVEL: u32 = 7;
-
-/// Level that allows events of images, and patterns such as `image:platform/*`. An older node would stop at them.
-pub const IMAGES_LEVEL: u32 = 8;
-
-/// Level that allows packages of other languages, and patterns such as `pypi:acme-*`. An older node would stop at their events.
-pub const PACKAGES_LEVEL: u32 = 9;
-
-/// Level that allows versions with the date of another registry. An older node would show the date of the import.
-pub const IMPORTS_LEVEL: u32 = 10;
-
-/// Level that allows events of documentation, and the scope `docs`. An older node would stop at them.
-pub const DOCS_LEVEL: u32 = 11;
-
-/// Level that allows one command to publish several crates. An older leader does not know it.
-pub const JOINT_PUBLISHES_LEVEL: u32 = 11;
-
-/// Level that allows claims of namespaces. An older node would stop at their events.
-pub const NAMES_LEVEL: u32 = 12;
-
-/// Level from which on a job gets its own identity token back when it exchanges one. An older node does not accept it.
-pub const EXCHANGED_TOKENS_LEVEL: u32 = 12;
-
-/// Level from which on the leader gives a time to builds of Maven snapshots that have none. An older leader would never replace their files.
-const UNNAMED_BUILDS_LEVEL: u32 = 12;
-
-/// Level from which on a removed Maven snapshot can be deployed again. An older node would then serve the removed files, too.
-pub(crate) const RESTORED_SNAPSHOTS_LEVEL: u32 = 12;
-
-/// Level that allows the scope `read-matching`. An older node would stop at it.
-const READ_MATCHING_LEVEL: u32 = 12;
-
-/// Level that allows indexes that name blobs. An older node would remove these blobs.
-const INDEX_BLOBS_LEVEL: u32 = 12;
-
-/// Level that allows indexes of which an image has only some manifests. An older node would stop at them.
-const MISSING_PLATFORMS_LEVEL: u32 = 12;
-
 /// Highest level that this release supports. A cluster founded by it starts at this level.
 pub const NEWEST_LEVEL: u32 = FEATURE_LEVELS[FEATURE_LEVELS.len() - 1].level;
 
 /// Level of nodes that do not report a release and level. Only the first release does not report them.
 pub const FIRST_LEVEL: FeatureLevel = FEATURE_LEVELS[0];
 
-/// Rejects everything about mirrors while the cluster is at a level that does not allow them yet.
-pub fn check_mirror_level(level: u32) -> Result<(), Rejection> {
-    check_level("mirrors need", MIRROR_LEVEL, level)
+/// Something that a cluster may do only from a certain level on.
+#[derive(Debug, Clone, Copy)]
+pub struct Feature {
+    /// Lowest level that allows it.
+    pub level: u32,
+    /// Beginning of the refusal, which continues with "feature level".
+    needs: &'static str,
 }
 
-/// Rejects sign-in, teams, trusted pipelines and reading limits while the cluster is at a level that does not allow them yet.
-pub fn check_access_level(level: u32) -> Result<(), Rejection> {
-    check_level("this needs", ACCESS_LEVEL, level)
-}
+/// Every feature, lowest level first.
+impl Feature {
+    /// Reader nodes, which never vote. An older leader would make them voters.
+    pub const READERS: Feature = Feature::at(2, "this needs");
 
-/// Rejects changes of members by administrators while the cluster is at a level that does not record them yet.
-pub fn check_members_level(level: u32) -> Result<(), Rejection> {
-    check_level("this needs", MEMBERS_LEVEL, level)
-}
+    /// The event `HistoryRestored`. An older node would not know this event.
+    pub const RESTORED_HISTORY: Feature = Feature::at(2, "this needs");
 
-/// Rejects images while the cluster is at a level that does not allow them yet.
-pub fn check_images_level(level: u32) -> Result<(), Rejection> {
-    check_level("container images need", IMAGES_LEVEL, level)
-}
+    /// The events of mirrored crates and of the policy. An older node would stop at them.
+    ///
+    /// Release 0.2.0 brings this level, and must know all its events. An event, condition or scope of a later release needs another level.
+    pub const MIRRORS: Feature = Feature::at(3, "mirrors need");
 
-/// Rejects packages of other languages while the cluster is at a level that does not allow them yet.
-pub(crate) fn check_packages_level(level: u32) -> Result<(), Rejection> {
-    check_level("packages of this format need", PACKAGES_LEVEL, level)
-}
+    /// Sign-in, teams, trusted jobs and reading limits. An older node would stop at their events, and at the name of their
+    /// stream.
+    pub const ACCESS: Feature = Feature::at(4, "this needs");
 
-/// Rejects versions with the date of another registry while the cluster is at a level that does not allow them yet.
-pub(crate) fn check_imports_level(level: u32) -> Result<(), Rejection> {
-    check_level("imports from another registry need", IMPORTS_LEVEL, level)
-}
+    /// The leader decides whether an administrator may change the members, and the history records it with the author. An
+    /// older node would stop at the event `NodeRemoved`, and does not send the caller to the leader.
+    pub const MEMBERS: Feature = Feature::at(5, "this needs");
 
-/// Rejects publishes of several crates while the cluster is at a level at which a leader may not know them.
-pub fn check_joint_publishes_level(level: u32) -> Result<(), Rejection> {
-    check_level(
-        "publishing several crates in one step needs",
-        JOINT_PUBLISHES_LEVEL,
-        level,
-    )
-}
+    /// `allow` rules which override only some rules. An older node would stop at them.
+    pub const NAMED_OVERRIDES: Feature = Feature::at(5, "exceptions for single rules need");
 
-/// Rejects documentation, and the scope for it, while the cluster is at a level that does not allow them yet.
-pub fn check_docs_level(level: u32) -> Result<(), Rejection> {
-    check_level("documentation needs", DOCS_LEVEL, level)
-}
+    /// Tokens without scopes are invitations. To an older leader, they are invalid.
+    pub const INVITATIONS: Feature = Feature::at(6, "invitations need");
 
-/// Rejects claims of namespaces while the cluster is at a level that does not allow them yet.
-pub fn check_names_level(level: u32) -> Result<(), Rejection> {
-    check_level("namespaces need", NAMES_LEVEL, level)
-}
+    /// The crates of a security fix are never too young. An older node would still hide them.
+    pub const FIX_PARTS: Feature = Feature::at(6, "this needs");
 
-/// Rejects npm names without a scope while the cluster is at a level at which nodes may stop at them.
-pub(crate) fn check_unscoped_level(level: u32) -> Result<(), Rejection> {
-    check_level("npm packages without a scope need", NAMES_LEVEL, level)
-}
+    /// A node forwards all commands through one stream. An older leader only knows single calls.
+    pub const COMMAND_STREAMS: Feature = Feature::at(7, "this needs");
 
-/// Rejects files of Maven snapshots without a time while the cluster is at a level at which a leader may not give them one.
-pub(crate) fn check_unnamed_builds_level(level: u32) -> Result<(), Rejection> {
-    check_level(
-        "snapshots without a time in their names need",
-        UNNAMED_BUILDS_LEVEL,
-        level,
-    )
-}
+    /// A tarball store has one directory for each first byte of a checksum. An older node does not find these tarballs.
+    pub const FLAT_TARBALLS: Feature = Feature::at(7, "this needs");
 
-/// Rejects credentials that can read only some packages while the cluster is at a level that does not allow them yet.
-pub(crate) fn check_read_matching_level(level: u32) -> Result<(), Rejection> {
-    check_level(
-        "tokens that can read only some packages need",
-        READ_MATCHING_LEVEL,
-        level,
-    )
-}
+    /// Events of images, and patterns such as `image:platform/*`. An older node would stop at them.
+    pub const IMAGES: Feature = Feature::at(8, "container images need");
 
-/// Rejects indexes that name blobs while the cluster is at a level that does not allow them yet.
-pub(crate) fn check_index_blobs_level(level: u32) -> Result<(), Rejection> {
-    check_level(
+    /// File packages, and patterns such as `pypi:acme-*`. An older node would stop at their events.
+    pub const FILE_PACKAGES: Feature = Feature::at(9, "packages of this format need");
+
+    /// Versions with the date of another registry. An older node would show the date of the import.
+    pub const IMPORTS: Feature = Feature::at(10, "imports from another registry need");
+
+    /// Events of documentation, and the scope `docs`. An older node would stop at them.
+    pub const DOCS: Feature = Feature::at(11, "documentation needs");
+
+    /// One command that publishes several crates. An older leader does not know it.
+    pub const JOINT_PUBLISHES: Feature =
+        Feature::at(11, "publishing several crates in one step needs");
+
+    /// Claims of namespaces. An older node would stop at their events.
+    pub const NAMESPACES: Feature = Feature::at(12, "namespaces need");
+
+    /// npm packages without a scope. An older node would stop at their names.
+    pub const UNSCOPED_NPM: Feature = Feature::at(12, "npm packages without a scope need");
+
+    /// A job gets its own identity token back when it exchanges one. An older node does not accept it.
+    pub const EXCHANGED_TOKENS: Feature = Feature::at(12, "this needs");
+
+    /// The leader gives a time to builds of Maven snapshots that have none. An older leader would never replace their files.
+    pub const UNNAMED_BUILDS: Feature =
+        Feature::at(12, "snapshots without a time in their names need");
+
+    /// A removed Maven snapshot can be deployed again. An older node would then serve the removed files, too.
+    pub const RESTORED_SNAPSHOTS: Feature = Feature::at(12, "this needs");
+
+    /// The scope `read-matching`. An older node would stop at it.
+    pub const READ_MATCHING: Feature =
+        Feature::at(12, "tokens that can read only some packages need");
+
+    /// Indexes that name blobs. An older node would remove these blobs.
+    pub const INDEX_BLOBS: Feature = Feature::at(
+        12,
         "indexes that name layers, such as old caches of BuildKit, need",
-        INDEX_BLOBS_LEVEL,
-        level,
-    )
+    );
+
+    /// Indexes of which an image has only some manifests. An older node would stop at them.
+    pub const MISSING_PLATFORMS: Feature = Feature::at(12, "images with missing platforms need");
 }
 
-/// Rejects indexes with missing manifests while the cluster is at a level that does not allow them yet.
-pub(crate) fn check_missing_platforms_level(level: u32) -> Result<(), Rejection> {
-    check_level(
-        "images with missing platforms need",
-        MISSING_PLATFORMS_LEVEL,
-        level,
-    )
-}
-
-/// Rejects invitations while the cluster is at a level at which a leader may not know them.
-pub(crate) fn check_invitations_level(level: u32) -> Result<(), Rejection> {
-    check_level("invitations need", INVITATIONS_LEVEL, level)
-}
-
-/// Rejects exceptions that name a rule while the cluster is at a level that does not allow them yet.
-pub(crate) fn check_named_overrides_level(level: u32) -> Result<(), Rejection> {
-    check_level(
-        "exceptions for single rules need",
-        NAMED_OVERRIDES_LEVEL,
-        level,
-    )
-}
-
-fn check_level(what: &str, needed: u32, level: u32) -> Result<(), Rejection> {
-    if needed <= level {
-        return Ok(());
+impl Feature {
+    const fn at(level: u32, needs: &'static str) -> Feature {
+        Feature { level, needs }
     }
-    Err(Rejection::new(
-        RejectionKind::NotYet,
-        format!(
-            "{what} feature level {needed}, and the cluster is at level {level}; upgrade all nodes, and remove `cluster.feature_level_max`"
-        ),
-    ))
+
+    /// Rejects the feature while the cluster is at a level that does not allow it yet.
+    pub fn check(self, level: u32) -> Result<(), Rejection> {
+        if self.level <= level {
+            return Ok(());
+        }
+        Err(Rejection::new(
+            RejectionKind::NotYet,
+            format!(
+                "{} feature level {}, and the cluster is at level {level}; upgrade all nodes, and remove `cluster.feature_level_max`",
+                self.needs, self.level,
+            ),
+        ))
+    }
 }
 
 #[cfg(test)]

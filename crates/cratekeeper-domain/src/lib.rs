@@ -71,13 +71,7 @@ pub use event::{
     InstallationEvent, OwnershipEvent, PackageEvent, PolicyEvent, Recorded, RequestId,
     SessionEvent, Upload, UpstreamEvent, UseEvent,
 };
-pub use feature_level::{
-    ACCESS_LEVEL, COMMAND_STREAMS_LEVEL, DOCS_LEVEL, EXCHANGED_TOKENS_LEVEL, FEATURE_LEVELS,
-    FIRST_LEVEL, FIX_PARTS_LEVEL, FLAT_TARBALLS_LEVEL, FeatureLevel, IMAGES_LEVEL, IMPORTS_LEVEL,
-    JOINT_PUBLISHES_LEVEL, MEMBERS_LEVEL, MIRROR_LEVEL, NAMES_LEVEL, NEWEST_LEVEL, PACKAGES_LEVEL,
-    READERS_LEVEL, RESTORED_LEVEL, check_access_level, check_docs_level, check_images_level,
-    check_joint_publishes_level, check_members_level, check_mirror_level, check_names_level,
-};
+pub use feature_level::{FEATURE_LEVELS, FIRST_LEVEL, Feature, FeatureLevel, NEWEST_LEVEL};
 pub use image::{
     ArtifactKind, CONTAINER_TYPES, ContentDigest, ImageManifest, ImageName, ImageNeeds, ImageView,
     ManifestType, ObjectId, StoredBlob, StoredManifest, StoredTag, Tag,

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 
-use crate::feature_level::{check_images_level, check_packages_level, check_unscoped_level};
+use crate::Feature;
 use crate::name::canonicalize;
 use crate::package_name;
 use crate::rejection::{invalid, shown};
@@ -110,9 +110,9 @@ impl Format {
     pub fn check_level(self, level: u32) -> Result<(), Rejection> {
         match self {
             Format::Crate => Ok(()),
-            Format::Image => check_images_level(level),
+            Format::Image => Feature::IMAGES.check(level),
             Format::Npm | Format::Pypi | Format::Maven | Format::Go | Format::Gem => {
-                check_packages_level(level)
+                Feature::FILE_PACKAGES.check(level)
             }
         }
     }
@@ -242,7 +242,7 @@ impl PackageId {
 /// Checks the level for a name or pattern of a format.
 pub(crate) fn check_name_level(format: Format, name: &str, level: u32) -> Result<(), Rejection> {
     if format == Format::Npm && !name.starts_with(['@', '*']) {
-        return check_unscoped_level(level);
+        return Feature::UNSCOPED_NPM.check(level);
     }
     format.check_level(level)
 }

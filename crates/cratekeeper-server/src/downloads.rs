@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{IMAGES_LEVEL, Login, PackageId};
+use cratekeeper_domain::{Feature, Login, PackageId};
 use cratekeeper_tarballs::{Shelf, ShelfError, Stamp};
 use futures::future::try_join_all;
 use parking_lot::Mutex;
@@ -348,7 +348,7 @@ fn leader_time(cluster: &Cluster) -> Option<OffsetDateTime> {
 fn all_nodes_count(cluster: &Cluster) -> bool {
     cluster
         .feature_level()
-        .is_ok_and(|level| level >= IMAGES_LEVEL)
+        .is_ok_and(|level| level >= Feature::IMAGES.level)
 }
 
 impl Own {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use cratekeeper_domain::IMAGES_LEVEL;
+use cratekeeper_domain::Feature;
 use cratekeeper_tests::{promtool, workspace};
 
 use crate::images::serving_images;
@@ -16,7 +16,10 @@ const STEP_MINUTES: u64 = 5;
 /// Its only voter never needs an answer from others. Images are configured, but the cluster does not have the level for them yet.
 #[tokio::test(flavor = "multi_thread")]
 async fn no_alert_fires_for_an_idle_node() {
-    let setup = serving_images(1).set("cluster.feature_level_max", i64::from(IMAGES_LEVEL) - 1);
+    let setup = serving_images(1).set(
+        "cluster.feature_level_max",
+        i64::from(Feature::IMAGES.level) - 1,
+    );
     let cluster = setup.start("idle_node").await;
     let node = &cluster.nodes[0];
     let (before, now) = (

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    ACCESS_LEVEL, Actor, CanonicalName, Command, CrateName, Credential, Event, ImageCommand,
-    ImageView, InstallationCommand, MIRROR_LEVEL, NeighborSearch, Rejection, StreamId, View,
-    Visibility, decide,
+    Actor, CanonicalName, Command, CrateName, Credential, Event, Feature, ImageCommand, ImageView,
+    InstallationCommand, NeighborSearch, Rejection, StreamId, View, Visibility, decide,
 };
 
 use crate::api::{ExecuteError, Request};
@@ -63,10 +62,10 @@ impl Node {
             _ => seen.feature_level,
         };
         // They are empty until then, and older nodes stop at their names.
-        if level < ACCESS_LEVEL {
+        if level < Feature::ACCESS.level {
             reads.retain(|stream| *stream != StreamId::Access);
         }
-        if level < MIRROR_LEVEL {
+        if level < Feature::MIRRORS.level {
             reads.retain(|stream| *stream != StreamId::Policy);
         }
         for stream in reads {

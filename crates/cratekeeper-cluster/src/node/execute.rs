@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{COMMAND_STREAMS_LEVEL, Event, Rejection, StreamId};
+use cratekeeper_domain::{Event, Feature, Rejection, StreamId};
 use cratekeeper_faults::point;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::Instrument;
@@ -121,7 +121,7 @@ impl Node {
                 let network = &member.network;
                 let level = self.feature_level().unwrap_or_default();
                 let asked = async {
-                    if level >= COMMAND_STREAMS_LEVEL {
+                    if level >= Feature::COMMAND_STREAMS.level {
                         network.execute(leader, &at, request, since, deadline).await
                     } else {
                         network

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Actor, InstallationCommand, MEMBERS_LEVEL};
+use cratekeeper_domain::{Actor, Feature, InstallationCommand};
 use cratekeeper_wire::pb::peer as pb;
 use tokio::time::{Instant, sleep_until};
 
@@ -81,7 +81,7 @@ impl Node {
         let level = self
             .feature_level()
             .map_err(|error| MembershipError::Refused(error.to_string()))?;
-        if level < MEMBERS_LEVEL {
+        if level < Feature::MEMBERS.level {
             return Ok(());
         }
         let hello = pb::HelloRequest {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_domain::{
-    Actor, FIRST_LEVEL, Found, InstallationCommand, Login, NEWEST_LEVEL, READERS_LEVEL, StreamId,
+    Actor, FIRST_LEVEL, Feature, Found, InstallationCommand, Login, NEWEST_LEVEL, StreamId,
     StreamState, TokenHash, TokenId,
 };
 use cratekeeper_faults::point;
@@ -160,7 +160,7 @@ impl Node {
             return Ok(Asking::Later("it knows no leader yet".to_owned()));
         }
         let reader = self.options.role == NodeRole::Reader;
-        if reader && there.feature_level_max.unwrap_or(FIRST_LEVEL.level) < READERS_LEVEL {
+        if reader && there.feature_level_max.unwrap_or(FIRST_LEVEL.level) < Feature::READERS.level {
             let release = there.release;
             return Ok(Asking::Later(format!(
                 "it runs release {release}, which would add a reader as a voter; upgrade it first"

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Actor, InstallationCommand, MEMBERS_LEVEL};
+use cratekeeper_domain::{Actor, Feature, InstallationCommand};
 use cratekeeper_faults::point;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
@@ -167,7 +167,7 @@ impl Node {
     async fn record_replaced(self: &Arc<Node>, node: u64) {
         if self
             .feature_level()
-            .is_ok_and(|level| level < MEMBERS_LEVEL)
+            .is_ok_and(|level| level < Feature::MEMBERS.level)
         {
             return;
         }

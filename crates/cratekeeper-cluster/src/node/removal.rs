@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Actor, InstallationCommand, MEMBERS_LEVEL};
+use cratekeeper_domain::{Actor, Feature, InstallationCommand};
 use openraft::ChangeMembers;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -50,7 +50,7 @@ impl Node {
         let level = self
             .feature_level()
             .map_err(|error| MembershipError::Refused(error.to_string()))?;
-        Ok(level >= MEMBERS_LEVEL)
+        Ok(level >= Feature::MEMBERS.level)
     }
 
     /// Called on the leader. Refuses the removal if the remaining voters could not reach a majority.

@@ -7,8 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
-    CanonicalName, FIX_PARTS_LEVEL, FixParts, Policy, StreamId, StreamState, UpstreamCrate,
-    UpstreamCrateId,
+    CanonicalName, Feature, FixParts, Policy, StreamId, StreamState, UpstreamCrate, UpstreamCrateId,
 };
 use parking_lot::Mutex;
 
@@ -132,7 +131,7 @@ impl Known {
     ) -> Result<Known, StorageError> {
         let complete = CompletePolicy::without_parts(folded);
         let reported = complete.policy.fixed_packages();
-        let needs_parts = feature_level >= FIX_PARTS_LEVEL
+        let needs_parts = feature_level >= Feature::FIX_PARTS.level
             && complete.policy.age_ms_max().is_some()
             && !reported.is_empty();
         if !needs_parts {

@@ -1,6 +1,6 @@
 //! Commands about a package that is neither a crate nor an image.
 
-use crate::feature_level::check_unnamed_builds_level;
+use crate::Feature;
 use crate::{Mark, PackageId, Rejection, UNNAMED_BUILD, Upload};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl PackageCommand {
     pub(super) fn check_level(&self, level: u32) -> Result<(), Rejection> {
         match &self.change {
             PackageChange::Publish { upload, .. } if upload.build == UNNAMED_BUILD => {
-                check_unnamed_builds_level(level)
+                Feature::UNNAMED_BUILDS.check(level)
             }
             _ => self.package.check_level(level),
         }

@@ -12,7 +12,8 @@ use crate::{
 
 impl Command {
     /// Returns every stream that the decision about this command for `actor` reads, sorted and without duplicates. Their positions
-    /// become the read set of the append. Below [`ACCESS_LEVEL`](crate::ACCESS_LEVEL), leave out [`StreamId::Access`], which is empty then.
+    /// become the read set of the append. Below the level of [`Feature::ACCESS`](crate::Feature::ACCESS), leave out
+    /// [`StreamId::Access`], which is empty then.
     pub fn reads(&self, actor: &Actor) -> Vec<StreamId> {
         let mut streams = BTreeSet::new();
         streams.extend(actor.login.clone().map(StreamId::Account));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::new_names::{create, must_be_ours};
 use super::ownership::existing;
 use super::{Caller, Decision, View, conflict, forbidden, missing};
-use crate::feature_level::check_missing_platforms_level;
+use crate::Feature;
 use crate::limits::{TAGS_PER_REMOVAL_MAX, TAGS_PER_REQUEST_MAX, UPLOAD_LASTS_MS};
 use crate::rejection::invalid;
 use crate::{
@@ -227,7 +227,7 @@ fn must_have_parts(
         return missing(lacking("manifest", part));
     }
     if caller.settings.missing_platforms {
-        return check_missing_platforms_level(view.feature_level);
+        return Feature::MISSING_PLATFORMS.check(view.feature_level);
     }
     missing(format!(
         "{}. To copy only some platforms, ask an administrator to set `images.missing_platforms`",

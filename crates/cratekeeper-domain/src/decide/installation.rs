@@ -4,9 +4,9 @@ use super::{Caller, Decision, Settings, View, conflict, forbidden, missing};
 use crate::limits::INCARNATION_CHARS_MAX;
 use crate::rejection::invalid;
 use crate::{
-    AccessEvent, Account, AccountEvent, Actor, Event, Found, Installation, InstallationCommand,
-    InstallationEvent, Login, NAMES_LEVEL, NEWEST_LEVEL, RESTORED_LEVEL, Rejection, Role, Scope,
-    StreamId, TokenHash, TokenId,
+    AccessEvent, Account, AccountEvent, Actor, Event, Feature, Found, Installation,
+    InstallationCommand, InstallationEvent, Login, NEWEST_LEVEL, Rejection, Role, Scope, StreamId,
+    TokenHash, TokenId,
 };
 
 pub(super) fn decide(
@@ -92,7 +92,7 @@ fn first_events(found: &Found) -> Vec<(StreamId, Event)> {
         issued.in_stream(&found.admin),
     ];
     // Registries of older releases begin without, so that no publish fails after an upgrade.
-    if NAMES_LEVEL <= found.feature_level {
+    if Feature::NAMESPACES.level <= found.feature_level {
         events.push(AccessEvent::NamespacesRequired.in_stream());
     }
     events
@@ -127,9 +127,9 @@ pub fn continue_restored_history(
     incarnation: &str,
 ) -> (u64, Vec<(StreamId, Event)>) {
     let mut facts = Vec::new();
-    if installation.feature_level < RESTORED_LEVEL {
+    if installation.feature_level < Feature::RESTORED_HISTORY.level {
         facts.push(InstallationEvent::FeatureLevelRaised {
-            level: RESTORED_LEVEL,
+            level: Feature::RESTORED_HISTORY.level,
         });
     }
     facts.push(restored);

@@ -5,7 +5,7 @@ use time::OffsetDateTime;
 use time::macros::format_description;
 
 use super::{Caller, View};
-use crate::feature_level::RESTORED_SNAPSHOTS_LEVEL;
+use crate::Feature;
 use crate::{Mark, PackageEvent, PackageFile, PackageId, PackageVersion, UNNAMED_BUILD, Upload};
 
 /// After this pause, a file belongs to another deployment.
@@ -22,7 +22,8 @@ pub(super) fn restored(
     view: &View,
 ) -> Option<PackageEvent> {
     let is_removed = known.is_some_and(|known| known.mark == Mark::Removed);
-    let can_return = id.is_snapshot(version) && RESTORED_SNAPSHOTS_LEVEL <= view.feature_level;
+    let can_return =
+        id.is_snapshot(version) && Feature::RESTORED_SNAPSHOTS.level <= view.feature_level;
     (is_removed && can_return).then(|| PackageEvent::VersionMarked {
         version: version.to_owned(),
         mark: Mark::Usable,
@@ -188,13 +189,13 @@ mod tests {
         }];
         registry.ask("root", PackageChange::Mark { marks, seen: None }.of(id()));
         // An older node would serve the removed file again.
-        registry.view.feature_level = RESTORED_SNAPSHOTS_LEVEL - 1;
+        registry.view.feature_level = Feature::RESTORED_SNAPSHOTS.level - 1;
         let refused = registry.ask_with("alice", "alice's all", publish(".jar", "clean"));
         assert!(
             refused.contains("was removed by an administrator"),
             "{refused}"
         );
-        registry.view.feature_level = RESTORED_SNAPSHOTS_LEVEL;
+        registry.view.feature_level = Feature::RESTORED_SNAPSHOTS.level;
         assert_eq!(send(&mut registry, "alice", ".jar", "clean"), "2.jar");
         let known = registry.view.package(&id()).unwrap();
         let known = known.available("1.0-SNAPSHOT").unwrap();

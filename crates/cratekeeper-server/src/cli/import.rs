@@ -18,7 +18,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use cratekeeper_api::{ClusterStatus, IndexConfig};
-use cratekeeper_domain::{IMPORTS_LEVEL, is_crates_io};
+use cratekeeper_domain::{Feature, is_crates_io};
 use cratekeeper_upstream::{Fault, Postponed};
 use tokio::time::sleep;
 use url::Url;
@@ -142,9 +142,10 @@ pub(super) async fn run(arguments: ImportArguments, global: &Global) -> anyhow::
 /// Nodes of an older release would ignore the dates and owners.
 async fn must_support_imports(api: &Api) -> anyhow::Result<()> {
     let status: ClusterStatus = parse(&api.get(&["cluster"]).await?)?;
-    if status.feature_level < IMPORTS_LEVEL {
+    if status.feature_level < Feature::IMPORTS.level {
         bail!(
-            "imports need feature level {IMPORTS_LEVEL}, and the cluster is at level {}; upgrade all nodes, and remove `cluster.feature_level_max`",
+            "imports need feature level {}, and the cluster is at level {}; upgrade all nodes, and remove `cluster.feature_level_max`",
+            Feature::IMPORTS.level,
             status.feature_level
         );
     }

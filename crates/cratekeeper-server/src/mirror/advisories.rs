@@ -7,9 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::ADVISORIES_PER_EVENT_MAX;
-use cratekeeper_domain::{
-    Actor, Advisory, AdvisoryKind, AdvisoryList, MIRROR_LEVEL, PolicyCommand,
-};
+use cratekeeper_domain::{Actor, Advisory, AdvisoryKind, AdvisoryList, Feature, PolicyCommand};
 use cratekeeper_upstream::AdvisorySource;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
@@ -111,7 +109,7 @@ impl AdvisoryReader {
     /// The leader may not have a source yet, while the nodes are restarted with one. So every node can record the first advisories.
     fn may_record(&self) -> bool {
         let level = self.cluster.feature_level();
-        level.is_ok_and(|level| MIRROR_LEVEL <= level)
+        level.is_ok_and(|level| Feature::MIRRORS.level <= level)
             && (self.cluster.is_leader() || !self.has_recorded())
     }
 

@@ -7,7 +7,7 @@ mod sweep;
 use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::IMAGES_LEVEL;
+use cratekeeper_domain::Feature;
 use cratekeeper_tarballs::Tarballs;
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -42,7 +42,7 @@ pub(super) async fn free_space(cluster: Cluster, tarballs: Tarballs, restorable:
     // With a lower level, there are no images, and an alert would complain that nothing is swept.
     while !cluster
         .feature_level()
-        .is_ok_and(|level| level >= IMAGES_LEVEL)
+        .is_ok_and(|level| level >= Feature::IMAGES.level)
     {
         ticks.tick().await;
     }
@@ -78,7 +78,7 @@ pub(super) async fn free_space(cluster: Cluster, tarballs: Tarballs, restorable:
 fn leader_time_ms(cluster: &Cluster) -> Option<u64> {
     let level = cluster.feature_level().ok()?;
     let now_ms = cluster.deletion_time_ms()?;
-    (level >= IMAGES_LEVEL && !cluster.is_draining()).then_some(now_ms)
+    (level >= Feature::IMAGES.level && !cluster.is_draining()).then_some(now_ms)
 }
 
 #[cfg(test)]

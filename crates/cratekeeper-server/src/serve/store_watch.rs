@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_cluster::{Cluster, HistoryHead};
-use cratekeeper_domain::FLAT_TARBALLS_LEVEL;
+use cratekeeper_domain::Feature;
 use cratekeeper_tarballs::{Tarballs, Trouble};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
@@ -78,7 +78,7 @@ async fn watch_claim(cluster: &Cluster, tarballs: &Tarballs) {
 async fn watch_writes(cluster: &Cluster, tarballs: &Tarballs) {
     loop {
         let level = cluster.feature_level();
-        if level.is_ok_and(|level| level >= FLAT_TARBALLS_LEVEL) {
+        if level.is_ok_and(|level| level >= Feature::FLAT_TARBALLS.level) {
             tarballs.store_flat();
         }
         sleep(WRITE_INTERVAL).await;

@@ -8,9 +8,7 @@ use axum::body::Body;
 use axum::extract::{FromRequestParts, Request, State};
 use axum::response::Response;
 use cratekeeper_api::{ExchangedToken, IdentityToken};
-use cratekeeper_domain::{
-    Credential, EXCHANGED_TOKENS_LEVEL, SessionCommand, SessionId, TokenText,
-};
+use cratekeeper_domain::{Credential, Feature, SessionCommand, SessionId, TokenText};
 use cratekeeper_identity::{VerifiedToken, exchanged};
 use http::HeaderMap;
 
@@ -54,7 +52,7 @@ pub(crate) async fn exchange(
     let level = app.cluster.feature_level()?;
     let (token, expires_at_ms) = match job.expires_after_exchange_s {
         // Most jobs only read, so nodes store nothing about this token.
-        Some(expires_at_s) if level >= EXCHANGED_TOKENS_LEVEL => {
+        Some(expires_at_s) if level >= Feature::EXCHANGED_TOKENS.level => {
             pin_ids(&app, &job).await?;
             (exchanged(&sent.jwt), expires_at_s * 1000)
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use cratekeeper_domain::{
-    ContentDigest, ImageChange, ImageCommand, ImageName, Scope, Visibility, check_images_level,
+    ContentDigest, Feature, ImageChange, ImageCommand, ImageName, Scope, Visibility,
 };
 use cratekeeper_tarballs::new_object_id;
 use http::request::Parts;
@@ -68,7 +68,7 @@ pub(crate) async fn may_push(
     caller: &Caller,
     image: &ImageName,
 ) -> Result<(), ApiError> {
-    check_images_level(app.cluster.feature_level()?)?;
+    Feature::IMAGES.check(app.cluster.feature_level()?)?;
     let any_blob = ImageChange::AddBlob {
         digest: ContentDigest::Sha256([0; 32]),
         bytes: 0,

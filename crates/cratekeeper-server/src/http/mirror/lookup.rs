@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cratekeeper_cluster::UpstreamFile;
-use cratekeeper_domain::{UpstreamCrateId, Verdict, Version, check_mirror_level};
+use cratekeeper_domain::{Feature, UpstreamCrateId, Verdict, Version};
 
 use crate::app::App;
 use crate::http::error::ApiError;
@@ -56,7 +56,7 @@ fn check_level(app: &App) -> Result<(), ApiError> {
     let level = app.cluster.feature_level()?;
     // The level is 0 until this node knows its cluster.
     if level > 0 {
-        let allowed = check_mirror_level(level);
+        let allowed = Feature::MIRRORS.check(level);
         allowed.map_err(|rejection| ApiError::unavailable(rejection.sentence))?;
         app.mirrors.are_supported.store(true, Ordering::Relaxed);
     }

@@ -5,8 +5,8 @@ use std::sync::{Arc, LazyLock};
 
 use cratekeeper_cluster::{Presented, ReadError};
 use cratekeeper_domain::{
-    Access, Account, CanonicalName, Credential, EXCHANGED_TOKENS_LEVEL, Grant, Rejection, Scope,
-    TokenHash, TokenText, Visibility,
+    Access, Account, CanonicalName, Credential, Feature, Grant, Rejection, Scope, TokenHash,
+    TokenText, Visibility,
 };
 use cratekeeper_identity::{Fingerprint, VerifiedToken, is_identity_token};
 use http::header::AUTHORIZATION;
@@ -226,7 +226,7 @@ pub(crate) async fn find_job(
 /// Returns the account as which a job may act.
 fn trusted(app: &App, job: &VerifiedToken) -> Result<Presented, ApiError> {
     // Older nodes would refuse it, so only some requests of the job would succeed.
-    if job.is_exchanged && app.cluster.feature_level()? < EXCHANGED_TOKENS_LEVEL {
+    if job.is_exchanged && app.cluster.feature_level()? < Feature::EXCHANGED_TOKENS.level {
         let sentence = "this registry does not accept this form of an identity token yet; exchange the identity token again";
         return Err(unauthenticated(sentence).into());
     }

@@ -6,8 +6,8 @@ use axum::Json;
 use axum::extract::{Extension, FromRequestParts, Request, State};
 use cratekeeper_api::{PackedVersion, Published};
 use cratekeeper_domain::{
-    Command, Publish, PublishFrame, Rejection, RejectionKind, ValidatedUpload,
-    check_joint_publishes_level, reject_versions, shown, validate_packed,
+    Command, Feature, Publish, PublishFrame, Rejection, RejectionKind, ValidatedUpload,
+    reject_versions, shown, validate_packed,
 };
 use cratekeeper_faults::point;
 use cratekeeper_wire::encode_command;
@@ -87,7 +87,7 @@ async fn publish_together(
     let incoming = Incoming::new(&parts.headers, body, app.settings.body_idle_timeout);
     let caller = Caller::from_request_parts(&mut parts, &app).await?;
     may_publish_something(&caller)?;
-    check_joint_publishes_level(app.cluster.feature_level()?)?;
+    Feature::JOINT_PUBLISHES.check(app.cluster.feature_level()?)?;
     // Held until everything is stored, also if the client disconnects.
     let slot = Arc::new(uploads.slot(JOINT_PUBLISH_TIME_MAX).await?);
     let received = receive(&app, incoming).await?;
