@@ -2,8 +2,7 @@
 
 use sha2::{Digest, Sha256};
 
-use crate::Rejection;
-use crate::rejection::{invalid, shown};
+use crate::rejection::{Rejection, invalid, shown};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Checksum(pub [u8; 32]);

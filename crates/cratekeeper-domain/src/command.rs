@@ -1,21 +1,26 @@
 //! Commands: what a client or the cluster requests. `decide` turns a command into events or a rejection.
 
 mod image;
+mod neighbor_search;
 mod package;
 mod reads;
 
 use std::collections::BTreeSet;
 
-use crate::Feature;
-use crate::package_id::Format;
-use crate::{
-    Advisory, Checksum, Claims, CrateName, Event, IdentityHash, Login, NameOwner, Owner, PackageId,
-    PackedLines, Pattern, PolicyEvent, Rejection, Role, Rule, Scope, SessionId, StoredDocs,
-    StreamId, TeamName, TokenHash, TokenId, TrustId, TrustedPipeline, UpstreamCrateId,
-    UpstreamEvent, UsedVersion, Version, VersionFacts,
+use crate::access::{Claims, NameOwner, Role, Scope, TokenHash, TrustedPipeline};
+use crate::checksum::Checksum;
+use crate::event::{Event, PolicyEvent, UpstreamEvent};
+use crate::feature_level::Feature;
+use crate::krate::{ImportedVersion, StoredDocs, Version, VersionFacts};
+use crate::mirror::{Advisory, PackedLines, Rule, UsedVersion};
+use crate::name::{
+    CrateName, Format, IdentityHash, Login, Owner, PackageId, Pattern, SessionId, StreamId,
+    TeamName, TokenId, TrustId, UpstreamCrateId,
 };
+use crate::rejection::Rejection;
 
 pub use image::{ImageChange, ImageCommand};
+pub use neighbor_search::NeighborSearch;
 pub use package::{PackageChange, PackageCommand, VersionMark};
 
 /// A version to publish: its validated facts, and the checksum of its tarball, which is already stored.
@@ -26,15 +31,6 @@ pub struct Publish {
     pub tarball_bytes: u64,
     /// Set if the version comes from another registry. Only administrators may publish it.
     pub imported: Option<ImportedVersion>,
-}
-
-/// What the tarball of an imported version does not contain.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ImportedVersion {
-    /// When the other registry has published it.
-    pub published_at_ms: u64,
-    /// Owners of the crate if it is new. Empty means the caller.
-    pub owners: Vec<Owner>,
 }
 
 /// A command, grouped by the kind of stream that it changes. Its decision may also read other streams.
@@ -53,7 +49,7 @@ pub enum Command {
     /// Changes who owns and publishes a package.
     Ownership(PackageId, OwnershipCommand),
     Image(ImageCommand),
-    /// Changes a package that is neither a crate nor an image.
+    /// Changes a file package.
     Package(PackageCommand),
 }
 

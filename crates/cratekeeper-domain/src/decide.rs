@@ -23,14 +23,15 @@ mod uses;
 mod versions;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use crate::{
-    Access, AccessCommand, Account, AccountCommand, Actor, CanonicalName, Command, CrateCommand,
-    CrateName, Event, IdentityHash, ImageChange, ImageView, Installation, Krate, Login, Neighbors,
-    Package, PackageId, Policy, PolicyEvent, Rejection, Session, SessionCommand, SessionId,
-    StreamId, StreamState, UpstreamCrate, UpstreamCrateId, UsedVersions,
+use crate::access::SignInRules;
+use crate::command::{
+    AccessCommand, AccountCommand, Command, CrateCommand, ImageChange, SessionCommand,
 };
+use crate::event::{Actor, Event, PolicyEvent};
+use crate::name::{PackageId, StreamId};
+use crate::rejection::{Rejection, RejectionKind};
+use crate::state::View;
 use caller::Caller;
 
 pub use installation::{continue_restored_history, issue_after_restore};
@@ -51,104 +52,6 @@ pub struct Settings {
     pub fixed_image_versions: bool,
     /// An index is accepted if the image has only some of its manifests.
     pub missing_platforms: bool,
-}
-
-#[derive(Debug, Clone, Default)]
-pub struct SignInRules {
-    /// People have accounts at a provider. The first sign-in creates theirs here.
-    pub has_provider: bool,
-    /// Tokens of a person work for this long after the last sign-in. `None` means forever.
-    pub confirm_ms: Option<u64>,
-    /// Address of the registry, for error messages.
-    pub public_url: String,
-}
-
-/// Everything a decision may read: the folded streams named by [`Command::reads`], the crates named by [`Command::dependency_names`], and the
-/// parts of an image named by [`ImageCommand::needs`](crate::ImageCommand::needs).
-#[derive(Debug, Clone, Default)]
-pub struct View {
-    pub streams: BTreeMap<StreamId, Arc<StreamState>>,
-    /// Canonical name → published spelling, for the dependencies that exist.
-    pub known_crates: BTreeMap<CanonicalName, CrateName>,
-    pub image: ImageView,
-    /// Found by [`NeighborSearch`](crate::NeighborSearch).
-    pub neighbors: Neighbors,
-    /// Level of the cluster, for decisions whose events mean more than in earlier releases.
-    pub feature_level: u32,
-}
-
-impl View {
-    pub fn krate(&self, name: &CanonicalName) -> Option<&Krate> {
-        match self.streams.get(&StreamId::Crate(name.clone()))?.as_ref() {
-            StreamState::Crate(krate) => krate.as_ref(),
-            _ => None,
-        }
-    }
-    pub fn package(&self, id: &PackageId) -> Option<&Package> {
-        match self.streams.get(&id.stream())?.as_ref() {
-            StreamState::Package(package) => package.as_deref(),
-            _ => None,
-        }
-    }
-    pub fn account(&self, login: &Login) -> Option<&Account> {
-        match self
-            .streams
-            .get(&StreamId::Account(login.clone()))?
-            .as_ref()
-        {
-            StreamState::Account(account) => account.as_deref(),
-            _ => None,
-        }
-    }
-    pub fn installation(&self) -> Option<&Installation> {
-        match self.streams.get(&StreamId::Installation)?.as_ref() {
-            StreamState::Installation(installation) => installation.as_ref(),
-            _ => None,
-        }
-    }
-    pub fn upstream(&self, krate: &UpstreamCrateId) -> Option<&UpstreamCrate> {
-        match self
-            .streams
-            .get(&StreamId::Upstream(krate.clone()))?
-            .as_ref()
-        {
-            StreamState::Upstream(krate) => krate.as_ref(),
-            _ => None,
-        }
-    }
-    pub fn policy(&self) -> Option<&Policy> {
-        match self.streams.get(&StreamId::Policy)?.as_ref() {
-            StreamState::Policy(policy) => Some(policy.as_ref()),
-            _ => None,
-        }
-    }
-    pub fn access(&self) -> &Access {
-        match self.streams.get(&StreamId::Access).map(|state| &**state) {
-            Some(StreamState::Access(access)) => access,
-            _ => Access::initial(),
-        }
-    }
-    /// Returns the account to which an identity was linked last.
-    pub fn identity(&self, identity: &IdentityHash) -> Option<&Login> {
-        match self.streams.get(&StreamId::Identity(*identity))?.as_ref() {
-            StreamState::Identity(login) => login.as_ref(),
-            _ => None,
-        }
-    }
-    pub fn session(&self, login: &Login, session: &SessionId) -> Option<&Session> {
-        let stream = StreamId::Session(login.clone(), session.clone());
-        match self.streams.get(&stream)?.as_ref() {
-            StreamState::Session(session) => session.as_deref(),
-            _ => None,
-        }
-    }
-    pub fn uses(&self, krate: &UpstreamCrateId, login: Option<&Login>) -> Option<&UsedVersions> {
-        let stream = StreamId::Use(krate.clone(), login.cloned());
-        match self.streams.get(&stream)?.as_ref() {
-            StreamState::Use(used) => Some(used),
-            _ => None,
-        }
-    }
 }
 
 /// Events in order, or none if the requested state already exists.
@@ -321,13 +224,13 @@ fn decide_account(
 }
 
 fn missing<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(crate::RejectionKind::Missing, sentence))
+    Err(Rejection::new(RejectionKind::Missing, sentence))
 }
 
 fn conflict<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(crate::RejectionKind::Conflict, sentence))
+    Err(Rejection::new(RejectionKind::Conflict, sentence))
 }
 
 fn forbidden<T>(sentence: impl Into<String>) -> Result<T, Rejection> {
-    Err(Rejection::new(crate::RejectionKind::Forbidden, sentence))
+    Err(Rejection::new(RejectionKind::Forbidden, sentence))
 }

@@ -1,11 +1,19 @@
 //! Events: facts about what happened, and the envelope that each has in the history.
 
-use crate::{
-    Advisory, Checksum, Claims, ContentDigest, CrateName, FirstSeen, IdentityHash, ImageManifest,
-    ImageName, Job, Login, Mark, NameOwner, ObjectId, Owner, PackageFile, PackageId, PackedLines,
-    Pattern, Role, Rule, Scope, SessionId, StoredDocs, StreamId, Tag, TeamName, TokenHash, TokenId,
-    TrustId, TrustedPipeline, UpstreamCrateId, Version, VersionFacts,
+mod version_change;
+
+use crate::access::{Claims, Job, NameOwner, Role, Scope, TokenHash, TrustedPipeline};
+use crate::checksum::Checksum;
+use crate::image::{ContentDigest, ImageManifest};
+use crate::krate::{StoredDocs, Version, VersionFacts};
+use crate::mirror::{Advisory, FirstSeen, PackedLines, Rule};
+use crate::name::{
+    CrateName, IdentityHash, ImageName, Login, ObjectId, Owner, PackageId, Pattern, RequestId,
+    SessionId, StreamId, Tag, TeamName, TokenId, TrustId, UpstreamCrateId,
 };
+use crate::package::{Mark, PackageFile};
+
+pub use version_change::VersionChange;
 
 /// A fact, stored forever. A new kind of event needs a [feature level](crate::FEATURE_LEVELS), because older releases cannot read it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,7 +27,7 @@ pub enum Event {
     Access(AccessEvent),
     Identity(IdentityEvent),
     Session(SessionEvent),
-    /// In the streams of crates and of all other packages.
+    /// In the streams of crates, images and file packages.
     Ownership(OwnershipEvent),
     Package(PackageEvent),
     Image(ImageEvent),
@@ -76,7 +84,7 @@ pub enum OwnershipEvent {
     },
 }
 
-/// An event in the stream of a package that is not a crate.
+/// An event in the stream of an image or a file package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PackageEvent {
     /// Always the first event in the stream. Reserves the name. Requires feature level 8.
@@ -459,7 +467,7 @@ impl OwnershipEvent {
 }
 
 impl PackageEvent {
-    /// `package` is not a crate.
+    /// `package` is an image or a file package.
     pub fn in_stream(self, package: &PackageId) -> (StreamId, Event) {
         (package.stream(), self.into())
     }
@@ -532,10 +540,6 @@ pub struct Actor {
     /// Set instead of `token` for a person who has signed in, and for a job.
     pub session: Option<SessionId>,
 }
-
-/// Identifies one client request. Stays the same through retries and forwards.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct RequestId(pub [u8; 16]);
 
 /// An event with its position in the history.
 #[derive(Debug, Clone, PartialEq, Eq)]

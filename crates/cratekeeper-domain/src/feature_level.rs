@@ -1,7 +1,7 @@
 //! Feature levels: what a cluster may do only once all its nodes support it. The level is stored in the history and only rises.
 //! Until it rises, old and new releases can run together, and a node can return to the old release.
 
-use crate::{Rejection, RejectionKind};
+use crate::rejection::{Rejection, RejectionKind};
 
 /// A level and what it allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

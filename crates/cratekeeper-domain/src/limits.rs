@@ -92,7 +92,7 @@ pub const DOCS_FILES_MAX: usize = 50_000;
 /// Maximum size of the file that says where the dependencies in documentation come from.
 pub const DOCS_DEPENDENCIES_BYTES_MAX: u64 = 1024 * 1024;
 
-/// Maximum length of a package's name, for all formats except crates and images. npm allows 214.
+/// Maximum length of a file package's name. npm allows 214.
 pub const PACKAGE_NAME_CHARS_MAX: usize = 214;
 /// Maximum length of a file's name in most file systems.
 pub const FILE_NAME_CHARS_MAX: usize = 255;

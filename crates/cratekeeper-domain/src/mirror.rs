@@ -1,14 +1,23 @@
-//! Crates that are mirrored from other registries: their index files, and the policy that decides which versions people can use.
+//! Crates that are mirrored from other registries: their index lines, and the rules that decide which versions people can use.
 
-pub(crate) mod advisory;
-pub(crate) mod crate_verdicts;
-pub(crate) mod fix_parts;
-pub(crate) mod packed_lines;
-pub(crate) mod policy;
-pub(crate) mod retractions;
-pub(crate) mod rule;
-pub(crate) mod upstream;
-pub(crate) mod upstream_line;
-pub(crate) mod upstream_name;
-pub(crate) mod uses;
-pub(crate) mod verdict;
+mod advisory;
+mod first_seen;
+mod listing;
+mod mirrored_facts;
+mod packed_lines;
+mod retractions;
+mod rule;
+mod upstream_line;
+mod used_version;
+mod verdict;
+
+pub use advisory::{Advisory, AdvisoryChanges, AdvisoryKind, AdvisoryList, AdvisoryPattern};
+pub use first_seen::FirstSeen;
+pub use listing::Listing;
+pub use mirrored_facts::MirroredFacts;
+pub use packed_lines::PackedLines;
+pub use retractions::Retractions;
+pub use rule::{Condition, Effect, PRIVATE_NAMES, Rule, validate_policy};
+pub use upstream_line::{Need, UpstreamLine, parse_upstream_file, yank_lines};
+pub use used_version::UsedVersion;
+pub use verdict::{CratePolicy, Verdict};

@@ -5,6 +5,7 @@
 #[cfg(test)]
 mod everyday_tests;
 mod filters;
+mod stem;
 mod synonyms;
 #[cfg(test)]
 mod tests;
@@ -14,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::limits::{SEARCH_WORD_CHARS_MAX, SEARCH_WORDS_MAX};
-use crate::{Format, Owner, UpstreamName};
+use crate::name::{Format, Owner, UpstreamName};
 
 pub use filters::SearchFilters;
 use words::{Stem, Word, has_two_typos, is_typo, words};
@@ -109,7 +110,7 @@ pub struct Match {
 /// The texts of a crate that are searched, in lower case.
 #[derive(Debug, Clone, Copy)]
 pub struct SearchedTexts<'a> {
-    /// The canonical name. Names of packages that are not crates must have the same form, see [`searched_name`].
+    /// The canonical name. Names of images and file packages must have the same form, see [`searched_name`].
     pub name: &'a str,
     pub keywords: &'a str,
     pub categories: &'a str,

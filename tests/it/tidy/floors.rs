@@ -10,42 +10,17 @@ const DOMAIN: &str = "crates/cratekeeper-domain/src";
 
 /// The floors from top to bottom, each with its modules. A file is on the floor of the folder that contains it.
 const FLOORS: [(&str, &str); 4] = [
-    ("decisions", "decide command neighbors"),
-    (
-        "states",
-        "access installation krate mirror package problems stream",
-    ),
-    ("events", "event version_change"),
+    ("decisions", "decide command"),
+    ("states", "state"),
+    ("events", "event"),
     (
         "values",
-        "checksum equal_files equal_versions feature_level hex_id image index_line licenses limits manifest name package_id package_name \
-         package_needs publish_frame python_version rejection requirement search stored_docs tarball text_file version version_facts",
+        "search mirror krate package image access name checksum feature_level timestamp text_file rejection limits",
     ),
 ];
 
 /// Files that still use a module above them, each with that module. This list may only shrink.
-const POINTING_UP: &[(&str, &str)] = &[
-    ("access/account.rs", "decide"),
-    ("access/grant.rs", "decide"),
-    ("access/namespace.rs", "decide"),
-    ("access/session.rs", "decide"),
-    ("event.rs", "access"),
-    ("event.rs", "mirror"),
-    ("event.rs", "package"),
-    ("event.rs", "stream"),
-    ("image.rs", "access"),
-    ("manifest.rs", "command"),
-    ("manifest/json.rs", "access"),
-    ("manifest/json.rs", "command"),
-    ("manifest/json.rs", "mirror"),
-    ("manifest/listing.rs", "mirror"),
-    ("package_id.rs", "access"),
-    ("package_id.rs", "stream"),
-    ("search.rs", "access"),
-    ("search.rs", "mirror"),
-    ("search/filters.rs", "access"),
-    ("version_change.rs", "package"),
-];
+const POINTING_UP: &[(&str, &str)] = &[];
 
 #[test]
 fn files_of_the_domain_use_nothing_from_a_floor_above() {

@@ -3,7 +3,11 @@
 //! GitHub and GitLab do not distinguish repositories whose names differ only in upper and lower case, but their tokens contain the original
 //! spelling. So these names match in any spelling. Files, branches and everything else must be equal.
 
-use crate::Claims;
+use std::collections::BTreeMap;
+
+/// Claims of an identity token by name. Numbers and booleans are text. The name of a claim in an object contains the name of that object:
+/// `kubernetes.io/namespace`.
+pub type Claims = BTreeMap<String, String>;
 
 /// How to compare the values of one claim.
 #[derive(Debug, Clone, Copy)]

@@ -1,25 +1,8 @@
-//! How callers identify themselves, and what that allows them to do.
+//! Grants: what a credential allows its caller to do.
 
-use std::sync::Arc;
-
-use crate::package_id::Format;
-use crate::{
-    Access, Account, PackageId, Pattern, Rejection, RejectionKind, Role, Scope, Session,
-    SignInRules, TokenId, TrustId,
-};
-
-/// How a caller has identified itself.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Credential {
-    Token(TokenId),
-    Session(Arc<Session>),
-    /// A job that only reads. Its first change begins a session.
-    Job {
-        trust: TrustId,
-        issued_at_ms: u64,
-        expires_at_ms: u64,
-    },
-}
+use crate::access::role::Role;
+use crate::access::token::Scope;
+use crate::name::{Format, PackageId, Pattern, TokenId, TrustId};
 
 /// What a caller may do, as far as the role of its account allows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,7 +64,7 @@ impl<'a> Grant<'a> {
     }
 }
 
-/// Returns whether a credential with these patterns may change the package. Without patterns, that is every crate. Packages of other formats must be
+/// Returns whether a credential with these patterns may change the package. Without patterns, that is every crate. Images and file packages must be
 /// named, unless `all_formats` is true: tokens and pipelines without patterns may be older than these formats, and must not gain rights.
 pub(crate) fn reaches(patterns: &[Pattern], all_formats: bool, package: &PackageId) -> bool {
     if patterns.is_empty() {
@@ -96,38 +79,6 @@ impl std::fmt::Display for GrantSource<'_> {
             GrantSource::Token(token) => write!(f, "token `{token}`"),
             GrantSource::Session => f.write_str("session"),
             GrantSource::TrustedPipeline(trust) => write!(f, "trusted pipeline `{trust}`"),
-        }
-    }
-}
-
-impl Credential {
-    /// Returns what the caller may do, or why the credential is not in force.
-    pub fn authenticate<'a>(
-        &'a self,
-        account: &'a Account,
-        access: &'a Access,
-        rules: &SignInRules,
-        now_ms: u64,
-    ) -> Result<Grant<'a>, Rejection> {
-        match self {
-            Credential::Token(token) => account.authenticate(token, rules, now_ms),
-            Credential::Session(session) => session.authenticate(account, access, rules, now_ms),
-            Credential::Job {
-                trust,
-                issued_at_ms,
-                expires_at_ms,
-            } => {
-                account.must_be_enabled()?;
-                account.must_be_later_job(*issued_at_ms)?;
-                if *expires_at_ms <= now_ms {
-                    return Err(Rejection::new(
-                        RejectionKind::Unauthenticated,
-                        "the identity token of this job has expired; start the job again",
-                    ));
-                }
-                account.must_accept_jobs(rules, now_ms)?;
-                access.grant(trust, *expires_at_ms)
-            }
         }
     }
 }

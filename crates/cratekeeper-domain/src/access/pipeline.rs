@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use crate::rejection::{invalid, shown};
-use crate::{Claims, Rejection};
+use crate::access::claim::Claims;
+use crate::rejection::{Rejection, invalid, shown};
 
 const WORKFLOWS: &str = ".github/workflows/";
 

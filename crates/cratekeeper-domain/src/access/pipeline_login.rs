@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
 
-use crate::access::claim::Claim;
-use crate::access::trust::sources_in;
+use crate::access::claim::{Claim, Claims};
+use crate::access::trusted_pipeline::sources_in;
 use crate::limits::LOGIN_CHARS_MAX;
-use crate::{Claims, Login, Rejection};
+use crate::name::Login;
+use crate::rejection::Rejection;
 
 /// The usual names of issuers. Their logins are reserved before the issuer is configured.
 const SYSTEMS: [&str; 4] = ["github", "gitlab", "jenkins", "kubernetes"];

@@ -2,15 +2,8 @@
 
 use sha2::{Digest, Sha256};
 
-use crate::hex_id::hex_id;
-use crate::rejection::{invalid, shown};
-use crate::{Pattern, Rejection, RejectionKind};
-
-hex_id!(
-    /// Public ID of a token, chosen at random by the issuer.
-    TokenId,
-    "invalid token ID: expected 16 lowercase hex digits; list the account's tokens to see their IDs"
-);
+use crate::name::{Pattern, SessionId};
+use crate::rejection::{Rejection, RejectionKind, invalid, shown};
 
 /// SHA-256 of a token's text. Only this hash is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -217,11 +210,20 @@ impl std::fmt::Display for Scope {
     }
 }
 
+impl SessionId {
+    /// Returns the ID of the session that belongs to a secret. All nodes choose the same one.
+    pub fn of(begun_at_ms: u64, TokenHash(hash): &TokenHash) -> SessionId {
+        let [first, second, third, fourth, ..] = *hash;
+        SessionId::begun_at(begun_at_ms, [first, second, third, fourth])
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use insta::assert_snapshot;
 
     use super::*;
+    use crate::TokenId;
 
     #[test]
     fn a_token_has_one_length_and_a_check_suffix() {

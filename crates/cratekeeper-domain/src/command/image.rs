@@ -1,7 +1,8 @@
 //! Commands that change an image.
 
-use crate::image::ImageNeeds;
-use crate::{ContentDigest, ImageManifest, ImageName, ObjectId, Tag};
+use crate::image::{ContentDigest, ImageManifest};
+use crate::name::{ImageName, ObjectId, Tag};
+use crate::state::ImageNeeds;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageCommand {

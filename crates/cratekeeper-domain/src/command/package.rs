@@ -1,7 +1,10 @@
-//! Commands about a package that is neither a crate nor an image.
+//! Commands about a file package.
 
-use crate::Feature;
-use crate::{Mark, PackageId, Rejection, UNNAMED_BUILD, Upload};
+use crate::event::Upload;
+use crate::feature_level::Feature;
+use crate::name::PackageId;
+use crate::package::{Mark, UNNAMED_BUILD};
+use crate::rejection::Rejection;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PackageCommand {

@@ -6,9 +6,10 @@ use super::{
     AccessCommand, AccountCommand, Command, InstallationCommand, OwnershipCommand, RecordUses,
     SessionCommand, UpstreamCommand,
 };
-use crate::{
-    Actor, CanonicalName, CrateName, Login, Owner, Pattern, SessionId, StreamId, UsedVersion, View,
-};
+use crate::event::Actor;
+use crate::mirror::UsedVersion;
+use crate::name::{CanonicalName, CrateName, Login, Owner, Pattern, SessionId, StreamId};
+use crate::state::View;
 
 impl Command {
     /// Returns every stream that the decision about this command for `actor` reads, sorted and without duplicates. Their positions

@@ -1,9 +1,12 @@
 //! Administrators create, disable and enable accounts.
 
-use super::{Caller, Decision, View, conflict, forbidden, missing};
+use super::{Caller, Decision, conflict, forbidden, missing};
+use crate::access::Role;
+use crate::event::AccountEvent;
 use crate::limits::{ACCOUNT_NAME_CHARS_MAX, is_line};
-use crate::rejection::invalid;
-use crate::{Account, AccountEvent, Login, Rejection, Role};
+use crate::name::Login;
+use crate::rejection::{Rejection, invalid};
+use crate::state::{Account, View};
 
 pub(super) fn create(
     login: &Login,

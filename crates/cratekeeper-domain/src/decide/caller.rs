@@ -1,10 +1,11 @@
 //! The account that issued a command, how it has identified itself, and what it may do.
 
-use super::{Settings, View, forbidden};
-use crate::{
-    Access, Account, Actor, Grant, GrantSource, Login, Rejection, RejectionKind, Role, Scope,
-    SessionId, Token,
-};
+use super::{Settings, forbidden};
+use crate::access::{Grant, GrantSource, Role, Scope};
+use crate::event::Actor;
+use crate::name::{Login, SessionId};
+use crate::rejection::{Rejection, RejectionKind};
+use crate::state::{Access, Account, Token, View};
 
 pub(super) struct Caller<'a> {
     pub(super) account: &'a Account,

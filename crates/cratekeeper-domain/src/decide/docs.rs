@@ -1,8 +1,12 @@
 //! Stores and removes the documentation of a version.
 
 use super::versions::{published_crate, published_version};
-use super::{Caller, Decision, View};
-use crate::{CrateEvent, CrateName, Scope, StoredDocs, Version};
+use super::{Caller, Decision};
+use crate::access::Scope;
+use crate::event::CrateEvent;
+use crate::krate::{StoredDocs, Version};
+use crate::name::CrateName;
+use crate::state::View;
 
 /// Callers who could publish the next version may document all others. The scope `docs` is for a program that documents every crate.
 pub(super) fn store(

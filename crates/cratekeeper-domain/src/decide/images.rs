@@ -4,14 +4,16 @@ use std::collections::BTreeSet;
 
 use super::new_names::{create, must_be_ours};
 use super::ownership::existing;
-use super::{Caller, Decision, View, conflict, forbidden, missing};
-use crate::Feature;
+use super::{Caller, Decision, conflict, forbidden, missing};
+use crate::access::Scope;
+use crate::command::{ImageChange, ImageCommand};
+use crate::event::{Event, ImageEvent};
+use crate::feature_level::Feature;
+use crate::image::{ArtifactKind, ContentDigest, ImageManifest};
 use crate::limits::{TAGS_PER_REMOVAL_MAX, TAGS_PER_REQUEST_MAX, UPLOAD_LASTS_MS};
-use crate::rejection::invalid;
-use crate::{
-    ArtifactKind, ContentDigest, Event, ImageChange, ImageCommand, ImageEvent, ImageManifest,
-    ImageName, ObjectId, Rejection, Scope, StreamId, Tag,
-};
+use crate::name::{ImageName, ObjectId, StreamId, Tag};
+use crate::rejection::{Rejection, invalid};
+use crate::state::View;
 
 pub(super) fn decide(
     command: &ImageCommand,
@@ -290,7 +292,7 @@ mod tests {
 
     use insta::assert_snapshot;
 
-    use crate::image::OFFERED_MS;
+    use crate::state::image::OFFERED_MS;
     use crate::test_registry::{NOW_MS, Registry, login, team};
     use crate::{
         AccessCommand, AccountEvent, BeginJob, Claims, ContentDigest, ImageChange, ImageCommand,

@@ -1,13 +1,14 @@
 //! Founds the cluster, admits and removes nodes, and raises the feature level.
 
-use super::{Caller, Decision, Settings, View, conflict, forbidden, missing};
+use super::{Caller, Decision, Settings, conflict, forbidden, missing};
+use crate::access::{Role, Scope, TokenHash};
+use crate::command::{Found, InstallationCommand};
+use crate::event::{AccessEvent, AccountEvent, Actor, Event, InstallationEvent};
+use crate::feature_level::{Feature, NEWEST_LEVEL};
 use crate::limits::INCARNATION_CHARS_MAX;
-use crate::rejection::invalid;
-use crate::{
-    AccessEvent, Account, AccountEvent, Actor, Event, Feature, Found, Installation,
-    InstallationCommand, InstallationEvent, Login, NEWEST_LEVEL, Rejection, Role, Scope, StreamId,
-    TokenHash, TokenId,
-};
+use crate::name::{Login, StreamId, TokenId};
+use crate::rejection::{Rejection, invalid};
+use crate::state::{Account, AdmittedNode, Installation, View};
 
 pub(super) fn decide(
     command: &InstallationCommand,
@@ -177,7 +178,7 @@ fn admit(incarnation: &str, installation: &Installation) -> Decision<(StreamId, 
             "a node's incarnation must have 1 to {INCARNATION_CHARS_MAX} characters"
         ));
     }
-    let same = |node: &crate::AdmittedNode| node.incarnation == incarnation;
+    let same = |node: &AdmittedNode| node.incarnation == incarnation;
     if installation.nodes.iter().any(same) {
         return Ok(Vec::new());
     }

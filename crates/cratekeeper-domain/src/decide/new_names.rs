@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, View, conflict, forbidden};
-use crate::neighbors::{ModuleAbove, Neighbor};
-use crate::{
-    Account, Event, Format, NameOwner, Namespace, Owner, OwnershipEvent, PackageEvent, PackageId,
-    Pattern, Rejection, Role, Scope, Team, TeamName,
-};
+use super::{Caller, conflict, forbidden};
+use crate::access::{NameOwner, Namespace, Role, Scope};
+use crate::event::{Event, OwnershipEvent, PackageEvent};
+use crate::name::{Format, Owner, PackageId, Pattern, TeamName};
+use crate::rejection::Rejection;
+use crate::state::neighbors::{ModuleAbove, Neighbor};
+use crate::state::{Account, Team, View};
 
 /// Namespaces that a refusal names.
 const SUGGESTIONS_MAX: usize = 3;
 
-/// Returns the events that create a package that is not a crate, or `None` if it exists. Rejects callers who may not create it, and those from whom a
+/// Returns the events that create an image or a file package, or `None` if it exists. Rejects callers who may not create it, and those from whom a
 /// reading limit hides it.
 pub(super) fn create(
     package: &PackageId,

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, View, accounts, forbidden, missing, teams};
-use crate::access::visibility::Reader;
+use super::{Caller, Decision, accounts, forbidden, missing, teams};
+use crate::access::Scope;
+use crate::command::OwnershipCommand;
+use crate::event::OwnershipEvent;
 use crate::limits::{OWNERS_MAX, OWNERS_PER_REQUEST_MAX};
-use crate::package_id::Format;
-use crate::rejection::invalid;
-use crate::{
-    Owner, Ownership, OwnershipCommand, OwnershipEvent, PackageId, Rejection, Scope, StreamState,
-};
+use crate::name::{Format, Owner, PackageId};
+use crate::rejection::{Rejection, invalid};
+use crate::state::access::visibility::Reader;
+use crate::state::{Ownership, StreamState, View};
 
 impl View {
     /// Returns the owners of a package, with its ID as it was published.

@@ -1,20 +1,22 @@
-//! Publishes of packages that are neither crates nor images, and the marks and tags of their versions. The rules are the same for all formats.
+//! Publishes of file packages, and the marks and tags of their versions. The rules are the same for all formats.
 
 use super::new_names::{create, must_be_ours};
 use super::ownership::existing;
 use super::snapshots::{restored, with_build};
-use super::{Caller, Decision, View, conflict, missing};
+use super::{Caller, Decision, conflict, missing};
+use crate::access::Scope;
+use crate::command::{PackageChange, PackageCommand, VersionMark};
+use crate::event::{Event, PackageEvent, Upload};
+use crate::krate::Version;
 use crate::limits::{
     DESCRIPTION_CHARS_MAX, DIST_TAGS_MAX, FACTS_BYTES_MAX, FILE_NAME_CHARS_MAX,
     MARKS_PER_REQUEST_MAX, PACKAGE_FACTS_BYTES_MAX, PACKAGE_VERSIONS_MAX, REASON_CHARS_MAX,
     TAG_CHARS_MAX, VERSION_CHARS_MAX, VERSION_FILES_MAX, is_line,
 };
-use crate::rejection::{invalid, shown};
-use crate::{
-    Event, Format, Mark, Package, PackageChange, PackageCommand, PackageEvent, PackageFile,
-    PackageId, PackageVersion, Rejection, RejectionKind, Scope, Upload, Version, VersionMark,
-    distinct_part,
-};
+use crate::name::{Format, PackageId};
+use crate::package::{Mark, PackageFile, distinct_part};
+use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+use crate::state::{Package, PackageVersion, View};
 
 /// The tag of the version that clients install if they are not asked for another one.
 const LATEST: &str = "latest";

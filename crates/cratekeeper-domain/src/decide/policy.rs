@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{Caller, Decision, Settings, View, forbidden};
+use super::{Caller, Decision, Settings, forbidden};
+use crate::command::PolicyCommand;
+use crate::event::{Actor, PolicyEvent};
 use crate::limits::ADVISORIES_MAX;
-use crate::rejection::invalid;
-use crate::{
-    Actor, Advisory, Pattern, Policy, PolicyCommand, PolicyEvent, Rejection, RejectionKind, Rule,
-    validate_policy,
-};
+use crate::mirror::{Advisory, Rule, validate_policy};
+use crate::name::Pattern;
+use crate::rejection::{Rejection, RejectionKind, invalid};
+use crate::state::{Policy, View};
 
 pub(super) fn decide(
     command: &PolicyCommand,

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use super::new_names::{must_be_ours, owners_of_new};
 use super::ownership::{each_once, must_be_usable};
-use super::{Caller, Decision, Settings, View, all_in, conflict};
-use crate::rejection::{invalid, reject_versions};
-use crate::{
-    CrateEvent, CrateName, Event, Krate, Owner, OwnershipEvent, PackageId, Publish, Rejection,
-    Scope, StreamId,
-};
+use super::{Caller, Decision, Settings, all_in, conflict};
+use crate::access::Scope;
+use crate::command::Publish;
+use crate::event::{CrateEvent, Event, OwnershipEvent};
+use crate::name::{CrateName, Owner, PackageId, StreamId};
+use crate::rejection::{Rejection, invalid, reject_versions};
+use crate::state::{Krate, View};
 
 /// Publishes all versions or none. The rejection has a line for each version that cannot be published.
 pub(super) fn publish_all(

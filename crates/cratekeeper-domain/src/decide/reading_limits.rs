@@ -1,10 +1,12 @@
 //! Administrators limit who can read crates.
 
 use super::ownership::must_be_usable;
-use super::{Caller, Decision, View};
+use super::{Caller, Decision};
+use crate::event::AccessEvent;
 use crate::limits::{READERS_MAX, READING_LIMITS_MAX};
+use crate::name::{Owner, Pattern};
 use crate::rejection::invalid;
-use crate::{AccessEvent, Owner, Pattern};
+use crate::state::View;
 
 /// Replaces the readers of crates that match exactly this pattern. Without any, only owners and administrators can read them.
 pub(super) fn limit(

@@ -1,11 +1,13 @@
 //! Begins the sessions of jobs, and ends sessions.
 
 use super::accounts::existing;
-use super::{Caller, Decision, View};
-use crate::{
-    AccessEvent, AccountEvent, BeginJob, Event, Job, Login, Rejection, RejectionKind, SessionEvent,
-    SessionId, StreamId,
-};
+use super::{Caller, Decision};
+use crate::access::Job;
+use crate::command::BeginJob;
+use crate::event::{AccessEvent, AccountEvent, Event, SessionEvent};
+use crate::name::{Login, SessionId, StreamId};
+use crate::rejection::{Rejection, RejectionKind};
+use crate::state::View;
 
 /// Begins the session of a job. The first job of a trusted pipeline pins the permanent IDs of its source.
 pub(super) fn begin_job(begin: &BeginJob, view: &View) -> Decision<(StreamId, Event)> {

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, Settings, View, accounts, conflict, forbidden};
+use super::{Caller, Decision, Settings, accounts, conflict, forbidden};
+use crate::access::Role;
+use crate::command::SignIn;
+use crate::event::{AccountEvent, Event, IdentityEvent, SessionEvent};
 use crate::limits::{ACCOUNT_GROUPS_MAX, SIGN_IN_RECORDED_EVERY_MS};
-use crate::{
-    Access, Account, AccountEvent, Event, IdentityEvent, IdentityHash, Login, Rejection,
-    RejectionKind, Role, SessionEvent, SignIn, StreamId,
-};
+use crate::name::{IdentityHash, Login, StreamId};
+use crate::rejection::{Rejection, RejectionKind};
+use crate::state::{Access, Account, View};
 
 /// Creates an account for a new identity. Equal logins never link an identity to an existing account.
 pub(super) fn sign_in(

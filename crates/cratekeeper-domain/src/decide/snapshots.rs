@@ -4,9 +4,12 @@
 use time::OffsetDateTime;
 use time::macros::format_description;
 
-use super::{Caller, View};
-use crate::Feature;
-use crate::{Mark, PackageEvent, PackageFile, PackageId, PackageVersion, UNNAMED_BUILD, Upload};
+use super::Caller;
+use crate::event::{PackageEvent, Upload};
+use crate::feature_level::Feature;
+use crate::name::PackageId;
+use crate::package::{Mark, PackageFile, UNNAMED_BUILD};
+use crate::state::{PackageVersion, View};
 
 /// After this pause, a file belongs to another deployment.
 const PAUSE_MS_MAX: u64 = 10 * 60 * 1000;

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::accounts::must_be_usable;
-use super::{Caller, Decision, View, conflict, missing};
+use super::{Caller, Decision, conflict, missing};
+use crate::event::AccessEvent;
 use crate::limits::{GROUP_CHARS_MAX, TEAM_GROUPS_MAX, TEAM_MEMBERS_MAX, TEAMS_MAX, is_line};
-use crate::rejection::{invalid, shown};
-use crate::{Access, AccessEvent, Login, Rejection, Team, TeamName};
+use crate::name::{Login, TeamName};
+use crate::rejection::{Rejection, invalid, shown};
+use crate::state::{Access, Team, View};
 
 /// Creates the team unless it exists, and replaces its groups.
 pub(super) fn set(

@@ -4,13 +4,15 @@
 mod invitations;
 
 use super::accounts::existing;
-use super::{Caller, Decision, View, conflict, forbidden, missing};
-use crate::index_line::utc_seconds;
+use super::{Caller, Decision, conflict, forbidden, missing};
+use crate::access::{Role, Scope};
+use crate::command::IssueToken;
+use crate::event::AccountEvent;
 use crate::limits::{CRATE_PATTERNS_MAX, TOKEN_NAME_CHARS_MAX, TOKENS_MAX, is_line};
-use crate::rejection::invalid;
-use crate::{
-    Account, AccountEvent, IssueToken, Login, Pattern, Rejection, Role, Scope, Token, TokenId,
-};
+use crate::name::{Login, Pattern, TokenId};
+use crate::rejection::{Rejection, invalid};
+use crate::state::{Account, Token, View};
+use crate::timestamp::utc_seconds;
 
 pub(super) fn issue(
     issue: &IssueToken,

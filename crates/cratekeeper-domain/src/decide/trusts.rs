@@ -5,14 +5,14 @@ mod sharing;
 use std::collections::BTreeMap;
 
 use super::tokens::validate_rights;
-use super::{Caller, Decision, View, conflict, forbidden, missing};
-use crate::index_line::utc_seconds;
+use super::{Caller, Decision, conflict, forbidden, missing};
+use crate::access::{Role, Scope, TrustedPipeline};
+use crate::event::{AccessEvent, AccountEvent, Event};
 use crate::limits::TRUSTS_MAX;
-use crate::rejection::invalid;
-use crate::{
-    Access, AccessEvent, Account, AccountEvent, Event, Login, Rejection, Role, Scope, StreamId,
-    TrustId, TrustedJobs, TrustedPipeline,
-};
+use crate::name::{Login, StreamId, TrustId};
+use crate::rejection::{Rejection, invalid};
+use crate::state::{Access, Account, TrustedJobs, View};
+use crate::timestamp::utc_seconds;
 
 /// Also creates the account, unless it exists. `issuers` are those in the configuration: URL → name.
 pub(super) fn trust(

@@ -3,12 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use super::{Caller, Decision, Settings, View, conflict, forbidden, missing};
+use super::{Caller, Decision, Settings, conflict, forbidden, missing};
+use crate::checksum::Checksum;
+use crate::command::UpstreamCommand;
+use crate::event::{Actor, UpstreamEvent};
+use crate::krate::Version;
 use crate::limits::{CHECKSUM_EVENTS_MAX, UPSTREAM_ETAG_BYTES_MAX};
-use crate::{
-    Actor, Checksum, FirstSeen, PackedLines, Rejection, UpstreamChanges, UpstreamCommand,
-    UpstreamCrate, UpstreamCrateId, UpstreamEvent, UpstreamLine, Version, parse_upstream_file,
-};
+use crate::mirror::{FirstSeen, PackedLines, UpstreamLine, parse_upstream_file};
+use crate::name::UpstreamCrateId;
+use crate::rejection::Rejection;
+use crate::state::{UpstreamChanges, UpstreamCrate, View};
 
 pub(super) fn decide(
     command: &UpstreamCommand,

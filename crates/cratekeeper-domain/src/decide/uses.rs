@@ -1,7 +1,9 @@
 //! Records first uses of mirrored versions.
 
-use super::View;
-use crate::{Actor, Event, RecordUses, StreamId, UseEvent};
+use crate::command::RecordUses;
+use crate::event::{Actor, Event, UseEvent};
+use crate::name::StreamId;
+use crate::state::View;
 
 /// Leaves out what is already recorded. The caller is not checked: the use has happened, even if the token was revoked since then.
 pub(super) fn record(command: &RecordUses, actor: &Actor, view: &View) -> Vec<(StreamId, Event)> {

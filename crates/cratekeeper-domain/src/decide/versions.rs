@@ -1,9 +1,13 @@
 //! Yanks and removes versions. Yanking hides a version from new dependency resolutions; an administrator can remove a version permanently.
 
-use super::{Caller, Decision, View, missing};
+use super::{Caller, Decision, missing};
+use crate::access::Scope;
+use crate::event::CrateEvent;
+use crate::krate::Version;
 use crate::limits::REASON_CHARS_MAX;
-use crate::rejection::invalid;
-use crate::{CrateEvent, CrateName, Krate, PublishedVersion, Rejection, Scope, Version};
+use crate::name::CrateName;
+use crate::rejection::{Rejection, invalid};
+use crate::state::{Krate, PublishedVersion, View};
 
 pub(super) fn yank(
     name: &CrateName,

@@ -8,11 +8,12 @@ use flate2::bufread::MultiGzDecoder;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+use crate::krate::{Requirement, Version};
 use crate::limits::{
     ADVISORY_ARCHIVE_BYTES_MAX, ADVISORY_BYTES_MAX, ADVISORY_FILE_BYTES_MAX, ADVISORY_ID_CHARS_MAX,
 };
-use crate::rejection::{invalid, shown};
-use crate::{CanonicalName, CrateName, Rejection, Requirement, Version};
+use crate::name::{CanonicalName, CrateName};
+use crate::rejection::{Rejection, invalid, shown};
 
 /// The part of an advisory that rules need.
 #[derive(Debug, Clone, PartialEq, Eq)]

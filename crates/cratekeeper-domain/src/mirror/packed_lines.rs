@@ -1,8 +1,8 @@
 //! Index lines of an upstream as events and commands carry them: compressed with zstd, which makes them about 15 times smaller.
 
 use crate::limits::{UPSTREAM_FILE_BYTES_MAX, UPSTREAM_PACKED_BYTES_MAX};
-use crate::rejection::invalid;
-use crate::{Rejection, UpstreamLine};
+use crate::mirror::upstream_line::UpstreamLine;
+use crate::rejection::{Rejection, invalid};
 
 /// Fast, and nearly as small as higher levels.
 const LEVEL: i32 = 3;

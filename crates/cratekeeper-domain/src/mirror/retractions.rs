@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::krate::Version;
 use crate::limits::{RETRACTED_CRATES_MAX, RETRACTED_CRATES_WITHIN_MS, RETRACTION_LASTS_MS};
-use crate::{UpstreamCrateId, Version};
+use crate::name::UpstreamCrateId;
 
 /// The open retractions of one upstream, as one node has seen them. A node keeps this in memory, and repeats the check of each crate in
 /// [`Retractions::open`]. After a restart, the time begins again.

@@ -3,18 +3,17 @@
 use std::mem::discriminant;
 
 use crate::access::namespace::must_leave_public_names;
-use crate::licenses::check_license_name;
+use crate::krate::Requirement;
+use crate::krate::licenses::check_license_name;
 use crate::limits::{
     ADVISORY_ID_CHARS_MAX, CONTACT_CHARS_MAX, EXCEPTION_NAME_CHARS_MAX, EXCEPTIONS_MAX,
     LICENSES_PER_RULE_MAX, OVERRIDES_PER_RULE_MAX, PRIVATE_NAMES_MAX, RULE_NAME_CHARS_MAX,
     RULE_REASON_CHARS_MAX, RULES_MAX, is_line,
 };
-use crate::mirror::policy::PRIVATE_NAMES;
-use crate::rejection::{invalid, shown};
-use crate::{
-    AdvisoryKind, AdvisoryPattern, Format, MirroredFacts, Pattern, Rejection, Requirement,
-    UpstreamCrateId, UpstreamName,
-};
+use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
+use crate::mirror::mirrored_facts::MirroredFacts;
+use crate::name::{Format, Pattern, UpstreamCrateId, UpstreamName};
+use crate::rejection::{Rejection, invalid, shown};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rule {
@@ -31,6 +30,9 @@ pub struct Rule {
     /// End of the rule.
     pub until_ms: Option<u64>,
 }
+
+/// What [`Rule::overrides`] contains to allow a mirrored crate although its name is private here. The API calls this the name of a rule.
+pub const PRIVATE_NAMES: &str = "private_names";
 
 /// What a rule does with a version. If several rules match, the first of these effects counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,13 +10,13 @@ use semver::{Op, VersionReq};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use serde_json::value::RawValue;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
+use crate::checksum::Checksum;
+use crate::krate::Version;
+use crate::krate::requirement::starts_at;
 use crate::limits::{UPSTREAM_FILE_BYTES_MAX, UPSTREAM_LINE_BYTES_MAX, UPSTREAM_VERSIONS_MAX};
-use crate::rejection::{invalid, shown};
-use crate::requirement::starts_at;
-use crate::{Checksum, Rejection, Version};
+use crate::rejection::{Rejection, invalid, shown};
+use crate::timestamp::parse_rfc3339;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UpstreamLine {
@@ -187,12 +187,6 @@ impl UpstreamLine {
 /// Parses the value of `pubtime`, such as `"2026-11-21T12:00:00Z"`. Returns `None` for any other value.
 fn time_ms(value: &RawValue) -> Option<u64> {
     parse_rfc3339(&serde_json::from_str::<String>(value.get()).ok()?)
-}
-
-/// Returns the milliseconds since the Unix epoch.
-pub(crate) fn parse_rfc3339(text: &str) -> Option<u64> {
-    let time = OffsetDateTime::parse(text, &Rfc3339).ok()?;
-    u64::try_from(time.unix_timestamp_nanos() / 1_000_000).ok()
 }
 
 /// Parses the index file that an upstream returned for the crate `lower_name`. Every line must be JSON and name the crate. So neither the

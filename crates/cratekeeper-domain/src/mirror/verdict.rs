@@ -4,20 +4,11 @@ mod overrides;
 
 use std::collections::BTreeSet;
 
-use crate::licenses::are_enough;
-use crate::{Advisory, AdvisoryKind, Condition, Effect, Rule, Version};
-
-/// What rules can know about a mirrored version.
-#[derive(Debug, Clone, Copy)]
-pub struct MirroredFacts<'a> {
-    pub version: &'a Version,
-    /// `None` if it is unknown, which counts as long ago.
-    pub published_ms: Option<u64>,
-    /// The upstream removed the version.
-    pub removed: bool,
-    /// Empty if the manifest names none. `None` until the first download.
-    pub license: Option<&'a str>,
-}
+use crate::krate::Version;
+use crate::krate::licenses::are_enough;
+use crate::mirror::advisory::{Advisory, AdvisoryKind};
+use crate::mirror::mirrored_facts::MirroredFacts;
+use crate::mirror::rule::{Condition, Effect, Rule};
 
 /// Whether clients can use a version. `until_ms` is the time at which the rule stops matching.
 #[derive(Debug, Clone, PartialEq, Eq)]

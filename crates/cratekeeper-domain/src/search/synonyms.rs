@@ -1,6 +1,6 @@
 //! Words that mean the same. People search for a database, and the crate is called `acme-db`.
 
-use super::words::stem;
+use super::stem::stem;
 
 /// Abbreviations and other spellings, each with what it means.
 const SYNONYMS: [(&str, &str); 45] = [

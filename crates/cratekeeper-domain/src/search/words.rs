@@ -2,20 +2,13 @@
 
 use memchr::memmem::Finder;
 
+use super::stem::stem;
 use super::synonyms::synonyms;
 
 /// Minimum length for typo correction. Shorter words are too similar to each other.
 const TYPO_WORD_BYTES_MIN: usize = 4;
 /// Minimum length of a name that can have two typos.
 const TWO_TYPOS_NAME_BYTES_MIN: usize = 6;
-/// Minimum length of what is left without an ending.
-const STEM_BYTES_MIN: usize = 3;
-/// Endings of English words, in which most crates are described. Longer ones come first.
-const ENDINGS: [&str; 30] = [
-    "ations", "ements", "ation", "ators", "ating", "ement", "able", "ated", "ater", "ates", "ator",
-    "iers", "ings", "ions", "ying", "ate", "ers", "ied", "ier", "ies", "ing", "ion", "ors", "ed",
-    "er", "es", "or", "e", "s", "y",
-];
 
 #[derive(Debug, Clone)]
 pub(super) struct Word {
@@ -135,20 +128,6 @@ impl Stem {
     }
 }
 
-/// Returns the beginning that all forms of a word share: `pars` for `parse`, `parser` and `parsing`.
-pub(super) fn stem(word: &str) -> &str {
-    let without = |ending: &&str| {
-        let rest = word.strip_suffix(ending)?;
-        (rest.len() >= STEM_BYTES_MIN).then_some(rest)
-    };
-    let stem = ENDINGS.iter().find_map(without).unwrap_or(word);
-    // `logging` and `logger` are forms of `log`.
-    match stem.as_bytes() {
-        [.., one, other] if one == other && one.is_ascii_lowercase() => &stem[..stem.len() - 1],
-        _ => stem,
-    }
-}
-
 pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphanumeric())
         .filter(|word| !word.is_empty())
@@ -201,36 +180,4 @@ fn after_letter(text: &[u8]) -> &[u8] {
     let is_continued = |byte: &&u8| **byte & 0b1100_0000 == 0b1000_0000;
     let more = text[1..].iter().take_while(is_continued).count();
     &text[1 + more..]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn forms_of_a_word_share_a_stem() {
-        for forms in [
-            "serialize serializes serializer serialization serializing serializable",
-            "parse parses parser parsers parsed parsing",
-            "log logs logger logging logged",
-            "query queries querying",
-            "generate generator generators generation generating",
-            "compress compression compressor compressed",
-            "cache caches cached caching",
-            "class classes",
-            "manage manager management",
-            "json",
-        ] {
-            let mut stems = forms.split(' ').map(stem);
-            let first = stems.next();
-            assert!(stems.all(|other| Some(other) == first), "{forms}");
-        }
-        for (one, other) in [("server", "service"), ("log", "login"), ("red", "redis")] {
-            assert_ne!(stem(one), stem(other));
-        }
-        assert_eq!(
-            ["io", "api", "übung", "ss", ""].map(stem),
-            ["io", "api", "übung", "s", ""]
-        );
-    }
 }

@@ -4,10 +4,13 @@
 use super::{
     issued, refuse_more_than_held, refuse_too_many, validate, validate_expiry, validate_name,
 };
+use crate::command::IssueToken;
 use crate::decide::accounts::existing;
-use crate::decide::{Caller, Decision, View, conflict, forbidden};
-use crate::index_line::utc_seconds;
-use crate::{Account, AccountEvent, IssueToken, Rejection, RejectionKind, Token};
+use crate::decide::{Caller, Decision, conflict, forbidden};
+use crate::event::AccountEvent;
+use crate::rejection::{Rejection, RejectionKind};
+use crate::state::{Account, Token, View};
+use crate::timestamp::utc_seconds;
 
 /// Invites someone to an account. Earlier invitations to it end.
 pub(super) fn invite(

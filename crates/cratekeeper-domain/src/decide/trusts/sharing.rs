@@ -3,9 +3,12 @@
 
 use super::{must_not_exceed, responsible_for};
 use crate::access::grant::reaches;
+use crate::access::{Scope, TrustedPipeline};
 use crate::decide::ownership::existing;
-use crate::decide::{Caller, View, forbidden, missing};
-use crate::{Owner, Ownership, PackageId, Pattern, Rejection, Scope, TrustedJobs, TrustedPipeline};
+use crate::decide::{Caller, forbidden, missing};
+use crate::name::{Owner, PackageId, Pattern};
+use crate::rejection::Rejection;
+use crate::state::{Ownership, TrustedJobs, View};
 
 /// Returns the crates that the caller lets the jobs of someone else publish, if nothing else changes. The pipeline may already name them.
 pub(super) fn crates_shared_by(

@@ -1,7 +1,10 @@
 //! Which rules an `allow` rule overrides: those that it names. Without names, all but those that keep malware away.
 
 use super::CratePolicy;
-use crate::{Advisory, AdvisoryKind, Effect, MirroredFacts, Rule, Version};
+use crate::krate::Version;
+use crate::mirror::advisory::{Advisory, AdvisoryKind};
+use crate::mirror::mirrored_facts::MirroredFacts;
+use crate::mirror::rule::{Effect, Rule};
 
 impl<'a> CratePolicy<'a> {
     /// Returns the advisories about vulnerabilities and malware in the crate that no `allow` rule accepts for this version.

@@ -1,0 +1,38 @@
+//! Jobs: single runs of a trusted pipeline.
+
+use crate::access::claim::Claims;
+use crate::access::trusted_pipeline::SOURCES;
+use crate::name::TrustId;
+use crate::rejection::{Rejection, RejectionKind};
+
+/// A run of a CI system, or a Kubernetes pod.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Job {
+    /// The trusted pipeline that lets it act as the account.
+    pub trust: TrustId,
+    /// Repository, project or service account.
+    pub source: Option<String>,
+    pub commit: Option<String>,
+    /// Number of the run or job, as the CI system shows it.
+    pub run: Option<String>,
+}
+
+impl Job {
+    pub(crate) fn of(trust: &TrustId, claims: &Claims) -> Job {
+        let first = |names: &[&str]| {
+            let mut found = names.iter().filter_map(|name| claims.get(*name));
+            found.next().cloned()
+        };
+        Job {
+            trust: trust.clone(),
+            source: first(&SOURCES),
+            commit: first(&["sha"]),
+            run: first(&["job_id", "run_id", "build_number", "kubernetes.io/pod/name"]),
+        }
+    }
+}
+
+pub(crate) fn job_has_ended() -> Rejection {
+    let sentence = "the session of this job has ended; start the job again";
+    Rejection::new(RejectionKind::Unauthenticated, sentence)
+}

@@ -1,0 +1,20 @@
+//! The documentation of a version, as the tarball store has it.
+
+use crate::checksum::Checksum;
+
+/// The output of `cargo doc` in two archives.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredDocs {
+    /// Folder with the first page, such as `anvils`.
+    pub library: String,
+    pub pages: StoredArchive,
+    /// Scripts, styles and fonts of rustdoc. They are the same for all crates that were documented with the same toolchain. Old toolchains mix
+    /// them with the pages.
+    pub static_files: Option<StoredArchive>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StoredArchive {
+    pub checksum: Checksum,
+    pub bytes: u64,
+}

@@ -1,0 +1,178 @@
+//! Versions that clients regard as one although their texts differ. For pip and Bundler, `1.0` and `1.0.0` are equal.
+
+use std::collections::BTreeMap;
+
+use crate::name::Format;
+use crate::package::python_version::PythonVersion;
+
+/// Returns those of the versions that clients mean by this text. If the text itself is one of them, it is the first.
+pub(crate) fn equal_in<'a, T>(
+    versions: &'a BTreeMap<String, T>,
+    format: Format,
+    wanted: &str,
+) -> Vec<(&'a str, &'a T)> {
+    let mut equal = match format {
+        Format::Pypi => with_meaning(versions, wanted, |text| PythonVersion::parse(text).ok()),
+        Format::Gem => with_meaning(versions, wanted, GemVersion::parse),
+        // Clients download files of Maven and Go by the exact version. npm has only one spelling.
+        Format::Crate | Format::Image | Format::Npm | Format::Maven | Format::Go => {
+            Vec::from_iter(versions.get_key_value(wanted))
+        }
+    };
+    equal.sort_by_key(|(text, _)| *text != wanted);
+    let with_texts = equal.into_iter().map(|(text, known)| (&**text, known));
+    with_texts.collect()
+}
+
+fn with_meaning<'a: 'b, 'b, T, M: PartialEq>(
+    versions: &'a BTreeMap<String, T>,
+    wanted: &'b str,
+    parse: impl Fn(&'b str) -> Option<M>,
+) -> Vec<(&'a String, &'a T)> {
+    let Some(meaning) = parse(wanted) else {
+        return Vec::new();
+    };
+    let all = versions.iter();
+    all.filter(|&(text, _)| parse(text).as_ref() == Some(&meaning))
+        .collect()
+}
+
+/// What RubyGems compares of a version such as `1.0.0.rc1-x86_64-linux`.
+#[derive(PartialEq)]
+struct GemVersion<'a> {
+    /// Numbers and words. Numbers have no zeros at the beginning, so zero is empty.
+    segments: Vec<&'a [u8]>,
+    /// Processor, system, and the release of the system.
+    platform: [&'a str; 3],
+}
+
+impl<'a> GemVersion<'a> {
+    fn parse(text: &'a str) -> Option<GemVersion<'a>> {
+        let (number, platform) = text.split_once('-').unwrap_or((text, "ruby"));
+        let is_version = number.starts_with(|c: char| c.is_ascii_digit());
+        is_version.then(|| GemVersion {
+            segments: segments(number),
+            platform: platform_parts(platform),
+        })
+    }
+}
+
+/// Splits `2.rc10` into `2`, `rc` and `10`. Zeros before the first word and at the end mean nothing.
+fn segments(number: &str) -> Vec<&[u8]> {
+    let is_same_kind = |left: &u8, right: &u8| left.is_ascii_digit() == right.is_ascii_digit();
+    let parts = number.split('.');
+    let all = parts.flat_map(|part| part.as_bytes().chunk_by(is_same_kind));
+    let (mut segments, mut has_word) = (Vec::new(), false);
+    for segment in all {
+        if !has_word && !segment.iter().all(u8::is_ascii_digit) {
+            has_word = true;
+            remove_last_zeros(&mut segments);
+        }
+        let zeros = segment.iter().take_while(|digit| **digit == b'0').count();
+        segments.push(&segment[zeros..]);
+    }
+    remove_last_zeros(&mut segments);
+    segments
+}
+
+fn remove_last_zeros(segments: &mut Vec<&[u8]>) {
+    while segments.last().is_some_and(|last| last.is_empty()) {
+        segments.pop();
+    }
+}
+
+fn platform_parts(platform: &str) -> [&str; 3] {
+    let (first, rest) = platform.split_once('-').unwrap_or((platform, ""));
+    let processor = match first {
+        "i386" | "i486" | "i586" | "i686" => "x86",
+        "jruby" => "java",
+        other => other,
+    };
+    // Ruby calls its own platform `x86_64-darwin20`, and RubyGems `x86_64-darwin-20`.
+    let system = rest.trim_end_matches(|c: char| c.is_ascii_digit());
+    [
+        processor,
+        system.trim_end_matches('-'),
+        &rest[system.len()..],
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns which of these versions clients mean.
+    fn meant(format: Format, wanted: &str, versions: &[&str]) -> String {
+        let all = versions.iter().map(|it| ((*it).to_owned(), ())).collect();
+        let equal = equal_in(&all, format, wanted);
+        let texts: Vec<&str> = equal.iter().map(|(text, ())| *text).collect();
+        texts.join(" ")
+    }
+
+    #[test]
+    fn zeros_at_the_end_of_a_release_mean_nothing() {
+        let versions = [
+            "1",
+            "1.0",
+            "1.0.0",
+            "1.0.1",
+            "10",
+            "2!0",
+            "1rc1",
+            "10.0.post2",
+            "1+ubuntu.1",
+            "1+ubuntu.1.0",
+        ];
+        for (wanted, expected) in [
+            ("1.0", "1.0 1 1.0.0"),
+            ("v1", "1 1.0 1.0.0"),
+            ("0!1.0.0", "1 1.0 1.0.0"),
+            ("2!0.0", "2!0"),
+            ("1.0.0-rc.1", "1rc1"),
+            ("10.post2", "10.0.post2"),
+            ("1.0+ubuntu-1.0", "1+ubuntu.1.0"),
+            ("one", ""),
+        ] {
+            assert_eq!(meant(Format::Pypi, wanted, &versions), expected);
+        }
+    }
+
+    #[test]
+    fn versions_of_gems_are_equal_as_for_rubygems() {
+        for (version, equal) in [
+            ("1.0-x86_64-linux", "1.0.0-x86_64-linux"),
+            ("1.0.rc1", "1.0.0.rc1"),
+            ("1.0.0.rc1", "1.0.0.rc.1"),
+            ("1.0.0.rc1", "1.rc01"),
+            ("1.0.0.beta", "1.0.0.beta.0"),
+            ("2026.01.05", "2026.1.5"),
+            ("1.0-i686-linux", "1.0.0-x86-linux"),
+            ("1.0-jruby", "1.0-java"),
+            ("1.0-x86_64-darwin-20", "1.0-x86_64-darwin20"),
+        ] {
+            assert_eq!(meant(Format::Gem, version, &[equal]), equal);
+            assert_eq!(meant(Format::Gem, equal, &[version]), version);
+        }
+        for (version, other) in [
+            ("1.0", "10"),
+            ("1.0.1", "1.1"),
+            ("1.0.rc1", "1.0.rc10"),
+            ("1.0.rc1", "1.0.RC1"),
+            ("1.a.0.b", "1.a.b"),
+            ("", "0"),
+            ("1.0-x86_64-linux", "1.0-x86-linux"),
+            ("1.0-x86_64-linux", "1.0-x86_64-linux-musl"),
+            ("1.0-x86_64-darwin-20", "1.0-x86_64-darwin-21"),
+            ("1.0-java", "1.0"),
+        ] {
+            assert_eq!(meant(Format::Gem, version, &[other]), "", "{version}");
+        }
+    }
+
+    #[test]
+    fn versions_of_other_formats_have_one_spelling() {
+        for format in [Format::Npm, Format::Maven, Format::Go] {
+            assert_eq!(meant(format, "1.0", &["1", "1.0", "1.0.0"]), "1.0");
+        }
+    }
+}

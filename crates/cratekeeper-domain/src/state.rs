@@ -1,0 +1,38 @@
+//! States: what the events of each stream fold into, and what follows from several of them.
+
+pub(crate) mod access;
+mod account;
+mod credential;
+pub(crate) mod image;
+mod installation;
+mod krate;
+mod mirror;
+pub(crate) mod neighbors;
+mod ownership;
+mod package;
+mod problems;
+mod session;
+mod stream;
+mod view;
+
+pub use access::team::Team;
+pub use access::visibility::Visibility;
+pub use access::{Access, ReadingLimit, TrustedJobs};
+pub use account::{Account, Token};
+pub use credential::Credential;
+pub use image::{ImageNeeds, ImageView, StoredBlob, StoredManifest, StoredTag};
+pub use installation::{AdmittedNode, Installation};
+pub use krate::{Krate, PublishedVersion};
+pub use mirror::crate_verdicts::{CrateVerdicts, VersionVerdict};
+pub use mirror::fix_parts::FixParts;
+pub use mirror::policy::Policy;
+pub use mirror::upstream::{UpstreamChanges, UpstreamCrate, UpstreamVersion};
+pub use mirror::uses::UsedVersions;
+pub use neighbors::Neighbors;
+pub use ownership::Ownership;
+pub use package::{Package, PackageVersion, PublishedFile};
+pub use problems::choices::{Choices, OwnVersion};
+pub use problems::{Fault, FaultyCrate, FaultyDependency, Problem, license_fault};
+pub use session::Session;
+pub use stream::StreamState;
+pub use view::View;

@@ -1,0 +1,285 @@
+//! The policy for mirrored crates: its rules, and the advisories that they refer to, folded from its events.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::event::{PolicyEvent, Recorded};
+use crate::krate::Version;
+use crate::limits::{DAY_MS, HISTORY_CHARS_MAX, is_line};
+use crate::mirror::{
+    Advisory, AdvisoryKind, AdvisoryPattern, Condition, CratePolicy, Effect, Rule,
+};
+use crate::name::crate_name::canonicalize;
+use crate::name::{CanonicalName, Pattern, UpstreamCrateId};
+use crate::rejection::{Rejection, RejectionKind, invalid, shown};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Policy {
+    /// Last sentence of every refusal, such as "Ask #platform for an exception."
+    pub contact: String,
+    /// Crates that are never requested from an upstream.
+    pub private_names: Vec<Pattern>,
+    /// By name. Their order has no meaning.
+    pub rules: BTreeMap<String, Rule>,
+    /// By ID.
+    pub advisories: BTreeMap<String, Advisory>,
+    /// Sequence of the newest event that changed the contact, a private name or a rule. 0 before the first one.
+    pub changed: u64,
+    /// Time of the newest event about advisories.
+    pub advisories_changed_ms: Option<u64>,
+    /// Last imported sequence of other registries' histories, by their IDs.
+    imported: BTreeMap<String, u64>,
+    /// What [`FixParts`](crate::FixParts) has found. It follows from the mirrored crates, and not from the events of the policy.
+    pub parts_of_fixes: BTreeMap<UpstreamCrateId, BTreeSet<Version>>,
+}
+
+impl Default for Policy {
+    /// The policy before the first event. All nodes must have the same initial rules, so changing them needs a feature level.
+    fn default() -> Policy {
+        let malware = AdvisoryPattern::Kind(AdvisoryKind::Malicious);
+        let initial = [
+            ("a day old", Effect::Hide, Condition::YoungerThan(DAY_MS)),
+            ("malware", Effect::Deny, Condition::Advisory(malware)),
+            ("removed", Effect::Deny, Condition::RemovedUpstream),
+        ];
+        let rules = initial.map(|(name, effect, condition)| {
+            let rule = Rule {
+                name: name.to_owned(),
+                effect,
+                conditions: vec![condition],
+                watch: false,
+                overrides: Vec::new(),
+                reason: None,
+                until_ms: None,
+            };
+            (rule.name.clone(), rule)
+        });
+        Policy {
+            contact: String::new(),
+            private_names: Vec::new(),
+            rules: rules.into(),
+            advisories: BTreeMap::new(),
+            changed: 0,
+            advisories_changed_ms: None,
+            imported: BTreeMap::new(),
+            parts_of_fixes: BTreeMap::new(),
+        }
+    }
+}
+
+impl Policy {
+    pub(crate) fn fold(&mut self, event: &PolicyEvent, recorded: &Recorded) {
+        self.apply(event);
+        match event {
+            PolicyEvent::RuleSet { .. }
+            | PolicyEvent::RuleRemoved { .. }
+            | PolicyEvent::ContactSet { .. }
+            | PolicyEvent::PrivateNamesSet { .. } => self.changed = recorded.sequence,
+            PolicyEvent::AdvisoriesRead { .. } => {
+                self.advisories_changed_ms = Some(recorded.time_ms);
+            }
+            PolicyEvent::BundleImported { .. } => {}
+        }
+    }
+
+    /// Applies what does not depend on the position of the event.
+    pub(crate) fn apply(&mut self, event: &PolicyEvent) {
+        match event {
+            PolicyEvent::RuleSet { rule } => {
+                self.rules.insert(rule.name.clone(), rule.clone());
+            }
+            PolicyEvent::RuleRemoved { name } => {
+                self.rules.remove(name);
+            }
+            PolicyEvent::ContactSet { contact } => self.contact.clone_from(contact),
+            PolicyEvent::PrivateNamesSet { patterns } => self.private_names.clone_from(patterns),
+            PolicyEvent::AdvisoriesRead { changed, gone } => {
+                for id in gone {
+                    self.advisories.remove(id);
+                }
+                for advisory in changed {
+                    self.advisories
+                        .insert(advisory.id.clone(), advisory.clone());
+                }
+            }
+            PolicyEvent::BundleImported { history, until, .. } => {
+                let imported = self.imported.entry(history.clone()).or_default();
+                *imported = (*imported).max(*until);
+            }
+        }
+    }
+
+    /// Returns the sequence up to which the history of another registry was imported. 0 before the first bundle.
+    pub fn imported_until(&self, history: &str) -> u64 {
+        self.imported.get(history).copied().unwrap_or_default()
+    }
+
+    /// Rejects a bundle of another registry if the changes between the last imported one and this one are missing.
+    pub fn check_bundle(&self, history: &str, after: u64) -> Result<(), Rejection> {
+        if history.is_empty() || !is_line(history, HISTORY_CHARS_MAX) {
+            return invalid(format!(
+                "invalid ID of a history `{}`: expected a single line of 1 to {HISTORY_CHARS_MAX} characters",
+                shown(history),
+            ));
+        }
+        let imported = self.imported_until(history);
+        if after <= imported {
+            return Ok(());
+        }
+        Err(Rejection::new(
+            RejectionKind::Conflict,
+            format!(
+                "a bundle is missing: this one begins after sequence {after}, but the last imported one ended at {imported}. First import the bundle that `cratekeeper upstream export --after {imported}` creates"
+            ),
+        ))
+    }
+
+    /// Selects what concerns one crate.
+    pub fn about(&self, krate: &UpstreamCrateId) -> CratePolicy<'_> {
+        let name = canonicalize(krate.lower_name());
+        let rules = self.rules.values().filter(|rule| rule.is_about(krate));
+        let advisories = self.advisories.values();
+        CratePolicy {
+            rules: rules.collect(),
+            advisories: advisories
+                .filter(|advisory| advisory.package.as_str() == name)
+                .collect(),
+            parts_of_fixes: self.parts_of_fixes.get(krate),
+        }
+    }
+
+    /// Returns the crates in which a version fixes an advisory.
+    pub fn fixed_packages(&self) -> BTreeSet<&CanonicalName> {
+        let advisories = self.advisories.values();
+        let fixed = advisories.filter(|advisory| !advisory.patched.is_empty());
+        fixed.map(|advisory| &advisory.package).collect()
+    }
+
+    /// Returns the age from which on no version is too young for a rule. `None` if there is no such rule.
+    pub fn age_ms_max(&self) -> Option<u64> {
+        self.rules.values().filter_map(Rule::age_ms).max()
+    }
+
+    /// Returns the next time at which a rule ends. Until then, the verdict on a version that is old enough can only change with an event.
+    pub fn next_end_ms(&self, now_ms: u64) -> Option<u64> {
+        let ends = self.rules.values().filter_map(|rule| rule.until_ms);
+        ends.filter(|end| now_ms < *end).min()
+    }
+
+    /// Returns whether a crate must never be requested from its upstream. `is_published` is true if this registry has its own crate with
+    /// that name. An `allow` rule for the whole crate overrides both, but `acme-*` in the private names is stronger than an exception for `*`.
+    pub fn keeps_private(&self, krate: &UpstreamCrateId, is_published: bool, now_ms: u64) -> bool {
+        let released: Vec<&Pattern> = self.released(krate, now_ms).collect();
+        let names = self.private_names.iter();
+        let mut names = names.filter(|name| name.includes(krate.lower_name()));
+        names.any(|name| !released.iter().any(|released| name.covers(released)))
+            || (is_published && released.is_empty())
+    }
+
+    /// Returns whether the upstream's crate can be used only if the own one with the same name is a copy. That is so if no `allow` rule contains the
+    /// full name, because the author of `crates-io/*` has not checked each crate.
+    pub fn allows_only_copies(&self, krate: &UpstreamCrateId, now_ms: u64) -> bool {
+        self.released(krate, now_ms).all(Pattern::is_prefix)
+    }
+
+    fn released(&self, krate: &UpstreamCrateId, now_ms: u64) -> impl Iterator<Item = &Pattern> {
+        let rules = self.rules.values();
+        rules.filter_map(move |rule| rule.released(krate, now_ms))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_registry::{crate_condition, rule};
+    use crate::{PRIVATE_NAMES, Requirement, UpstreamName};
+
+    const NOW_MS: u64 = 100 * DAY_MS;
+
+    #[test]
+    fn private_names_of_python_packages_match_no_crate() {
+        let names = ["pypi:Acme.*", "kit"].map(|name| Pattern::parse(name).unwrap());
+        let policy = Policy {
+            private_names: names.into(),
+            ..Policy::default()
+        };
+        let krate = |name| UpstreamCrateId::parse(&format!("crates-io/{name}")).unwrap();
+        assert!(!policy.keeps_private(&krate("acme-kit"), false, NOW_MS));
+        assert!(policy.keeps_private(&krate("kit"), false, NOW_MS));
+    }
+
+    #[test]
+    fn private_names_need_an_exception_for_the_whole_crate() {
+        let acme = UpstreamCrateId::parse("crates-io/acme_core").unwrap();
+        let upstream = Condition::Upstream(UpstreamName::parse("crates-io").unwrap());
+        let requirement = Condition::Version(Requirement::parse("=1.0.0").unwrap());
+        let mut policy = Policy {
+            rules: BTreeMap::new(),
+            ..Policy::default()
+        };
+        assert!(!policy.keeps_private(&acme, false, NOW_MS));
+        assert!(policy.keeps_private(&acme, true, NOW_MS));
+        policy.private_names = vec![Pattern::parse("Acme-*").unwrap()];
+        for (conditions, released) in [
+            (vec![], false),
+            (vec![upstream.clone()], false),
+            (vec![upstream.clone(), crate_condition("acme-*")], false),
+            (vec![crate_condition("acme-core"), requirement], false),
+            (vec![upstream, crate_condition("acme-core")], true),
+        ] {
+            let mut allow = rule("a", Effect::Allow, &conditions);
+            policy.rules = [(allow.name.clone(), allow.clone())].into();
+            let is_private = policy.keeps_private(&acme, false, NOW_MS);
+            assert_eq!(is_private, !released, "{conditions:?}");
+            allow.until_ms = Some(NOW_MS);
+            policy.rules = [(allow.name.clone(), allow)].into();
+            assert!(policy.keeps_private(&acme, false, NOW_MS));
+        }
+    }
+
+    #[test]
+    fn an_exception_for_another_rule_does_not_release_a_private_name() {
+        let acme = UpstreamCrateId::parse("crates-io/acme-core").unwrap();
+        for (pattern, overrides, released) in [
+            ("acme-core", "a day old", false),
+            ("acme-core", PRIVATE_NAMES, true),
+            ("acme-*", PRIVATE_NAMES, true),
+            ("*", PRIVATE_NAMES, true),
+        ] {
+            let mut allow = rule("a", Effect::Allow, &[crate_condition(pattern)]);
+            allow.overrides = vec![overrides.to_owned()];
+            let policy = Policy {
+                rules: [(allow.name.clone(), allow)].into(),
+                ..Policy::default()
+            };
+            let is_private = policy.keeps_private(&acme, true, NOW_MS);
+            assert_eq!(is_private, !released, "{pattern}, {overrides}");
+        }
+    }
+
+    #[test]
+    fn a_general_exception_does_not_release_what_the_policy_names() {
+        let acme = UpstreamCrateId::parse("crates-io/acme-core").unwrap();
+        let is_private = |private: &str, released: &str| {
+            let mut allow = rule("a", Effect::Allow, &[crate_condition(released)]);
+            allow.overrides = vec![PRIVATE_NAMES.to_owned()];
+            let policy = Policy {
+                private_names: vec![Pattern::parse(private).unwrap()],
+                rules: [(allow.name.clone(), allow)].into(),
+                ..Policy::default()
+            };
+            policy.keeps_private(&acme, true, NOW_MS)
+        };
+        for (private, released) in [("acme-*", "*"), ("acme_core", "acme-*")] {
+            assert!(is_private(private, released), "{private}, {released}");
+        }
+        for (private, released) in [
+            ("acme-*", "acme-core"),
+            ("acme-*", "acme-co*"),
+            ("acme-*", "acme_*"),
+            ("acme-core", "acme_core"),
+            ("other", "*"),
+        ] {
+            assert!(!is_private(private, released), "{private}, {released}");
+        }
+    }
+}

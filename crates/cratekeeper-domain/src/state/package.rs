@@ -1,0 +1,177 @@
+//! State of a file package or an image, folded from its events. What an image contains is in rows, not here.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::event::{PackageEvent, Recorded};
+use crate::limits::SNAPSHOT_BUILDS_MAX;
+use crate::name::{Format, Login};
+use crate::package::equal_versions::equal_in;
+use crate::package::{Mark, PackageFile};
+use crate::state::ownership::Ownership;
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Package {
+    pub created_at_ms: u64,
+    pub ownership: Ownership,
+    /// Position of the newest event in the package's stream. A client with the same position has the current state.
+    pub position: u64,
+    /// By version, in the spelling that its format prefers.
+    pub versions: BTreeMap<String, PackageVersion>,
+    /// Names of versions: the tags of npm, such as `latest`, and branches of Go modules.
+    pub dist_tags: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct PackageVersion {
+    /// By name.
+    pub files: BTreeMap<String, PublishedFile>,
+    pub mark: Mark,
+    /// Why it was yanked or removed, or a warning about a version that can be used.
+    pub message: String,
+    /// Size of the facts about all uploads of this version, except for builds of a snapshot.
+    pub facts_bytes: usize,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PublishedFile {
+    pub file: PackageFile,
+    pub published_at_ms: u64,
+    pub published_by: Option<Login>,
+    /// Sequence of the event, which contains the facts about the upload.
+    pub sequence: u64,
+    /// See [`Upload::build`](crate::Upload).
+    pub build: String,
+}
+
+impl Package {
+    /// Returns a version that no administrator has removed.
+    pub fn available(&self, version: &str) -> Option<&PackageVersion> {
+        let known = self.versions.get(version);
+        known.filter(|known| known.mark != Mark::Removed)
+    }
+
+    /// Returns the version that clients mean by this text, if it exists. There are several if an older release accepted equal ones; the exact one is
+    /// then the first.
+    pub fn equal_versions(&self, format: Format, version: &str) -> Vec<(&str, &PackageVersion)> {
+        equal_in(&self.versions, format, version)
+    }
+
+    /// Finds a file that clients can get, and its version. Its name must be unique in the package.
+    pub fn file(&self, name: &str) -> Option<(&str, &PublishedFile)> {
+        let mut versions = self.versions.iter();
+        versions.find_map(|(version, known)| {
+            let file = known.files.get(name)?;
+            (known.mark != Mark::Removed).then_some((version.as_str(), file))
+        })
+    }
+
+    /// Returns the number of versions that no administrator has removed.
+    pub fn available_versions(&self) -> usize {
+        let versions = self.versions.values();
+        versions.filter(|it| it.mark != Mark::Removed).count()
+    }
+
+    /// Returns the size of the facts that lists for clients are rendered from.
+    pub(crate) fn facts_bytes(&self) -> usize {
+        let versions = self.versions.values();
+        let available = versions.filter(|version| version.mark != Mark::Removed);
+        available.map(|version| version.facts_bytes).sum()
+    }
+
+    /// Returns the usable version that was published last. That is not always the highest.
+    pub fn newest(&self) -> Option<&str> {
+        let usable = self.versions.iter();
+        let usable = usable.filter(|(_, known)| known.mark == Mark::Usable);
+        let newest = usable.max_by_key(|(_, known)| known.first_sequence());
+        newest.map(|(version, _)| version.as_str())
+    }
+
+    pub(crate) fn fold(package: &mut Option<Package>, event: &PackageEvent, recorded: &Recorded) {
+        if *event == PackageEvent::PackageCreated {
+            *package = Some(Package {
+                created_at_ms: recorded.time_ms,
+                position: recorded.position,
+                ..Package::default()
+            });
+        } else if let Some(package) = package {
+            package.position = recorded.position;
+            package.fold_later(event, recorded);
+        }
+    }
+
+    fn fold_later(&mut self, event: &PackageEvent, recorded: &Recorded) {
+        match event {
+            // Always the first event, which `fold` handles.
+            PackageEvent::PackageCreated => {}
+            PackageEvent::FilesPublished { upload } => {
+                let version = self.versions.entry(upload.version.clone()).or_default();
+                let is_new_build = !version.has_build(&upload.build);
+                for file in &upload.files {
+                    let published = PublishedFile {
+                        file: file.clone(),
+                        published_at_ms: recorded.time_ms,
+                        published_by: recorded.actor.login.clone(),
+                        sequence: recorded.sequence,
+                        build: upload.build.clone(),
+                    };
+                    version.files.insert(file.name.clone(), published);
+                }
+                if upload.build.is_empty() {
+                    version.facts_bytes += upload.facts.len();
+                }
+                // A snapshot can have hundreds of thousands of these events, and most of them add a file to the newest build.
+                if is_new_build {
+                    version.forget_old_builds();
+                }
+            }
+            PackageEvent::VersionMarked {
+                version,
+                mark,
+                message,
+            } => {
+                if let Some(known) = self.versions.get_mut(version) {
+                    // A removed snapshot was deployed again. What was removed stays so.
+                    if known.mark == Mark::Removed && *mark != Mark::Removed {
+                        known.files.clear();
+                    }
+                    known.mark = *mark;
+                    known.message.clone_from(message);
+                }
+            }
+            PackageEvent::DistTagSet { tag, version } => {
+                match version {
+                    Some(version) => self.dist_tags.insert(tag.clone(), version.clone()),
+                    None => self.dist_tags.remove(tag),
+                };
+            }
+        }
+    }
+}
+
+impl PackageVersion {
+    /// Returns the sequence of the event that created the version.
+    pub fn first_sequence(&self) -> u64 {
+        let sequences = self.files.values().map(|file| file.sequence);
+        sequences.min().unwrap_or_default()
+    }
+
+    fn has_build(&self, build: &str) -> bool {
+        build.is_empty() || self.files.values().any(|file| file.build == build)
+    }
+
+    fn forget_old_builds(&mut self) {
+        let mut newest = BTreeMap::<&str, u64>::new();
+        for file in self.files.values().filter(|file| !file.build.is_empty()) {
+            let sequence = newest.entry(&file.build).or_default();
+            *sequence = file.sequence.max(*sequence);
+        }
+        if newest.len() <= SNAPSHOT_BUILDS_MAX {
+            return;
+        }
+        let mut builds: Vec<(u64, &str)> = newest.into_iter().map(|(it, at)| (at, it)).collect();
+        builds.sort_unstable();
+        let old = &builds[..builds.len() - SNAPSHOT_BUILDS_MAX];
+        let old: BTreeSet<String> = old.iter().map(|(_, build)| (*build).to_owned()).collect();
+        self.files.retain(|_, file| !old.contains(&file.build));
+    }
+}
