@@ -118,8 +118,10 @@ mod tests {
             OwnershipEvent::OnlyJobsPublish { on: true }.into(),
             ImageEvent::ManifestRemoved { digest }.into(),
         ];
-        let said = events.iter().filter_map(Event::version_change);
-        let said = said.map(|it| format!("{} {}: {}", it.version, it.outcome, it.text));
+        let said = events
+            .iter()
+            .filter_map(Event::version_change)
+            .map(|it| format!("{} {}: {}", it.version, it.outcome, it.text));
         insta::assert_snapshot!(said.collect::<Vec<_>>().join("\n"), @r"
         1.2.0 published: 
         1.2.0 yanked: 

@@ -205,8 +205,8 @@ mod tests {
             let read = frames
                 .into_iter()
                 .map(|(frame, tarball)| (frame.finish(), tarball));
-            let expected = [(b"{}", &b"one"[..]), (b"[]", &b"other"[..])];
-            let expected = expected.map(|(json, tarball)| (Ok(json.to_vec()), tarball.to_vec()));
+            let parts = [(b"{}", &b"one"[..]), (b"[]", &b"other"[..])];
+            let expected = parts.map(|(json, tarball)| (Ok(json.to_vec()), tarball.to_vec()));
             assert_eq!(read.collect::<Vec<_>>(), expected, "{piece_bytes}");
         }
     }

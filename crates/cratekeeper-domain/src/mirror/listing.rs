@@ -58,9 +58,12 @@ impl Listing {
                 ));
             }
         };
-        let dependencies = line.deps.into_iter().flatten();
-        let dependencies = dependencies.map(|it| in_index_terms(&as_sent(it), own_urls));
-        let mut dependencies = dependencies.collect::<Result<Vec<_>, _>>()?;
+        let mut dependencies = line
+            .deps
+            .into_iter()
+            .flatten()
+            .map(|it| in_index_terms(&as_sent(it), own_urls))
+            .collect::<Result<Vec<_>, _>>()?;
         dependencies.retain(|it| it.kind != DependencyKind::Dev);
         let mut features = line.features.unwrap_or_default();
         for (name, values) in line.features2.into_iter().flatten() {
@@ -118,10 +121,10 @@ mod tests {
 
     fn listing(rest: &str) -> Listing {
         let cksum = "ab".repeat(32);
-        let line = format!(r#"{{"name":"foo","vers":"1.0.0","cksum":"{cksum}",{rest}}}"#);
-        let line = line.replace('\n', " ");
-        let line = parse_upstream_file(line.as_bytes(), "foo").unwrap();
-        Listing::read(&line[0], &[OLD.to_owned()]).unwrap()
+        let wrapped = format!(r#"{{"name":"foo","vers":"1.0.0","cksum":"{cksum}",{rest}}}"#);
+        let text = wrapped.replace('\n', " ");
+        let lines = parse_upstream_file(text.as_bytes(), "foo").unwrap();
+        Listing::read(&lines[0], &[OLD.to_owned()]).unwrap()
     }
 
     #[test]

@@ -213,8 +213,8 @@ mod tests {
         assert_ne!(id("image:foo"), id("foo"));
         assert_eq!(id("pypi:Acme_Kit").as_str(), "pypi:acme-kit");
         assert_eq!(id("Foo-Bar").stream().to_string(), "crate:foo_bar");
-        let streams = id("image:a/b").streams();
-        let streams: Vec<String> = streams.iter().map(StreamId::to_string).collect();
+        let of_image = id("image:a/b").streams();
+        let streams: Vec<String> = of_image.iter().map(StreamId::to_string).collect();
         assert_eq!(streams, ["package:image:a/b", "image:a/b"]);
         let stream = id("npm:@a/b").stream();
         assert_eq!(StreamId::parse(&stream.to_string()), Ok(stream));

@@ -71,8 +71,10 @@ impl StreamId {
             return Ok(StreamId::Upstream(UpstreamCrateId::parse(krate)?));
         }
         if let Some((krate, login)) = text.strip_prefix("use:").and_then(|it| it.rsplit_once('/')) {
-            let login = Some(login).filter(|login| !login.is_empty());
-            let login = login.map(Login::parse).transpose()?;
+            let login = Some(login)
+                .filter(|login| !login.is_empty())
+                .map(Login::parse)
+                .transpose()?;
             return Ok(StreamId::Use(UpstreamCrateId::parse(krate)?, login));
         }
         if let Some(identity) = text.strip_prefix("identity:") {

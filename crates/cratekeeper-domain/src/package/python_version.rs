@@ -120,8 +120,12 @@ impl PythonVersion {
 
 /// Returns the number that these digits mean.
 fn number(digits: &str) -> Number {
-    let digits = digits.trim_start_matches('0');
-    let digits = if digits.is_empty() { "0" } else { digits };
+    let significant = digits.trim_start_matches('0');
+    let digits = if significant.is_empty() {
+        "0"
+    } else {
+        significant
+    };
     (digits.len(), digits.to_owned())
 }
 
@@ -244,10 +248,10 @@ mod tests {
     #[test]
     fn versions_are_ordered_as_pep_440_says() {
         // Each is higher than those before it.
-        let versions = "1.0.dev456 1.0a1 1.0a2.dev456 1.0a12.dev456 1.0a12 1.0b1.dev456 1.0b2 1.0b2.post345.dev456 1.0b2.post345 1.0b2-346 \
+        let ascending = "1.0.dev456 1.0a1 1.0a2.dev456 1.0a12.dev456 1.0a12 1.0b1.dev456 1.0b2 1.0b2.post345.dev456 1.0b2.post345 1.0b2-346 \
              1.0c1.dev456 1.0c1 1.0rc2 1.0c3 1.0 1.0+abc 1.0+5 1.0.post456.dev34 1.0.post456 1.1.dev1 1.2+123abc 1.2+123abc456 1.2+abc 1.2+abc123 \
              1.2+abc123def 1.2+1234.abc 1.2+123456 1.2.r32+123456 1.2.rev33+123456 1.10 2024.1 20240101235959999999999 1!0.1 1!1.0";
-        let versions: Vec<PythonVersion> = versions
+        let versions: Vec<PythonVersion> = ascending
             .split_whitespace()
             .map(|version| PythonVersion::parse(version).unwrap())
             .collect();

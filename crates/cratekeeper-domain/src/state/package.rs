@@ -80,8 +80,10 @@ impl Package {
 
     /// Returns the usable version that was published last. That is not always the highest.
     pub fn newest(&self) -> Option<&str> {
-        let usable = self.versions.iter();
-        let usable = usable.filter(|(_, known)| known.mark == Mark::Usable);
+        let usable = self
+            .versions
+            .iter()
+            .filter(|(_, known)| known.mark == Mark::Usable);
         let newest = usable.max_by_key(|(_, known)| known.first_sequence());
         newest.map(|(version, _)| version.as_str())
     }
@@ -170,8 +172,11 @@ impl PackageVersion {
         }
         let mut builds: Vec<(u64, &str)> = newest.into_iter().map(|(it, at)| (at, it)).collect();
         builds.sort_unstable();
-        let old = &builds[..builds.len() - SNAPSHOT_BUILDS_MAX];
-        let old: BTreeSet<String> = old.iter().map(|(_, build)| (*build).to_owned()).collect();
+        let oldest = &builds[..builds.len() - SNAPSHOT_BUILDS_MAX];
+        let old: BTreeSet<String> = oldest
+            .iter()
+            .map(|(_, build)| (*build).to_owned())
+            .collect();
         self.files.retain(|_, file| !old.contains(&file.build));
     }
 }

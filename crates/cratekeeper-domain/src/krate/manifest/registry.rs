@@ -35,8 +35,10 @@ impl Rules {
 /// matter, because a registry can have several.
 pub fn mirror_at(url: &str) -> Option<String> {
     let url = Url::parse(url.strip_prefix("sparse+").unwrap_or(url)).ok()?;
-    let segments = url.path_segments()?;
-    let segments: Vec<&str> = segments.filter(|segment| !segment.is_empty()).collect();
+    let segments: Vec<&str> = url
+        .path_segments()?
+        .filter(|segment| !segment.is_empty())
+        .collect();
     match segments[..] {
         [.., "upstream", name, "index"] => Some(name.to_owned()),
         _ => None,
@@ -46,8 +48,8 @@ pub fn mirror_at(url: &str) -> Option<String> {
 /// Returns whether this is a URL of crates.io, in any of the spellings that cargo accepts.
 pub fn is_crates_io(url: &str) -> bool {
     let sparse = url.strip_prefix("sparse+").map(Url::parse);
-    let host = sparse.and_then(Result::ok);
-    let host = host.as_ref().and_then(Url::host_str);
+    let parsed = sparse.and_then(Result::ok);
+    let host = parsed.as_ref().and_then(Url::host_str);
     host.is_some_and(|host| host.ends_with(".crates.io"))
         || is_same(
             url.trim_end_matches('/').trim_end_matches(".git"),

@@ -267,8 +267,8 @@ mod tests {
         let mut text = String::new();
         for record in records {
             let rest = record.len() + 2;
-            let digits = (rest + 1).to_string().len();
-            let digits = (rest + digits).to_string().len();
+            let estimate = (rest + 1).to_string().len();
+            let digits = (rest + estimate).to_string().len();
             text.push_str(&format!("{} {record}\n", rest + digits));
         }
         entry(b'x', "PaxHeaders/x", text.as_bytes())

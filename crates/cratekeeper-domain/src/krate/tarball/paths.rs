@@ -94,8 +94,8 @@ impl Paths {
     }
 
     pub(super) fn add_directory(&mut self, path: &[u8]) -> Result<(), Rejection> {
-        let path = as_text(path)?;
-        let path = path.strip_suffix('/').unwrap_or(path);
+        let text = as_text(path)?;
+        let path = text.strip_suffix('/').unwrap_or(text);
         let below = self.below_root(path)?;
         if !below.is_empty() {
             self.check_components(path, below)?;
@@ -251,8 +251,12 @@ fn twice<T>(path: &str) -> Result<T, Rejection> {
 
 fn can_be_on_windows(component: &str) -> bool {
     // An extension makes no difference: `nul.txt` is also the device.
-    let stem = component.split('.').next().unwrap_or(component);
-    let stem = stem.trim_end().to_ascii_lowercase();
+    let stem = component
+        .split('.')
+        .next()
+        .unwrap_or(component)
+        .trim_end()
+        .to_ascii_lowercase();
     let odd =
         |c: char| c.is_control() || matches!(c, '<' | '>' | ':' | '"' | '|' | '\\' | '?' | '*');
     !component.ends_with(['.', ' '])

@@ -57,8 +57,7 @@ impl FixParts {
                 };
                 parts.needed.insert(needed.clone());
                 let part = get(&needed)?.unwrap_or_default();
-                let new = released_with(fix, &need, &part);
-                let new = new.filter(|new| {
+                let new = released_with(fix, &need, &part).filter(|new| {
                     is_usable(&needed, new, policy) && is_project(&whole, fix, &need, &part)
                 });
                 let Some(version) = new.map(|new| new.line.version.clone()) else {
@@ -157,12 +156,15 @@ mod tests {
         let mut file = String::new();
         for (version, hours, needs) in versions {
             let seconds = (NOW_MS - hours * HOUR_MS) / 1000;
-            let time = OffsetDateTime::from_unix_timestamp(i64::try_from(seconds).unwrap());
-            let time = time.unwrap().format(&Rfc3339).unwrap();
+            let time = OffsetDateTime::from_unix_timestamp(i64::try_from(seconds).unwrap())
+                .unwrap()
+                .format(&Rfc3339)
+                .unwrap();
             let deps = needs
                 .iter()
-                .map(|(name, req)| format!(r#"{{"name":"{name}","req":"{req}"}}"#));
-            let deps = deps.collect::<Vec<_>>().join(",");
+                .map(|(name, req)| format!(r#"{{"name":"{name}","req":"{req}"}}"#))
+                .collect::<Vec<_>>()
+                .join(",");
             let cksum = "ab".repeat(32);
             file += &format!(
                 r#"{{"name":"{name}","vers":"{version}","cksum":"{cksum}","deps":[{deps}],"pubtime":"{time}"}}"#

@@ -169,8 +169,10 @@ impl Policy {
     /// that name. An `allow` rule for the whole crate overrides both, but `acme-*` in the private names is stronger than an exception for `*`.
     pub fn keeps_private(&self, krate: &UpstreamCrateId, is_published: bool, now_ms: u64) -> bool {
         let released: Vec<&Pattern> = self.released(krate, now_ms).collect();
-        let names = self.private_names.iter();
-        let mut names = names.filter(|name| name.includes(krate.lower_name()));
+        let mut names = self
+            .private_names
+            .iter()
+            .filter(|name| name.includes(krate.lower_name()));
         names.any(|name| !released.iter().any(|released| name.covers(released)))
             || (is_published && released.is_empty())
     }

@@ -124,8 +124,11 @@ impl Choices {
     pub fn problem_of(&self, dependency: &Dependency) -> Option<Problem> {
         let requirement = VersionReq::parse(&dependency.req).ok()?;
         let matches = |version: &Version| requirement.matches(version.semver());
-        let matching = self.versions.iter().filter(|it| matches(&it.version));
-        let mut matching: Vec<&Choice> = matching.collect();
+        let mut matching: Vec<&Choice> = self
+            .versions
+            .iter()
+            .filter(|it| matches(&it.version))
+            .collect();
         let first;
         if !self.unrecorded.is_empty() {
             // If the first one is affected, and no fix matches, all versions are affected.
@@ -185,8 +188,11 @@ impl Choices {
     }
 
     fn first_good_after(&self, version: &Version) -> Option<Version> {
-        let good = self.versions.iter().filter(|it| it.fault.is_none());
-        let good = good.map(|choice| &choice.version);
+        let good = self
+            .versions
+            .iter()
+            .filter(|it| it.fault.is_none())
+            .map(|choice| &choice.version);
         let unknown = self.fixes.iter().filter(|fix| !self.has(fix));
         let later = good
             .chain(unknown)
