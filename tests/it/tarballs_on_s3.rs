@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use cratekeeper_domain::Checksum;
-use cratekeeper_tarballs::{Download, S3Options, TarballError, Tarballs};
+use cratekeeper_store::{Download, S3Options, Store, StoreError};
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
 use cratekeeper_tests::{S3Server, Scratch, figure};
 use futures::TryStreamExt;
@@ -43,7 +43,7 @@ impl Bucket {
         }
     }
 
-    async fn tarballs(&self, prefix: &str) -> Tarballs {
+    async fn store(&self, prefix: &str) -> Store {
         open(self.options(prefix)).await
     }
 
@@ -53,11 +53,11 @@ impl Bucket {
         path
     }
 
-    async fn put(&self, tarballs: &Tarballs, bytes: &[u8]) -> Result<Checksum, TarballError> {
+    async fn put(&self, store: &Store, bytes: &[u8]) -> Result<Checksum, StoreError> {
         let checksum = Checksum::of(bytes);
-        tarballs.claim("tests").await?;
+        store.claim("tests").await?;
         let file = self.upload(bytes);
-        tarballs.put(&checksum, &file, bytes.len() as u64).await?;
+        store.put(&checksum, &file, bytes.len() as u64).await?;
         Ok(checksum)
     }
 
@@ -87,14 +87,14 @@ impl Bucket {
     }
 }
 
-async fn open(options: S3Options) -> Tarballs {
-    Tarballs::s3(options)
+async fn open(options: S3Options) -> Store {
+    Store::s3(options)
         .await
         .expect("an S3 client needs no server to begin with")
 }
 
-async fn read(tarballs: &Tarballs, checksum: &Checksum) -> Result<Vec<u8>, TarballError> {
-    let Download::Stream { bytes, stream } = tarballs.get(checksum).await? else {
+async fn read(store: &Store, checksum: &Checksum) -> Result<Vec<u8>, StoreError> {
+    let Download::Stream { bytes, stream } = store.get(checksum).await? else {
         panic!("no redirect was configured");
     };
     let chunks: Vec<_> = stream.try_collect().await?;
@@ -114,15 +114,15 @@ fn bytes_of_length(length: usize) -> Vec<u8> {
 async fn tarballs_stored_in_s3_can_be_read() {
     let bucket = Bucket::start("s3_round_trip").await;
     for prefix in ["", "some/where"] {
-        let tarballs = bucket.tarballs(prefix).await;
-        tarballs.check().await.expect("the server is there");
+        let store = bucket.store(prefix).await;
+        store.check().await.expect("the server is there");
         for length in [0, 1, 262_144, 262_145, LARGE] {
             let bytes = bytes_of_length(length);
             let started = Instant::now();
-            let checksum = bucket.put(&tarballs, &bytes).await.expect("a put");
+            let checksum = bucket.put(&store, &bytes).await.expect("a put");
             let first = started.elapsed();
             let started = Instant::now();
-            let again = bucket.put(&tarballs, &bytes).await;
+            let again = bucket.put(&store, &bytes).await;
             again.expect("the same once more");
             if length == LARGE {
                 figure("S3 put of 20 MiB", format!("{first:?}"));
@@ -131,66 +131,66 @@ async fn tarballs_stored_in_s3_can_be_read() {
                     format!("{:?}", started.elapsed()),
                 );
             }
-            let read = read(&tarballs, &checksum).await.expect("a get");
+            let read = read(&store, &checksum).await.expect("a get");
             assert!(read == bytes, "{length} bytes came back differently");
-            assert!(tarballs.contains(&checksum).await.expect("an answer"));
+            assert!(store.contains(&checksum).await.expect("an answer"));
         }
     }
-    let elsewhere = bucket.tarballs("elsewhere").await;
+    let elsewhere = bucket.store("elsewhere").await;
     let absent = Checksum::of(b"");
     let answer = read(&elsewhere, &absent).await;
-    assert!(matches!(answer, Err(TarballError::Absent(_))), "{answer:?}");
+    assert!(matches!(answer, Err(StoreError::Absent(_))), "{answer:?}");
     assert!(!elsewhere.contains(&absent).await.expect("an answer"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn corrupt_tarballs_are_neither_stored_nor_delivered() {
     let bucket = Bucket::start("s3_damage").await;
-    let tarballs = bucket.tarballs("shop").await;
+    let store = bucket.store("shop").await;
     let file = bucket.upload(b"honest");
     let other = Checksum::of(b"other");
-    let unclaimed = tarballs.put(&other, &file, 6).await;
-    assert!(matches!(unclaimed, Err(TarballError::Unavailable(_))));
-    tarballs.claim("tests").await.expect("a claim");
-    let refused = tarballs.put(&other, &file, 6).await;
+    let unclaimed = store.put(&other, &file, 6).await;
+    assert!(matches!(unclaimed, Err(StoreError::Unavailable(_))));
+    store.claim("tests").await.expect("a claim");
+    let refused = store.put(&other, &file, 6).await;
     assert!(
-        matches!(refused, Err(TarballError::Corrupt(_))),
+        matches!(refused, Err(StoreError::Corrupt(_))),
         "{refused:?}"
     );
-    assert!(!tarballs.contains(&other).await.expect("an answer"));
+    assert!(!store.contains(&other).await.expect("an answer"));
 
     let bytes = bytes_of_length(3_000_000);
-    let checksum = bucket.put(&tarballs, &bytes).await.expect("a put");
+    let checksum = bucket.put(&store, &bytes).await.expect("a put");
     let mut flipped = bytes.clone();
     flipped[1_500_000] ^= 1;
     for damaged in [&flipped[..], &bytes[..1_000], b""] {
         bucket.damage("shop", &checksum, damaged).await;
-        let noticed = read(&tarballs, &checksum).await;
+        let noticed = read(&store, &checksum).await;
         assert!(
-            matches!(noticed, Err(TarballError::Corrupt(_))),
+            matches!(noticed, Err(StoreError::Corrupt(_))),
             "{} bytes",
             damaged.len()
         );
-        bucket.put(&tarballs, &bytes).await.expect("putting mends");
-        assert!(read(&tarballs, &checksum).await.expect("a get") == bytes);
+        bucket.put(&store, &bytes).await.expect("putting mends");
+        assert!(read(&store, &checksum).await.expect("a get") == bytes);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unreachable_s3_server_never_means_a_missing_tarball() {
     let mut bucket = Bucket::start("s3_away").await;
-    let tarballs = bucket.tarballs("shop").await;
-    let checksum = bucket.put(&tarballs, b"early").await.expect("a put");
+    let store = bucket.store("shop").await;
+    let checksum = bucket.put(&store, b"early").await.expect("a put");
 
     bucket.s3.signal("STOP");
-    unavailable(&bucket, &tarballs, &checksum, "silent").await;
+    unavailable(&bucket, &store, &checksum, "silent").await;
     bucket.s3.signal("CONT");
     bucket.s3.kill();
-    unavailable(&bucket, &tarballs, &checksum, "dead").await;
+    unavailable(&bucket, &store, &checksum, "dead").await;
 
     bucket.s3.restart().await;
-    assert_eq!(read(&tarballs, &checksum).await.expect("a get"), b"early");
-    bucket.put(&tarballs, b"late").await.expect("a put");
+    assert_eq!(read(&store, &checksum).await.expect("a get"), b"early");
+    bucket.put(&store, b"late").await.expect("a put");
 
     let mut nowhere = bucket.options("shop");
     nowhere.bucket = "no-such-bucket".to_owned();
@@ -206,19 +206,19 @@ async fn an_unreachable_s3_server_never_means_a_missing_tarball() {
     unavailable(&bucket, &open(stranger).await, &checksum, "to a stranger").await;
 }
 
-async fn unavailable(bucket: &Bucket, tarballs: &Tarballs, checksum: &Checksum, server: &str) {
+async fn unavailable(bucket: &Bucket, store: &Store, checksum: &Checksum, server: &str) {
     let mut slowest = Duration::ZERO;
     for call in ["put", "get", "contains", "check", "claim"] {
         let started = Instant::now();
         let answer = match call {
-            "put" => bucket.put(tarballs, b"late").await.err(),
-            "get" => read(tarballs, checksum).await.err(),
-            "contains" => tarballs.contains(checksum).await.err(),
-            "check" => tarballs.check().await.err(),
-            _ => tarballs.claim("ours").await.err(),
+            "put" => bucket.put(store, b"late").await.err(),
+            "get" => read(store, checksum).await.err(),
+            "contains" => store.contains(checksum).await.err(),
+            "check" => store.check().await.err(),
+            _ => store.claim("ours").await.err(),
         };
         let taken = started.elapsed();
-        let unavailable = matches!(answer, Some(TarballError::Unavailable(_)));
+        let unavailable = matches!(answer, Some(StoreError::Unavailable(_)));
         assert!(unavailable, "{call} from a server {server}: {answer:?}");
         assert!(
             taken < TIMEOUT_WITH_MARGIN,
@@ -235,13 +235,13 @@ async fn unavailable(bucket: &Bucket, tarballs: &Tarballs, checksum: &Checksum, 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bucket_belongs_to_the_first_cluster() {
     let bucket = Bucket::start("s3_claim").await;
-    let ours = bucket.tarballs("shop").await;
+    let ours = bucket.store("shop").await;
     assert_eq!(ours.claimed_by().await.expect("an answer"), None);
     assert_eq!(ours.claim("first").await.expect("a claim"), "first");
     assert_eq!(ours.claim("first").await.expect("a claim"), "first");
-    let theirs = bucket.tarballs("shop").await;
+    let theirs = bucket.store("shop").await;
     assert_eq!(theirs.claim("second").await.expect("a claim"), "first");
-    let other_prefix = bucket.tarballs("other").await;
+    let other_prefix = bucket.store("other").await;
     assert_eq!(
         other_prefix.claim("second").await.expect("a claim"),
         "second"
@@ -254,9 +254,9 @@ async fn a_claim_that_conflicts_with_another_request_is_retried() {
     let proxy = FaultyStore::in_front_of(&bucket.s3.endpoint(), Ipv4Addr::LOCALHOST).await;
     let mut options = bucket.options("shop");
     options.endpoint = Some(proxy.endpoint());
-    let tarballs = open(options).await;
+    let store = open(options).await;
     proxy.fails(StoreFault::Conflict);
-    assert_eq!(tarballs.claim("first").await.expect("a claim"), "first");
+    assert_eq!(store.claim("first").await.expect("a claim"), "first");
     assert_eq!(proxy.harmed(), 1);
 }
 
@@ -270,9 +270,9 @@ async fn an_existing_tarball_is_not_uploaded_again() {
         let mut options = bucket.options(if checksums { "with" } else { "without" });
         options.endpoint = Some(proxy.endpoint());
         options.checksums = checksums;
-        let tarballs = open(options).await;
+        let store = open(options).await;
         for _ in 0..2 {
-            bucket.put(&tarballs, b"once").await.expect("a put");
+            bucket.put(&store, b"once").await.expect("a put");
         }
         assert_eq!(proxy.harmed(), 1, "checksums: {checksums}");
     }
@@ -283,10 +283,10 @@ async fn a_presigned_url_returns_the_tarball() {
     let bucket = Bucket::start("s3_redirect").await;
     let mut options = bucket.options("shop");
     options.redirect = Some(Duration::from_secs(60));
-    let tarballs = open(options).await;
+    let store = open(options).await;
     let bytes = bytes_of_length(1_000_000);
-    let checksum = bucket.put(&tarballs, &bytes).await.expect("a put");
-    let Ok(Download::Redirect(address)) = tarballs.get(&checksum).await else {
+    let checksum = bucket.put(&store, &bytes).await.expect("a put");
+    let Ok(Download::Redirect(address)) = store.get(&checksum).await else {
         panic!("a redirect was configured");
     };
     let answer = reqwest::get(address).await.expect("the server answers");
@@ -295,7 +295,7 @@ async fn a_presigned_url_returns_the_tarball() {
     assert!(!answer.headers().contains_key("content-encoding"));
     assert!(answer.bytes().await.expect("a body") == bytes);
     // The node itself is never redirected, for example when it shows a readme.
-    let (length, stream) = tarballs.read(&checksum).await.expect("a stream");
+    let (length, stream) = store.read(&checksum).await.expect("a stream");
     let chunks: Vec<_> = stream.try_collect().await.expect("all chunks");
     assert_eq!(length, bytes.len() as u64);
     assert!(chunks.concat() == bytes);

@@ -21,7 +21,7 @@ const MAY_USE: [(&str, &[&str]); 11] = [
     ("cratekeeper-wire", &["cratekeeper-domain"]),
     ("cratekeeper-pages", &["cratekeeper-domain"]),
     (
-        "cratekeeper-tarballs",
+        "cratekeeper-store",
         &["cratekeeper-domain", "cratekeeper-faults"],
     ),
     (
@@ -47,7 +47,7 @@ const MAY_USE: [(&str, &[&str]); 11] = [
             "cratekeeper-cluster",
             "cratekeeper-identity",
             "cratekeeper-pages",
-            "cratekeeper-tarballs",
+            "cratekeeper-store",
             "cratekeeper-upstream",
         ],
     ),
@@ -67,8 +67,8 @@ const ONLY_IN: [(&str, &[&str]); 17] = [
     // The generated client and server are part of what is said between nodes.
     ("tonic", &["cratekeeper-wire", "cratekeeper-cluster"]),
     ("prost", &["cratekeeper-wire", "cratekeeper-cluster"]),
-    ("aws-sdk-s3", &["cratekeeper-tarballs"]),
-    ("aws-config", &["cratekeeper-tarballs"]),
+    ("aws-sdk-s3", &["cratekeeper-store"]),
+    ("aws-config", &["cratekeeper-store"]),
     // The command line calls the API of our own registry. All requests to other registries come from `cratekeeper-upstream`, and those to
     // issuers of identity tokens from `cratekeeper-identity`.
     (

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Format, Rules};
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use http::{HeaderMap, Uri};
 use ipnet::IpNet;
 
@@ -25,7 +25,7 @@ use crate::webhooks::Webhook;
 /// Shared by all requests.
 pub(crate) struct App {
     pub(crate) cluster: Cluster,
-    pub(crate) tarballs: Tarballs,
+    pub(crate) store: Store,
     pub(crate) downloads: Downloads,
     pub(crate) mirrors: Mirrors,
     pub(crate) known_choices: KnownChoices,

@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Feature, Login, PackageId};
-use cratekeeper_tarballs::{Shelf, ShelfError, Stamp};
+use cratekeeper_store::{Shelf, ShelfError, Stamp};
 use futures::future::try_join_all;
 use parking_lot::Mutex;
 use time::{Date, OffsetDateTime};

@@ -29,7 +29,7 @@ use cratekeeper_domain::{
     Actor, CRATES_IO, Checksum, Command, UpstreamCrateId, UpstreamName, index_path,
     parse_upstream_file,
 };
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use cratekeeper_upstream::{Health, IndexAnswer, Upstream};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -82,7 +82,7 @@ impl Mirrors {
     pub(crate) fn new(
         upstreams: BTreeMap<UpstreamName, Upstream>,
         cluster: &Cluster,
-        tarballs: &Tarballs,
+        store: &Store,
         spool_dir: &Path,
         registry: &str,
         has_advisories: bool,
@@ -106,9 +106,9 @@ impl Mirrors {
                     name: name.clone(),
                     upstream: upstream.clone(),
                     cluster: cluster.clone(),
-                    tarballs: tarballs.clone(),
+                    store: store.clone(),
                     stored: StoredBytes::new(
-                        tarballs.mirror_records(),
+                        store.mirror_records(),
                         &name,
                         upstream.stored_bytes_max(),
                     ),

@@ -22,7 +22,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use cratekeeper_cluster::{Cluster, NodeOptions, Restore, Start};
 use cratekeeper_domain::{TokenId, TokenText};
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use cratekeeper_upstream::AdvisorySource;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::task::JoinHandle;
@@ -111,10 +111,10 @@ impl Node {
             .with_context(|| {
                 format!("create the data directory {}", settings.data_dir.display())
             })?;
-        let tarballs = open_tarballs(&settings.tarballs).await?;
-        let restore = restoring::configured(&settings, &tarballs).await?;
+        let store = open_store(&settings.tarballs).await?;
+        let restore = restoring::configured(&settings, &store).await?;
         let generates_token = restore.is_none() && founds_without_token(&settings.start);
-        let cluster = Cluster::start(node_options(&settings, &tarballs, restore)?).await?;
+        let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
         let listener = listener.limited(open_files::connections_max(
             settings.listen.connections_max,
             uploads_max(&settings),
@@ -125,16 +125,16 @@ impl Node {
             http = %settings.listen.listen,
             peer = %settings.peer_listen,
             ops = %settings.ops_listen,
-            tarballs = tarballs.describe(),
+            tarballs = store.describe(),
             "node started"
         );
 
         let backup_status = BackupStatusCache::new(settings.backup.as_ref());
-        let app = new_app(&settings, &cluster, tarballs);
+        let app = new_app(&settings, &cluster, store);
         let drain = Arc::new(Drain::new(cluster.clone(), settings.drain));
         let ops = ops::router(Ops {
             cluster: cluster.clone(),
-            tarballs: app.tarballs.clone(),
+            store: app.store.clone(),
             metrics: metrics.clone(),
             drain: drain.clone(),
             data_dir: settings.data_dir.clone(),
@@ -275,17 +275,17 @@ pub(crate) enum Handover {
 #[cfg(feature = "simulation")]
 pub(crate) async fn simulate(
     settings: Settings,
-    restore: impl FnOnce(&Tarballs) -> Option<Restore>,
+    restore: impl FnOnce(&Store) -> Option<Restore>,
     stop: CancellationToken,
 ) -> anyhow::Result<Cluster> {
     let listener = Listener::bind(&settings.listen).await?;
     std::fs::create_dir_all(&settings.data_dir)?;
-    let tarballs = open_tarballs(&settings.tarballs).await?;
-    let restore = restore(&tarballs);
-    let cluster = Cluster::start(node_options(&settings, &tarballs, restore)?).await?;
-    let app = new_app(&settings, &cluster, tarballs);
+    let store = open_store(&settings.tarballs).await?;
+    let restore = restore(&store);
+    let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
+    let app = new_app(&settings, &cluster, store);
     if let Some(images) = &app.settings.images {
-        let freeing = images::free_space(cluster.clone(), app.tarballs.clone(), images.restorable);
+        let freeing = images::free_space(cluster.clone(), app.store.clone(), images.restorable);
         let stopped = stop.clone();
         tokio::spawn(async move { stopped.run_until_cancelled(freeing).await });
     }
@@ -295,14 +295,14 @@ pub(crate) async fn simulate(
     Ok(cluster)
 }
 
-fn new_app(settings: &Settings, cluster: &Cluster, tarballs: Tarballs) -> Arc<App> {
+fn new_app(settings: &Settings, cluster: &Cluster, store: Store) -> Arc<App> {
     let http = settings.http.clone();
     Arc::new(App {
-        downloads: Downloads::new(tarballs.download_records()),
+        downloads: Downloads::new(store.download_records()),
         mirrors: Mirrors::new(
             settings.upstreams.clone(),
             cluster,
-            &tarballs,
+            &store,
             &http.spool_dir,
             &http.registry_name,
             settings.advisories.is_some(),
@@ -311,7 +311,7 @@ fn new_app(settings: &Settings, cluster: &Cluster, tarballs: Tarballs) -> Arc<Ap
         faulty_crates: FaultyCrates::default(),
         running_requests: RunningRequests::default(),
         cluster: cluster.clone(),
-        tarballs,
+        store,
         sign_in: settings.sign_in.clone(),
         issuers: Issuers::new(settings.issuers.clone(), &http.public_url),
         webhooks: settings.webhooks.clone(),
@@ -329,15 +329,15 @@ fn start_background(
     let cluster = &app.cluster;
     let (mirroring, counting) = (Arc::clone(app), Arc::clone(app));
     let backups = backup.map(|backup| {
-        let (tarballs, spool) = (app.tarballs.clone(), app.settings.spool_dir.clone());
-        let backups = run_scheduled_backups(backup, cluster.clone(), tarballs, spool);
+        let (store, spool) = (app.store.clone(), app.settings.spool_dir.clone());
+        let backups = run_scheduled_backups(backup, cluster.clone(), store, spool);
         tokio::spawn(backups)
     });
     let images = app.settings.images.as_ref().map(|settings| {
-        let tarballs = app.tarballs.clone();
+        let store = app.store.clone();
         tokio::spawn(images::free_space(
             cluster.clone(),
-            tarballs,
+            store,
             settings.restorable,
         ))
     });
@@ -346,7 +346,7 @@ fn start_background(
     let tasks = [
         tokio::spawn(keep_up(metrics)),
         tokio::spawn(supervisor::send_reports(cluster.clone())),
-        tokio::spawn(store_watch::watch(cluster.clone(), app.tarballs.clone())),
+        tokio::spawn(store_watch::watch(cluster.clone(), app.store.clone())),
         tokio::spawn(async move { mirroring.mirrors.maintain().await }),
         tokio::spawn(async move { counting.downloads.keep_sharing(&counting.cluster).await }),
     ];
@@ -400,17 +400,17 @@ fn ops_settings(settings: &Settings) -> ListenSettings {
     }
 }
 
-pub(crate) async fn open_tarballs(settings: &TarballSettings) -> anyhow::Result<Tarballs> {
-    let tarballs = match settings {
-        TarballSettings::Disk(directory) => Ok(Tarballs::disk(directory.clone()).await),
-        TarballSettings::S3(options) => Tarballs::s3(options.clone()).await,
+pub(crate) async fn open_store(settings: &TarballSettings) -> anyhow::Result<Store> {
+    let store = match settings {
+        TarballSettings::Disk(directory) => Ok(Store::disk(directory.clone()).await),
+        TarballSettings::S3(options) => Store::s3(options.clone()).await,
     };
-    tarballs.context("open the tarball store")
+    store.context("open the tarball store")
 }
 
 fn node_options(
     settings: &Settings,
-    tarballs: &Tarballs,
+    store: &Store,
     restore: Option<Restore>,
 ) -> anyhow::Result<NodeOptions> {
     Ok(NodeOptions {
@@ -423,8 +423,8 @@ fn node_options(
         snapshot_bytes_per_second: settings.snapshot_bytes_per_second,
         tls: settings.peer_tls.clone(),
         start: start(settings, restore.is_some())?,
-        tarball_store: Arc::new(store::TarballStore(tarballs.clone())),
-        records: store::records(tarballs),
+        tarball_store: Arc::new(store::TarballStore(store.clone())),
+        records: store::records(store),
         restore,
         settings: settings.http.domain.clone(),
         raft: settings.raft.clone(),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_cluster::{Cluster, HistoryHead, Restore};
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -39,10 +39,10 @@ impl Backup {
         self.head.sequence
     }
 
-    fn restore(self, tarballs: &Tarballs) -> Restore {
+    fn restore(self, store: &Store) -> Restore {
         let records = self.records;
         Restore {
-            claim_store: claim_restored(tarballs.clone(), self.head.clone(), TakeOver::Asked),
+            claim_store: claim_restored(store.clone(), self.head.clone(), TakeOver::Asked),
             from: self.head,
             records: Arc::new(move || {
                 let (sender, receiver) = mpsc::channel(1);
@@ -68,7 +68,7 @@ pub async fn start(
     };
     let settings = validate(&load(&sources)?)?;
     let stop = CancellationToken::new();
-    let restore = |tarballs: &Tarballs| restored.map(|backup| backup.restore(tarballs));
+    let restore = |store: &Store| restored.map(|backup| backup.restore(store));
     let cluster = serve::simulate(settings, restore, stop.clone()).await?;
     Ok(SimulatedNode { cluster, stop })
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
-use cratekeeper_tarballs::{OpenSource, Source};
+use cratekeeper_store::{OpenSource, Source};
 use sha2::{Digest, Sha256};
 use tempfile::{NamedTempFile, TempPath};
 #[cfg(not(feature = "simulation"))]

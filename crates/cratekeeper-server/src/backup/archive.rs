@@ -2,7 +2,7 @@
 
 use anyhow::{Context, bail};
 use bytes::Bytes;
-use cratekeeper_tarballs::{Shelf, Stamp};
+use cratekeeper_store::{Shelf, Stamp};
 use cratekeeper_wire::backup::{BrokenBackup, MANIFEST, Manifest, SegmentEntry, open_segment};
 use cratekeeper_wire::{chain_hash, leaf_hash};
 

@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use bytes::Bytes;
 use cratekeeper_domain::{Checksum, ContentDigest, ObjectId};
 use cratekeeper_formats::image::hash::ContentHasher;
-use cratekeeper_tarballs::{Source, TarballError, TarballStream, Tarballs};
+use cratekeeper_store::{ChunkStream, Source, Store, StoreError};
 use futures::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
 use indicatif::BinaryBytes;
@@ -29,7 +29,7 @@ const LEFTOVER_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Where packages are read.
 pub(super) enum Origin {
-    Store(Box<Tarballs>),
+    Store(Box<Store>),
     Api(BackupApi),
 }
 
@@ -44,7 +44,7 @@ pub(crate) struct CopySpace {
 
 pub(super) struct Copies {
     from: Origin,
-    to: Tarballs,
+    to: Store,
     space: CopySpace,
 }
 
@@ -66,22 +66,18 @@ enum Failed {
     Other(anyhow::Error),
 }
 
-impl From<TarballError> for Failed {
-    fn from(error: TarballError) -> Failed {
+impl From<StoreError> for Failed {
+    fn from(error: StoreError) -> Failed {
         match error {
-            TarballError::Absent(_) => Failed::Absent,
-            TarballError::Corrupt(_) => Failed::Corrupt,
+            StoreError::Absent(_) => Failed::Absent,
+            StoreError::Corrupt(_) => Failed::Corrupt,
             error => Failed::Other(error.into()),
         }
     }
 }
 
 impl Copies {
-    pub(super) async fn new(
-        from: Origin,
-        to: Tarballs,
-        space: &CopySpace,
-    ) -> anyhow::Result<Copies> {
+    pub(super) async fn new(from: Origin, to: Store, space: &CopySpace) -> anyhow::Result<Copies> {
         let mut space = space.clone();
         // Then the disk of the destination is the only one that needs free space.
         space.spool = to.incoming().unwrap_or(space.spool);
@@ -234,7 +230,7 @@ impl Copies {
 
 /// A package that arrives in pieces.
 enum Pieces {
-    Store(TarballStream),
+    Store(ChunkStream),
     Api(Box<Response>),
 }
 
@@ -265,7 +261,7 @@ impl Pieces {
 }
 
 /// Reads a package completely. Returns whether its bytes are those that were published.
-pub(super) async fn is_intact(store: &Tarballs, needed: &Needed) -> Result<bool, TarballError> {
+pub(super) async fn is_intact(store: &Store, needed: &Needed) -> Result<bool, StoreError> {
     let read = async {
         match needed.place {
             Place::Tarball(checksum) => {
@@ -284,7 +280,7 @@ pub(super) async fn is_intact(store: &Tarballs, needed: &Needed) -> Result<bool,
         }
     };
     match read.await {
-        Err(TarballError::Corrupt(_)) => Ok(false),
+        Err(StoreError::Corrupt(_)) => Ok(false),
         read => read,
     }
 }
@@ -296,8 +292,8 @@ mod tests {
     use super::*;
 
     /// Creates a store with these tarballs.
-    async fn store(directory: &Path, tarballs: &[&'static [u8]]) -> Tarballs {
-        let store = Tarballs::disk(directory.to_owned()).await;
+    async fn store(directory: &Path, tarballs: &[&'static [u8]]) -> Store {
+        let store = Store::disk(directory.to_owned()).await;
         store.claim("tests").await.expect("it is empty");
         for tarball in tarballs {
             let (checksum, bytes) = (Checksum::of(tarball), tarball.len() as u64);
@@ -307,7 +303,7 @@ mod tests {
         store
     }
 
-    async fn copies(from: &Tarballs, to: &Tarballs, reserve_bytes: u64) -> Copies {
+    async fn copies(from: &Store, to: &Store, reserve_bytes: u64) -> Copies {
         let space = CopySpace {
             spool: PathBuf::new(),
             reserve_bytes,

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
 use cratekeeper_cluster::HistoryHead;
-use cratekeeper_tarballs::{Shelf, ShelfError, Stamp};
+use cratekeeper_store::{Shelf, ShelfError, Stamp};
 use cratekeeper_wire::CHAIN_START;
 use cratekeeper_wire::backup::{MANIFEST, Manifest, SegmentBuilder};
 use time::OffsetDateTime;

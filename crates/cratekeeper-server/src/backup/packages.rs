@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
-use cratekeeper_tarballs::{Shelf, Tarballs};
+use cratekeeper_store::{Shelf, Store};
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::time::Instant;
 
@@ -36,7 +36,7 @@ const LOOKING_TIME_MAX: Duration = Duration::from_secs(60);
 const LOGGED_EVERY: Duration = Duration::from_secs(60);
 
 /// The packages of an existing backup.
-pub(super) struct PackageArchive(Tarballs);
+pub(super) struct PackageArchive(Store);
 
 /// What a backup has done about packages.
 #[derive(Debug, Default)]
@@ -182,8 +182,8 @@ impl<'a> Additions<'a> {
         space: &CopySpace,
     ) -> anyhow::Result<Additions<'a>> {
         let from = match source {
-            Source::Here(_, tarballs) | Source::Stopped(_, Some(tarballs)) => {
-                Origin::Store(Box::new(tarballs.clone()))
+            Source::Here(_, store) | Source::Stopped(_, Some(store)) => {
+                Origin::Store(Box::new(store.clone()))
             }
             Source::Api(api) => Origin::Api(api.clone()),
             Source::Stopped(_, None) => bail!("the place of the packages is unknown"),
@@ -239,7 +239,7 @@ impl<'a> Additions<'a> {
 pub(crate) async fn restore_packages(
     archive: &Archive,
     until: u64,
-    to: &Tarballs,
+    to: &Store,
     space: &CopySpace,
 ) -> anyhow::Result<RestoredPackages> {
     let mut removals = Removals::default();

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use cratekeeper_tarballs::{S3Options, Shelf};
+use cratekeeper_store::{S3Options, Shelf};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 

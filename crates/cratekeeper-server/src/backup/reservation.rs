@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use cratekeeper_tarballs::{Shelf, Stamp};
+use cratekeeper_store::{Shelf, Stamp};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 

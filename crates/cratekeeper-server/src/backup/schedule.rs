@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
-use cratekeeper_tarballs::{Shelf, Tarballs};
+use cratekeeper_store::{Shelf, Store};
 use time::OffsetDateTime;
 
 use super::archive::Archive;
@@ -36,7 +36,7 @@ pub(crate) struct BackupSettings {
 pub(crate) async fn run_scheduled_backups(
     settings: BackupSettings,
     cluster: Cluster,
-    tarballs: Tarballs,
+    store: Store,
     spool: PathBuf,
 ) {
     let shelf = match settings.to.open().await {
@@ -49,7 +49,7 @@ pub(crate) async fn run_scheduled_backups(
     // Create both metrics now, so that alerts can use them before the first backup.
     metrics::counter!("cratekeeper_backup_failures_total").increment(0);
     metrics::counter!("cratekeeper_backup_events_total").increment(0);
-    let source = Source::Here(cluster.clone(), tarballs);
+    let source = Source::Here(cluster.clone(), store);
     let mut ticks = tokio::time::interval(CHECK_INTERVAL.min(settings.every));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut due = Due::default();

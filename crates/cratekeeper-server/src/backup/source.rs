@@ -6,7 +6,7 @@ use anyhow::{Context, anyhow};
 use bytes::Bytes;
 use cratekeeper_api::{CheckedTarballs, PackagesAt};
 use cratekeeper_cluster::{Cluster, StoppedNode};
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use tokio::sync::mpsc;
 
 use super::api::{BackupApi, Position};
@@ -18,10 +18,10 @@ const BATCHES_WAITING: usize = 2;
 
 pub(crate) enum Source {
     /// The node in this process, with its tarball store.
-    Here(Cluster, Tarballs),
+    Here(Cluster, Store),
     Api(BackupApi),
     /// A stopped node, with its tarball store if that is known.
-    Stopped(Arc<StoppedNode>, Option<Tarballs>),
+    Stopped(Arc<StoppedNode>, Option<Store>),
 }
 
 pub(crate) type Batches = mpsc::Receiver<anyhow::Result<Vec<Bytes>>>;
@@ -29,16 +29,16 @@ pub(crate) type Batches = mpsc::Receiver<anyhow::Result<Vec<Bytes>>>;
 impl Source {
     pub(crate) async fn position(&self, at: u64) -> anyhow::Result<Position> {
         match self {
-            Source::Here(cluster, tarballs) => Ok(Position {
+            Source::Here(cluster, store) => Ok(Position {
                 head: cluster.history()?,
                 chain_there: cluster.chain_hash_at(at)?,
-                packages: Some(packages_at(tarballs)),
+                packages: Some(packages_at(store)),
             }),
             Source::Api(api) => api.position(at).await,
-            Source::Stopped(node, tarballs) => Ok(Position {
+            Source::Stopped(node, store) => Ok(Position {
                 head: node.history().clone(),
                 chain_there: node.chain_at(at)?,
-                packages: tarballs.as_ref().map(packages_at),
+                packages: store.as_ref().map(packages_at),
             }),
         }
     }
@@ -91,15 +91,13 @@ impl Source {
         let mut after = after;
         while after < until {
             let page = match self {
-                Source::Here(cluster, tarballs) => {
-                    check_events(cluster, tarballs, after, until).await?
-                }
+                Source::Here(cluster, store) => check_events(cluster, store, after, until).await?,
                 Source::Api(api) => api.check_tarballs(after, until).await?,
-                Source::Stopped(_, Some(tarballs)) => {
+                Source::Stopped(_, Some(store)) => {
                     let removals = self.removals(after, until).await?;
                     let mut batches = self.records(after, until);
                     while let Some(batch) = batches.recv().await {
-                        check(tarballs, removals.lasting(&batch?)?, &mut all).await?;
+                        check(store, removals.lasting(&batch?)?, &mut all).await?;
                     }
                     break;
                 }
@@ -117,10 +115,10 @@ impl Source {
     }
 }
 
-pub(crate) fn packages_at(tarballs: &Tarballs) -> PackagesAt {
+pub(crate) fn packages_at(store: &Store) -> PackagesAt {
     PackagesAt {
-        location: tarballs.describe(),
-        in_backups: tarballs.is_directory(),
+        location: store.describe(),
+        in_backups: store.is_directory(),
     }
 }
 

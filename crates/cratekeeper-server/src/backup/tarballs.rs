@@ -14,7 +14,7 @@ use cratekeeper_domain::{
     Version,
 };
 use cratekeeper_formats::maven::completion::is_completion;
-use cratekeeper_tarballs::{TarballError, Tarballs};
+use cratekeeper_store::{Store, StoreError};
 use cratekeeper_wire::decode_record;
 use futures::{StreamExt, TryStreamExt, stream};
 
@@ -280,7 +280,7 @@ fn removed(event: &Event) -> Vec<Part> {
 /// limited number of events.
 pub(crate) async fn check_events(
     cluster: &Cluster,
-    tarballs: &Tarballs,
+    store: &Store,
     after: u64,
     until: u64,
 ) -> anyhow::Result<CheckedTarballs> {
@@ -299,7 +299,7 @@ pub(crate) async fn check_events(
         next,
         ..CheckedTarballs::default()
     };
-    check(tarballs, wanted, &mut checked).await?;
+    check(store, wanted, &mut checked).await?;
     Ok(checked)
 }
 
@@ -338,26 +338,23 @@ fn is_still_needed(
 
 /// Looks for these in the store, and adds the result to `all`.
 pub(super) async fn check(
-    tarballs: &Tarballs,
+    store: &Store,
     needed: Vec<Needed>,
     all: &mut CheckedTarballs,
 ) -> anyhow::Result<()> {
     all.checked += needed.len() as u64;
-    for (lost, found) in lacking(tarballs, needed).await? {
+    for (lost, found) in lacking(store, needed).await? {
         all.missing.push(lost.missing(found));
     }
     Ok(())
 }
 
 /// Returns those that the store does not have with the right size.
-pub(super) async fn lacking(
-    tarballs: &Tarballs,
-    needed: Vec<Needed>,
-) -> anyhow::Result<Vec<Lacking>> {
+pub(super) async fn lacking(store: &Store, needed: Vec<Needed>) -> anyhow::Result<Vec<Lacking>> {
     let looks = stream::iter(needed)
         .chunks(REQUESTED_MAX)
         .map(async |some| {
-            let found = sizes(tarballs, &some).await;
+            let found = sizes(store, &some).await;
             anyhow::Ok((some, found.context("look for packages")?))
         });
     let mut lacking = Vec::new();
@@ -370,17 +367,17 @@ pub(super) async fn lacking(
 }
 
 /// Returns the size of each in the store, or `None` if it is missing.
-async fn sizes(tarballs: &Tarballs, some: &[Needed]) -> Result<Vec<Option<u64>>, TarballError> {
+async fn sizes(store: &Store, some: &[Needed]) -> Result<Vec<Option<u64>>, StoreError> {
     let checksums = some.iter().filter_map(|needed| match needed.place {
         Place::Tarball(checksum) => Some(checksum),
         Place::Object(..) => None,
     });
-    let mut of_tarballs = tarballs.sizes(checksums.collect()).await?.into_iter();
+    let mut of_tarballs = store.sizes(checksums.collect()).await?.into_iter();
     let mut sizes = Vec::with_capacity(some.len());
     for needed in some {
         sizes.push(match &needed.place {
             Place::Tarball(_) => of_tarballs.next().flatten(),
-            Place::Object(object, _) => tarballs.object_bytes(object).await?,
+            Place::Object(object, _) => store.object_bytes(object).await?,
         });
     }
     Ok(sizes)

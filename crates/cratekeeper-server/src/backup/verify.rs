@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use cratekeeper_api::CheckedTarballs;
 use cratekeeper_cluster::{Replay, ReplayError};
-use cratekeeper_tarballs::{Shelf, Tarballs};
+use cratekeeper_store::{Shelf, Store};
 use cratekeeper_wire::backup::{BrokenBackup, Manifest};
 
 use super::archive::Archive;
@@ -29,7 +29,7 @@ pub(crate) struct Verified {
 /// events and then of their packages. If `quick`, compares only the sizes of packages.
 pub(crate) async fn verify(
     shelf: &Shelf,
-    tarballs: Option<&Tarballs>,
+    store: Option<&Store>,
     quick: bool,
     progress: &AtomicU64,
 ) -> anyhow::Result<Verified> {
@@ -47,7 +47,7 @@ pub(crate) async fn verify(
     let mut removals = Removals::default();
     for segment in &archive.manifest.segments {
         let records = archive.records(segment).await?;
-        if tarballs.is_some() || packages.is_some() {
+        if store.is_some() || packages.is_some() {
             removals.note(&records)?;
         }
         let mut folding = replay.take().context("the replay comes back each time")?;
@@ -60,15 +60,15 @@ pub(crate) async fn verify(
     let counting = tokio::task::spawn_blocking(move || replay.count_packages());
     let other_packages = counting.await?.map_err(convert_error)?;
     let (mut in_store, mut in_backup) = (CheckedTarballs::default(), CheckedTarballs::default());
-    if tarballs.is_some() || packages.is_some() {
+    if store.is_some() || packages.is_some() {
         for segment in &archive.manifest.segments {
             progress.store(segment.first, Ordering::Relaxed);
             let needed = removals.lasting(&archive.records(segment).await?)?;
             if let Some(packages) = &packages {
                 packages.verify(&needed, quick, &mut in_backup).await?;
             }
-            if let Some(tarballs) = tarballs {
-                check(tarballs, needed, &mut in_store).await?;
+            if let Some(store) = store {
+                check(store, needed, &mut in_store).await?;
             }
         }
     }
@@ -76,7 +76,7 @@ pub(crate) async fn verify(
         manifest: archive.manifest,
         other_packages,
         took: began.elapsed(),
-        tarballs: tarballs.map(|_| in_store),
+        tarballs: store.map(|_| in_store),
         packages: packages.map(|_| in_backup),
     })
 }

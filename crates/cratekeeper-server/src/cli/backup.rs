@@ -10,7 +10,7 @@ use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
 use cratekeeper_cluster::StoppedNode;
-use cratekeeper_tarballs::{Shelf, Tarballs};
+use cratekeeper_store::{Shelf, Store};
 use cratekeeper_wire::backup::Manifest;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ use crate::backup::{
     Source, Verified, create, place, verify,
 };
 use crate::config::{Misconfigured, Sources, Stores, load, stores};
-use crate::serve::open_tarballs;
+use crate::serve::open_store;
 
 /// Assumed maximum interval between backups that are not made by the cluster itself.
 const MANUAL_BACKUP_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
@@ -125,13 +125,13 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
         Some(directory) => {
             let directory = directory.clone();
             let opened = tokio::task::spawn_blocking(move || StoppedNode::open(&directory));
-            let tarballs = match &stores {
-                Some(stores) => Some(open_tarballs(&stores.tarballs).await?),
+            let store = match &stores {
+                Some(stores) => Some(open_store(&stores.tarballs).await?),
                 None => None,
             };
             Source::Stopped(
                 Arc::new(opened.await.context("cannot open the data directory")??),
-                tarballs,
+                store,
             )
         }
     };
@@ -165,14 +165,14 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
 async fn verify_one(arguments: VerifyArguments, output: Output) -> anyhow::Result<()> {
     let stores = read_stores(arguments.config)?;
     let shelf = open_place(&arguments.place, arguments.s3, stores.as_ref()).await?;
-    let tarballs: Option<Tarballs> = match (&stores, arguments.tarballs) {
-        (Some(stores), true) => Some(open_tarballs(&stores.tarballs).await?),
+    let store: Option<Store> = match (&stores, arguments.tarballs) {
+        (Some(stores), true) => Some(open_store(&stores.tarballs).await?),
         _ => None,
     };
     let until = Archive::open(&shelf).await?.manifest.last_sequence;
     let progress = Progress::show("verifying", 0, until)?;
     let quick = arguments.quick;
-    let verified = verify(&shelf, tarballs.as_ref(), quick, &progress.at).await?;
+    let verified = verify(&shelf, store.as_ref(), quick, &progress.at).await?;
     drop(progress);
     match output {
         Output::Json => print::json(&verified_json(&verified)),

@@ -68,8 +68,8 @@ pub(super) async fn run(arguments: RestoreArguments, output: Output) -> anyhow::
     } else {
         TakeOver::No
     };
-    let tarballs = serve::open_tarballs(&settings.tarballs).await?;
-    let place = StorePlace::new(&settings, &tarballs);
+    let store = serve::open_store(&settings.tarballs).await?;
+    let place = StorePlace::new(&settings, &store);
     let packages = Arc::new(Mutex::new(RestoredPackages::default()));
     let found = packages.clone();
     let report = Arc::new(move |restored| *found.lock() = restored);
@@ -83,7 +83,7 @@ pub(super) async fn run(arguments: RestoreArguments, output: Output) -> anyhow::
         order.admin_token = Some(new_admin_token(&settings, file)?);
     }
     let began = Instant::now();
-    let options = serve::restore_options(&settings, &tarballs, order)?;
+    let options = serve::restore_options(&settings, &store, order)?;
     let restored = cratekeeper_cluster::restore(options).await;
     if let (Err(_), Some(file)) = (&restored, token_file)
         && !cratekeeper_cluster::has_node(&settings.data_dir)?
@@ -104,7 +104,7 @@ pub(super) async fn run(arguments: RestoreArguments, output: Output) -> anyhow::
     }
     match output {
         Output::Json => print::json(&done.json()),
-        Output::Text => done.text(&settings.data_dir, &tarballs.describe()),
+        Output::Text => done.text(&settings.data_dir, &store.describe()),
     }
     observed.stop().await;
     Ok(())

@@ -9,7 +9,7 @@ use std::time::Duration;
 use cratekeeper_cluster::{NodeRole, PeerTls, RaftOptions};
 use cratekeeper_domain::{Login, TokenText, UpstreamName};
 use cratekeeper_identity::Issuer;
-use cratekeeper_tarballs::S3Options;
+use cratekeeper_store::S3Options;
 use cratekeeper_upstream::{AdvisorySource, Upstream};
 
 use crate::app::HttpSettings;

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use cratekeeper_domain::{Checksum, Format};
-use cratekeeper_tarballs::{Shelf, ShelfError};
+use cratekeeper_store::{Shelf, ShelfError};
 use futures::future::try_join_all;
 use parking_lot::Mutex;
 use time::Date;

@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use cratekeeper_cluster::{ExecuteError, MembershipError, ReadError};
 use cratekeeper_domain::{Rejection, RejectionKind, UpstreamName};
 use cratekeeper_identity::IdentityFault;
-use cratekeeper_tarballs::{Item, TarballError};
+use cratekeeper_store::{Item, StoreError};
 use http::header::{
     ACCEPT_RANGES, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LOCATION,
     RETRY_AFTER,
@@ -292,31 +292,31 @@ impl From<MembershipError> for ApiError {
     }
 }
 
-impl From<TarballError> for ApiError {
-    fn from(error: TarballError) -> ApiError {
+impl From<StoreError> for ApiError {
+    fn from(error: StoreError) -> ApiError {
         match &error {
             // An event refers to this tarball, so the store has lost it. The answer must not be "no such version".
-            TarballError::Absent(Item::Object(_)) => ApiError::broken(
+            StoreError::Absent(Item::Object(_)) => ApiError::broken(
                 "a part of this image is missing from the registry's store; contact the registry's administrator",
                 error,
             ),
-            TarballError::Corrupt(Item::Object(_)) => ApiError::broken(
+            StoreError::Corrupt(Item::Object(_)) => ApiError::broken(
                 "a part of this image is corrupt in the registry's store; contact the registry's administrator",
                 error,
             ),
-            TarballError::Absent(_) => ApiError::broken(
+            StoreError::Absent(_) => ApiError::broken(
                 "the tarball is missing from the registry's store although the version exists; contact the registry's administrator",
                 error,
             ),
-            TarballError::Corrupt(_) => ApiError::broken(
+            StoreError::Corrupt(_) => ApiError::broken(
                 "the tarball in the registry's store is corrupt; contact the registry's administrator",
                 error,
             ),
-            TarballError::Unavailable(_) => ApiError::disturbed(
+            StoreError::Unavailable(_) => ApiError::disturbed(
                 "the registry cannot use its tarball store at the moment; try again in a moment",
                 error,
             ),
-            TarballError::NotShared(_) => ApiError::disturbed(
+            StoreError::NotShared(_) => ApiError::disturbed(
                 "this node accepts no tarballs at the moment, because the other nodes may use another tarball store. Nothing was changed; try again in a moment, or contact the registry's administrator",
                 error,
             ),

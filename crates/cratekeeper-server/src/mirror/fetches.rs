@@ -11,7 +11,7 @@ use cratekeeper_domain::{
     Checksum, Rejection, UpstreamCrateId, UpstreamName, UsedVersion, Version,
     validate_mirrored_tarball,
 };
-use cratekeeper_tarballs::{TarballError, Tarballs};
+use cratekeeper_store::{Store, StoreError};
 use cratekeeper_upstream::{Fault, Upstream};
 use futures::TryStreamExt;
 use parking_lot::Mutex;
@@ -67,7 +67,7 @@ pub(super) struct Fetcher {
     pub(super) name: UpstreamName,
     pub(super) upstream: Upstream,
     pub(super) cluster: Cluster,
-    pub(super) tarballs: Tarballs,
+    pub(super) store: Store,
     pub(super) stored: StoredBytes,
     pub(super) storing: Storing,
     /// Tarballs that this node knows to be verified.
@@ -121,7 +121,7 @@ impl Fetches {
         let stored = if self.is_running(&tarball) {
             Ok(false)
         } else {
-            fetcher.tarballs.contains(&tarball.checksum).await
+            fetcher.store.contains(&tarball.checksum).await
         };
         if matches!(stored, Ok(true)) && fetcher.read_stored_license(&tarball).await {
             return Ok(());
@@ -163,19 +163,15 @@ impl Fetcher {
     }
 
     /// Stores a verified tarball, unless the mirror has reached its limit.
-    async fn store(
-        &self,
-        tarball: &MirroredTarball,
-        received: &Spooled,
-    ) -> Result<(), TarballError> {
+    async fn store(&self, tarball: &MirroredTarball, received: &Spooled) -> Result<(), StoreError> {
         let (checksum, bytes) = (&tarball.checksum, received.bytes);
         // A corrupt copy can always be replaced, because that takes no space.
-        if !self.stored.has_room(bytes) && !self.tarballs.contains(checksum).await? {
+        if !self.stored.has_room(bytes) && !self.store.contains(checksum).await? {
             tracing::info!(upstream = %self.name, %tarball, "a tarball was not stored, because the mirror has reached its `stored_bytes_max`");
             return Ok(());
         }
         let source = received.source.clone();
-        self.tarballs.put(checksum, source, bytes).await?;
+        self.store.put(checksum, source, bytes).await?;
         self.verified.lock().insert(tarball.clone(), ());
         self.stored.add(bytes);
         Ok(())

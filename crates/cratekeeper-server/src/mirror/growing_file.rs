@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_tarballs::{OpenSource, Source};
+use cratekeeper_store::{OpenSource, Source};
 use futures::Stream;
 use futures::stream::try_unfold;
 use tokio::sync::watch;

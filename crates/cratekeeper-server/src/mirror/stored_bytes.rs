@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::UpstreamName;
-use cratekeeper_tarballs::{Shelf, ShelfError};
+use cratekeeper_store::{Shelf, ShelfError};
 use metrics::Gauge;
 use parking_lot::Mutex;
 

@@ -1,7 +1,7 @@
 //! `/metrics`: recorded metrics, and values that are read from the node for each scrape.
 
 use cratekeeper_cluster::{Cluster, DatabaseGauges, Gauges, MemberRole, RaftGauges};
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use metrics_exporter_prometheus::PrometheusHandle;
 
 use super::samples::Samples;
@@ -10,12 +10,12 @@ use super::samples::Samples;
 pub(crate) async fn scrape(
     recorded: &PrometheusHandle,
     cluster: &Cluster,
-    tarballs: &Tarballs,
+    store: &Store,
 ) -> String {
     let mut samples = Samples::default();
     let readiness = cluster.readiness();
     samples.put("cratekeeper_ready", flag(readiness.ready));
-    let write_ready = readiness.write_ready && tarballs.why_not_writable().is_none();
+    let write_ready = readiness.write_ready && store.why_not_writable().is_none();
     samples.put("cratekeeper_write_ready", flag(write_ready));
     samples.put("cratekeeper_draining", flag(cluster.is_draining()));
     if let Ok(level) = cluster.feature_level() {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::Feature;
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use tokio::time::{MissedTickBehavior, interval};
 
 /// How often a node checks whether it is the leader and something is due.
@@ -36,7 +36,7 @@ impl Timer {
 }
 
 /// Runs until it is aborted. `restorable` is the time for which deleted objects stay, so that a backup from before still finds them.
-pub(super) async fn free_space(cluster: Cluster, tarballs: Tarballs, restorable: Duration) {
+pub(super) async fn free_space(cluster: Cluster, store: Store, restorable: Duration) {
     let mut ticks = interval(CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     // With a lower level, there are no images, and an alert would complain that nothing is swept.
@@ -67,7 +67,7 @@ pub(super) async fn free_space(cluster: Cluster, tarballs: Tarballs, restorable:
             tracing::warn!(error = %format!("{error:#}"), "cannot remove unused blobs of images");
         }
         if sweep.is_due(now_ms)
-            && let Err(error) = sweep::sweep(&cluster, &tarballs, restorable, &mut sweep).await
+            && let Err(error) = sweep::sweep(&cluster, &store, restorable, &mut sweep).await
         {
             tracing::warn!(error = %format!("{error:#}"), "cannot delete unused objects of images");
         }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use cratekeeper_cluster::{HistoryHead, StoreProblem};
-use cratekeeper_tarballs::{ShelfError, Tarballs};
+use cratekeeper_store::{ShelfError, Store};
 use tokio::time::{Instant, sleep};
 
 use crate::causes::with_causes;
@@ -21,9 +21,9 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(12);
 const ANSWER_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Fails if the leader of a living cluster answers.
-pub(super) async fn must_be_unused(tarballs: &Tarballs) -> Result<(), StoreProblem> {
+pub(super) async fn must_be_unused(store: &Store) -> Result<(), StoreProblem> {
     let unavailable = |error: ShelfError| StoreProblem::Unavailable(with_causes(&error));
-    let records = tarballs.node_records();
+    let records = store.node_records();
     let asked = records.put(IN_USE, QUESTION.into()).await;
     asked.map_err(unavailable)?;
     tracing::info!(
@@ -39,7 +39,7 @@ pub(super) async fn must_be_unused(tarballs: &Tarballs) -> Result<(), StoreProbl
         if let Some(owner) = answer {
             return Err(StoreProblem::Refused(format!(
                 "{} is in use by a living cluster: {}. For a drill, configure a copy of the store. To replace that cluster, stop all of its nodes first",
-                tarballs.describe(),
+                store.describe(),
                 owner.trim()
             )));
         }
@@ -50,8 +50,8 @@ pub(super) async fn must_be_unused(tarballs: &Tarballs) -> Result<(), StoreProbl
 }
 
 /// Called regularly on the leader: answers the question, if another node has asked.
-pub(super) async fn answer(tarballs: &Tarballs, here: &HistoryHead) {
-    let records = tarballs.node_records();
+pub(super) async fn answer(store: &Store, here: &HistoryHead) {
+    let records = store.node_records();
     let question = records.get(IN_USE).await;
     if !question.is_ok_and(|found| found.is_some_and(|found| found.bytes == QUESTION)) {
         return;

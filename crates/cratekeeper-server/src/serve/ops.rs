@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use cratekeeper_cluster::{Check, Cluster, RELEASE};
 use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use metrics_exporter_prometheus::PrometheusHandle;
 use serde::Deserialize;
 use serde_json::json;
@@ -31,7 +31,7 @@ const DRAIN_SECONDS_MAX: u64 = 3600;
 #[derive(Clone)]
 pub(crate) struct Ops {
     pub(crate) cluster: Cluster,
-    pub(crate) tarballs: Tarballs,
+    pub(crate) store: Store,
     pub(crate) metrics: PrometheusHandle,
     pub(crate) drain: Arc<Drain>,
     pub(crate) data_dir: PathBuf,
@@ -86,7 +86,7 @@ async fn readyz(State(ops): State<Ops>, Query(query): Query<ProbeQuery>) -> Resp
 /// Succeeds if writes would succeed.
 async fn readyz_write(State(ops): State<Ops>, Query(query): Query<ProbeQuery>) -> Response {
     let mut readiness = ops.cluster.readiness_for_writes().await;
-    let problem = ops.tarballs.why_not_writable();
+    let problem = ops.store.why_not_writable();
     let uploads = Check {
         name: "uploads",
         passed: problem.is_none(),
@@ -140,7 +140,7 @@ async fn version() -> Response {
 }
 
 async fn metrics(State(ops): State<Ops>) -> Response {
-    let text = scrape(&ops.metrics, &ops.cluster, &ops.tarballs).await;
+    let text = scrape(&ops.metrics, &ops.cluster, &ops.store).await;
     let content_type = "text/plain; version=0.0.4; charset=utf-8";
     ([(header::CONTENT_TYPE, content_type)], text).into_response()
 }

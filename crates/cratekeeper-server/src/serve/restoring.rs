@@ -5,7 +5,7 @@ use std::sync::Arc;
 use anyhow::{Context, bail};
 use cratekeeper_cluster::{HistoryHead, NodeOptions, Restore, StoreCheck, StoreProblem, has_node};
 use cratekeeper_domain::Login;
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use tokio::runtime::Handle;
 
 use super::node_options;
@@ -21,7 +21,7 @@ const SPOOL: &str = "restored";
 /// Returns the configured backup with which a founding node starts. Returns `None` if there is none, or the node already exists.
 pub(super) async fn configured(
     settings: &Settings,
-    tarballs: &Tarballs,
+    store: &Store,
 ) -> anyhow::Result<Option<Restore>> {
     let (Some(RestoreSettings { from, until }), StartSettings::Found { .. }) =
         (&settings.restore, &settings.start)
@@ -46,7 +46,7 @@ pub(super) async fn configured(
         events = target.sequence,
         "if no peer is in a cluster, this node founds one from this backup"
     );
-    let place = StorePlace::new(settings, tarballs);
+    let place = StorePlace::new(settings, store);
     let take_over = TakeOver::Configured;
     let claim = claim_for(&archive, target, place, take_over, Arc::new(report));
     Ok(Some(order(archive, target, claim, Arc::new(|_| {}))))
@@ -62,14 +62,14 @@ fn report(packages: RestoredPackages) {
 
 /// The tarball store of a restored registry.
 pub(crate) struct StorePlace {
-    tarballs: Tarballs,
+    store: Store,
     space: CopySpace,
 }
 
 impl StorePlace {
-    pub(crate) fn new(settings: &Settings, tarballs: &Tarballs) -> StorePlace {
+    pub(crate) fn new(settings: &Settings, store: &Store) -> StorePlace {
         StorePlace {
-            tarballs: tarballs.for_restore(),
+            store: store.for_restore(),
             space: CopySpace {
                 // The node empties its directory for uploads while it starts.
                 spool: settings.data_dir.join(SPOOL),
@@ -95,7 +95,7 @@ pub(crate) fn claim_for(
         sequence: target.sequence,
         chain: target.chain,
     };
-    let claim = claim_restored(to.tarballs.clone(), from, take_over);
+    let claim = claim_restored(to.store.clone(), from, take_over);
     let (archive, to) = (Arc::new(archive.clone()), Arc::new(to));
     // The node calls this from its own runtime, but the client of the backup's bucket belongs to the current one.
     let runtime = Handle::current();
@@ -105,8 +105,8 @@ pub(crate) fn claim_for(
         Box::pin(async move {
             claimed.await?;
             let restoring = runtime.spawn(async move {
-                let StorePlace { tarballs, space } = &*to;
-                let restored = restore_packages(&archive, target.sequence, tarballs, space).await;
+                let StorePlace { store, space } = &*to;
+                let restored = restore_packages(&archive, target.sequence, store, space).await;
                 // Only restores to a bucket create it.
                 drop(tokio::fs::remove_dir_all(&space.spool).await);
                 restored
@@ -123,10 +123,10 @@ pub(crate) fn claim_for(
 
 pub(crate) fn restore_options(
     settings: &Settings,
-    tarballs: &Tarballs,
+    store: &Store,
     restore: Restore,
 ) -> anyhow::Result<NodeOptions> {
-    node_options(settings, tarballs, Some(restore))
+    node_options(settings, store, Some(restore))
 }
 
 /// Returns the login of the first administrator in the configuration.

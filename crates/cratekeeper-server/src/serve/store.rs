@@ -6,7 +6,7 @@ use std::time::Duration;
 use cratekeeper_cluster::{
     CheckFuture, HistoryHead, Records, StoreCheck, StoreOwner, StoreOwnership, StoreProblem,
 };
-use cratekeeper_tarballs::{Shelf, ShelfError, TarballError, Tarballs, Trouble};
+use cratekeeper_store::{Shelf, ShelfError, Store, StoreError, Trouble};
 
 use super::in_use::must_be_unused;
 use crate::causes::with_causes;
@@ -38,20 +38,20 @@ fn read(holder: &str) -> StoreOwner {
     }
 }
 
-fn unavailable(error: TarballError) -> StoreProblem {
+fn unavailable(error: StoreError) -> StoreProblem {
     StoreProblem::Unavailable(with_causes(&error))
 }
 
 /// The tarball store of this node, with the claim of its cluster.
-pub(super) struct TarballStore(pub(super) Tarballs);
+pub(super) struct TarballStore(pub(super) Store);
 
 impl StoreOwnership for TarballStore {
     /// For founding: claims the store, unless it is already ours.
     fn claim(&self, owner: StoreOwner) -> CheckFuture<'_> {
-        let TarballStore(tarballs) = self;
+        let TarballStore(store) = self;
         Box::pin(async move {
             let ours = written(&owner);
-            let holder = tarballs.claim(&ours).await.map_err(unavailable)?;
+            let holder = store.claim(&ours).await.map_err(unavailable)?;
             if holder == ours {
                 return Ok(());
             }
@@ -59,31 +59,31 @@ impl StoreOwnership for TarballStore {
             if read(&holder).cluster == *cluster {
                 return Err(StoreProblem::Refused(format!(
                     "{} belongs to the cluster `{cluster}`, which was founded earlier with another data directory. If that directory still exists, put it back. If other nodes of the cluster are alive, let this one join them. If all are lost, restore a backup (`cratekeeper restore`, or cluster.restore_from). To found a new registry instead, give it an empty store",
-                    tarballs.describe()
+                    store.describe()
                 )));
             }
-            Err(belongs_to_another(tarballs, &holder, cluster))
+            Err(belongs_to_another(store, &holder, cluster))
         })
     }
 
     /// For joining: checks that the cluster uses this store, and that its history is the one for which the store is claimed.
     fn check(&self, owner: StoreOwner) -> CheckFuture<'_> {
-        let TarballStore(tarballs) = self;
+        let TarballStore(store) = self;
         Box::pin(async move {
-            let (store, cluster) = (tarballs.describe(), &owner.cluster);
-            let Some(holder) = tarballs.claimed_by().await.map_err(unavailable)? else {
-                return Err(unclaimed(tarballs, cluster));
+            let (place, cluster) = (store.describe(), &owner.cluster);
+            let Some(holder) = store.claimed_by().await.map_err(unavailable)? else {
+                return Err(unclaimed(store, cluster));
             };
             let holder = read(&holder);
             if holder.cluster != *cluster {
                 return Err(StoreProblem::Refused(format!(
-                    "{store} belongs to the cluster `{}`, but this node is to join `{cluster}`: configure the store that `{cluster}` uses",
+                    "{place} belongs to the cluster `{}`, but this node is to join `{cluster}`: configure the store that `{cluster}` uses",
                     holder.cluster
                 )));
             }
             if holder.history.is_some() && holder.history != owner.history {
                 return Err(StoreProblem::Refused(format!(
-                    "the peers of this node have an older history of `{cluster}` than the one that was restored and has {store} now. Stop those nodes, but keep their data directories until you know that nothing is missing"
+                    "the peers of this node have an older history of `{cluster}` than the one that was restored and has {place} now. Stop those nodes, but keep their data directories until you know that nothing is missing"
                 )));
             }
             Ok(())
@@ -92,25 +92,25 @@ impl StoreOwnership for TarballStore {
 
     /// For a restart: checks that the store still belongs to this cluster and to the history in the data directory.
     fn confirm(&self, owner: StoreOwner) -> CheckFuture<'_> {
-        let TarballStore(tarballs) = self;
+        let TarballStore(store) = self;
         Box::pin(async move {
-            let asked = tokio::time::timeout(CONFIRM_TIMEOUT, tarballs.claimed_by()).await;
+            let asked = tokio::time::timeout(CONFIRM_TIMEOUT, store.claimed_by()).await;
             let Ok(asked) = asked else {
-                let why = format!("{} did not respond in time", tarballs.describe());
+                let why = format!("{} did not respond in time", store.describe());
                 return Err(StoreProblem::Unavailable(why));
             };
             let Some(holder) = asked.map_err(unavailable)? else {
-                return Err(unclaimed(tarballs, &owner.cluster));
+                return Err(unclaimed(store, &owner.cluster));
             };
             let holder = read(&holder);
             match (&holder.history, &owner.history) {
                 (Some(theirs), Some(ours)) if theirs != ours => {
-                    Err(StoreProblem::Refused(taken_over(tarballs, &holder, &owner)))
+                    Err(StoreProblem::Refused(taken_over(store, &holder, &owner)))
                 }
                 _ if holder.cluster == owner.cluster => Ok(()),
                 _ => Err(StoreProblem::Refused(format!(
                     "{} belongs to the cluster `{}`, but this node is a member of `{}`: configure the store that `{}` uses",
-                    tarballs.describe(),
+                    store.describe(),
                     holder.cluster,
                     owner.cluster,
                     owner.cluster
@@ -127,7 +127,7 @@ impl StoreOwnership for TarballStore {
 
 /// For a running node: returns why it could not start again with this store, if another cluster has taken it over.
 pub(super) async fn why_taken(
-    tarballs: &Tarballs,
+    store: &Store,
     here: &HistoryHead,
 ) -> Result<Option<String>, StoreProblem> {
     let owner = StoreOwner {
@@ -136,14 +136,14 @@ pub(super) async fn why_taken(
         founder: None,
     };
     let ours = written(&owner);
-    match TarballStore(tarballs.clone()).confirm(owner).await {
+    match TarballStore(store.clone()).confirm(owner).await {
         Ok(()) => Ok(None),
         Err(StoreProblem::Unclaimed(why)) => Ok(Some(why)),
         Err(StoreProblem::Refused(_)) => {
-            let holder = tarballs.claimed_by().await.map_err(unavailable)?;
+            let holder = store.claimed_by().await.map_err(unavailable)?;
             Ok(Some(format!(
                 "another cluster has taken over {}, which this registry still uses: the file CLUSTER there contains `{}`. This registry continues, but its nodes cannot restart. If it is the one to keep, stop the other cluster, and write `{ours}` to that file",
-                tarballs.describe(),
+                store.describe(),
                 holder.unwrap_or_default()
             )))
         }
@@ -151,11 +151,11 @@ pub(super) async fn why_taken(
     }
 }
 
-fn belongs_to_another(tarballs: &Tarballs, holder: &str, cluster: &str) -> StoreProblem {
+fn belongs_to_another(store: &Store, holder: &str, cluster: &str) -> StoreProblem {
     let holder = read(holder).cluster;
     StoreProblem::Refused(format!(
         "{} belongs to the cluster `{holder}`, not to `{cluster}`: give this cluster its own store, or join or restore `{holder}`",
-        tarballs.describe()
+        store.describe()
     ))
 }
 
@@ -172,50 +172,43 @@ pub(crate) enum TakeOver {
 }
 
 /// For a restore: claims the store for the new history. Takes it over from the old one only if that was allowed.
-pub(crate) fn claim_restored(
-    tarballs: Tarballs,
-    from: HistoryHead,
-    take_over: TakeOver,
-) -> StoreCheck {
+pub(crate) fn claim_restored(store: Store, from: HistoryHead, take_over: TakeOver) -> StoreCheck {
     Arc::new(move |owner| {
-        let (tarballs, from) = (tarballs.clone(), from.clone());
+        let (store, from) = (store.clone(), from.clone());
         Box::pin(async move {
             let ours = written(&owner);
-            let holder = match tarballs.claimed_by().await.map_err(unavailable)? {
-                None => tarballs.claim(&ours).await.map_err(unavailable)?,
+            let holder = match store.claimed_by().await.map_err(unavailable)? {
+                None => store.claim(&ours).await.map_err(unavailable)?,
                 Some(holder) if holder == ours => holder,
                 Some(holder) => {
-                    may_take_over(&tarballs, &read(&holder), &owner, &from, take_over)
+                    may_take_over(&store, &read(&holder), &owner, &from, take_over)
                         .map_err(StoreProblem::Refused)?;
                     if take_over == TakeOver::Configured {
-                        must_be_unused(&tarballs).await?;
+                        must_be_unused(&store).await?;
                     }
-                    tarballs
-                        .reclaim(&holder, &ours)
-                        .await
-                        .map_err(unavailable)?
+                    store.reclaim(&holder, &ours).await.map_err(unavailable)?
                 }
             };
             if holder == ours {
                 return Ok(());
             }
-            Err(belongs_to_another(&tarballs, &holder, &owner.cluster))
+            Err(belongs_to_another(&store, &holder, &owner.cluster))
         })
     })
 }
 
 fn may_take_over(
-    tarballs: &Tarballs,
+    store: &Store,
     holder: &StoreOwner,
     owner: &StoreOwner,
     from: &HistoryHead,
     take_over: TakeOver,
 ) -> Result<(), String> {
-    let store = tarballs.describe();
+    let place = store.describe();
     let cluster = &holder.cluster;
     if *cluster != from.cluster {
         return Err(format!(
-            "{store} belongs to the cluster `{cluster}`, but the backup is of `{}`: configure the store of that cluster, or a copy of it",
+            "{place} belongs to the cluster `{cluster}`, but the backup is of `{}`: configure the store of that cluster, or a copy of it",
             from.cluster
         ));
     }
@@ -224,27 +217,27 @@ fn may_take_over(
         TakeOver::Asked => Ok(()),
         TakeOver::Configured if same && owner.cluster == *cluster => Ok(()),
         TakeOver::Configured if same => Err(format!(
-            "{store} belongs to the cluster `{cluster}` whose backup this is; to take it over under the id `{}` run `cratekeeper restore --take-over-store`, or configure cluster.id = \"{cluster}\" or a copy of the store",
+            "{place} belongs to the cluster `{cluster}` whose backup this is; to take it over under the id `{}` run `cratekeeper restore --take-over-store`, or configure cluster.id = \"{cluster}\" or a copy of the store",
             owner.cluster
         )),
         TakeOver::Configured => Err(format!(
-            "{store} belongs to a history of `{cluster}` that was restored later than this backup was made; restore a newer backup, or run `cratekeeper restore --take-over-store` to use this backup anyway"
+            "{place} belongs to a history of `{cluster}` that was restored later than this backup was made; restore a newer backup, or run `cratekeeper restore --take-over-store` to use this backup anyway"
         )),
         TakeOver::No => Err(format!(
-            "{store} belongs to the cluster `{cluster}` whose backup this is: if all of its nodes are gone or permanently stopped, add --take-over-store (they can no longer start); if not, configure a copy of the store"
+            "{place} belongs to the cluster `{cluster}` whose backup this is: if all of its nodes are gone or permanently stopped, add --take-over-store (they can no longer start); if not, configure a copy of the store"
         )),
     }
 }
 
-fn unclaimed(tarballs: &Tarballs, cluster: &str) -> StoreProblem {
+fn unclaimed(store: &Store, cluster: &str) -> StoreProblem {
     StoreProblem::Unclaimed(format!(
         "{} is not the tarball store of the cluster `{cluster}`: it has no file CLUSTER. Is the share mounted? All nodes need one store, in S3 or in a directory that they share. If you moved the tarballs there, copy the file CLUSTER too",
-        tarballs.describe()
+        store.describe()
     ))
 }
 
 /// The data directory may contain publishes that the restored backup lacks, so the message must not advise deleting it.
-fn taken_over(tarballs: &Tarballs, holder: &StoreOwner, ours: &StoreOwner) -> String {
+fn taken_over(store: &Store, holder: &StoreOwner, ours: &StoreOwner) -> String {
     let claim = written(ours);
     format!(
         "the cluster `{}` was restored from a backup, and {} now belongs to its history {}. This data directory has another history, so the node does not start. \
@@ -253,16 +246,16 @@ fn taken_over(tarballs: &Tarballs, holder: &StoreOwner, ours: &StoreOwner) -> St
          If it should replace the restored cluster, restore from that backup with `--take-over-store`. If the restored cluster has everything, \
          move the directory away and start the node with an empty one",
         holder.cluster,
-        tarballs.describe(),
+        store.describe(),
         holder.history.as_deref().unwrap_or_default()
     )
 }
 
 /// Returns access to the records in which nodes store their progress: one small object per data directory.
-pub(super) fn records(tarballs: &Tarballs) -> Records {
-    let shelf = tarballs.node_records();
+pub(super) fn records(store: &Store) -> Records {
+    let shelf = store.node_records();
     let (read, write): (Shelf, Shelf) = (shelf.clone(), shelf);
-    let store = tarballs.clone();
+    let store = store.clone();
     let failed = |error: ShelfError| with_causes(&error);
     Records {
         read: Arc::new(move |name| {

@@ -8,7 +8,7 @@ use anyhow::{Context, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::Feature;
-use cratekeeper_tarballs::{Tarballs, Trouble};
+use cratekeeper_store::{Store, Trouble};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
@@ -39,15 +39,15 @@ const RECORDED_EVERY: u64 = 5_000;
 const CHECKED_AGAIN: u64 = 10_000;
 
 /// Runs until it is aborted.
-pub(super) async fn watch(cluster: Cluster, tarballs: Tarballs) {
+pub(super) async fn watch(cluster: Cluster, store: Store) {
     tokio::join!(
-        watch_claim(&cluster, &tarballs),
-        watch_writes(&cluster, &tarballs),
-        watch_tarballs(&cluster, &tarballs)
+        watch_claim(&cluster, &store),
+        watch_writes(&cluster, &store),
+        watch_tarballs(&cluster, &store)
     );
 }
 
-async fn watch_claim(cluster: &Cluster, tarballs: &Tarballs) {
+async fn watch_claim(cluster: &Cluster, store: &Store) {
     let mut ticks = interval(in_use::LOOK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     for tick in 0_u64.. {
@@ -58,15 +58,15 @@ async fn watch_claim(cluster: &Cluster, tarballs: &Tarballs) {
         };
         let leads = cluster.is_leader();
         if leads {
-            in_use::answer(tarballs, &here).await;
+            in_use::answer(store, &here).await;
         }
         if !leads && !tick.is_multiple_of(CLAIM_EVERY_TICKS) {
             continue;
         }
-        let Ok(taken) = why_taken(tarballs, &here).await else {
+        let Ok(taken) = why_taken(store, &here).await else {
             continue;
         };
-        if tarballs.note(Trouble::Taken, taken.clone()) {
+        if store.note(Trouble::Taken, taken.clone()) {
             match taken {
                 Some(problem) => tracing::error!("{problem}"),
                 None => tracing::info!("the tarball store belongs to this cluster again"),
@@ -75,26 +75,26 @@ async fn watch_claim(cluster: &Cluster, tarballs: &Tarballs) {
     }
 }
 
-async fn watch_writes(cluster: &Cluster, tarballs: &Tarballs) {
+async fn watch_writes(cluster: &Cluster, store: &Store) {
     loop {
         let level = cluster.feature_level();
         if level.is_ok_and(|level| level >= Feature::FLAT_TARBALLS.level) {
-            tarballs.store_flat();
+            store.store_flat();
         }
         sleep(WRITE_INTERVAL).await;
-        tarballs.retry_write().await;
+        store.retry_write().await;
     }
 }
 
 /// Checks whether the store has the tarball of every version.
-async fn watch_tarballs(cluster: &Cluster, tarballs: &Tarballs) {
+async fn watch_tarballs(cluster: &Cluster, store: &Store) {
     let (mut checked, mut gaps) = (None, VecDeque::new());
     let mut recheck_at = Instant::now() + RECHECK_INTERVAL;
     loop {
         let was_ready = cluster.readiness().ready;
         let next = if Instant::now() >= recheck_at {
             let before = gaps.len();
-            let checked = check_gap(cluster, tarballs, &mut gaps).await;
+            let checked = check_gap(cluster, store, &mut gaps).await;
             recheck_at = Instant::now();
             // After a copy of the missing files, the other gaps are probably filled, too.
             if gaps.is_empty() || gaps.len() == before {
@@ -102,7 +102,7 @@ async fn watch_tarballs(cluster: &Cluster, tarballs: &Tarballs) {
             }
             checked
         } else {
-            check_next(cluster, tarballs, &mut checked, &mut gaps).await
+            check_next(cluster, store, &mut checked, &mut gaps).await
         };
         let pause = next.unwrap_or_else(|error| {
             tracing::debug!(error = %format!("{error:#}"), "cannot check tarballs");
@@ -148,7 +148,7 @@ struct Complete {
 /// Checks the tarballs of the next events. Returns when to continue.
 async fn check_next(
     cluster: &Cluster,
-    tarballs: &Tarballs,
+    store: &Store,
     checked: &mut Option<Progress>,
     gaps: &mut VecDeque<Gap>,
 ) -> anyhow::Result<Duration> {
@@ -157,14 +157,14 @@ async fn check_next(
         Some(progress) if progress.sequence <= here.sequence => progress,
         _ => {
             gaps.clear();
-            recorded(tarballs, &here).await?
+            recorded(store, &here).await?
         }
     };
     *checked = Some(now);
     if now.sequence == here.sequence || gaps.len() >= GAPS_MAX {
         return Ok(CHECK_INTERVAL);
     }
-    let found = check(cluster, tarballs, now.sequence, here.sequence).await?;
+    let found = check(cluster, store, now.sequence, here.sequence).await?;
     if !found.missing.is_empty() {
         gaps.push_back(Gap {
             after: now.sequence,
@@ -172,18 +172,18 @@ async fn check_next(
             missing: found.missing,
         });
     }
-    report(tarballs, gaps);
+    report(store, gaps);
     now.sequence = found.next;
     *checked = Some(now);
     // The next start begins before the first gap.
     if gaps.is_empty() && now.sequence >= now.recorded + RECORDED_EVERY {
         let complete = Complete {
-            store: tarballs.describe(),
+            store: store.describe(),
             history: here.history,
             sequence: now.sequence,
         };
         let text = serde_json::to_vec(&complete)?;
-        let written = tarballs.node_records().put(COMPLETE, text.into()).await;
+        let written = store.node_records().put(COMPLETE, text.into()).await;
         written.context("record the last check")?;
         now.recorded = now.sequence;
         *checked = Some(now);
@@ -198,40 +198,36 @@ async fn check_next(
 /// Checks the gap that was not checked for the longest time. Returns when to continue.
 async fn check_gap(
     cluster: &Cluster,
-    tarballs: &Tarballs,
+    store: &Store,
     gaps: &mut VecDeque<Gap>,
 ) -> anyhow::Result<Duration> {
     if let Some(gap) = gaps.front_mut() {
-        gap.missing = check(cluster, tarballs, gap.after, gap.until)
-            .await?
-            .missing;
+        gap.missing = check(cluster, store, gap.after, gap.until).await?.missing;
         gaps.rotate_left(1);
         gaps.retain(|gap| !gap.missing.is_empty());
-        report(tarballs, gaps);
+        report(store, gaps);
     }
     Ok(CHECK_PAUSE)
 }
 
 async fn check(
     cluster: &Cluster,
-    tarballs: &Tarballs,
+    store: &Store,
     after: u64,
     until: u64,
 ) -> anyhow::Result<CheckedTarballs> {
     // Otherwise, it is not the cluster's store. It may not be mounted yet.
-    let claim = tarballs.claimed_by().await?;
+    let claim = store.claimed_by().await?;
     ensure!(claim.is_some(), "the store has no file CLUSTER");
-    check_events(cluster, tarballs, after, until).await
+    check_events(cluster, store, after, until).await
 }
 
 /// Where to begin after a start.
-async fn recorded(tarballs: &Tarballs, here: &HistoryHead) -> anyhow::Result<Progress> {
-    let found = tarballs.node_records().get(COMPLETE).await?;
+async fn recorded(store: &Store, here: &HistoryHead) -> anyhow::Result<Progress> {
+    let found = store.node_records().get(COMPLETE).await?;
     let complete = found.and_then(|found| serde_json::from_slice::<Complete>(&found.bytes).ok());
     let complete = complete.filter(|it| {
-        it.store == tarballs.describe()
-            && it.history == here.history
-            && it.sequence <= here.sequence
+        it.store == store.describe() && it.history == here.history && it.sequence <= here.sequence
     });
     let recorded = complete.map_or(0, |complete| complete.sequence);
     Ok(Progress {
@@ -240,7 +236,7 @@ async fn recorded(tarballs: &Tarballs, here: &HistoryHead) -> anyhow::Result<Pro
     })
 }
 
-fn report(tarballs: &Tarballs, gaps: &VecDeque<Gap>) {
+fn report(store: &Store, gaps: &VecDeque<Gap>) {
     let mut gaps: Vec<&Gap> = gaps.iter().collect();
     // The same message is logged only once.
     gaps.sort_by_key(|gap| gap.after);
@@ -250,12 +246,12 @@ fn report(tarballs: &Tarballs, gaps: &VecDeque<Gap>) {
         let named: Vec<_> = named.map(ToString::to_string).collect();
         format!(
             "{} lacks at least {} files of published packages: {}. Was it replaced by an older copy, or was a backup without packages restored? Copy the missing files from the store that the nodes used before",
-            tarballs.describe(),
+            store.describe(),
             missing.len(),
             named.join("; ")
         )
     });
-    if tarballs.note(Trouble::Incomplete, problem.clone()) {
+    if store.note(Trouble::Incomplete, problem.clone()) {
         match problem {
             Some(problem) => tracing::error!("{problem}"),
             None => tracing::info!("the store has the missing package files again"),

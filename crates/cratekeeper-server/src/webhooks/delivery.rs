@@ -11,7 +11,7 @@ use std::time::Duration;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Event, Format, PackageEvent, Recorded, StreamId};
-use cratekeeper_tarballs::{Shelf, ShelfError, Stamp};
+use cratekeeper_store::{Shelf, ShelfError, Stamp};
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
@@ -140,7 +140,7 @@ async fn deliver(app: &Arc<App>, webhook: &Arc<Webhook>) -> Result<Infallible, E
 
 impl<'a> Delivery<'a> {
     async fn begin(app: &'a Arc<App>, webhook: &'a Arc<Webhook>) -> Result<Delivery<'a>, End> {
-        let records = app.tarballs.webhook_records();
+        let records = app.store.webhook_records();
         let (stored, stamp) = stored_position(&records, &webhook.name).await?;
         let history = stored.as_ref().map(|stored| stored.history.clone());
         let position = Position::resume(stored, &app.cluster)?;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{Event, InstallationEvent, StreamId};
-use cratekeeper_tarballs::{Shelf, ShelfError, Stamp};
+use cratekeeper_store::{Shelf, ShelfError, Stamp};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of attempts to replace a position while the leader does the same.

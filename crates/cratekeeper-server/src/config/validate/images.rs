@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::ensure;
-use cratekeeper_tarballs::OBJECT_BYTES_MAX;
+use cratekeeper_store::OBJECT_BYTES_MAX;
 use url::Url;
 
 use super::values::invalid;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use cratekeeper_tarballs::S3Options;
+use cratekeeper_store::S3Options;
 
 use super::values::{invalid, missing, seconds};
 use crate::config::file::{ConfigFile, Tarballs};

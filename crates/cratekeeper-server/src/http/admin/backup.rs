@@ -11,7 +11,7 @@ use bytes::Bytes;
 use cratekeeper_api::{CheckedTarballs, Position, PositionAt};
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Checksum, ObjectId};
-use cratekeeper_tarballs::{TarballError, TarballStream, Tarballs};
+use cratekeeper_store::{ChunkStream, Store, StoreError};
 use cratekeeper_wire::backup::frame_record;
 use futures::{Stream, StreamExt, stream};
 use http::Uri;
@@ -66,7 +66,7 @@ pub(crate) async fn position(
             sequence: at,
             chain: chain_there.map(hex::encode),
         },
-        packages: Some(packages_at(&app.tarballs)),
+        packages: Some(packages_at(&app.store)),
     }))
 }
 
@@ -166,7 +166,7 @@ pub(crate) async fn tarballs(
 ) -> Result<Json<CheckedTarballs>, ApiError> {
     let after = number(uri.query(), "after")?.unwrap_or(0);
     let until = number(uri.query(), "until")?.unwrap_or(u64::MAX);
-    let checked = check_events(&app.cluster, &app.tarballs, after, until).await;
+    let checked = check_events(&app.cluster, &app.store, after, until).await;
     let checked =
         checked.map_err(|error| ApiError::disturbed("cannot read the tarball store", error))?;
     Ok(Json(checked))
@@ -191,14 +191,14 @@ pub(crate) async fn package(
     _admin: Admin,
     Path(id): Path<String>,
 ) -> Result<Response, ApiError> {
-    let pieces = match read_package(&app.tarballs, &id).await {
+    let pieces = match read_package(&app.store, &id).await {
         Ok(Some(pieces)) => pieces,
         Ok(None) => {
             return Err(ApiError::invalid(
                 "invalid ID: expected a SHA-256 of 64 lowercase hex digits, or an object ID of 32",
             ));
         }
-        Err(TarballError::Absent(_)) => {
+        Err(StoreError::Absent(_)) => {
             return Err(ApiError::missing("the registry does not have this file"));
         }
         Err(error) => return Err(error.into()),
@@ -208,24 +208,21 @@ pub(crate) async fn package(
 }
 
 /// Returns `None` if the ID is invalid.
-async fn read_package(
-    tarballs: &Tarballs,
-    id: &str,
-) -> Result<Option<TarballStream>, TarballError> {
+async fn read_package(store: &Store, id: &str) -> Result<Option<ChunkStream>, StoreError> {
     if let Ok(checksum) = Checksum::parse(id) {
-        return Ok(Some(tarballs.read(&checksum).await?.1));
+        return Ok(Some(store.read(&checksum).await?.1));
     }
     let Ok(object) = ObjectId::parse(id) else {
         return Ok(None);
     };
-    let found = tarballs.object_bytes(&object).await?;
-    let bytes = found.ok_or(TarballError::Absent(object.into()))?;
-    Ok(Some(tarballs.read_object(&object, 0..bytes, None).await?))
+    let found = store.object_bytes(&object).await?;
+    let bytes = found.ok_or(StoreError::Absent(object.into()))?;
+    Ok(Some(store.read_object(&object, 0..bytes, None).await?))
 }
 
 /// Ends the body at an error, instead of closing the connection. That would look like a node or a proxy that has failed, and one corrupt file would
 /// stop every backup.
-fn until_error(pieces: TarballStream) -> impl Stream<Item = Result<Bytes, Infallible>> {
+fn until_error(pieces: ChunkStream) -> impl Stream<Item = Result<Bytes, Infallible>> {
     stream::unfold(pieces, |mut pieces| async move {
         match pieces.next().await? {
             Ok(piece) => Some((Ok(piece), pieces)),

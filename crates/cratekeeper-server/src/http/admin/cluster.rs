@@ -11,7 +11,7 @@ use cratekeeper_api::{
     self as api, Done, Invitation, Invited, LastBackup, Leader, Member, SnapshotTaken, Successor,
 };
 use cratekeeper_cluster::{ClusterStatus, MemberRole, MemberStatus, MembershipError};
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use http::{HeaderMap, Method};
 use tokio::time::Instant;
 
@@ -43,7 +43,7 @@ pub(crate) async fn status(
 ) -> Result<Json<api::ClusterStatus>, ApiError> {
     let (status, verdict) = examine(&app).await?;
     let backup = backups.status(&status.history).await;
-    let mut status = status_to_api(status, verdict, &app.tarballs, backup);
+    let mut status = status_to_api(status, verdict, &app.store, backup);
     status.problem = app.cluster.missing_voters();
     Ok(Json(status))
 }
@@ -176,7 +176,7 @@ pub(crate) async fn snapshot(
 fn status_to_api(
     status: ClusterStatus,
     verdict: Verdict,
-    tarballs: &Tarballs,
+    store: &Store,
     backup: Option<BackupStatus>,
 ) -> api::ClusterStatus {
     api::ClusterStatus {
@@ -195,8 +195,8 @@ fn status_to_api(
         applied: status.applied,
         snapshot: status.snapshot,
         purged: status.purged,
-        object_store: tarballs.describe(),
-        object_store_problem: tarballs.troubles(),
+        object_store: store.describe(),
+        object_store_problem: store.troubles(),
         members: status.members.into_iter().map(member_to_api).collect(),
         backup: backup.map(|backup| LastBackup {
             location: backup.location,

@@ -9,7 +9,7 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use cratekeeper_api::Done;
 use cratekeeper_domain::{Rejection, RejectionKind, Verdict, validate_mirrored_tarball};
-use cratekeeper_tarballs::TarballError;
+use cratekeeper_store::StoreError;
 use http::header::ETAG;
 use http::{HeaderMap, HeaderValue, Method};
 
@@ -56,12 +56,12 @@ pub(crate) async fn get(
         return Err(missing());
     }
     let (bytes, body) = if method == Method::HEAD {
-        let bytes = app.tarballs.size(&tarball.checksum).await?;
+        let bytes = app.store.size(&tarball.checksum).await?;
         (bytes.ok_or_else(missing)?, Body::empty())
     } else {
-        match app.tarballs.read(&tarball.checksum).await {
+        match app.store.read(&tarball.checksum).await {
             Ok((bytes, stream)) => (bytes, Body::from_stream(stream)),
-            Err(TarballError::Absent(_)) => return Err(missing()),
+            Err(StoreError::Absent(_)) => return Err(missing()),
             Err(error) => return Err(error.into()),
         }
     };
@@ -119,7 +119,7 @@ pub(crate) async fn put(
     })
     .await?;
     let source = received.source.clone();
-    app.tarballs
+    app.store
         .put(&tarball.checksum, source, received.bytes)
         .await?;
     mirror.fetches.has_imported(&tarball, license).await?;

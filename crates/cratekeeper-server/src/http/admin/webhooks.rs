@@ -6,7 +6,7 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use cratekeeper_api::{self as api, Done, ResendEvents, SkippedEvents, TestedWebhook, WebhookList};
-use cratekeeper_tarballs::ShelfError;
+use cratekeeper_store::ShelfError;
 use futures::future::try_join_all;
 use http::HeaderMap;
 
@@ -61,7 +61,7 @@ pub(crate) async fn all(app: &Arc<App>) -> Result<Vec<Progress>, ApiError> {
 }
 
 async fn progress(app: Arc<App>, webhook: Arc<Webhook>) -> Result<Progress, ApiError> {
-    let stored = stored_position(&app.tarballs.webhook_records(), &webhook.name).await;
+    let stored = stored_position(&app.store.webhook_records(), &webhook.name).await;
     let (position, _) = stored.map_err(unreadable)?;
     let after = position.as_ref().map(|position| position.sequence);
     let counted = Arc::clone(&webhook);
@@ -197,7 +197,7 @@ pub(crate) async fn send_again(app: &App, webhook: &str, wanted: Wanted) -> Resu
             head.sequence
         )));
     }
-    let records = app.tarballs.webhook_records();
+    let records = app.store.webhook_records();
     let newest = Position::new(head.history, head.sequence);
     let now_ms = app.cluster.time_ms();
     let resent = resend(&records, &webhook.name, &newest, wanted, now_ms).await;

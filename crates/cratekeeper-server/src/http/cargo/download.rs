@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use cratekeeper_domain::PackageId;
-use cratekeeper_tarballs::Download;
+use cratekeeper_store::Download;
 use futures::StreamExt;
 use http::header::ETAG;
 use http::{HeaderMap, HeaderValue, Method};
@@ -77,7 +77,7 @@ pub(crate) async fn send(
         // HEAD needs no bytes, so the store is not called.
         tarball_response(Body::empty(), Some(entry.tarball_bytes), &file_name)
     } else {
-        let download = app.tarballs.get(&entry.checksum).await?;
+        let download = app.store.get(&entry.checksum).await?;
         count();
         match download {
             Download::Redirect(url) => {

@@ -133,7 +133,7 @@ async fn publish_one(
 
     point!("tarball-before-put");
     // Store the tarball first. A tarball without an event only wastes space, but an event without its tarball would be a broken version.
-    let stored = uploads.store(&app.tarballs, tarball, slot);
+    let stored = uploads.store(&app.store, tarball, slot);
     timeout_at(deadline, stored).await.map_err(|_| {
         ApiError::unavailable("storing the tarball takes longer than cargo waits. Nothing was published yet, but this node continues to store it; publish again in a minute")
     })??;

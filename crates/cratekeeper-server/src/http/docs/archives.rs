@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use cratekeeper_domain::{Checksum, StoredArchive};
 use cratekeeper_formats::docs::DocsArchive;
-use cratekeeper_tarballs::TarballError;
+use cratekeeper_store::StoreError;
 use futures::StreamExt;
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, Semaphore};
@@ -66,11 +66,11 @@ impl Archives {
 
 async fn read(app: &App, stored: StoredArchive) -> Result<Arc<DocsArchive>, ApiError> {
     let _turn = READING.acquire().await;
-    let (_, mut stream) = app.tarballs.read(&stored.checksum).await?;
+    let (_, mut stream) = app.store.read(&stored.checksum).await?;
     let mut bytes = Vec::with_capacity(usize::try_from(stored.bytes).unwrap_or_default());
     loop {
         let next = timeout(TARBALL_PAUSE_MAX, stream.next()).await;
-        let next = next.map_err(|elapsed| TarballError::Unavailable(elapsed.into()))?;
+        let next = next.map_err(|elapsed| StoreError::Unavailable(elapsed.into()))?;
         match next {
             Some(piece) => bytes.extend_from_slice(&piece?),
             None => break,

@@ -66,11 +66,9 @@ pub(crate) async fn store(
     let packed = packed(file, krate.clone(), space).await?;
     // Store the archives first. One without an event only wastes space, but an event without its archive would be broken documentation.
     if let Some(static_files) = packed.static_files {
-        uploads.store(&app.tarballs, static_files, ()).await?;
+        uploads.store(&app.store, static_files, ()).await?;
     }
-    uploads
-        .store(&app.tarballs, packed.pages, packed.held)
-        .await?;
+    uploads.store(&app.store, packed.pages, packed.held).await?;
     let docs = page(&krate, &version, &packed.docs.library);
     let command = CrateCommand::StoreDocs {
         krate,

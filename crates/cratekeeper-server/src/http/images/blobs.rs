@@ -39,7 +39,7 @@ pub(super) async fn pull(mut request: ImageRequest, digest: &str) -> Result<Resp
         not_modified()
     } else if is_head {
         content(Body::empty(), None, blob.bytes)
-    } else if let Some(url) = app.tarballs.object_url(&blob.object).await? {
+    } else if let Some(url) = app.store.object_url(&blob.object).await? {
         return temporarily_at(&url);
     } else {
         send(app, &head.headers, &etag, &digest, &blob).await?
@@ -94,7 +94,7 @@ async fn send(
     let checksum = digest.checksum().filter(|_| part.is_none());
     let object = blob.object;
     let range = part.clone().unwrap_or(0..bytes);
-    let stream = app.tarballs.read_object(&object, range, checksum);
+    let stream = app.store.read_object(&object, range, checksum);
     let stream = stream.await?.inspect(move |piece| {
         if let Err(error) = piece {
             // The status is already sent. The connection closes before the announced length, and clients try again.

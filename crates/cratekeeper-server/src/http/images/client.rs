@@ -6,7 +6,7 @@ use axum::extract::FromRequestParts;
 use cratekeeper_domain::{
     ContentDigest, Feature, ImageChange, ImageCommand, ImageName, Scope, Visibility,
 };
-use cratekeeper_tarballs::new_object_id;
+use cratekeeper_store::new_object_id;
 use http::request::Parts;
 use tokio::time::Instant;
 

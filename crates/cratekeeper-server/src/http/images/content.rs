@@ -5,7 +5,7 @@ use cratekeeper_domain::{
     ContentDigest, ImageChange, ObjectId, Rejection, RejectionKind, StoredBlob,
 };
 use cratekeeper_formats::image::hash::{ContentHasher, matches};
-use cratekeeper_tarballs::{Item, ObjectWriter, TarballError};
+use cratekeeper_store::{Item, ObjectWriter, StoreError};
 use futures::TryStreamExt;
 
 use super::Images;
@@ -46,7 +46,7 @@ impl Images {
         admitted: TakenSpace,
     ) -> Result<NewContent, ApiError> {
         Ok(NewContent {
-            writer: app.tarballs.write_object(&app.settings.spool_dir).await?,
+            writer: app.store.write_object(&app.settings.spool_dir).await?,
             hasher,
             bytes: 0,
             bytes_max: self.settings.blob_bytes_max,
@@ -74,7 +74,7 @@ impl NewContent {
     /// Adds the bytes of a blob. Does not verify them, because the client has sent the digest of the whole.
     pub(super) async fn copy(&mut self, app: &App, blob: &StoredBlob) -> Result<(), ApiError> {
         let object = &blob.object;
-        let pieces = app.tarballs.read_object(object, 0..blob.bytes, None);
+        let pieces = app.store.read_object(object, 0..blob.bytes, None);
         let mut pieces = pieces.await?;
         while let Some(piece) = pieces.try_next().await? {
             self.write(piece).await?;
@@ -121,7 +121,7 @@ pub(crate) async fn read_small(
     bytes: u64,
     digest: &ContentDigest,
 ) -> Result<Bytes, ApiError> {
-    let mut pieces = app.tarballs.read_object(&object, 0..bytes, None).await?;
+    let mut pieces = app.store.read_object(&object, 0..bytes, None).await?;
     let mut whole = BytesMut::new();
     while let Some(piece) = pieces.try_next().await? {
         whole.extend_from_slice(&piece);
@@ -129,5 +129,5 @@ pub(crate) async fn read_small(
     if matches(digest, &whole) {
         return Ok(whole.freeze());
     }
-    Err(TarballError::Corrupt(Item::Object(object)).into())
+    Err(StoreError::Corrupt(Item::Object(object)).into())
 }

@@ -13,7 +13,7 @@ use cratekeeper_domain::{
 use cratekeeper_formats::image::hash::ContentHasher;
 use cratekeeper_formats::image::manifest;
 use cratekeeper_formats::image::path::Reference;
-use cratekeeper_tarballs::new_object_id;
+use cratekeeper_store::new_object_id;
 use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::Response;
-use cratekeeper_tarballs::{Download, TarballStream};
+use cratekeeper_store::{ChunkStream, Download};
 use futures::StreamExt;
 use http::header::ETAG;
 use http::{HeaderMap, HeaderValue, Method};
@@ -119,7 +119,7 @@ async fn find(
     if mirror.fetches.is_running(tarball) {
         return Ok(None);
     }
-    match app.tarballs.find(&tarball.checksum).await {
+    match app.store.find(&tarball.checksum).await {
         Ok(Some(found)) => Ok(mirror.fetches.is_verified(tarball).await?.then_some(found)),
         Ok(None) => Ok(None),
         Err(error) if mirror.is_offline() => Err(error.into()),
@@ -150,13 +150,13 @@ pub(crate) async fn store(
     tarball: MirroredTarball,
 ) -> Result<u64, ApiError> {
     let checksum = tarball.checksum;
-    if let Some(bytes) = app.tarballs.size(&checksum).await?
+    if let Some(bytes) = app.store.size(&checksum).await?
         && mirror.fetches.is_verified(&tarball).await?
     {
         return Ok(bytes);
     }
     let bytes = fetch(app, mirror, tarball)?.finished().await?;
-    if app.tarballs.contains(&checksum).await? {
+    if app.store.contains(&checksum).await? {
         return Ok(bytes);
     }
     Err(if mirror.has_room(bytes) {
@@ -169,7 +169,7 @@ pub(crate) async fn store(
 }
 
 /// Sends a tarball from the store. If it cannot be read there, the upstream replaces it, so that cargo's next attempt succeeds.
-fn stored_body(mirror: &Arc<Mirror>, tarball: MirroredTarball, stream: TarballStream) -> Body {
+fn stored_body(mirror: &Arc<Mirror>, tarball: MirroredTarball, stream: ChunkStream) -> Body {
     let mirror = Arc::clone(mirror);
     let stream = stream.inspect(move |piece| match piece {
         Ok(piece) => mirror.measures.cached_bytes.increment(piece.len() as u64),

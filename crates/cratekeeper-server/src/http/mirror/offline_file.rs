@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use cratekeeper_cluster::UpstreamFile;
 use cratekeeper_domain::{Checksum, UpstreamCrateId, Version, yank_lines};
-use cratekeeper_tarballs::{TarballError, Tarballs};
+use cratekeeper_store::{Store, StoreError};
 use cratekeeper_upstream::unpack_index_file;
 use futures::{StreamExt, TryStreamExt, stream};
 
@@ -18,12 +18,12 @@ const LOOKUPS_MAX: usize = 32;
 
 /// Returns the index file as clients of an offline mirror get it. All clients share the work.
 pub(super) async fn offline_file(
-    tarballs: &Tarballs,
+    store: &Store,
     krate: &UpstreamCrateId,
     file: &Arc<UpstreamFile>,
 ) -> Result<Arc<UpstreamFile>, ApiError> {
     let marked = file.offline.get_or_try_init(|| async {
-        let missing = missing_tarballs(tarballs, file).await?;
+        let missing = missing_tarballs(store, file).await?;
         let lines = unpack(file.bytes.clone()).await?;
         let (krate, file) = (krate.clone(), Arc::clone(file));
         let marking = spawn_blocking(move || {
@@ -44,15 +44,15 @@ pub(super) async fn unpack(packed: Bytes) -> Result<Bytes, ApiError> {
 }
 
 async fn missing_tarballs(
-    tarballs: &Tarballs,
+    store: &Store,
     file: &UpstreamFile,
-) -> Result<BTreeSet<Version>, TarballError> {
+) -> Result<BTreeSet<Version>, StoreError> {
     let versions = file.tarballs.iter();
     let versions = versions.map(|(version, tarball)| (version.clone(), tarball.checksum));
     let versions: Vec<(Version, Checksum)> = versions.collect();
     let lookups = versions.into_iter().map(async |(version, checksum)| {
-        let is_stored = tarballs.contains(&checksum).await?;
-        Ok::<_, TarballError>((!is_stored).then_some(version))
+        let is_stored = store.contains(&checksum).await?;
+        Ok::<_, StoreError>((!is_stored).then_some(version))
     });
     let mut lookups = stream::iter(lookups).buffer_unordered(LOOKUPS_MAX);
     let mut missing = BTreeSet::new();

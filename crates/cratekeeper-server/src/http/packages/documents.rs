@@ -357,7 +357,7 @@ async fn send(
             Wanted::Nothing => return Ok(no_such_part(bytes)),
         };
         // These clients were not tested with redirects to the store.
-        let (_, stream) = app.tarballs.read(&file.checksum).await?;
+        let (_, stream) = app.store.read(&file.checksum).await?;
         let checksum = file.checksum;
         let stream = stream.inspect_err(move |error| {
             // The status is already sent. The connection closes before the announced length, and clients try again.

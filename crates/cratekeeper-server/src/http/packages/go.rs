@@ -116,11 +116,11 @@ async fn hidden_retractions(
     let Some((version, known)) = package.as_deref().and_then(lists::hidden_latest) else {
         return Ok((String::new(), Retractions::default()));
     };
-    let (tarballs, checksum) = (&request.app.tarballs, &known.file.checksum);
+    let (store, checksum) = (&request.app.store, &known.file.checksum);
     let mut go_mod = Vec::new();
     // Backups leave out what was removed.
-    if tarballs.contains(checksum).await? {
-        let (_, mut pieces) = tarballs.read(checksum).await?;
+    if store.contains(checksum).await? {
+        let (_, mut pieces) = store.read(checksum).await?;
         while let Some(piece) = pieces.try_next().await? {
             go_mod.extend_from_slice(&piece);
         }

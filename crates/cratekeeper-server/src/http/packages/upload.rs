@@ -231,13 +231,13 @@ pub(crate) async fn publish(
     foresee(request, caller, command.clone()).await?;
 
     // Store the files first. A file without an event only wastes space, but an event without its file would be a broken version.
-    let (tarballs, uploads) = (&request.app.tarballs, &request.shared.uploads);
+    let (store, uploads) = (&request.app.store, &request.shared.uploads);
     for SmallFile { content, .. } in more_files {
         let bytes = content.len() as u64;
         let checksum = Checksum::of(&content);
-        tarballs.put(&checksum, Bytes::from(content), bytes).await?;
+        store.put(&checksum, Bytes::from(content), bytes).await?;
     }
-    uploads.store(tarballs, file, space).await?;
+    uploads.store(store, file, space).await?;
     caller.execute(command).await?;
     Ok(())
 }

@@ -151,7 +151,7 @@ async fn stored_package(
             version: usable.version.clone(),
             checksum: usable.checksum,
         };
-        if let Ok(true) = app.tarballs.contains(&usable.checksum).await
+        if let Ok(true) = app.store.contains(&usable.checksum).await
             && let Ok(true) = mirror.fetches.is_verified(&tarball).await
         {
             let tarball = Tarball {

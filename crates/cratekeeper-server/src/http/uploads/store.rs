@@ -1,6 +1,6 @@
 //! Stores files under their checksum. This continues after a publish had to be answered, so that publishing again succeeds.
 
-use cratekeeper_tarballs::Tarballs;
+use cratekeeper_store::Store;
 use tracing::Instrument;
 
 use super::{Uploads, stopped};
@@ -13,16 +13,16 @@ impl Uploads {
     /// the store's time limit is reached or the node stops.
     pub(crate) async fn store(
         &self,
-        tarballs: &Tarballs,
+        store: &Store,
         file: Spooled,
         held: impl Send + 'static,
     ) -> Result<(), ApiError> {
         // After another upload of the same bytes, the store has them already.
         let turn = self.turns.of(file.checksum).lock_owned().await;
-        let tarballs = tarballs.clone();
+        let store = store.clone();
         let storing = async move {
             let source = file.source.clone();
-            let stored = tarballs.put(&file.checksum, source, file.bytes).await;
+            let stored = store.put(&file.checksum, source, file.bytes).await;
             if let Err(error) = &stored {
                 // Perhaps no one waits for it anymore.
                 tracing::warn!(checksum = %file.checksum, error = %with_causes(error), "cannot store a tarball");

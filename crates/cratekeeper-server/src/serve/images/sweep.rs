@@ -12,7 +12,7 @@ use anyhow::{Context, bail, ensure};
 use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::limits::UPLOAD_LASTS_MS;
 use cratekeeper_domain::{Checksum, ObjectId};
-use cratekeeper_tarballs::{Shelf, Stamp, Tarballs};
+use cratekeeper_store::{Shelf, Stamp, Store};
 use futures::{StreamExt, TryStreamExt};
 use tokio::time::Instant;
 
@@ -135,14 +135,14 @@ fn without_name(objects: Vec<ObjectId>, named: &[ObjectId]) -> impl Iterator<Ite
 /// for the next sweep.
 pub(super) async fn sweep(
     cluster: &Cluster,
-    tarballs: &Tarballs,
+    store: &Store,
     restorable: Duration,
     timer: &mut Timer,
 ) -> anyhow::Result<()> {
     let began_ms = time_ms(cluster)?;
     *timer = Timer::new(began_ms, RETRY_INTERVAL_MS);
-    let here = owned_history(cluster, tarballs).await?;
-    let records = tarballs.sweep_records();
+    let here = owned_history(cluster, store).await?;
+    let records = store.sweep_records();
     let (last, stamp) = read(&records, &here).await?;
     let pause_ms = last.pause_ms(began_ms);
     if pause_ms > 0 {
@@ -151,7 +151,7 @@ pub(super) async fn sweep(
         *timer = Timer::new(began_ms, pause_ms);
         return Ok(());
     }
-    let objects = list(tarballs).await?;
+    let objects = list(store).await?;
     // The names are read afterwards, because an object exists before it gets one.
     let named = named(cluster).await?;
     let now_ms = time_ms(cluster)?;
@@ -161,8 +161,8 @@ pub(super) async fn sweep(
     let written = records.replace(RECORD, text, stamp.as_ref()).await;
     written.context("record the objects that are not in use")?;
     *timer = Timer::new(now_ms, SWEEP_INTERVAL_MS);
-    let deleted = delete(cluster, tarballs, &here, &next.due(restorable)).await?;
-    tarballs.end_old_uploads(UPLOAD_AGE).await?;
+    let deleted = delete(cluster, store, &here, &next.due(restorable)).await?;
+    store.end_old_uploads(UPLOAD_AGE).await?;
     report(now_ms);
     tracing::info!(
         deleted,
@@ -192,22 +192,22 @@ async fn read(records: &Shelf, here: &HistoryHead) -> anyhow::Result<(Record, Op
 }
 
 /// Fails unless this leader knows everything that was acknowledged, and the store belongs to its history.
-async fn owned_history(cluster: &Cluster, tarballs: &Tarballs) -> anyhow::Result<HistoryHead> {
+async fn owned_history(cluster: &Cluster, store: &Store) -> anyhow::Result<HistoryHead> {
     let deadline = Instant::now() + BARRIER_TIMEOUT;
     cluster.barrier(deadline).await?;
     let here = cluster.history()?;
     ensure!(cluster.is_leader(), "another node leads the cluster now");
-    if let Some(problem) = why_taken(tarballs, &here).await? {
+    if let Some(problem) = why_taken(store, &here).await? {
         bail!("{problem}");
     }
     Ok(here)
 }
 
 /// Returns all objects in the store.
-async fn list(tarballs: &Tarballs) -> anyhow::Result<Vec<ObjectId>> {
+async fn list(store: &Store) -> anyhow::Result<Vec<ObjectId>> {
     let mut objects = Vec::new();
     loop {
-        let next = tarballs.list_objects(objects.last().copied()).await?;
+        let next = store.list_objects(objects.last().copied()).await?;
         if next.is_empty() {
             return Ok(objects);
         }
@@ -225,17 +225,17 @@ async fn named(cluster: &Cluster) -> anyhow::Result<Vec<ObjectId>> {
 /// Deletes those of these objects that still have no name, and returns their number.
 async fn delete(
     cluster: &Cluster,
-    tarballs: &Tarballs,
+    store: &Store,
     expected: &HistoryHead,
     objects: &[ObjectId],
 ) -> anyhow::Result<usize> {
     let mut deleted = 0;
     for objects in objects.chunks(DELETED_AT_ONCE_MAX) {
-        let here = owned_history(cluster, tarballs).await?;
+        let here = owned_history(cluster, store).await?;
         ensure!(here.history == expected.history, "the history has changed");
         let named = named(cluster).await?;
         let deletions = without_name(objects.to_vec(), &named)
-            .map(async |object| tarballs.delete_object(&object).await);
+            .map(async |object| store.delete_object(&object).await);
         let mut deletions = futures::stream::iter(deletions).buffered(CONCURRENT_DELETIONS_MAX);
         while deletions.try_next().await?.is_some() {
             metrics::counter!("cratekeeper_image_deleted_objects_total").increment(1);

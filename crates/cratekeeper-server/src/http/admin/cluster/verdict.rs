@@ -39,7 +39,7 @@ pub(crate) struct Verdict {
 pub(crate) async fn examine(app: &App) -> Result<(ClusterStatus, Verdict), ReadError> {
     let mut status = app.cluster.status().await?;
     if app.cluster.has_majority() {
-        let verdict = with_majority(&status.members, app.tarballs.troubles(), now_ms());
+        let verdict = with_majority(&status.members, app.store.troubles(), now_ms());
         return Ok((status, verdict));
     }
     // Raft remembers the last leader, but it may be the one that has failed.

@@ -268,7 +268,7 @@ async fn store(
 ) -> Result<(), ApiError> {
     let storing = tarballs.into_iter();
     let storing: Vec<_> = storing
-        .map(|tarball| uploads.store(&app.tarballs, tarball, Arc::clone(slot)))
+        .map(|tarball| uploads.store(&app.store, tarball, Arc::clone(slot)))
         .collect();
     let storing = stream::iter(storing).buffer_unordered(JOINT_CALLS_MAX);
     storing.try_collect().await

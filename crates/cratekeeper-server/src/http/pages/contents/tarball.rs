@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_domain::limits::UNPACKED_BYTES_MAX;
-use cratekeeper_tarballs::{TarballError, TarballStream};
+use cratekeeper_store::{ChunkStream, StoreError};
 use flate2::bufread::GzDecoder;
 use futures::StreamExt;
 use tokio::runtime::Handle;
@@ -58,7 +58,7 @@ pub(super) async fn read_stored<T: Send + 'static>(
     read: impl FnOnce(&mut dyn Read) -> io::Result<T> + Send + 'static,
 ) -> Result<T, ApiError> {
     let turn = TURNS.acquire().await;
-    let (_, stream) = app.tarballs.read(checksum).await?;
+    let (_, stream) = app.store.read(checksum).await?;
     let mut file = Arriving {
         stream,
         runtime: Handle::current(),
@@ -108,20 +108,20 @@ fn walk(
 
 /// A file that is arriving from the store. Reading it blocks the thread.
 struct Arriving {
-    stream: TarballStream,
+    stream: ChunkStream,
     runtime: Handle,
     /// The part that is not yet read.
     chunk: Bytes,
     /// The error of the store. Readers of archives hide it.
-    failure: Option<TarballError>,
+    failure: Option<StoreError>,
 }
 
 impl Arriving {
-    fn next_chunk(&mut self) -> Option<Result<Bytes, TarballError>> {
+    fn next_chunk(&mut self) -> Option<Result<Bytes, StoreError>> {
         let stream = &mut self.stream;
         let next = async { timeout(TARBALL_PAUSE_MAX, stream.next()).await };
         let next = self.runtime.block_on(next);
-        next.unwrap_or_else(|elapsed| Some(Err(TarballError::Unavailable(elapsed.into()))))
+        next.unwrap_or_else(|elapsed| Some(Err(StoreError::Unavailable(elapsed.into()))))
     }
 }
 

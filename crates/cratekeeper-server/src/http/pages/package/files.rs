@@ -56,7 +56,7 @@ pub(super) async fn download(
         let what = id.in_words();
         ApiError::missing(format!("{what} has no file `{name}` in this version"))
     })?;
-    let (_, stream) = app.tarballs.read(&file.file.checksum).await?;
+    let (_, stream) = app.store.read(&file.file.checksum).await?;
     let by_job = visitor.is_some_and(Caller::is_job);
     app.downloads.count(id, &version, by_job);
     let checksum = file.file.checksum;

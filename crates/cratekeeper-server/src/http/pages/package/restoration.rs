@@ -82,13 +82,13 @@ fn push_of(manifest: ImageManifest, tag: Option<&Tag>) -> ImageChange {
 async fn stored_again(app: &App, manifest: ImageManifest) -> Result<ImageManifest, ApiError> {
     let digest = manifest.digest;
     // The store may come from a backup, which leaves out what was removed.
-    if app.tarballs.object_bytes(&manifest.object).await?.is_none() {
+    if app.store.object_bytes(&manifest.object).await?.is_none() {
         return Err(ApiError::missing(format!(
             "cannot restore the manifest {digest}: the registry no longer has it; push it again"
         )));
     }
     let text = read_small(app, manifest.object, manifest.bytes, &digest).await?;
-    let mut object = app.tarballs.write_object(&app.settings.spool_dir).await?;
+    let mut object = app.store.write_object(&app.settings.spool_dir).await?;
     object.write(text).await?;
     Ok(ImageManifest {
         object: object.finish(digest.checksum()).await?,

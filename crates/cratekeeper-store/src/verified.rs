@@ -10,7 +10,7 @@ use futures::{Stream, StreamExt};
 use sha2::{Digest, Sha256};
 
 use crate::proof::{Proof, Proven};
-use crate::{Item, TarballError, TarballStream};
+use crate::{ChunkStream, Item, StoreError};
 
 /// Maximum size of a chunk in a stream, and size of the copy buffer. A transfer needs twice this much memory.
 pub(crate) const CHUNK_BYTES: usize = 64 * 1024;
@@ -48,13 +48,13 @@ pub(crate) fn stream<E>(
     checksum: Checksum,
     proven: &Proven,
     chunks: impl Stream<Item = Result<Bytes, E>> + Send + 'static,
-) -> TarballStream
+) -> ChunkStream
 where
     E: std::error::Error + Send + Sync + 'static,
 {
     let passing = Passing {
         item,
-        chunks: Box::pin(chunks.map(|chunk| chunk.map_err(TarballError::unavailable))),
+        chunks: Box::pin(chunks.map(|chunk| chunk.map_err(StoreError::unavailable))),
         proof: proven.prove(checksum),
         held: Bytes::new(),
         ended: false,
@@ -69,15 +69,15 @@ pub(crate) fn stream_of_length<E>(
     item: Item,
     bytes: u64,
     chunks: impl Stream<Item = Result<Bytes, E>> + Send + 'static,
-) -> TarballStream
+) -> ChunkStream
 where
     E: std::error::Error + Send + Sync + 'static,
 {
-    let corrupt = move || TarballError::Corrupt(item);
+    let corrupt = move || StoreError::Corrupt(item);
     let started = (Box::pin(chunks), bytes);
     Box::pin(try_unfold(started, move |(mut chunks, left)| async move {
         let chunk = chunks.next().await.transpose();
-        let Some(chunk) = chunk.map_err(TarballError::unavailable)? else {
+        let Some(chunk) = chunk.map_err(StoreError::unavailable)? else {
             return if left == 0 { Ok(None) } else { Err(corrupt()) };
         };
         let left = left.checked_sub(chunk.len() as u64).ok_or_else(corrupt)?;
@@ -87,7 +87,7 @@ where
 
 struct Passing {
     item: Item,
-    chunks: Pin<Box<dyn Stream<Item = Result<Bytes, TarballError>> + Send>>,
+    chunks: Pin<Box<dyn Stream<Item = Result<Bytes, StoreError>> + Send>>,
     proof: Proof,
     /// Included in the proof, but not yet passed on.
     held: Bytes,
@@ -95,7 +95,7 @@ struct Passing {
 }
 
 impl Passing {
-    async fn next(&mut self) -> Result<Option<Bytes>, TarballError> {
+    async fn next(&mut self) -> Result<Option<Bytes>, StoreError> {
         loop {
             if self.held.len() > CHUNK_BYTES {
                 return Ok(Some(self.held.split_to(CHUNK_BYTES)));
@@ -106,7 +106,7 @@ impl Passing {
             let Some(chunk) = self.chunks.next().await.transpose()? else {
                 self.ended = true;
                 if !self.proof.holds() {
-                    return Err(TarballError::Corrupt(self.item));
+                    return Err(StoreError::Corrupt(self.item));
                 }
                 let last = std::mem::take(&mut self.held);
                 return Ok((!last.is_empty()).then_some(last));
@@ -129,7 +129,7 @@ mod tests {
 
     use super::*;
 
-    async fn through(checksum: Checksum, chunks: &[&[u8]]) -> (Vec<Bytes>, Option<TarballError>) {
+    async fn through(checksum: Checksum, chunks: &[&[u8]]) -> (Vec<Bytes>, Option<StoreError>) {
         let chunks: Vec<_> = chunks
             .iter()
             .map(|chunk| Bytes::copy_from_slice(chunk))
@@ -139,7 +139,7 @@ mod tests {
         collect(stream).await
     }
 
-    async fn collect(mut stream: TarballStream) -> (Vec<Bytes>, Option<TarballError>) {
+    async fn collect(mut stream: ChunkStream) -> (Vec<Bytes>, Option<StoreError>) {
         let mut passed = Vec::new();
         loop {
             match stream.try_next().await {
@@ -180,7 +180,7 @@ mod tests {
         ] {
             let whole = chunks.concat();
             let (passed, error) = through(Checksum::of(b"other"), &chunks).await;
-            assert!(matches!(error, Some(TarballError::Corrupt(_))), "{error:?}");
+            assert!(matches!(error, Some(StoreError::Corrupt(_))), "{error:?}");
             assert!(passed.concat().len() < whole.len() || whole.is_empty());
         }
     }

@@ -24,7 +24,7 @@ use tempfile::TempDir;
 use crate::client::configured;
 use crate::s3::S3;
 use crate::shelf::Bucket;
-use crate::{S3Options, Tarballs};
+use crate::{S3Options, Store};
 
 const BUCKET: &str = "crates";
 const PREFIX: &str = "shop";
@@ -89,7 +89,7 @@ impl FaultyS3 {
     }
 
     /// Returns a store that another process could also use.
-    pub(crate) fn tarballs(self: &Arc<Self>, redirect: Option<Duration>) -> Tarballs {
+    pub(crate) fn store(self: &Arc<Self>, redirect: Option<Duration>) -> Store {
         let options = S3Options {
             bucket: BUCKET.to_owned(),
             prefix: PREFIX.to_owned(),
@@ -108,7 +108,7 @@ impl FaultyS3 {
             .credentials_provider(Credentials::new("key", "secret", None, None, "tests"))
             .http_client(http_client_fn(move |_, _| connector.clone()));
         let bucket = Bucket::with(configured(base, &options), &options);
-        Tarballs::S3(S3::new(bucket, redirect))
+        Store::S3(S3::new(bucket, redirect))
     }
 
     /// Lets the next call of this kind fail that has not been chosen before.
@@ -122,7 +122,7 @@ impl FaultyS3 {
     }
 
     /// Returns the directory that contains the store's files under their keys.
-    pub(crate) fn store(&self) -> PathBuf {
+    pub(crate) fn directory(&self) -> PathBuf {
         self.root.path().join(BUCKET).join(PREFIX)
     }
 

@@ -14,13 +14,13 @@ use uuid::{NoContext, Timestamp, Uuid};
 use crate::disk::ObjectFile;
 use crate::proof::{Proven, fingerprint};
 use crate::s3::{PART_BYTES, PARTS_MAX, Upload};
-use crate::{Item, SHARED_PATIENCE, TarballError, TarballStream, Tarballs, calls, verified};
+use crate::{ChunkStream, Item, SHARED_PATIENCE, Store, StoreError, calls, verified};
 
 /// Maximum size of an object.
 pub const OBJECT_BYTES_MAX: u64 = PART_BYTES * PARTS_MAX;
 /// Directory or key prefix of all objects, and of nothing else.
 pub(crate) const OBJECTS: &str = "images";
-/// Maximum number of objects in one answer to [`Tarballs::list_objects`].
+/// Maximum number of objects in one answer to [`Store::list_objects`].
 pub(crate) const LISTED_MAX: usize = 1000;
 
 /// Returns the name of an object below [`OBJECTS`]. Objects are only ever found and deleted by this name.
@@ -40,7 +40,7 @@ pub fn new_object_id() -> ObjectId {
 
 /// Writes a new object. Dropping it removes what was written.
 pub struct ObjectWriter {
-    tarballs: Tarballs,
+    store: Store,
     object: ObjectId,
     fingerprint: Crc64,
     /// `None` after a write that failed or was interrupted, because bytes may be missing.
@@ -58,13 +58,13 @@ struct Incomplete(ObjectId);
 
 impl ObjectWriter {
     /// After an error, or if this future is dropped, the object cannot be finished any more.
-    pub async fn write(&mut self, piece: Bytes) -> Result<(), TarballError> {
+    pub async fn write(&mut self, piece: Bytes) -> Result<(), StoreError> {
         let mut to = self.destination()?;
         let written = match &mut to {
             Destination::Disk(file) => file.write(&piece).await,
             Destination::S3(upload) => upload.write(&piece).await,
         };
-        written.inspect_err(|error| self.tarballs.note_failed_upload(error))?;
+        written.inspect_err(|error| self.store.note_failed_upload(error))?;
         self.fingerprint.update(&piece);
         self.to = Some(to);
         Ok(())
@@ -72,59 +72,57 @@ impl ObjectWriter {
 
     /// Returns the ID of the object, which is durable now. With the checksum of everything that was written, this process can verify reads
     /// quickly from the first one on.
-    pub async fn finish(mut self, checksum: Option<Checksum>) -> Result<ObjectId, TarballError> {
+    pub async fn finish(mut self, checksum: Option<Checksum>) -> Result<ObjectId, StoreError> {
         let to = self.destination()?;
         // The upload may have taken an hour.
-        self.tarballs.must_be_shared(SHARED_PATIENCE).await?;
+        self.store.must_be_shared(SHARED_PATIENCE).await?;
         let finish = async {
             match to {
                 Destination::Disk(file) => file.finish().await,
                 Destination::S3(upload) => upload.finish().await,
             }
         };
-        let finished = self.tarballs.call("put", Box::pin(finish)).await;
-        self.tarballs.note_write(&finished);
+        let finished = self.store.call("put", Box::pin(finish)).await;
+        self.store.note_write(&finished);
         finished?;
-        self.tarballs.count_stored(self.fingerprint.get_amount());
+        self.store.count_stored(self.fingerprint.get_amount());
         if let Some(checksum) = checksum {
-            let proven = self.tarballs.proven();
+            let proven = self.store.proven();
             proven.remember(checksum, &self.fingerprint);
         }
         Ok(self.object)
     }
 
-    fn destination(&mut self) -> Result<Destination, TarballError> {
-        let incomplete = || TarballError::unavailable(Incomplete(self.object));
+    fn destination(&mut self) -> Result<Destination, StoreError> {
+        let incomplete = || StoreError::unavailable(Incomplete(self.object));
         self.to.take().ok_or_else(incomplete)
     }
 }
 
-impl Tarballs {
+impl Store {
     /// Begins a new object with a new ID. It exists when [`ObjectWriter::finish`] returns.
     /// `uploads` is a directory for temporary files. With S3, up to two parts of the object are there.
-    pub async fn write_object(&self, uploads: &Path) -> Result<ObjectWriter, TarballError> {
+    pub async fn write_object(&self, uploads: &Path) -> Result<ObjectWriter, StoreError> {
         self.copy_object(new_object_id(), uploads).await
     }
 
-    /// Like [`Tarballs::write_object`], for an object that already exists in another store. The caller must write the same bytes.
+    /// Like [`Store::write_object`], for an object that already exists in another store. The caller must write the same bytes.
     pub async fn copy_object(
         &self,
         object: ObjectId,
         uploads: &Path,
-    ) -> Result<ObjectWriter, TarballError> {
+    ) -> Result<ObjectWriter, StoreError> {
         self.must_be_shared(SHARED_PATIENCE).await?;
         let begin = async {
             self.must_be_claimed().await?;
             Ok(match self {
-                Tarballs::Disk(disk) => {
-                    Destination::Disk(Box::new(disk.write_object(object).await?))
-                }
-                Tarballs::S3(s3) => Destination::S3(Box::new(Upload::new(s3, object, uploads))),
+                Store::Disk(disk) => Destination::Disk(Box::new(disk.write_object(object).await?)),
+                Store::S3(s3) => Destination::S3(Box::new(Upload::new(s3, object, uploads))),
             })
         };
         let begun = Box::pin(begin).await;
         Ok(ObjectWriter {
-            tarballs: self.clone(),
+            store: self.clone(),
             object,
             fingerprint: fingerprint(),
             to: Some(begun.inspect_err(|error| self.note_failed_upload(error))?),
@@ -133,13 +131,13 @@ impl Tarballs {
 
     fn proven(&self) -> &Proven {
         match self {
-            Tarballs::Disk(disk) => &disk.proven,
-            Tarballs::S3(s3) => &s3.proven,
+            Store::Disk(disk) => &disk.proven,
+            Store::S3(s3) => &s3.proven,
         }
     }
 
     /// Counts an upload that fails before its last call, like those that fail in it.
-    fn note_failed_upload(&self, error: &TarballError) {
+    fn note_failed_upload(&self, error: &StoreError) {
         self.count("put", calls::outcome_of(error));
         self.note_failure(error);
     }
@@ -151,12 +149,12 @@ impl Tarballs {
         object: &ObjectId,
         range: Range<u64>,
         checksum: Option<Checksum>,
-    ) -> Result<TarballStream, TarballError> {
+    ) -> Result<ChunkStream, StoreError> {
         let read = async {
             let bytes = range.end.saturating_sub(range.start);
             let chunks = match self {
-                Tarballs::Disk(disk) => disk.read_object(object, range).await?,
-                Tarballs::S3(s3) => s3.read_object(object, range).await?,
+                Store::Disk(disk) => disk.read_object(object, range).await?,
+                Store::S3(s3) => s3.read_object(object, range).await?,
             };
             let item = Item::Object(*object);
             Ok(match checksum {
@@ -169,8 +167,8 @@ impl Tarballs {
     }
 
     /// Returns a URL at which clients can download the object, if the store is configured to redirect. Does not check whether it exists.
-    pub async fn object_url(&self, object: &ObjectId) -> Result<Option<String>, TarballError> {
-        if let Tarballs::S3(s3) = self
+    pub async fn object_url(&self, object: &ObjectId) -> Result<Option<String>, StoreError> {
+        if let Store::S3(s3) = self
             && let Some(validity) = s3.redirect
         {
             let name = name_of(object);
@@ -182,38 +180,35 @@ impl Tarballs {
 
     /// Returns at most 1,000 objects that follow `after`, and none at the end. They are in the order of the store, not of their IDs: pass the
     /// last one as the next `after`.
-    pub async fn list_objects(
-        &self,
-        after: Option<ObjectId>,
-    ) -> Result<Vec<ObjectId>, TarballError> {
+    pub async fn list_objects(&self, after: Option<ObjectId>) -> Result<Vec<ObjectId>, StoreError> {
         let list = async {
             match self {
-                Tarballs::Disk(disk) => disk.list_objects(after).await,
-                Tarballs::S3(s3) => s3.list_objects(after).await,
+                Store::Disk(disk) => disk.list_objects(after).await,
+                Store::S3(s3) => s3.list_objects(after).await,
             }
         };
         self.call("list", Box::pin(list)).await
     }
 
     /// Returns the size of the object, or `None` if it does not exist.
-    pub async fn object_bytes(&self, object: &ObjectId) -> Result<Option<u64>, TarballError> {
+    pub async fn object_bytes(&self, object: &ObjectId) -> Result<Option<u64>, StoreError> {
         let size = async {
             match self {
-                Tarballs::Disk(disk) => disk.object_bytes(object).await,
-                Tarballs::S3(s3) => s3.object_bytes(object).await,
+                Store::Disk(disk) => disk.object_bytes(object).await,
+                Store::S3(s3) => s3.object_bytes(object).await,
             }
         };
         self.call("size", Box::pin(size)).await
     }
 
     /// Succeeds if the object does not exist.
-    pub async fn delete_object(&self, object: &ObjectId) -> Result<(), TarballError> {
+    pub async fn delete_object(&self, object: &ObjectId) -> Result<(), StoreError> {
         self.must_be_shared(SHARED_PATIENCE).await?;
         let delete = async {
             self.must_be_claimed().await?;
             match self {
-                Tarballs::Disk(disk) => disk.delete_object(object).await,
-                Tarballs::S3(s3) => s3.delete_object(object).await,
+                Store::Disk(disk) => disk.delete_object(object).await,
+                Store::S3(s3) => s3.delete_object(object).await,
             }
         };
         self.call("delete", Box::pin(delete)).await
@@ -221,11 +216,11 @@ impl Tarballs {
 
     /// Removes what is left of uploads that began at least this long ago and were never finished. Some S3 servers do this themselves, and
     /// cannot be asked for it.
-    pub async fn end_old_uploads(&self, age: Duration) -> Result<(), TarballError> {
+    pub async fn end_old_uploads(&self, age: Duration) -> Result<(), StoreError> {
         let end = async {
             match self {
-                Tarballs::Disk(disk) => disk.end_old_uploads(age).await,
-                Tarballs::S3(s3) => s3.end_old_uploads(age).await,
+                Store::Disk(disk) => disk.end_old_uploads(age).await,
+                Store::S3(s3) => s3.end_old_uploads(age).await,
             }
         };
         self.call("end_old_uploads", Box::pin(end)).await

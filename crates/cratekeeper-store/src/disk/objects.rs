@@ -12,7 +12,7 @@ use futures::StreamExt;
 use futures::stream::BoxStream;
 
 use super::{Disk, INCOMING, Stored, chunks, parent};
-use crate::TarballError;
+use crate::StoreError;
 use crate::incoming::{Content, Draft, at};
 use crate::leftovers::remove_leftovers;
 use crate::objects::{LISTED_MAX, OBJECTS, name_of};
@@ -72,9 +72,9 @@ impl Disk {
         let object = *object;
         let end = range.end;
         let opened = self.look(move |disk| match disk.open_object(&object)? {
-            Some((_, bytes)) if bytes < end => Err(TarballError::Corrupt(object.into())),
+            Some((_, bytes)) if bytes < end => Err(StoreError::Corrupt(object.into())),
             Some((file, _)) => Ok(file),
-            None => Err(TarballError::Absent(object.into())),
+            None => Err(StoreError::Absent(object.into())),
         });
         Ok(chunks(opened.await?, range).boxed())
     }

@@ -29,8 +29,8 @@ use crate::leftovers::{LEFTOVER_AGE, UNFINISHED, remove_leftovers};
 use crate::proof::Proven;
 use crate::verified::{self, CHUNK_BYTES};
 use crate::{
-    DOWNLOAD_RECORDS, MIRROR_RECORDS, NODE_RECORDS, SWEEP_RECORDS, Source, TarballError,
-    TarballStream, WEBHOOK_RECORDS,
+    ChunkStream, DOWNLOAD_RECORDS, MIRROR_RECORDS, NODE_RECORDS, SWEEP_RECORDS, Source, StoreError,
+    WEBHOOK_RECORDS,
 };
 pub(crate) use objects::ObjectFile;
 
@@ -82,7 +82,7 @@ enum DiskError {
     TornClaim(PathBuf),
 }
 
-type Stored<T> = Result<T, TarballError>;
+type Stored<T> = Result<T, StoreError>;
 
 /// Reads do not wait for writes, which take longer.
 static READS: Calls = Calls::new();
@@ -140,19 +140,19 @@ impl Disk {
             .await
     }
 
-    pub(crate) async fn read(&self, checksum: &Checksum) -> Stored<(u64, TarballStream)> {
+    pub(crate) async fn read(&self, checksum: &Checksum) -> Stored<(u64, ChunkStream)> {
         let checksum = *checksum;
         let opened = self.look(move |disk| {
             let Some((file, place)) = disk.find(&checksum)? else {
                 disk.is_there()?;
-                return Err(TarballError::Absent(checksum.into()));
+                return Err(StoreError::Absent(checksum.into()));
             };
             let bytes = file.metadata().map_err(at(&place))?.len();
             Ok((file, bytes))
         });
         let (file, bytes) = opened.await?;
         if bytes == 0 && checksum != Checksum::of(b"") {
-            return Err(TarballError::Corrupt(checksum.into()));
+            return Err(StoreError::Corrupt(checksum.into()));
         }
         // The next byte shows whether the file has become longer.
         let chunks = chunks(file, 0..bytes + 1);
@@ -230,7 +230,7 @@ impl Disk {
         let disk = self.clone();
         let calls = self.calls(&READS);
         let done = calls.run(READ_WITHIN, move || work(&disk)).await;
-        done.map_err(TarballError::unavailable)?
+        done.map_err(StoreError::unavailable)?
     }
 
     fn calls(&self, usual: &'static Calls) -> &'static Calls {
@@ -255,7 +255,7 @@ impl Disk {
             work(&disk)
         };
         let done = self.calls(&WRITES).run(within, work).await;
-        done.map_err(TarballError::unavailable)?
+        done.map_err(StoreError::unavailable)?
     }
 
     /// From now on, writes new tarballs to `ab` instead of `ab/cd`. Nodes of older releases do not find them there.
@@ -297,7 +297,7 @@ impl Disk {
             return Ok(());
         }
         if let Some(link) = dangling_link(&self.root) {
-            return Err(TarballError::unavailable(DiskError::Dangling(link)));
+            return Err(StoreError::unavailable(DiskError::Dangling(link)));
         }
         let incoming = self.root.join(INCOMING);
         fs::create_dir_all(&incoming).map_err(at(&incoming))?;
@@ -363,12 +363,12 @@ impl Disk {
                 .write_all(tarball)
                 .map(|()| (Checksum::of(tarball), tarball.len() as u64)),
             Source::File(_) => {
-                let mut from = source.open().map_err(TarballError::unavailable)?;
+                let mut from = source.open().map_err(StoreError::unavailable)?;
                 verified::copy(&mut from, &mut to)
             }
         };
         if copied.map_err(at(path))? != (*checksum, bytes) {
-            return Err(TarballError::Corrupt((*checksum).into()));
+            return Err(StoreError::Corrupt((*checksum).into()));
         }
         self.sync_new(&to, path)
     }
@@ -438,7 +438,7 @@ impl Disk {
             _ => self.fsync_dir(&self.root)?,
         }
         let holder = self.read_claim()?;
-        holder.ok_or_else(|| TarballError::unavailable(DiskError::TornClaim(path)))
+        holder.ok_or_else(|| StoreError::unavailable(DiskError::TornClaim(path)))
     }
 
     fn reclaim_now(&self, from: &str, to: &str) -> Stored<String> {
@@ -451,7 +451,7 @@ impl Disk {
             self.fsync_dir(&self.root)?;
         }
         let holder = self.read_claim()?;
-        holder.ok_or_else(|| TarballError::unavailable(DiskError::TornClaim(path)))
+        holder.ok_or_else(|| StoreError::unavailable(DiskError::TornClaim(path)))
     }
 
     fn write_claim(&self, path: &Path, cluster: &str) -> io::Result<()> {
@@ -475,7 +475,7 @@ impl Disk {
                 self.claimed.store(true, Ordering::Release);
                 Ok(Some(cluster.to_owned()))
             }
-            None => Err(TarballError::unavailable(DiskError::TornClaim(path))),
+            None => Err(StoreError::unavailable(DiskError::TornClaim(path))),
         }
     }
 
@@ -489,13 +489,13 @@ impl Disk {
             return Ok(());
         }
         let root = self.root.to_path_buf();
-        Err(TarballError::unavailable(DiskError::NoStore(root)))
+        Err(StoreError::unavailable(DiskError::NoStore(root)))
     }
 
     fn may_write(&self) -> Stored<()> {
         if self.fsync_failed.load(Ordering::SeqCst) {
             let root = self.root.to_path_buf();
-            return Err(TarballError::unavailable(DiskError::FsyncFailed(root)));
+            return Err(StoreError::unavailable(DiskError::FsyncFailed(root)));
         }
         Ok(())
     }
@@ -616,12 +616,12 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::{Download, Tarballs, Trouble};
+    use crate::{Download, Store, Trouble};
 
-    async fn store() -> (TempDir, Tarballs) {
+    async fn new_store() -> (TempDir, Store) {
         let directory = TempDir::new().unwrap();
-        let tarballs = Tarballs::disk(directory.path().join("tarballs")).await;
-        (directory, tarballs)
+        let store = Store::disk(directory.path().join("tarballs")).await;
+        (directory, store)
     }
 
     /// Creates a file with these bytes outside of the store.
@@ -631,17 +631,17 @@ mod tests {
         path
     }
 
-    async fn put(directory: &TempDir, tarballs: &Tarballs, bytes: &[u8]) -> Checksum {
+    async fn put(directory: &TempDir, store: &Store, bytes: &[u8]) -> Checksum {
         let checksum = Checksum::of(bytes);
-        tarballs.claim("tests").await.unwrap();
+        store.claim("tests").await.unwrap();
         let file = upload(directory, bytes);
-        let put = tarballs.put(&checksum, &file, bytes.len() as u64).await;
+        let put = store.put(&checksum, &file, bytes.len() as u64).await;
         put.unwrap();
         checksum
     }
 
-    async fn read(tarballs: &Tarballs, checksum: &Checksum) -> Result<Vec<u8>, TarballError> {
-        let Download::Stream { bytes, stream } = tarballs.get(checksum).await? else {
+    async fn read(store: &Store, checksum: &Checksum) -> Result<Vec<u8>, StoreError> {
+        let Download::Stream { bytes, stream } = store.get(checksum).await? else {
             panic!("a directory never redirects");
         };
         let chunks: Vec<_> = stream.try_collect().await?;
@@ -668,9 +668,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_large_download_lets_other_tasks_run() {
-        let (directory, tarballs) = store().await;
-        let checksum = put(&directory, &tarballs, &vec![1; 8 * TURN_BYTES]).await;
-        let Ok(Download::Stream { stream, .. }) = tarballs.get(&checksum).await else {
+        let (directory, store) = new_store().await;
+        let checksum = put(&directory, &store, &vec![1; 8 * TURN_BYTES]).await;
+        let Ok(Download::Stream { stream, .. }) = store.get(&checksum).await else {
             panic!("the tarball exists");
         };
         let turns = Arc::new(AtomicUsize::new(0));
@@ -689,32 +689,32 @@ mod tests {
 
     #[tokio::test]
     async fn a_tarball_can_be_stored_twice_and_read() {
-        let (directory, tarballs) = store().await;
+        let (directory, store) = new_store().await;
         for bytes in [vec![], b"small".to_vec(), vec![3; 5 * CHUNK_BYTES + 17]] {
             for _ in 0..2 {
-                let checksum = put(&directory, &tarballs, &bytes).await;
-                assert_eq!(read(&tarballs, &checksum).await.unwrap(), bytes);
-                assert!(tarballs.contains(&checksum).await.unwrap());
-                assert!(tarballs.find(&checksum).await.unwrap().is_some());
+                let checksum = put(&directory, &store, &bytes).await;
+                assert_eq!(read(&store, &checksum).await.unwrap(), bytes);
+                assert!(store.contains(&checksum).await.unwrap());
+                assert!(store.find(&checksum).await.unwrap().is_some());
             }
         }
         assert_eq!(unfinished(&directory.path().join("tarballs")), 0);
-        tarballs.check().await.unwrap();
+        store.check().await.unwrap();
     }
 
     #[tokio::test]
     async fn tarballs_of_older_releases_stay_where_they_are() {
-        let (directory, tarballs) = store().await;
-        let older = put(&directory, &tarballs, b"older").await;
-        tarballs.store_flat();
-        let newer = put(&directory, &tarballs, b"newer").await;
+        let (directory, store) = new_store().await;
+        let older = put(&directory, &store, b"older").await;
+        store.store_flat();
+        let newer = put(&directory, &store, b"newer").await;
         assert!(path_of(&directory, &older).exists());
         let name = newer.to_string();
         let flat = format!("tarballs/{}/{name}.crate", &name[..2]);
         assert!(directory.path().join(flat).exists());
 
-        put(&directory, &tarballs, b"older").await;
-        let again = Tarballs::disk(directory.path().join("tarballs")).await;
+        put(&directory, &store, b"older").await;
+        let again = Store::disk(directory.path().join("tarballs")).await;
         put(&directory, &again, b"newer").await;
         assert!(!path_of(&directory, &newer).exists(), "stored twice");
         for (checksum, bytes) in [(older, b"older"), (newer, b"newer")] {
@@ -725,44 +725,44 @@ mod tests {
 
     #[tokio::test]
     async fn concurrent_uploads_of_the_same_tarball_succeed() {
-        let (directory, tarballs) = store().await;
+        let (directory, store) = new_store().await;
         let bytes = vec![9; 2 * CHUNK_BYTES];
-        let puts = (0..8).map(|_| put(&directory, &tarballs, &bytes));
+        let puts = (0..8).map(|_| put(&directory, &store, &bytes));
         let checksums = futures::future::join_all(puts).await;
-        assert_eq!(read(&tarballs, &checksums[0]).await.unwrap(), bytes);
+        assert_eq!(read(&store, &checksums[0]).await.unwrap(), bytes);
         assert_eq!(unfinished(&directory.path().join("tarballs")), 0);
     }
 
     #[tokio::test]
     async fn an_unmounted_share_never_means_a_missing_tarball() {
-        let (directory, tarballs) = store().await;
+        let (directory, store) = new_store().await;
         let checksum = Checksum::of(b"never");
-        let absent = read(&tarballs, &checksum).await;
-        assert!(matches!(absent, Err(TarballError::Absent(_))));
-        assert!(!tarballs.contains(&checksum).await.unwrap());
-        assert!(tarballs.find(&checksum).await.unwrap().is_none());
+        let absent = read(&store, &checksum).await;
+        assert!(matches!(absent, Err(StoreError::Absent(_))));
+        assert!(!store.contains(&checksum).await.unwrap());
+        assert!(store.find(&checksum).await.unwrap().is_none());
 
         fs::remove_dir(directory.path().join("tarballs").join(INCOMING)).unwrap();
-        let away = read(&tarballs, &checksum).await;
-        assert!(matches!(away, Err(TarballError::Unavailable(_))));
-        assert!(tarballs.contains(&checksum).await.is_err());
-        assert!(tarballs.find(&checksum).await.is_err());
-        assert!(tarballs.claimed_by().await.is_err());
-        assert!(tarballs.check().await.is_err());
+        let away = read(&store, &checksum).await;
+        assert!(matches!(away, Err(StoreError::Unavailable(_))));
+        assert!(store.contains(&checksum).await.is_err());
+        assert!(store.find(&checksum).await.is_err());
+        assert!(store.claimed_by().await.is_err());
+        assert!(store.check().await.is_err());
         let file = upload(&directory, b"never");
-        assert!(tarballs.put(&checksum, &file, 5).await.is_err());
+        assert!(store.put(&checksum, &file, 5).await.is_err());
     }
 
     #[tokio::test]
     async fn a_tarball_with_the_wrong_checksum_is_not_stored() {
-        let (directory, tarballs) = store().await;
-        tarballs.claim("tests").await.unwrap();
+        let (directory, store) = new_store().await;
+        store.claim("tests").await.unwrap();
         let file = upload(&directory, b"honest");
         let honest = Checksum::of(b"honest");
         for source in [Source::from(&file), Bytes::from_static(b"honest").into()] {
             for (checksum, bytes) in [(Checksum::of(b"other"), 6), (honest, 5), (honest, 7)] {
-                let refused = tarballs.put(&checksum, source.clone(), bytes).await;
-                assert!(matches!(refused, Err(TarballError::Corrupt(_))));
+                let refused = store.put(&checksum, source.clone(), bytes).await;
+                assert!(matches!(refused, Err(StoreError::Corrupt(_))));
                 assert!(!path_of(&directory, &checksum).exists());
             }
         }
@@ -771,35 +771,35 @@ mod tests {
 
     #[tokio::test]
     async fn a_corrupt_tarball_is_detected_and_can_be_replaced() {
-        let (directory, tarballs) = store().await;
+        let (directory, store) = new_store().await;
         let bytes = vec![5; 3 * CHUNK_BYTES];
-        let checksum = put(&directory, &tarballs, &bytes).await;
+        let checksum = put(&directory, &store, &bytes).await;
         let path = path_of(&directory, &checksum);
         let mut flipped = bytes.clone();
         flipped[CHUNK_BYTES] = 6;
         let longer = [&bytes[..], b"more"].concat();
         for damaged in [&flipped[..], &bytes[..100], &[], &longer] {
             fs::write(&path, damaged).unwrap();
-            let noticed = read(&tarballs, &checksum).await;
-            assert!(matches!(noticed, Err(TarballError::Corrupt(_))));
-            put(&directory, &tarballs, &bytes).await;
-            assert_eq!(read(&tarballs, &checksum).await.unwrap(), bytes);
+            let noticed = read(&store, &checksum).await;
+            assert!(matches!(noticed, Err(StoreError::Corrupt(_))));
+            put(&directory, &store, &bytes).await;
+            assert_eq!(read(&store, &checksum).await.unwrap(), bytes);
         }
     }
 
     #[tokio::test]
     async fn a_store_is_read_only_after_a_failed_fsync() {
-        let (directory, tarballs) = store().await;
-        let checksum = put(&directory, &tarballs, b"before").await;
-        let Tarballs::Disk(disk) = &tarballs else {
+        let (directory, store) = new_store().await;
+        let checksum = put(&directory, &store, b"before").await;
+        let Store::Disk(disk) = &store else {
             panic!("a disk was opened");
         };
         disk.fsync_failed.store(true, Ordering::SeqCst);
-        assert_eq!(read(&tarballs, &checksum).await.unwrap(), b"before");
-        assert!(tarballs.check().await.is_err());
+        assert_eq!(read(&store, &checksum).await.unwrap(), b"before");
+        assert!(store.check().await.is_err());
         let file = upload(&directory, b"before");
-        let refused = tarballs.put(&checksum, &file, 6).await;
-        assert!(matches!(refused, Err(TarballError::Unavailable(_))));
+        let refused = store.put(&checksum, &file, 6).await;
+        assert!(matches!(refused, Err(StoreError::Unavailable(_))));
     }
 
     #[tokio::test]
@@ -808,73 +808,73 @@ mod tests {
         let share = directory.path().join("share");
         let link = directory.path().join("link");
         std::os::unix::fs::symlink(&share, &link).unwrap();
-        let tarballs = Tarballs::disk(link.join("tarballs")).await;
-        let away = tarballs.claim("tests").await.unwrap_err();
+        let store = Store::disk(link.join("tarballs")).await;
+        let away = store.claim("tests").await.unwrap_err();
         let cause = away.with_causes();
         assert!(cause.contains("is a link to a directory that"), "{cause}");
         fs::create_dir(share).unwrap();
-        put(&directory, &tarballs, b"at last").await;
+        put(&directory, &store, b"at last").await;
     }
 
     #[tokio::test]
     async fn a_store_that_is_not_shared_accepts_no_tarballs() {
-        let (directory, tarballs) = store().await;
-        put(&directory, &tarballs, b"before").await;
+        let (directory, store) = new_store().await;
+        put(&directory, &store, b"before").await;
         let why = "node 1 uses another store".to_owned();
-        assert!(tarballs.note(Trouble::NotShared, Some(why.clone())));
-        let refused = tarballs.must_be_shared(Duration::ZERO).await;
-        assert!(matches!(refused, Err(TarballError::NotShared(it)) if it == why));
-        assert_eq!(tarballs.why_not_writable(), Some(why));
+        assert!(store.note(Trouble::NotShared, Some(why.clone())));
+        let refused = store.must_be_shared(Duration::ZERO).await;
+        assert!(matches!(refused, Err(StoreError::NotShared(it)) if it == why));
+        assert_eq!(store.why_not_writable(), Some(why));
     }
 
     #[tokio::test]
     async fn uploads_wait_until_the_store_is_compared() {
-        let (directory, tarballs) = store().await;
-        put(&directory, &tarballs, b"before").await;
-        tarballs.note(Trouble::NotShared, Some("not compared yet".to_owned()));
+        let (directory, store) = new_store().await;
+        put(&directory, &store, b"before").await;
+        store.note(Trouble::NotShared, Some("not compared yet".to_owned()));
         let file = upload(&directory, b"early");
         let checksum = Checksum::of(b"early");
-        let mut early = pin!(tarballs.put(&checksum, &file, 5));
+        let mut early = pin!(store.put(&checksum, &file, 5));
         assert!(poll!(early.as_mut()).is_pending());
-        tarballs.note(Trouble::NotShared, None);
+        store.note(Trouble::NotShared, None);
         early.await.unwrap();
-        assert_eq!(tarballs.troubles(), None);
+        assert_eq!(store.troubles(), None);
     }
 
     #[tokio::test]
     async fn a_restore_uses_a_store_that_was_not_compared() {
-        let (directory, tarballs) = store().await;
-        put(&directory, &tarballs, b"before").await;
-        tarballs.note(Trouble::NotShared, Some("not compared yet".to_owned()));
-        let checksum = put(&directory, &tarballs.for_restore(), b"restored").await;
-        assert_eq!(read(&tarballs, &checksum).await.unwrap(), b"restored");
-        assert!(tarballs.why_not_writable().is_some());
-        assert!(tarballs.free_bytes().await.unwrap() > Some(0));
+        let (directory, store) = new_store().await;
+        put(&directory, &store, b"before").await;
+        store.note(Trouble::NotShared, Some("not compared yet".to_owned()));
+        let checksum = put(&directory, &store.for_restore(), b"restored").await;
+        assert_eq!(read(&store, &checksum).await.unwrap(), b"restored");
+        assert!(store.why_not_writable().is_some());
+        assert!(store.free_bytes().await.unwrap() > Some(0));
     }
 
     #[tokio::test]
     async fn a_failed_write_is_reported_until_one_succeeds() {
-        let (directory, tarballs) = store().await;
-        put(&directory, &tarballs, b"before").await;
+        let (directory, store) = new_store().await;
+        put(&directory, &store, b"before").await;
         let root = directory.path().join("tarballs");
         let aside = directory.path().join("aside");
         fs::rename(&root, &aside).unwrap();
         let file = upload(&directory, b"after");
         let checksum = Checksum::of(b"after");
-        assert!(tarballs.put(&checksum, &file, 5).await.is_err());
-        tarballs.retry_write().await;
-        let why = tarballs.why_not_writable().unwrap();
+        assert!(store.put(&checksum, &file, 5).await.is_err());
+        store.retry_write().await;
+        let why = store.why_not_writable().unwrap();
         assert!(why.contains("is the volume mounted?"), "{why}");
         fs::rename(&aside, &root).unwrap();
-        tarballs.retry_write().await;
-        assert_eq!(tarballs.why_not_writable(), None);
+        store.retry_write().await;
+        assert_eq!(store.why_not_writable(), None);
     }
 
     #[tokio::test]
     async fn old_unfinished_uploads_are_removed() {
-        let (directory, tarballs) = store().await;
-        let checksum = put(&directory, &tarballs, b"stored").await;
-        drop(tarballs);
+        let (directory, store) = new_store().await;
+        let checksum = put(&directory, &store, b"stored").await;
+        drop(store);
         let root = directory.path().join("tarballs");
         let tarball = path_of(&directory, &checksum);
         for place in [root.join(INCOMING), parent(&tarball).to_owned()] {
@@ -883,7 +883,7 @@ mod tests {
             let file = File::create(&old).unwrap();
             let long_ago = std::time::SystemTime::now() - 2 * LEFTOVER_AGE;
             file.set_modified(long_ago).unwrap();
-            let again = Tarballs::disk(root.clone()).await;
+            let again = Store::disk(root.clone()).await;
             put(&directory, &again, b"stored").await;
             assert!(young.exists() && !old.exists());
         }
@@ -891,12 +891,12 @@ mod tests {
 
     #[tokio::test]
     async fn a_store_belongs_to_the_first_cluster() {
-        let (directory, tarballs) = store().await;
-        assert_eq!(tarballs.claimed_by().await.unwrap(), None);
-        assert_eq!(tarballs.claim("first").await.unwrap(), "first");
-        assert_eq!(tarballs.claim("first").await.unwrap(), "first");
+        let (directory, store) = new_store().await;
+        assert_eq!(store.claimed_by().await.unwrap(), None);
+        assert_eq!(store.claim("first").await.unwrap(), "first");
+        assert_eq!(store.claim("first").await.unwrap(), "first");
         let root = directory.path().join("tarballs");
-        let shared = Tarballs::disk(root.clone()).await;
+        let shared = Store::disk(root.clone()).await;
         assert_eq!(shared.claim("second").await.unwrap(), "first");
         assert_eq!(shared.claimed_by().await.unwrap().as_deref(), Some("first"));
 

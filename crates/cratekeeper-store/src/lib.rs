@@ -65,7 +65,7 @@ const SHARED_PATIENCE: Duration = Duration::from_secs(5);
 
 /// A tarball store.
 #[derive(Debug, Clone)]
-pub enum Tarballs {
+pub enum Store {
     Disk(Disk),
     S3(S3),
 }
@@ -89,7 +89,7 @@ pub struct S3Options {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub enum TarballError {
+pub enum StoreError {
     /// The store does not have it, although it should.
     #[error("the {0} is not in the store")]
     Absent(Item),
@@ -107,14 +107,14 @@ pub enum TarballError {
 /// What an error is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Item {
-    Tarball(Checksum),
+    File(Checksum),
     Object(ObjectId),
 }
 
 impl fmt::Display for Item {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Item::Tarball(checksum) => write!(f, "tarball {checksum}"),
+            Item::File(checksum) => write!(f, "tarball {checksum}"),
             Item::Object(object) => write!(f, "object {object}"),
         }
     }
@@ -122,7 +122,7 @@ impl fmt::Display for Item {
 
 impl From<Checksum> for Item {
     fn from(checksum: Checksum) -> Item {
-        Item::Tarball(checksum)
+        Item::File(checksum)
     }
 }
 
@@ -136,9 +136,9 @@ impl From<ObjectId> for Item {
 #[error("{0} has no file CLUSTER; is it mounted?")]
 struct Unclaimed(String);
 
-impl TarballError {
-    fn unavailable(cause: impl Into<Box<dyn Error + Send + Sync>>) -> TarballError {
-        TarballError::Unavailable(cause.into())
+impl StoreError {
+    fn unavailable(cause: impl Into<Box<dyn Error + Send + Sync>>) -> StoreError {
+        StoreError::Unavailable(cause.into())
     }
 
     fn with_causes(&self) -> String {
@@ -152,34 +152,34 @@ fn with_causes(error: &dyn Error) -> String {
     causes.join(": ")
 }
 
-pub type TarballStream = Pin<Box<dyn Stream<Item = Result<Bytes, TarballError>> + Send>>;
+pub type ChunkStream = Pin<Box<dyn Stream<Item = Result<Bytes, StoreError>> + Send>>;
 
 /// How to answer a download.
 pub enum Download {
     /// Stream of `bytes` bytes. If they do not match the checksum, the stream ends with `Corrupt` before its last chunk.
-    Stream { bytes: u64, stream: TarballStream },
+    Stream { bytes: u64, stream: ChunkStream },
     /// Redirect the client to this URL. The existence of the tarball was not checked. cargo verifies what it downloads.
     Redirect(String),
 }
 
-impl Tarballs {
+impl Store {
     /// Opens the directory, and creates it if necessary. If that fails, for example because a share is not mounted yet, the next write
     /// tries it again.
-    pub async fn disk(directory: PathBuf) -> Tarballs {
+    pub async fn disk(directory: PathBuf) -> Store {
         calls::prepare("disk");
-        Tarballs::Disk(Disk::open(directory).await)
+        Store::Disk(Disk::open(directory).await)
     }
 
     /// Sends no requests yet, except if the SDK has to look up a region that is missing in the options.
-    pub async fn s3(options: S3Options) -> Result<Tarballs, TarballError> {
+    pub async fn s3(options: S3Options) -> Result<Store, StoreError> {
         calls::prepare("s3");
         let bucket = Bucket::connect(&options).await;
-        Ok(Tarballs::S3(S3::new(bucket, options.redirect)))
+        Ok(Store::S3(S3::new(bucket, options.redirect)))
     }
 
     /// From now on, stores new tarballs with fewer syncs, in a place where releases before 0.3 do not find them.
     pub fn store_flat(&self) {
-        if let Tarballs::Disk(disk) = self {
+        if let Store::Disk(disk) = self {
             disk.store_flat();
         }
     }
@@ -192,16 +192,16 @@ impl Tarballs {
         checksum: &Checksum,
         source: impl Into<Source>,
         tarball_bytes: u64,
-    ) -> Result<(), TarballError> {
+    ) -> Result<(), StoreError> {
         self.must_be_shared(SHARED_PATIENCE).await?;
         let put = self.put_here(checksum, source.into(), tarball_bytes).await;
         self.note_write(&put);
         put
     }
 
-    async fn must_be_shared(&self, patience: Duration) -> Result<(), TarballError> {
+    async fn must_be_shared(&self, patience: Duration) -> Result<(), StoreError> {
         let shared = self.condition().wait_resolved(Trouble::NotShared, patience);
-        shared.await.map_err(TarballError::NotShared)
+        shared.await.map_err(StoreError::NotShared)
     }
 
     async fn put_here(
@@ -209,12 +209,12 @@ impl Tarballs {
         checksum: &Checksum,
         source: Source,
         tarball_bytes: u64,
-    ) -> Result<(), TarballError> {
+    ) -> Result<(), StoreError> {
         self.must_be_claimed().await?;
         let put = async {
             match self {
-                Tarballs::Disk(disk) => disk.put(checksum, source, tarball_bytes).await,
-                Tarballs::S3(s3) => s3.put(checksum, source, tarball_bytes).await,
+                Store::Disk(disk) => disk.put(checksum, source, tarball_bytes).await,
+                Store::S3(s3) => s3.put(checksum, source, tarball_bytes).await,
             }
         };
         self.call("put", Box::pin(put)).await?;
@@ -224,19 +224,19 @@ impl Tarballs {
 
     /// Fails if no cluster has claimed this store, because then it is not the store that the other nodes use. Checks until it has
     /// seen a claim once.
-    async fn must_be_claimed(&self) -> Result<(), TarballError> {
+    async fn must_be_claimed(&self) -> Result<(), StoreError> {
         let seen = match self {
-            Tarballs::Disk(disk) => &disk.claimed,
-            Tarballs::S3(s3) => &s3.claimed,
+            Store::Disk(disk) => &disk.claimed,
+            Store::S3(s3) => &s3.claimed,
         };
         if seen.load(Ordering::Acquire) || self.claimed_by().await?.is_some() {
             return Ok(());
         }
-        Err(TarballError::unavailable(Unclaimed(self.describe())))
+        Err(StoreError::unavailable(Unclaimed(self.describe())))
     }
 
     /// Remembers whether the store accepts writes.
-    fn note_write(&self, written: &Result<(), TarballError>) {
+    fn note_write(&self, written: &Result<(), StoreError>) {
         match written {
             Ok(()) => {
                 self.note(Trouble::NotWritable, None);
@@ -245,13 +245,13 @@ impl Tarballs {
         }
     }
 
-    fn note_failure(&self, error: &TarballError) {
+    fn note_failure(&self, error: &StoreError) {
         match error {
-            TarballError::Unavailable(_) => {
+            StoreError::Unavailable(_) => {
                 self.note(Trouble::NotWritable, Some(error.with_causes()));
             }
             // The upload was wrong, not the store, or nothing was written.
-            TarballError::Absent(_) | TarballError::Corrupt(_) | TarballError::NotShared(_) => {}
+            StoreError::Absent(_) | StoreError::Corrupt(_) | StoreError::NotShared(_) => {}
         }
     }
 
@@ -266,7 +266,7 @@ impl Tarballs {
             self.check().await?;
             let test = Bytes::from_static(&[0; WRITE_TEST_BYTES]);
             let written = records.put(WRITE_TEST, test).await;
-            written.map_err(TarballError::unavailable)
+            written.map_err(StoreError::unavailable)
         };
         self.note_write(&written.await);
     }
@@ -292,14 +292,14 @@ impl Tarballs {
 
     fn condition(&self) -> &Condition {
         match self {
-            Tarballs::Disk(disk) => &disk.condition,
-            Tarballs::S3(s3) => &s3.condition,
+            Store::Disk(disk) => &disk.condition,
+            Store::S3(s3) => &s3.condition,
         }
     }
 
     /// Returns what to answer to a client that downloads the tarball.
-    pub async fn get(&self, checksum: &Checksum) -> Result<Download, TarballError> {
-        if let Tarballs::S3(s3) = self
+    pub async fn get(&self, checksum: &Checksum) -> Result<Download, StoreError> {
+        if let Store::S3(s3) = self
             && let Some(validity) = s3.redirect
         {
             let presign = Box::pin(s3.presign(checksum, validity));
@@ -309,9 +309,9 @@ impl Tarballs {
         Ok(Download::Stream { bytes, stream })
     }
 
-    /// Like [`Tarballs::get`], but for a tarball that the store may not have.
-    pub async fn find(&self, checksum: &Checksum) -> Result<Option<Download>, TarballError> {
-        if matches!(self, Tarballs::S3(s3) if s3.redirect.is_some()) {
+    /// Like [`Store::get`], but for a tarball that the store may not have.
+    pub async fn find(&self, checksum: &Checksum) -> Result<Option<Download>, StoreError> {
+        if matches!(self, Store::S3(s3) if s3.redirect.is_some()) {
             // A signed URL does not show whether the tarball exists.
             return if self.contains(checksum).await? {
                 Ok(Some(self.get(checksum).await?))
@@ -321,7 +321,7 @@ impl Tarballs {
         }
         let find = async {
             match self.open(checksum).await {
-                Err(TarballError::Absent(_)) => Ok(None),
+                Err(StoreError::Absent(_)) => Ok(None),
                 opened => opened.map(Some),
             }
         };
@@ -334,58 +334,58 @@ impl Tarballs {
 
     /// Returns the size of the tarball and a stream of its bytes, even if clients are redirected. The stream ends like
     /// [`Download::Stream`].
-    pub async fn read(&self, checksum: &Checksum) -> Result<(u64, TarballStream), TarballError> {
+    pub async fn read(&self, checksum: &Checksum) -> Result<(u64, ChunkStream), StoreError> {
         let read = Box::pin(self.open(checksum));
         let (bytes, stream) = self.call("get", read).await?;
         Ok((bytes, self.count_read(stream)))
     }
 
     /// Returns where the tarball can be read without a request, if the store is a directory. Its bytes are not verified.
-    pub async fn file(&self, checksum: &Checksum) -> Result<Option<Source>, TarballError> {
+    pub async fn file(&self, checksum: &Checksum) -> Result<Option<Source>, StoreError> {
         let file = async {
             match self {
-                Tarballs::Disk(disk) => disk.file(checksum).await,
-                Tarballs::S3(_) => Ok(None),
+                Store::Disk(disk) => disk.file(checksum).await,
+                Store::S3(_) => Ok(None),
             }
         };
         let file = self.call("size", Box::pin(file)).await?;
         Ok(file.as_ref().map(Source::from))
     }
 
-    async fn open(&self, checksum: &Checksum) -> Result<(u64, TarballStream), TarballError> {
+    async fn open(&self, checksum: &Checksum) -> Result<(u64, ChunkStream), StoreError> {
         match self {
-            Tarballs::Disk(disk) => disk.read(checksum).await,
-            Tarballs::S3(s3) => s3.read(checksum).await,
+            Store::Disk(disk) => disk.read(checksum).await,
+            Store::S3(s3) => s3.read(checksum).await,
         }
     }
 
     /// Returns whether the tarball exists. Does not read its bytes; use `get` to verify them.
-    pub async fn contains(&self, checksum: &Checksum) -> Result<bool, TarballError> {
+    pub async fn contains(&self, checksum: &Checksum) -> Result<bool, StoreError> {
         Ok(self.size(checksum).await?.is_some())
     }
 
     /// Returns the size of the tarball, or `None` if it does not exist. Does not read its bytes.
-    pub async fn size(&self, checksum: &Checksum) -> Result<Option<u64>, TarballError> {
+    pub async fn size(&self, checksum: &Checksum) -> Result<Option<u64>, StoreError> {
         Ok(self.sizes(vec![*checksum]).await?.pop().flatten())
     }
 
-    /// Like [`Tarballs::size`], for several tarballs. In a directory, this costs much less than a call for each of them.
-    pub async fn sizes(&self, checksums: Vec<Checksum>) -> Result<Vec<Option<u64>>, TarballError> {
+    /// Like [`Store::size`], for several tarballs. In a directory, this costs much less than a call for each of them.
+    pub async fn sizes(&self, checksums: Vec<Checksum>) -> Result<Vec<Option<u64>>, StoreError> {
         let sizes = async {
             match self {
-                Tarballs::Disk(disk) => disk.sizes(checksums).await,
-                Tarballs::S3(s3) => s3.sizes(checksums).await,
+                Store::Disk(disk) => disk.sizes(checksums).await,
+                Store::S3(s3) => s3.sizes(checksums).await,
             }
         };
         self.call("size", Box::pin(sizes)).await
     }
 
     /// Checks whether the store is reachable now.
-    pub async fn check(&self) -> Result<(), TarballError> {
+    pub async fn check(&self) -> Result<(), StoreError> {
         let check = async {
             match self {
-                Tarballs::Disk(disk) => disk.check().await,
-                Tarballs::S3(s3) => s3.check().await,
+                Store::Disk(disk) => disk.check().await,
+                Store::S3(s3) => s3.check().await,
             }
         };
         self.call("check", Box::pin(check)).await
@@ -395,11 +395,11 @@ impl Tarballs {
     /// holds the claim afterwards.
     /// Checks first, then writes conditionally and reads the claim back. Some S3 servers ignore `If-None-Match`. With these, two
     /// clusters that claim at the same moment may both see success, and the last claim stays.
-    pub async fn claim(&self, cluster: &str) -> Result<String, TarballError> {
+    pub async fn claim(&self, cluster: &str) -> Result<String, StoreError> {
         let claim = async {
             match self {
-                Tarballs::Disk(disk) => disk.claim(cluster).await,
-                Tarballs::S3(s3) => s3.claim(cluster).await,
+                Store::Disk(disk) => disk.claim(cluster).await,
+                Store::S3(s3) => s3.claim(cluster).await,
             }
         };
         self.call("claim", Box::pin(claim)).await
@@ -407,22 +407,22 @@ impl Tarballs {
 
     /// Transfers the claim from `from` to `to`, if `from` holds it, and returns the holder afterwards. Only for a restore that an
     /// operator started: of two concurrent calls, both may see success, and the last claim stays.
-    pub async fn reclaim(&self, from: &str, to: &str) -> Result<String, TarballError> {
+    pub async fn reclaim(&self, from: &str, to: &str) -> Result<String, StoreError> {
         let reclaim = async {
             match self {
-                Tarballs::Disk(disk) => disk.reclaim(from, to).await,
-                Tarballs::S3(s3) => s3.reclaim(from, to).await,
+                Store::Disk(disk) => disk.reclaim(from, to).await,
+                Store::S3(s3) => s3.reclaim(from, to).await,
             }
         };
         self.call("reclaim", Box::pin(reclaim)).await
     }
 
     /// Returns the cluster that has claimed this store, if any. A joining node rejects a store that its cluster has not claimed.
-    pub async fn claimed_by(&self) -> Result<Option<String>, TarballError> {
+    pub async fn claimed_by(&self) -> Result<Option<String>, StoreError> {
         let claimed_by = async {
             match self {
-                Tarballs::Disk(disk) => disk.claimed_by().await,
-                Tarballs::S3(s3) => s3.claimed_by().await,
+                Store::Disk(disk) => disk.claimed_by().await,
+                Store::S3(s3) => s3.claimed_by().await,
             }
         };
         self.call("claimed_by", Box::pin(claimed_by)).await
@@ -455,46 +455,46 @@ impl Tarballs {
 
     fn records(&self, directory: &str) -> Shelf {
         match self {
-            Tarballs::Disk(disk) => Shelf::inside(disk.path(directory)),
-            Tarballs::S3(s3) => Shelf::within(&s3.bucket, directory),
+            Store::Disk(disk) => Shelf::inside(disk.path(directory)),
+            Store::S3(s3) => Shelf::within(&s3.bucket, directory),
         }
     }
 
     /// Returns whether the tarballs are in a directory. If they are, a backup contains them, too.
     pub fn is_directory(&self) -> bool {
-        matches!(self, Tarballs::Disk(_))
+        matches!(self, Store::Disk(_))
     }
 
     /// Returns the directory for files on their way to this store, which are deleted after a crash. `None` if the store is a bucket.
     pub fn incoming(&self) -> Option<PathBuf> {
         match self {
-            Tarballs::Disk(disk) => Some(disk.incoming()),
-            Tarballs::S3(_) => None,
+            Store::Disk(disk) => Some(disk.incoming()),
+            Store::S3(_) => None,
         }
     }
 
     /// Returns the free space, or `None` if it is unknown.
-    pub async fn free_bytes(&self) -> Result<Option<u64>, TarballError> {
+    pub async fn free_bytes(&self) -> Result<Option<u64>, StoreError> {
         match self {
-            Tarballs::Disk(disk) => disk.free_bytes().await,
-            Tarballs::S3(_) => Ok(None),
+            Store::Disk(disk) => disk.free_bytes().await,
+            Store::S3(_) => Ok(None),
         }
     }
 
     /// Returns access to this store for a restore. Its node is in no cluster yet, so it has not compared the store with that of others, and
     /// could store nothing.
-    pub fn for_restore(&self) -> Tarballs {
+    pub fn for_restore(&self) -> Store {
         match self {
-            Tarballs::Disk(disk) => Tarballs::Disk(disk.for_restore()),
-            Tarballs::S3(s3) => Tarballs::S3(s3.for_restore()),
+            Store::Disk(disk) => Store::Disk(disk.for_restore()),
+            Store::S3(s3) => Store::S3(s3.for_restore()),
         }
     }
 
     /// Kind and location of the store (`s3` or `disk`), for logs and status.
     pub fn describe(&self) -> String {
         match self {
-            Tarballs::Disk(disk) => disk.describe(),
-            Tarballs::S3(s3) => s3.describe(),
+            Store::Disk(disk) => disk.describe(),
+            Store::S3(s3) => s3.describe(),
         }
     }
 }

@@ -30,7 +30,7 @@ use crate::shelf::Bucket;
 use crate::verified;
 #[cfg(not(feature = "simulation"))]
 use crate::verified::CHUNK_BYTES;
-use crate::{Source, TarballError, TarballStream};
+use crate::{ChunkStream, Source, StoreError};
 pub(crate) use parts::{PART_BYTES, PARTS_MAX, Upload};
 
 const CONTENT_TYPE: &str = "application/gzip";
@@ -72,7 +72,7 @@ enum S3Error {
     NoUpload(String),
 }
 
-type Stored<T> = Result<T, TarballError>;
+type Stored<T> = Result<T, StoreError>;
 
 impl S3 {
     pub(crate) fn new(bucket: Bucket, redirect: Option<Duration>) -> S3 {
@@ -112,7 +112,7 @@ impl S3 {
             Ok(_) => {}
             // The server responds, so an upload may succeed even if the key's policy does not allow HEAD.
             Err(SdkError::ServiceError(refused)) if refused.raw().status().is_client_error() => {}
-            Err(error) => return Err(TarballError::Unavailable(explain(error))),
+            Err(error) => return Err(StoreError::Unavailable(explain(error))),
         }
         let put = self
             .bucket
@@ -127,7 +127,7 @@ impl S3 {
             put.metadata(SHA256, checksum.to_string())
         };
         let stored = self.bucket.upload(&name, put, checksum, bytes).await;
-        stored.map_err(|error| TarballError::Unavailable(explain(error)))?;
+        stored.map_err(|error| StoreError::Unavailable(explain(error)))?;
         self.unreadable.lock().pop(checksum);
         Ok(())
     }
@@ -136,7 +136,7 @@ impl S3 {
         self.bucket.presign(&name(checksum), validity).await
     }
 
-    pub(crate) async fn read(&self, checksum: &Checksum) -> Stored<(u64, TarballStream)> {
+    pub(crate) async fn read(&self, checksum: &Checksum) -> Stored<(u64, ChunkStream)> {
         let (checksum, unreadable) = (*checksum, Arc::clone(&self.unreadable));
         let failed = move || {
             unreadable.lock().put(checksum, ());
@@ -146,12 +146,12 @@ impl S3 {
             .open(&name(&checksum))
             .await
             .inspect_err(|_| failed())
-            .map_err(TarballError::Unavailable)?
-            .ok_or(TarballError::Absent(checksum.into()))?;
+            .map_err(StoreError::Unavailable)?
+            .ok_or(StoreError::Absent(checksum.into()))?;
         let key = self.bucket.key(&name(&checksum));
         let bytes = length(&key, found.content_length)?;
         if bytes == 0 && checksum != Checksum::of(b"") {
-            return Err(TarballError::Corrupt(checksum.into()));
+            return Err(StoreError::Corrupt(checksum.into()));
         }
         let chunks = unfold(found.body, async |mut body| {
             body.next().await.map(|chunk| (chunk, body))
@@ -177,7 +177,7 @@ impl S3 {
                 self.check().await?;
                 Ok(None)
             }
-            Err(error) => Err(TarballError::Unavailable(explain(error))),
+            Err(error) => Err(StoreError::Unavailable(explain(error))),
         }
     }
 
@@ -191,7 +191,7 @@ impl S3 {
         }
         let claim = Bytes::copy_from_slice(cluster.as_bytes());
         let replaced = self.bucket.replace(CLAIM, &claim, None).await;
-        replaced.map_err(TarballError::Unavailable)?;
+        replaced.map_err(StoreError::Unavailable)?;
         self.holder().await
     }
 
@@ -199,24 +199,24 @@ impl S3 {
         if self.claimed_by().await?.as_deref() == Some(from) {
             let claim = Bytes::copy_from_slice(to.as_bytes());
             let put = self.bucket.put(CLAIM, &claim).await;
-            put.map_err(TarballError::Unavailable)?;
+            put.map_err(StoreError::Unavailable)?;
         }
         self.holder().await
     }
 
     /// Returns the cluster that holds the claim after a write.
     async fn holder(&self) -> Stored<String> {
-        let lost = || TarballError::unavailable(S3Error::LostClaim(self.bucket.key(CLAIM)));
+        let lost = || StoreError::unavailable(S3Error::LostClaim(self.bucket.key(CLAIM)));
         self.claimed_by().await?.ok_or_else(lost)
     }
 
     pub(crate) async fn claimed_by(&self) -> Stored<Option<String>> {
         let found = self.bucket.open(CLAIM).await;
-        let Some(found) = found.map_err(TarballError::Unavailable)? else {
+        let Some(found) = found.map_err(StoreError::Unavailable)? else {
             return Ok(None);
         };
         let key = self.bucket.key(CLAIM);
-        let strange = || TarballError::unavailable(S3Error::StrangeClaim(key.clone()));
+        let strange = || StoreError::unavailable(S3Error::StrangeClaim(key.clone()));
         if found
             .content_length
             .is_none_or(|bytes| bytes > CLAIM_BYTES_MAX)
@@ -225,8 +225,8 @@ impl S3 {
         }
         let body = tokio::time::timeout(self.bucket.timeout, found.body.collect())
             .await
-            .map_err(|_| TarballError::unavailable(S3Error::TooSlow(key.clone())))?;
-        let bytes = body.map_err(TarballError::unavailable)?.to_vec();
+            .map_err(|_| StoreError::unavailable(S3Error::TooSlow(key.clone())))?;
+        let bytes = body.map_err(StoreError::unavailable)?.to_vec();
         let cluster = String::from_utf8(bytes).map_err(|_| strange())?;
         // Operators who write the object by hand often add a line break.
         let cluster = cluster.trim_end().to_owned();
@@ -256,7 +256,7 @@ impl S3 {
 
 fn length(key: &str, length: Option<i64>) -> Stored<u64> {
     let length = length.and_then(|it| u64::try_from(it).ok());
-    length.ok_or_else(|| TarballError::unavailable(S3Error::NoLength(key.to_owned())))
+    length.ok_or_else(|| StoreError::unavailable(S3Error::NoLength(key.to_owned())))
 }
 
 fn name(checksum: &Checksum) -> String {
@@ -270,13 +270,13 @@ async fn body_of(source: Source) -> Stored<ByteStream> {
         // Read immediately, because reader threads would make the order of events unpredictable.
         #[cfg(feature = "simulation")]
         Source::File(path) => {
-            let bytes = std::fs::read(path).map_err(TarballError::unavailable)?;
+            let bytes = std::fs::read(path).map_err(StoreError::unavailable)?;
             Ok(ByteStream::from(bytes))
         }
         #[cfg(not(feature = "simulation"))]
         Source::File(path) => {
             let body = ByteStream::read_from().path(path).buffer_size(CHUNK_BYTES);
-            body.build().await.map_err(TarballError::unavailable)
+            body.build().await.map_err(StoreError::unavailable)
         }
     }
 }
@@ -296,9 +296,9 @@ async fn verify(checksum: &Checksum, source: Source, bytes: u64) -> Stored<()> {
         verified::copy(&mut source.open()?, &mut std::io::sink())
     })
     .await
-    .map_err(TarballError::unavailable)?;
-    if hashed.map_err(TarballError::unavailable)? != (*checksum, bytes) {
-        return Err(TarballError::Corrupt((*checksum).into()));
+    .map_err(StoreError::unavailable)?;
+    if hashed.map_err(StoreError::unavailable)? != (*checksum, bytes) {
+        return Err(StoreError::Corrupt((*checksum).into()));
     }
     Ok(())
 }

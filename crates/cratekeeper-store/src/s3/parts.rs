@@ -17,7 +17,7 @@ use crate::client::part as timeouts;
 use crate::incoming::{Content, Draft};
 use crate::objects::name_of;
 use crate::remedies::explain;
-use crate::{TarballError, with_causes};
+use crate::{StoreError, with_causes};
 
 /// Size of all parts except for the last one. Some servers want equal parts, and none smaller than 5 MiB, which are quicker to test. A
 /// simulation has its own server, and little time for each byte.
@@ -89,7 +89,7 @@ impl Upload {
         let stored = objects.upload(&self.name, put.body(body), &checksum, self.bytes);
         stored
             .await
-            .map_err(|error| TarballError::Unavailable(explain(error)))
+            .map_err(|error| StoreError::Unavailable(explain(error)))
     }
 
     async fn send_part(&mut self) -> Stored<()> {
@@ -152,8 +152,8 @@ impl Parts {
         let begin = begin.bucket(&s3.objects.name).key(&key);
         let begin = begin.content_type(CONTENT_TYPE);
         let begun = begin.set_checksum_algorithm(sha256).send().await;
-        let begun = begun.map_err(|error| TarballError::Unavailable(explain(error)))?;
-        let unnamed = || TarballError::unavailable(S3Error::NoUpload(key));
+        let begun = begun.map_err(|error| StoreError::Unavailable(explain(error)))?;
+        let unnamed = || StoreError::unavailable(S3Error::NoUpload(key));
         Ok(Parts {
             id: begun.upload_id.ok_or_else(unnamed)?,
             s3,
@@ -167,7 +167,7 @@ impl Parts {
     /// Waits for the part before this one, and then sends this one in the background.
     async fn send(&mut self, part: Part) -> Stored<()> {
         self.wait().await?;
-        let number = i32::try_from(self.sent.len() + 1).map_err(TarballError::unavailable)?;
+        let number = i32::try_from(self.sent.len() + 1).map_err(StoreError::unavailable)?;
         let (s3, key) = (self.s3.clone(), self.s3.objects.key(&self.name));
         let sent = send_part(s3, key, self.id.clone(), number, part);
         self.sending.spawn(sent);
@@ -176,7 +176,7 @@ impl Parts {
 
     async fn wait(&mut self) -> Stored<()> {
         while let Some(sent) = self.sending.join_next().await {
-            self.sent.push(sent.map_err(TarballError::unavailable)??);
+            self.sent.push(sent.map_err(StoreError::unavailable)??);
         }
         Ok(())
     }
@@ -199,7 +199,7 @@ impl Parts {
             // If an answer was lost, the next attempt finds no upload. But then the object exists.
             let size = self.s3.size_of(&objects.key(&self.name)).await;
             if !matches!(size, Ok(Some(size)) if size == bytes) {
-                return Err(TarballError::Unavailable(explain(error)));
+                return Err(StoreError::Unavailable(explain(error)));
             }
         }
         self.completed = true;
@@ -231,7 +231,7 @@ async fn send_part(
         .config_override(Builder::new().timeout_config(timeouts))
         .send()
         .await
-        .map_err(|error| TarballError::Unavailable(explain(error)))?;
+        .map_err(|error| StoreError::Unavailable(explain(error)))?;
     let sent = CompletedPart::builder().set_e_tag(sent.e_tag);
     Ok(sent.part_number(number).set_checksum_sha256(sha256).build())
 }

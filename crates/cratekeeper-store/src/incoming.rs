@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use crate::blocking::{Calls, WRITE_WITHIN, spawn_blocking};
 use crate::leftovers::UNFINISHED;
-use crate::{Source, TarballError};
+use crate::{Source, StoreError};
 
 /// Pieces of a draft are collected up to this size, so that each call to the directory writes many of them.
 const HELD_BYTES_MAX: usize = 128 * 1024;
@@ -34,7 +34,7 @@ impl Incoming {
         }
     }
 
-    pub(crate) fn rename(mut self, place: &Path) -> Result<(), TarballError> {
+    pub(crate) fn rename(mut self, place: &Path) -> Result<(), StoreError> {
         fs::rename(&self.path, place).map_err(at(place))?;
         self.was_renamed = true;
         Ok(())
@@ -57,8 +57,8 @@ pub(crate) fn create_new(path: &Path) -> io::Result<File> {
 #[error("{0}")]
 struct At(PathBuf, #[source] io::Error);
 
-pub(crate) fn at(path: &Path) -> impl FnOnce(io::Error) -> TarballError {
-    |error| TarballError::unavailable(At(path.to_owned(), error))
+pub(crate) fn at(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
+    |error| StoreError::unavailable(At(path.to_owned(), error))
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -86,10 +86,10 @@ impl Draft {
         }))
     }
 
-    pub(crate) async fn write(&mut self, mut piece: &[u8]) -> Result<(), TarballError> {
+    pub(crate) async fn write(&mut self, mut piece: &[u8]) -> Result<(), StoreError> {
         while !piece.is_empty() {
             let content = self.0.as_mut();
-            let content = content.ok_or_else(|| TarballError::unavailable(Incomplete))?;
+            let content = content.ok_or_else(|| StoreError::unavailable(Incomplete))?;
             let free = HELD_BYTES_MAX - content.held.len();
             let (now, later) = piece.split_at(piece.len().min(free));
             content.held.extend_from_slice(now);
@@ -104,16 +104,16 @@ impl Draft {
     /// Runs blocking work on a separate thread.
     pub(crate) async fn work<T: Send + 'static>(
         &mut self,
-        work: impl FnOnce(&mut Content) -> Result<T, TarballError> + Send + 'static,
-    ) -> Result<T, TarballError> {
+        work: impl FnOnce(&mut Content) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
         let mut draft = Draft(self.0.take());
         let done = DRAFTS.run(WRITE_WITHIN, move || {
             let content = draft.0.take();
-            let mut content = content.ok_or_else(|| TarballError::unavailable(Incomplete))?;
+            let mut content = content.ok_or_else(|| StoreError::unavailable(Incomplete))?;
             let done = work(&mut content)?;
             Ok((done, Draft(Some(content))))
         });
-        let (done, draft) = done.await.map_err(TarballError::unavailable)??;
+        let (done, draft) = done.await.map_err(StoreError::unavailable)??;
         *self = draft;
         Ok(done)
     }
@@ -133,7 +133,7 @@ impl Drop for Draft {
 
 impl Content {
     /// Writes everything to the file. Returns it and its current path.
-    pub(crate) fn file(&mut self) -> Result<(&File, &Path), TarballError> {
+    pub(crate) fn file(&mut self) -> Result<(&File, &Path), StoreError> {
         let (mut file, incoming) = match self.file.take() {
             Some(open) => open,
             None => {
@@ -149,14 +149,14 @@ impl Content {
     }
 
     /// Gives the file its final name. The draft is empty afterwards.
-    pub(crate) fn rename(&mut self, place: &Path) -> Result<(), TarballError> {
+    pub(crate) fn rename(&mut self, place: &Path) -> Result<(), StoreError> {
         let file = self.file.take();
-        let (_, incoming) = file.ok_or_else(|| TarballError::unavailable(Incomplete))?;
+        let (_, incoming) = file.ok_or_else(|| StoreError::unavailable(Incomplete))?;
         incoming.rename(place)
     }
 
     /// Returns where everything can be read, until the draft is dropped. Nothing can be added afterwards.
-    pub(crate) fn source(&mut self) -> Result<Source, TarballError> {
+    pub(crate) fn source(&mut self) -> Result<Source, StoreError> {
         if self.file.is_none() {
             return Ok(Source::Memory(Bytes::from(mem::take(&mut self.held))));
         }

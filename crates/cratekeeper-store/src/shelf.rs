@@ -12,7 +12,7 @@ use crate::blocking::Calls;
 use crate::disk::Disk;
 use crate::remedies::Cause;
 use crate::s3::S3;
-use crate::{S3Options, Tarballs};
+use crate::{S3Options, Store};
 use directory::Directory;
 pub(crate) use s3::{Bucket, found};
 
@@ -80,10 +80,10 @@ impl Shelf {
     }
 
     /// Returns the store with the packages of a backup, in the directory `name`. Does not access it yet.
-    pub fn packages(&self, name: &str) -> Tarballs {
+    pub fn packages(&self, name: &str) -> Store {
         match &self.0 {
-            Place::Directory(directory) => Tarballs::Disk(Disk::in_backup(directory.path(name))),
-            Place::S3(bucket) => Tarballs::S3(S3::in_backup(bucket.within(name))),
+            Place::Directory(directory) => Store::Disk(Disk::in_backup(directory.path(name))),
+            Place::S3(bucket) => Store::S3(S3::in_backup(bucket.within(name))),
         }
     }
 

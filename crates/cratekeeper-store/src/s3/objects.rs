@@ -17,7 +17,7 @@ use super::{S3, Stored};
 use crate::objects::{LISTED_MAX, name_of};
 use crate::remedies::explain;
 use crate::shelf::found;
-use crate::{TarballError, with_causes};
+use crate::{StoreError, with_causes};
 
 impl S3 {
     pub(crate) async fn read_object(
@@ -35,13 +35,13 @@ impl S3 {
         let answer = match found(request.send().await) {
             // The object ends before this range.
             Err(error) if error.code() == Some("InvalidRange") => {
-                return Err(TarballError::Corrupt((*object).into()));
+                return Err(StoreError::Corrupt((*object).into()));
             }
-            answer => answer.map_err(|error| TarballError::Unavailable(explain(*error)))?,
+            answer => answer.map_err(|error| StoreError::Unavailable(explain(*error)))?,
         };
-        let answer = answer.ok_or(TarballError::Absent((*object).into()))?;
+        let answer = answer.ok_or(StoreError::Absent((*object).into()))?;
         if answer.content_length.map(i64::cast_unsigned) != Some(bytes) {
-            return Err(TarballError::Corrupt((*object).into()));
+            return Err(StoreError::Corrupt((*object).into()));
         }
         let chunks = unfold(answer.body, async |mut body| {
             let chunk = body.next().await?;
@@ -56,7 +56,7 @@ impl S3 {
 
     pub(crate) async fn delete_object(&self, object: &ObjectId) -> Stored<()> {
         let removed = self.objects.remove(&name_of(object)).await;
-        removed.map_err(TarballError::Unavailable)
+        removed.map_err(StoreError::Unavailable)
     }
 
     pub(crate) async fn list_objects(&self, after: Option<ObjectId>) -> Stored<Vec<ObjectId>> {
@@ -66,7 +66,7 @@ impl S3 {
             let list = list.bucket(&self.objects.name).prefix(self.objects.key(""));
             let list = list.max_keys(i32::try_from(LISTED_MAX).unwrap_or(i32::MAX));
             let page = list.set_start_after(after.clone()).send().await;
-            let page = page.map_err(|error| TarballError::Unavailable(explain(error)))?;
+            let page = page.map_err(|error| StoreError::Unavailable(explain(error)))?;
             // A server that ignores `start-after` must not cause an endless loop.
             let keys = page.contents().iter().filter_map(|listed| listed.key());
             let mut keys = keys.filter(|key| after.as_deref().is_none_or(|after| *key > after));
@@ -103,7 +103,7 @@ impl S3 {
                     );
                     return Ok(());
                 }
-                page => page.map_err(|error| TarballError::Unavailable(explain(error)))?,
+                page => page.map_err(|error| StoreError::Unavailable(explain(error)))?,
             };
             for upload in page.uploads() {
                 // Some servers ignore the prefix.
@@ -125,7 +125,7 @@ impl S3 {
     /// Ends an old upload. If the server refuses that, it ends it itself, or has done so already.
     async fn end_upload(&self, object: &ObjectId, id: &str) -> Stored<()> {
         match self.abort(&name_of(object), id).await {
-            Err(error) if !is_refusal(&error) => Err(TarballError::Unavailable(explain(error))),
+            Err(error) if !is_refusal(&error) => Err(StoreError::Unavailable(explain(error))),
             Err(error) => {
                 let cause = with_causes(&*explain(error));
                 tracing::warn!(%object, cause, "cannot end an old upload");

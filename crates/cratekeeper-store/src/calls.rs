@@ -5,7 +5,7 @@ use std::time::Instant;
 use futures::StreamExt;
 use tracing::Instrument;
 
-use crate::{TarballError, TarballStream, Tarballs};
+use crate::{ChunkStream, Store, StoreError};
 
 /// Creates the counters of lost tarballs. Alerts cannot see the first increase of a counter that does not exist yet.
 pub(crate) fn prepare(store: &'static str) {
@@ -20,17 +20,17 @@ pub(crate) fn prepare(store: &'static str) {
         .increment(0);
 }
 
-impl Tarballs {
+impl Store {
     /// Runs one call to the store, with metrics and a span.
     pub(crate) async fn call<T>(
         &self,
         operation: &'static str,
-        call: impl Future<Output = Result<T, TarballError>>,
-    ) -> Result<T, TarballError> {
+        call: impl Future<Output = Result<T, StoreError>>,
+    ) -> Result<T, StoreError> {
         let store = self.kind();
         let kind = match self {
-            Tarballs::Disk(_) => "internal",
-            Tarballs::S3(_) => "client",
+            Store::Disk(_) => "internal",
+            Store::S3(_) => "client",
         };
         let span = tracing::info_span!(
             "tarball store",
@@ -68,8 +68,8 @@ impl Tarballs {
     /// Not counted, because a problem with the location of backups does not affect clients.
     fn is_in_backup(&self) -> bool {
         match self {
-            Tarballs::Disk(disk) => disk.in_backup,
-            Tarballs::S3(s3) => s3.in_backup,
+            Store::Disk(disk) => disk.in_backup,
+            Store::S3(s3) => s3.in_backup,
         }
     }
 
@@ -81,7 +81,7 @@ impl Tarballs {
     }
 
     /// Counts the bytes that are read from a stream, and streams that end with an error.
-    pub(crate) fn count_read(&self, stream: TarballStream) -> TarballStream {
+    pub(crate) fn count_read(&self, stream: ChunkStream) -> ChunkStream {
         if self.is_in_backup() {
             return stream;
         }
@@ -90,7 +90,7 @@ impl Tarballs {
             Ok(chunk) => read.increment(chunk.len() as u64),
             Err(error) => {
                 let outcome = match error {
-                    TarballError::Corrupt(_) => "corrupt",
+                    StoreError::Corrupt(_) => "corrupt",
                     _ => "broken",
                 };
                 metrics::counter!("cratekeeper_tarball_streams_failed_total", "outcome" => outcome)
@@ -101,16 +101,16 @@ impl Tarballs {
 
     fn kind(&self) -> &'static str {
         match self {
-            Tarballs::Disk(_) => "disk",
-            Tarballs::S3(_) => "s3",
+            Store::Disk(_) => "disk",
+            Store::S3(_) => "s3",
         }
     }
 }
 
-pub(crate) fn outcome_of(error: &TarballError) -> &'static str {
+pub(crate) fn outcome_of(error: &StoreError) -> &'static str {
     match error {
-        TarballError::Absent(_) => "absent",
-        TarballError::Corrupt(_) => "corrupt",
-        TarballError::Unavailable(_) | TarballError::NotShared(_) => "unavailable",
+        StoreError::Absent(_) => "absent",
+        StoreError::Corrupt(_) => "corrupt",
+        StoreError::Unavailable(_) | StoreError::NotShared(_) => "unavailable",
     }
 }

@@ -15,13 +15,13 @@ use tempfile::TempDir;
 use crate::faulty_s3::{Call, Fault, FaultyS3};
 use crate::objects::{LISTED_MAX, name_of};
 use crate::s3::PART_BYTES;
-use crate::{Item, TarballError, Tarballs, Trouble};
+use crate::{Item, Store, StoreError, Trouble};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A store that a cluster has claimed.
-struct Store {
-    tarballs: Tarballs,
+struct Tested {
+    store: Store,
     /// Contains the files of the store.
     root: PathBuf,
     /// Contains this store, if it is a directory, and the files of uploads.
@@ -29,35 +29,35 @@ struct Store {
     s3: Option<Arc<FaultyS3>>,
 }
 
-impl Store {
-    async fn disk() -> Store {
+impl Tested {
+    async fn disk() -> Tested {
         let directory = TempDir::new().unwrap();
         let root = directory.path().join("tarballs");
-        let tarballs = Tarballs::disk(root.clone()).await;
-        Store::claimed(tarballs, root, directory, None).await
+        let store = Store::disk(root.clone()).await;
+        Tested::claimed(store, root, directory, None).await
     }
 
-    async fn s3() -> (Store, Arc<FaultyS3>) {
+    async fn s3() -> (Tested, Arc<FaultyS3>) {
         let s3 = FaultyS3::start();
         let directory = TempDir::new().unwrap();
-        let store = Store::claimed(s3.tarballs(None), s3.store(), directory, Some(s3.clone()));
-        (store.await, s3)
+        let tested = Tested::claimed(s3.store(None), s3.directory(), directory, Some(s3.clone()));
+        (tested.await, s3)
     }
 
-    async fn both() -> [Store; 2] {
-        [Store::disk().await, Store::s3().await.0]
+    async fn both() -> [Tested; 2] {
+        [Tested::disk().await, Tested::s3().await.0]
     }
 
     async fn claimed(
-        tarballs: Tarballs,
+        store: Store,
         root: PathBuf,
         directory: TempDir,
         s3: Option<Arc<FaultyS3>>,
-    ) -> Store {
-        tarballs.claim("tests").await.unwrap();
+    ) -> Tested {
+        store.claim("tests").await.unwrap();
         fs::create_dir(directory.path().join("uploads")).unwrap();
-        Store {
-            tarballs,
+        Tested {
+            store,
             root,
             directory,
             s3,
@@ -68,16 +68,16 @@ impl Store {
         self.directory.path().join("uploads")
     }
 
-    async fn store(&self, bytes: &Bytes) -> Result<ObjectId, TarballError> {
-        self.store_hashed(bytes, Some(Checksum::of(bytes))).await
+    async fn upload(&self, bytes: &Bytes) -> Result<ObjectId, StoreError> {
+        self.upload_hashed(bytes, Some(Checksum::of(bytes))).await
     }
 
-    async fn store_hashed(
+    async fn upload_hashed(
         &self,
         bytes: &Bytes,
         checksum: Option<Checksum>,
-    ) -> Result<ObjectId, TarballError> {
-        let mut writer = self.tarballs.write_object(&self.uploads()).await?;
+    ) -> Result<ObjectId, StoreError> {
+        let mut writer = self.store.write_object(&self.uploads()).await?;
         let mut left = bytes.clone();
         while !left.is_empty() {
             let piece = left.split_to(left.len().min(100_000));
@@ -86,10 +86,10 @@ impl Store {
         writer.finish(checksum).await
     }
 
-    async fn read(&self, object: &ObjectId, bytes: &Bytes) -> Result<Vec<u8>, TarballError> {
+    async fn read(&self, object: &ObjectId, bytes: &Bytes) -> Result<Vec<u8>, StoreError> {
         let checksum = Some(Checksum::of(bytes));
         let whole = 0..bytes.len() as u64;
-        let stream = self.tarballs.read_object(object, whole, checksum).await?;
+        let stream = self.store.read_object(object, whole, checksum).await?;
         let chunks: Vec<Bytes> = stream.try_collect().await?;
         Ok(chunks.concat())
     }
@@ -106,7 +106,7 @@ impl Store {
     async fn all(&self) -> Vec<ObjectId> {
         let mut all: Vec<ObjectId> = Vec::new();
         loop {
-            let next = self.tarballs.list_objects(all.last().copied()).await;
+            let next = self.store.list_objects(all.last().copied()).await;
             let next = next.unwrap();
             if next.is_empty() {
                 return all;
@@ -137,23 +137,23 @@ fn bytes_of_length(length: u64) -> Bytes {
 
 #[tokio::test(start_paused = true)]
 async fn objects_of_any_size_can_be_read_in_ranges() {
-    for store in Store::both().await {
+    for tested in Tested::both().await {
         for length in [0, 1, 300_000, PART_BYTES, 2 * PART_BYTES + 1] {
             let bytes = bytes_of_length(length);
-            let object = store.store(&bytes).await.unwrap();
-            assert!(store.read(&object, &bytes).await.unwrap() == bytes);
-            let size = store.tarballs.object_bytes(&object).await.unwrap();
+            let object = tested.upload(&bytes).await.unwrap();
+            assert!(tested.read(&object, &bytes).await.unwrap() == bytes);
+            let size = tested.store.object_bytes(&object).await.unwrap();
             assert_eq!(size, Some(length));
             for range in [0..length / 2, length / 2..length, length..length] {
                 let expected = bytes.slice(range.start as usize..range.end as usize);
-                let read = store.tarballs.read_object(&object, range, None);
+                let read = tested.store.read_object(&object, range, None);
                 let chunks: Vec<Bytes> = read.await.unwrap().try_collect().await.unwrap();
                 assert!(chunks.concat() == expected);
                 assert!(chunks.iter().all(|chunk| chunk.len() <= 64 * 1024));
             }
         }
-        assert_eq!(store.unfinished().await, 0);
-        if let Some(s3) = &store.s3 {
+        assert_eq!(tested.unfinished().await, 0);
+        if let Some(s3) = &tested.s3 {
             assert!(s3.largest_body_in_memory() <= 256 * 1024);
         }
     }
@@ -161,15 +161,15 @@ async fn objects_of_any_size_can_be_read_in_ranges() {
 
 #[tokio::test(start_paused = true)]
 async fn two_uploads_never_write_the_same_object() {
-    for store in Store::both().await {
+    for tested in Tested::both().await {
         let bytes = Bytes::from_static(b"the same");
-        let (one, other) = (store.store(&bytes).await, store.store(&bytes).await);
+        let (one, other) = (tested.upload(&bytes).await, tested.upload(&bytes).await);
         let (one, other) = (one.unwrap(), other.unwrap());
         assert_ne!(one, other);
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
         let age = now.unwrap().as_millis() - u128::from(one.created_ms());
         assert!(age < 60_000, "the ID begins with the time");
-        let mut all = store.all().await;
+        let mut all = tested.all().await;
         all.sort_unstable();
         let mut expected = [one, other];
         expected.sort_unstable();
@@ -179,59 +179,59 @@ async fn two_uploads_never_write_the_same_object() {
 
 #[tokio::test(start_paused = true)]
 async fn corrupt_objects_are_never_delivered_completely() {
-    for store in Store::both().await {
+    for tested in Tested::both().await {
         let bytes = bytes_of_length(300_000);
         let mut flipped = bytes.to_vec();
         flipped[200_000] ^= 1;
         // First as after a restart, then as on the node that has received the object.
         for checksum in [None, Some(Checksum::of(&bytes))] {
-            let object = store.store_hashed(&bytes, checksum).await.unwrap();
+            let object = tested.upload_hashed(&bytes, checksum).await.unwrap();
             for damaged in [&flipped[..], &bytes[..200_000], b""] {
-                fs::write(store.place(&object), damaged).unwrap();
-                let corrupt = store.read(&object, &bytes).await;
+                fs::write(tested.place(&object), damaged).unwrap();
+                let corrupt = tested.read(&object, &bytes).await;
                 let expected = Item::Object(object);
-                assert!(matches!(corrupt, Err(TarballError::Corrupt(it)) if it == expected));
+                assert!(matches!(corrupt, Err(StoreError::Corrupt(it)) if it == expected));
             }
         }
-        let object = store.store(&bytes).await.unwrap();
-        fs::write(store.place(&object), &bytes[..200_000]).unwrap();
-        let end = store.tarballs.read_object(&object, 200_000..300_000, None);
-        assert!(matches!(end.await, Err(TarballError::Corrupt(_))));
+        let object = tested.upload(&bytes).await.unwrap();
+        fs::write(tested.place(&object), &bytes[..200_000]).unwrap();
+        let end = tested.store.read_object(&object, 200_000..300_000, None);
+        assert!(matches!(end.await, Err(StoreError::Corrupt(_))));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_objects_are_listed_and_deleted() {
-    for store in Store::both().await {
+    for tested in Tested::both().await {
         let bytes = Bytes::from_static(b"a layer");
         let checksum = Checksum::of(&bytes);
         let length = bytes.len() as u64;
-        store
-            .tarballs
+        tested
+            .store
             .put(&checksum, bytes.clone(), length)
             .await
             .unwrap();
-        let object = store.store(&bytes).await.unwrap();
-        let foreign = store.root.join("images/00/notes.txt");
+        let object = tested.upload(&bytes).await.unwrap();
+        let foreign = tested.root.join("images/00/notes.txt");
         fs::create_dir_all(foreign.parent().unwrap()).unwrap();
         fs::write(&foreign, "not ours").unwrap();
-        assert_eq!(store.all().await, [object]);
+        assert_eq!(tested.all().await, [object]);
 
         for _ in 0..2 {
-            store.tarballs.delete_object(&object).await.unwrap();
-            assert_eq!(store.tarballs.object_bytes(&object).await.unwrap(), None);
+            tested.store.delete_object(&object).await.unwrap();
+            assert_eq!(tested.store.object_bytes(&object).await.unwrap(), None);
         }
-        let absent = store.read(&object, &bytes).await;
-        assert!(matches!(absent, Err(TarballError::Absent(Item::Object(it))) if it == object));
-        assert!(store.all().await.is_empty());
+        let absent = tested.read(&object, &bytes).await;
+        assert!(matches!(absent, Err(StoreError::Absent(Item::Object(it))) if it == object));
+        assert!(tested.all().await.is_empty());
         assert!(foreign.exists());
-        assert!(store.tarballs.contains(&checksum).await.unwrap());
+        assert!(tested.store.contains(&checksum).await.unwrap());
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn long_lists_come_in_pages() {
-    for store in Store::both().await {
+    for tested in Tested::both().await {
         let ids = 0..u32::try_from(2 * LISTED_MAX).unwrap() + 3;
         let mut expected: Vec<ObjectId> = ids
             .map(|number| {
@@ -243,11 +243,11 @@ async fn long_lists_come_in_pages() {
             })
             .collect();
         for object in &expected {
-            let place = store.place(object);
+            let place = tested.place(object);
             fs::create_dir_all(place.parent().unwrap()).unwrap();
             fs::write(place, "").unwrap();
         }
-        let mut listed = store.all().await;
+        let mut listed = tested.all().await;
         listed.sort_unstable();
         expected.sort_unstable();
         assert!(listed == expected);
@@ -256,95 +256,92 @@ async fn long_lists_come_in_pages() {
 
 #[tokio::test(start_paused = true)]
 async fn a_dropped_upload_leaves_nothing() {
-    for store in Store::both().await {
+    for tested in Tested::both().await {
         for length in [1, PART_BYTES - 1, 2 * PART_BYTES + 1] {
-            let mut writer = store.tarballs.write_object(&store.uploads()).await.unwrap();
+            let mut writer = tested.store.write_object(&tested.uploads()).await.unwrap();
             writer.write(bytes_of_length(length)).await.unwrap();
             drop(writer);
-            assert_eq!(store.unfinished().await, 0);
+            assert_eq!(tested.unfinished().await, 0);
         }
-        assert!(store.all().await.is_empty());
+        assert!(tested.all().await.is_empty());
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_store_that_is_not_ours_accepts_and_deletes_no_objects() {
-    for store in Store::both().await {
+    for tested in Tested::both().await {
         let bytes = Bytes::from_static(b"a layer");
-        let object = store.store(&bytes).await.unwrap();
-        let mut writer = store.tarballs.write_object(&store.uploads()).await.unwrap();
+        let object = tested.upload(&bytes).await.unwrap();
+        let mut writer = tested.store.write_object(&tested.uploads()).await.unwrap();
         writer.write(bytes.clone()).await.unwrap();
         let why = "node 1 uses another store".to_owned();
-        store.tarballs.note(Trouble::NotShared, Some(why));
+        tested.store.note(Trouble::NotShared, Some(why));
         for refused in [
             writer.finish(None).await.map(drop),
-            store.store(&bytes).await.map(drop),
-            store.tarballs.delete_object(&object).await,
+            tested.upload(&bytes).await.map(drop),
+            tested.store.delete_object(&object).await,
         ] {
-            assert!(matches!(refused, Err(TarballError::NotShared(_))));
+            assert!(matches!(refused, Err(StoreError::NotShared(_))));
         }
-        assert_eq!(store.all().await, [object]);
-        assert_eq!(store.unfinished().await, 0);
+        assert_eq!(tested.all().await, [object]);
+        assert_eq!(tested.unfinished().await, 0);
     }
     let directory = TempDir::new().unwrap();
-    let unclaimed = Tarballs::disk(directory.path().join("tarballs")).await;
+    let unclaimed = Store::disk(directory.path().join("tarballs")).await;
     let refused = unclaimed.write_object(directory.path()).await;
-    assert!(matches!(
-        refused.map(drop),
-        Err(TarballError::Unavailable(_))
-    ));
+    assert!(matches!(refused.map(drop), Err(StoreError::Unavailable(_))));
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_unmounted_share_never_means_a_missing_object() {
-    let store = Store::disk().await;
+    let tested = Tested::disk().await;
     let bytes = Bytes::from_static(b"a layer");
-    let object = store.store(&bytes).await.unwrap();
-    let mut writer = store.tarballs.write_object(&store.uploads()).await.unwrap();
+    let object = tested.upload(&bytes).await.unwrap();
+    let mut writer = tested.store.write_object(&tested.uploads()).await.unwrap();
     writer.write(bytes.clone()).await.unwrap();
-    let aside = store.directory.path().join("aside");
-    fs::rename(&store.root, &aside).unwrap();
-    fs::create_dir(&store.root).unwrap();
+    let aside = tested.directory.path().join("aside");
+    fs::rename(&tested.root, &aside).unwrap();
+    fs::create_dir(&tested.root).unwrap();
     for failed in [
-        store.read(&object, &bytes).await.map(drop),
-        store.tarballs.object_bytes(&object).await.map(drop),
-        store.tarballs.list_objects(None).await.map(drop),
-        store.tarballs.delete_object(&object).await,
-        store.store(&bytes).await.map(drop),
+        tested.read(&object, &bytes).await.map(drop),
+        tested.store.object_bytes(&object).await.map(drop),
+        tested.store.list_objects(None).await.map(drop),
+        tested.store.delete_object(&object).await,
+        tested.upload(&bytes).await.map(drop),
         writer.finish(None).await.map(drop),
     ] {
-        assert!(matches!(failed, Err(TarballError::Unavailable(_))));
+        assert!(matches!(failed, Err(StoreError::Unavailable(_))));
     }
-    assert!(store.tarballs.has(Trouble::NotWritable));
-    let files = fs::read_dir(&store.root).unwrap();
+    assert!(tested.store.has(Trouble::NotWritable));
+    let files = fs::read_dir(&tested.root).unwrap();
     assert_eq!(files.count(), 0, "nothing is written to the mount point");
-    fs::remove_dir(&store.root).unwrap();
-    fs::rename(&aside, &store.root).unwrap();
-    assert_eq!(store.all().await, [object]);
-    store.store(&bytes).await.unwrap();
-    assert!(!store.tarballs.has(Trouble::NotWritable));
+    fs::remove_dir(&tested.root).unwrap();
+    fs::rename(&aside, &tested.root).unwrap();
+    assert_eq!(tested.all().await, [object]);
+    tested.upload(&bytes).await.unwrap();
+    assert!(!tested.store.has(Trouble::NotWritable));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_directory_is_read_only_after_a_failed_fsync() {
-    let store = Store::disk().await;
+    let tested = Tested::disk().await;
     let bytes = Bytes::from_static(b"a layer");
-    let object = store.store(&bytes).await.unwrap();
-    let mut writer = store.tarballs.write_object(&store.uploads()).await.unwrap();
+    let object = tested.upload(&bytes).await.unwrap();
+    let mut writer = tested.store.write_object(&tested.uploads()).await.unwrap();
     writer.write(bytes.clone()).await.unwrap();
-    let Tarballs::Disk(disk) = &store.tarballs else {
+    let Store::Disk(disk) = &tested.store else {
         panic!("a disk was opened");
     };
     disk.fsync_failed.store(true, Ordering::SeqCst);
     assert!(writer.finish(None).await.is_err());
-    assert!(store.store(&bytes).await.is_err());
-    assert!(store.tarballs.delete_object(&object).await.is_err());
-    assert_eq!(store.read(&object, &bytes).await.unwrap(), bytes);
+    assert!(tested.upload(&bytes).await.is_err());
+    assert!(tested.store.delete_object(&object).await.is_err());
+    assert_eq!(tested.read(&object, &bytes).await.unwrap(), bytes);
 }
 
 #[tokio::test(start_paused = true)]
 async fn no_single_fault_of_s3_loses_an_object() {
-    let (store, s3) = Store::s3().await;
+    let (tested, s3) = Tested::s3().await;
     let (small, large) = (bytes_of_length(9), bytes_of_length(PART_BYTES + 1));
     for (call, bytes) in [
         (Call::Put, &small),
@@ -361,9 +358,9 @@ async fn no_single_fault_of_s3_loses_an_object() {
             // Only parts are worth a second attempt if the server hangs: they may belong to a large object.
             let may_fail = call == Call::Put && matches!(fault, Fault::Hangs | Fault::LateAnswer);
             s3.fail(call, fault.clone());
-            match store.store(bytes).await {
+            match tested.upload(bytes).await {
                 Ok(object) => {
-                    let read = store.read(&object, bytes).await;
+                    let read = tested.read(&object, bytes).await;
                     assert!(read.unwrap() == *bytes, "{call:?} {fault:?}");
                 }
                 Err(error) => assert!(may_fail, "{call:?} {fault:?}: {}", error.with_causes()),
@@ -373,8 +370,8 @@ async fn no_single_fault_of_s3_loses_an_object() {
     }
     // Some servers answer 200 before they have joined the parts.
     s3.fail(Call::Complete, Fault::error(200, "InternalError"));
-    let object = store.store(&large).await.unwrap();
-    assert!(store.read(&object, &large).await.unwrap() == large);
+    let object = tested.upload(&large).await.unwrap();
+    assert!(tested.read(&object, &large).await.unwrap() == large);
     idle().await;
     // Only the lost answer to the first call leaves an upload behind, because only the server knows its name.
     assert_eq!(s3.unfinished().len(), 2);
@@ -382,38 +379,38 @@ async fn no_single_fault_of_s3_loses_an_object() {
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_upload_to_s3_leaves_no_half_object() {
-    let (store, s3) = Store::s3().await;
+    let (tested, s3) = Tested::s3().await;
     let bytes = bytes_of_length(2 * PART_BYTES + 1);
     for call in [Call::Begin, Call::Part, Call::Complete] {
         for fault in [Fault::error(403, "AccessDenied"), Fault::Hangs] {
             (0..3).for_each(|_| s3.fail(call, fault.clone()));
-            let failed = store.store(&bytes).await;
-            assert!(matches!(failed, Err(TarballError::Unavailable(_))));
-            assert!(store.tarballs.has(Trouble::NotWritable));
+            let failed = tested.upload(&bytes).await;
+            assert!(matches!(failed, Err(StoreError::Unavailable(_))));
+            assert!(tested.store.has(Trouble::NotWritable));
             s3.spared();
-            assert_eq!(store.unfinished().await, 0, "{call:?} {fault:?}");
-            assert!(store.all().await.is_empty());
+            assert_eq!(tested.unfinished().await, 0, "{call:?} {fault:?}");
+            assert!(tested.all().await.is_empty());
         }
     }
-    let object = store.store(&bytes).await.unwrap();
-    assert!(store.read(&object, &bytes).await.unwrap() == bytes);
-    assert!(!store.tarballs.has(Trouble::NotWritable));
+    let object = tested.upload(&bytes).await.unwrap();
+    assert!(tested.read(&object, &bytes).await.unwrap() == bytes);
+    assert!(!tested.store.has(Trouble::NotWritable));
 }
 
 #[tokio::test(start_paused = true)]
 async fn old_unfinished_uploads_of_objects_are_ended() {
-    let store = Store::disk().await;
-    let incoming = store.root.join("incoming");
+    let tested = Tested::disk().await;
+    let incoming = tested.root.join("incoming");
     let old = fs::File::create(incoming.join("old")).unwrap();
     old.set_modified(SystemTime::now() - 2 * DAY).unwrap();
     fs::write(incoming.join("young"), "").unwrap();
-    store.tarballs.end_old_uploads(DAY).await.unwrap();
+    tested.store.end_old_uploads(DAY).await.unwrap();
     assert!(!incoming.join("old").exists() && incoming.join("young").exists());
 
-    let (store, s3) = Store::s3().await;
+    let (tested, s3) = Tested::s3().await;
     // This server cannot list uploads.
-    store.tarballs.end_old_uploads(DAY).await.unwrap();
-    let mut writer = store.tarballs.write_object(&store.uploads()).await.unwrap();
+    tested.store.end_old_uploads(DAY).await.unwrap();
+    let mut writer = tested.store.write_object(&tested.uploads()).await.unwrap();
     writer.write(bytes_of_length(PART_BYTES + 1)).await.unwrap();
     s3.fail(Call::Abort, Fault::error(403, "AccessDenied"));
     drop(writer);
@@ -444,22 +441,25 @@ async fn old_unfinished_uploads_of_objects_are_ended() {
     let young = upload(key, "young", "2999-02-03T04:05:06.000Z");
     let uploads = young + &upload(key, id, long_ago);
     s3.fail(Call::ListUploads, page(&uploads, ""));
-    store.tarballs.end_old_uploads(DAY).await.unwrap();
+    tested.store.end_old_uploads(DAY).await.unwrap();
     assert!(s3.spared().is_empty() && s3.unfinished().is_empty());
     let ended = s3.seen().into_iter().filter(|it| it.starts_with("DELETE"));
     assert_eq!(ended.count(), 2, "the failed attempt, and this one");
 
     (0..3).for_each(|_| s3.fail(Call::ListUploads, Fault::Hangs));
-    assert!(store.tarballs.end_old_uploads(DAY).await.is_err());
+    assert!(tested.store.end_old_uploads(DAY).await.is_err());
 }
 
 #[tokio::test(start_paused = true)]
 async fn clients_are_only_redirected_to_s3_if_that_is_configured() {
-    for store in Store::both().await {
-        let object = store.store(&Bytes::from_static(b"a layer")).await.unwrap();
-        assert_eq!(store.tarballs.object_url(&object).await.unwrap(), None);
-        if let Some(s3) = &store.s3 {
-            let redirecting = s3.tarballs(Some(Duration::from_secs(60)));
+    for tested in Tested::both().await {
+        let object = tested
+            .upload(&Bytes::from_static(b"a layer"))
+            .await
+            .unwrap();
+        assert_eq!(tested.store.object_url(&object).await.unwrap(), None);
+        if let Some(s3) = &tested.s3 {
+            let redirecting = s3.store(Some(Duration::from_secs(60)));
             let url = redirecting.object_url(&object).await.unwrap().unwrap();
             let start = format!("http://s3.test/crates/shop/images/{}?", name_of(&object));
             assert!(url.starts_with(&start), "{url}");

@@ -19,7 +19,7 @@ use cratekeeper_domain::Checksum;
 use super::{Object, Replaced, Stamp};
 use crate::client::{client, upload};
 use crate::remedies::{Cause, explain};
-use crate::{S3Options, TarballError};
+use crate::{S3Options, StoreError};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Bucket {
@@ -96,11 +96,11 @@ impl Bucket {
         &self,
         name: &str,
         validity: Duration,
-    ) -> Result<String, TarballError> {
+    ) -> Result<String, StoreError> {
         let presigning = PresigningConfig::expires_in(validity);
-        let presigning = presigning.map_err(TarballError::unavailable)?;
+        let presigning = presigning.map_err(StoreError::unavailable)?;
         let presigned = self.request(name).presigned(presigning).await;
-        let presigned = presigned.map_err(TarballError::unavailable)?;
+        let presigned = presigned.map_err(StoreError::unavailable)?;
         Ok(presigned.uri().to_owned())
     }
 
