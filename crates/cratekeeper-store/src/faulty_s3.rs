@@ -21,9 +21,9 @@ use s3s::service::{S3Service, S3ServiceBuilder};
 use s3s_fs::FileSystem;
 use tempfile::TempDir;
 
-use crate::client::configured;
+use crate::bucket::Bucket;
+use crate::bucket::client::configured;
 use crate::s3::S3;
-use crate::shelf::Bucket;
 use crate::{S3Options, Store};
 
 const BUCKET: &str = "crates";
@@ -185,14 +185,18 @@ impl FaultyS3 {
         // A client that opens a connection adds this header.
         let host = "s3.test".parse().unwrap();
         request.headers_mut().insert("host", host);
-        let answer = self.service.call(request.map(Body::http_body_unsync)).await;
-        let answer = answer.unwrap().map(|body| {
-            if has_no_body {
-                SdkBody::empty()
-            } else {
-                SdkBody::from_body_1_x(body)
-            }
-        });
+        let answer = self
+            .service
+            .call(request.map(Body::http_body_unsync))
+            .await
+            .unwrap()
+            .map(|body| {
+                if has_no_body {
+                    SdkBody::empty()
+                } else {
+                    SdkBody::from_body_1_x(body)
+                }
+            });
         Ok(HttpResponse::try_from(answer).unwrap())
     }
 }

@@ -10,8 +10,9 @@ use tokio::runtime::Handle;
 use uuid::Uuid;
 
 use crate::blocking::{Calls, WRITE_WITHIN, spawn_blocking};
+use crate::error::{StoreError, at};
 use crate::leftovers::UNFINISHED;
-use crate::{Source, StoreError};
+use crate::source::Source;
 
 /// Pieces of a draft are collected up to this size, so that each call to the directory writes many of them.
 const HELD_BYTES_MAX: usize = 128 * 1024;
@@ -54,14 +55,6 @@ pub(crate) fn create_new(path: &Path) -> io::Result<File> {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-struct At(PathBuf, #[source] io::Error);
-
-pub(crate) fn at(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
-    |error| StoreError::unavailable(At(path.to_owned(), error))
-}
-
-#[derive(Debug, thiserror::Error)]
 #[error("an earlier write to the same file has failed")]
 struct Incomplete;
 
@@ -88,8 +81,10 @@ impl Draft {
 
     pub(crate) async fn write(&mut self, mut piece: &[u8]) -> Result<(), StoreError> {
         while !piece.is_empty() {
-            let content = self.0.as_mut();
-            let content = content.ok_or_else(|| StoreError::unavailable(Incomplete))?;
+            let content = self
+                .0
+                .as_mut()
+                .ok_or_else(|| StoreError::unavailable(Incomplete))?;
             let free = HELD_BYTES_MAX - content.held.len();
             let (now, later) = piece.split_at(piece.len().min(free));
             content.held.extend_from_slice(now);
@@ -108,8 +103,10 @@ impl Draft {
     ) -> Result<T, StoreError> {
         let mut draft = Draft(self.0.take());
         let done = DRAFTS.run(WRITE_WITHIN, move || {
-            let content = draft.0.take();
-            let mut content = content.ok_or_else(|| StoreError::unavailable(Incomplete))?;
+            let mut content = draft
+                .0
+                .take()
+                .ok_or_else(|| StoreError::unavailable(Incomplete))?;
             let done = work(&mut content)?;
             Ok((done, Draft(Some(content))))
         });

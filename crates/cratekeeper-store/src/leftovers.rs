@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// Age after which a temporary file is left over from a crash. No write takes this long.
 pub(crate) const LEFTOVER_AGE: Duration = Duration::from_secs(24 * 60 * 60);
-/// Begins the names of objects on a shelf that are still being written.
+/// Begins the names of files that are still being written.
 pub(crate) const UNFINISHED: &str = ".incoming-";
 
 /// Removes files in `directory` that are older than this, and whose name begins with `prefix`. The error names the file.

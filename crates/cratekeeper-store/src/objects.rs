@@ -1,5 +1,5 @@
-//! Objects: the layers and manifests of container images. They arrive in pieces, can be much larger than tarballs, and can be deleted.
-//! An object has a random ID instead of a checksum, so no two uploads ever write the same one, and nothing is replaced.
+//! Objects: the layers and manifests of container images. They arrive in pieces, and can be much larger than files by checksum. The sweep
+//! deletes an object when nothing names it any more. Its ID is random and never used twice, so a late deletion cannot remove a new upload.
 
 use std::ops::Range;
 use std::path::Path;
@@ -11,31 +11,25 @@ use cratekeeper_faults::system_time;
 use crc_fast::Digest as Crc64;
 use uuid::{NoContext, Timestamp, Uuid};
 
-use crate::disk::ObjectFile;
-use crate::proof::{Proven, fingerprint};
-use crate::s3::{PART_BYTES, PARTS_MAX, Upload};
-use crate::{ChunkStream, Item, SHARED_PATIENCE, Store, StoreError, calls, verified};
+use crate::disk::objects::ObjectFile;
+use crate::error::{Item, StoreError};
+use crate::health::SHARED_PATIENCE;
+use crate::layout::name_of;
+use crate::measures::outcome_of;
+use crate::proof::fingerprint;
+use crate::s3::parts::{PART_BYTES, PARTS_MAX, Upload};
+use crate::store::Store;
+use crate::verified::{self, ChunkStream};
 
 /// Maximum size of an object.
 pub const OBJECT_BYTES_MAX: u64 = PART_BYTES * PARTS_MAX;
-/// Directory or key prefix of all objects, and of nothing else.
-pub(crate) const OBJECTS: &str = "images";
-/// Maximum number of objects in one answer to [`Store::list_objects`].
-pub(crate) const LISTED_MAX: usize = 1000;
-
-/// Returns the name of an object below [`OBJECTS`]. Objects are only ever found and deleted by this name.
-/// The folder is the end of the ID, because the beginning is the time. So 256 folders get equally many objects.
-pub(crate) fn name_of(object: &ObjectId) -> String {
-    let id = object.to_string();
-    format!("{}/{id}", &id[30..])
-}
 
 /// Returns the ID of an object whose upload begins now.
 pub fn new_object_id() -> ObjectId {
     let now = system_time().duration_since(UNIX_EPOCH).unwrap_or_default();
     // Without a context, because that would keep using a wrong time after the clock was corrected.
-    let now = Timestamp::from_unix(NoContext, now.as_secs(), now.subsec_nanos());
-    ObjectId(Uuid::new_v7(now).into_bytes())
+    let timestamp = Timestamp::from_unix(NoContext, now.as_secs(), now.subsec_nanos());
+    ObjectId(Uuid::new_v7(timestamp).into_bytes())
 }
 
 /// Writes a new object. Dropping it removes what was written.
@@ -129,16 +123,9 @@ impl Store {
         })
     }
 
-    fn proven(&self) -> &Proven {
-        match self {
-            Store::Disk(disk) => &disk.proven,
-            Store::S3(s3) => &s3.proven,
-        }
-    }
-
     /// Counts an upload that fails before its last call, like those that fail in it.
     fn note_failed_upload(&self, error: &StoreError) {
-        self.count("put", calls::outcome_of(error));
+        self.count("put", outcome_of(error));
         self.note_failure(error);
     }
 

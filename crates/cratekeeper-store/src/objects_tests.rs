@@ -13,8 +13,8 @@ use futures::TryStreamExt;
 use tempfile::TempDir;
 
 use crate::faulty_s3::{Call, Fault, FaultyS3};
-use crate::objects::{LISTED_MAX, name_of};
-use crate::s3::PART_BYTES;
+use crate::layout::{LISTED_MAX, name_of};
+use crate::s3::parts::PART_BYTES;
 use crate::{Item, Store, StoreError, Trouble};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -106,8 +106,7 @@ impl Tested {
     async fn all(&self) -> Vec<ObjectId> {
         let mut all: Vec<ObjectId> = Vec::new();
         loop {
-            let next = self.store.list_objects(all.last().copied()).await;
-            let next = next.unwrap();
+            let next = self.store.list_objects(all.last().copied()).await.unwrap();
             if next.is_empty() {
                 return all;
             }
@@ -420,8 +419,9 @@ async fn old_unfinished_uploads_of_objects_are_ended() {
         panic!("the upload could not be ended");
     };
     let mut seen = s3.seen().into_iter();
-    let began = seen.find(|it| it.starts_with("POST") && it.contains("?uploads"));
-    let began = began.unwrap();
+    let began = seen
+        .find(|it| it.starts_with("POST") && it.contains("?uploads"))
+        .unwrap();
     let (url, _) = began.split_once('?').unwrap();
     let (_, key) = url.split_once("/crates/").unwrap();
     let long_ago = "2001-02-03T04:05:06.000Z";

@@ -9,8 +9,11 @@ use futures::stream::try_unfold;
 use futures::{Stream, StreamExt};
 use sha2::{Digest, Sha256};
 
+use crate::error::{Item, StoreError};
 use crate::proof::{Proof, Proven};
-use crate::{ChunkStream, Item, StoreError};
+
+/// The bytes of a file or an object, in order.
+pub type ChunkStream = Pin<Box<dyn Stream<Item = Result<Bytes, StoreError>> + Send>>;
 
 /// Maximum size of a chunk in a stream, and size of the copy buffer. A transfer needs twice this much memory.
 pub(crate) const CHUNK_BYTES: usize = 64 * 1024;
@@ -126,15 +129,16 @@ impl Passing {
 #[cfg(test)]
 mod tests {
     use futures::TryStreamExt;
+    use futures::stream::iter;
 
     use super::*;
 
     async fn through(checksum: Checksum, chunks: &[&[u8]]) -> (Vec<Bytes>, Option<StoreError>) {
-        let chunks: Vec<_> = chunks
+        let copies: Vec<_> = chunks
             .iter()
             .map(|chunk| Bytes::copy_from_slice(chunk))
             .collect();
-        let chunks = futures::stream::iter(chunks.into_iter().map(Ok::<_, std::io::Error>));
+        let chunks = iter(copies.into_iter().map(Ok::<_, std::io::Error>));
         let stream = stream(checksum.into(), checksum, &Proven::default(), chunks);
         collect(stream).await
     }
@@ -190,8 +194,7 @@ mod tests {
         let item = Checksum::of(b"onetwo").into();
         for (bytes, intact) in [(5, false), (6, true), (7, false)] {
             let chunks = ["one", "", "two"].map(|chunk| Ok::<_, std::io::Error>(chunk.into()));
-            let chunks = futures::stream::iter(chunks);
-            let (passed, error) = collect(stream_of_length(item, bytes, chunks)).await;
+            let (passed, error) = collect(stream_of_length(item, bytes, iter(chunks))).await;
             assert_eq!(error.is_none(), intact, "{bytes} bytes: {error:?}");
             assert!(passed.concat().len() as u64 <= bytes);
         }

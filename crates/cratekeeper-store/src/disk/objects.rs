@@ -1,4 +1,4 @@
-//! Objects in a directory, as `images/ab/ID`, where `ab` is the random end of the ID. They are written as tarballs are, but in pieces.
+//! Objects in a directory, as `images/ab/ID`, where `ab` is the random end of the ID. They are written as files by checksum are, but in pieces.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -11,11 +11,13 @@ use cratekeeper_domain::ObjectId;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 
-use super::{Disk, INCOMING, Stored, chunks, parent};
-use crate::StoreError;
-use crate::incoming::{Content, Draft, at};
+use super::durable::parent;
+use super::reading::chunks;
+use super::{Disk, INCOMING};
+use crate::error::{StoreError, Stored, at};
+use crate::incoming::{Content, Draft};
+use crate::layout::{LISTED_MAX, OBJECTS, name_of};
 use crate::leftovers::remove_leftovers;
-use crate::objects::{LISTED_MAX, OBJECTS, name_of};
 
 /// An object is synced whenever this much of it has arrived. Otherwise, the last sync of a large one would take long, and delay the syncs of
 /// other files on the same disk.

@@ -13,11 +13,11 @@ use cratekeeper_faults::system_time;
 use futures::StreamExt;
 use futures::stream::{BoxStream, empty, unfold};
 
-use super::{S3, Stored};
-use crate::objects::{LISTED_MAX, name_of};
-use crate::remedies::explain;
-use crate::shelf::found;
-use crate::{StoreError, with_causes};
+use super::S3;
+use crate::bucket::found;
+use crate::bucket::remedies::explain;
+use crate::error::{StoreError, Stored, with_causes};
+use crate::layout::{LISTED_MAX, name_of};
 
 impl S3 {
     pub(crate) async fn read_object(
@@ -30,16 +30,19 @@ impl S3 {
             // S3 has no empty ranges.
             return Ok(empty().boxed());
         }
-        let request = self.objects.request(&name_of(object));
-        let request = request.range(format!("bytes={}-{}", range.start, range.end - 1));
-        let answer = match found(request.send().await) {
+        let request = self.objects.request(&name_of(object)).range(format!(
+            "bytes={}-{}",
+            range.start,
+            range.end - 1
+        ));
+        let existing = match found(request.send().await) {
             // The object ends before this range.
             Err(error) if error.code() == Some("InvalidRange") => {
                 return Err(StoreError::Corrupt((*object).into()));
             }
             answer => answer.map_err(|error| StoreError::Unavailable(explain(*error)))?,
         };
-        let answer = answer.ok_or(StoreError::Absent((*object).into()))?;
+        let answer = existing.ok_or(StoreError::Absent((*object).into()))?;
         if answer.content_length.map(i64::cast_unsigned) != Some(bytes) {
             return Err(StoreError::Corrupt((*object).into()));
         }
@@ -62,14 +65,21 @@ impl S3 {
     pub(crate) async fn list_objects(&self, after: Option<ObjectId>) -> Stored<Vec<ObjectId>> {
         let mut after = after.map(|object| self.objects.key(&name_of(&object)));
         loop {
-            let list = self.objects.client.list_objects_v2();
-            let list = list.bucket(&self.objects.name).prefix(self.objects.key(""));
-            let list = list.max_keys(i32::try_from(LISTED_MAX).unwrap_or(i32::MAX));
-            let page = list.set_start_after(after.clone()).send().await;
-            let page = page.map_err(|error| StoreError::Unavailable(explain(error)))?;
+            let list = self
+                .objects
+                .client
+                .list_objects_v2()
+                .bucket(&self.objects.name)
+                .prefix(self.objects.key(""))
+                .max_keys(i32::try_from(LISTED_MAX).unwrap_or(i32::MAX));
+            let page = list
+                .set_start_after(after.clone())
+                .send()
+                .await
+                .map_err(|error| StoreError::Unavailable(explain(error)))?;
             // A server that ignores `start-after` must not cause an endless loop.
-            let keys = page.contents().iter().filter_map(|listed| listed.key());
-            let mut keys = keys.filter(|key| after.as_deref().is_none_or(|after| *key > after));
+            let all = page.contents().iter().filter_map(|listed| listed.key());
+            let mut keys = all.filter(|key| after.as_deref().is_none_or(|after| *key > after));
             let objects: Vec<ObjectId> =
                 keys.clone().filter_map(|key| self.object_at(key)).collect();
             let last = keys.next_back().map(str::to_owned);
@@ -92,9 +102,13 @@ impl S3 {
     pub(crate) async fn end_old_uploads(&self, age: Duration) -> Stored<()> {
         let mut markers = (None, None);
         loop {
-            let list = self.objects.client.list_multipart_uploads();
-            let list = list.bucket(&self.objects.name).prefix(self.objects.key(""));
-            let list = list.set_key_marker(markers.0.clone());
+            let list = self
+                .objects
+                .client
+                .list_multipart_uploads()
+                .bucket(&self.objects.name)
+                .prefix(self.objects.key(""))
+                .set_key_marker(markers.0.clone());
             let page = match list.set_upload_id_marker(markers.1.clone()).send().await {
                 Err(error) if is_refusal(&error) => {
                     tracing::warn!(
@@ -144,8 +158,12 @@ impl S3 {
         name: &str,
         id: &str,
     ) -> Result<(), SdkError<AbortMultipartUploadError>> {
-        let abort = self.objects.client.abort_multipart_upload();
-        let abort = abort.bucket(&self.objects.name).key(self.objects.key(name));
+        let abort = self
+            .objects
+            .client
+            .abort_multipart_upload()
+            .bucket(&self.objects.name)
+            .key(self.objects.key(name));
         abort.upload_id(id).send().await.map(drop)
     }
 }
@@ -157,8 +175,10 @@ fn is_refusal<E>(error: &SdkError<E>) -> bool {
 }
 
 fn is_older(upload: &MultipartUpload, age: Duration) -> bool {
-    let began = upload.initiated().map(|time| SystemTime::try_from(*time));
-    let began = began.and_then(Result::ok);
+    let began = upload
+        .initiated()
+        .map(|time| SystemTime::try_from(*time))
+        .and_then(Result::ok);
     let elapsed = began.and_then(|began| system_time().duration_since(began).ok());
     elapsed.is_some_and(|elapsed| elapsed >= age)
 }

@@ -12,12 +12,12 @@ use sha2::{Digest, Sha256};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
-use super::{S3, S3Error, Stored, body_of};
-use crate::client::part as timeouts;
+use super::{S3, S3Error, body_of};
+use crate::bucket::client::part as timeouts;
+use crate::bucket::remedies::explain;
+use crate::error::{StoreError, Stored, with_causes};
 use crate::incoming::{Content, Draft};
-use crate::objects::name_of;
-use crate::remedies::explain;
-use crate::{StoreError, with_causes};
+use crate::layout::name_of;
 
 /// Size of all parts except for the last one. Some servers want equal parts, and none smaller than 5 MiB, which are quicker to test. A
 /// simulation has its own server, and little time for each byte.
@@ -84,8 +84,11 @@ impl Upload {
         let (mut draft, checksum) = self.part.finish();
         let body = body_of(draft.work(Content::source).await?).await?;
         let objects = &self.s3.objects;
-        let put = objects.client.put_object().content_type(CONTENT_TYPE);
-        let put = put.set_content_length(i64::try_from(self.bytes).ok());
+        let put = objects
+            .client
+            .put_object()
+            .content_type(CONTENT_TYPE)
+            .set_content_length(i64::try_from(self.bytes).ok());
         let stored = objects.upload(&self.name, put.body(body), &checksum, self.bytes);
         stored
             .await
@@ -148,11 +151,18 @@ impl Parts {
     async fn begin(s3: S3, name: String) -> Stored<Parts> {
         let key = s3.objects.key(&name);
         let sha256 = s3.objects.checksums.then_some(ChecksumAlgorithm::Sha256);
-        let begin = s3.objects.client.create_multipart_upload();
-        let begin = begin.bucket(&s3.objects.name).key(&key);
-        let begin = begin.content_type(CONTENT_TYPE);
-        let begun = begin.set_checksum_algorithm(sha256).send().await;
-        let begun = begun.map_err(|error| StoreError::Unavailable(explain(error)))?;
+        let begin = s3
+            .objects
+            .client
+            .create_multipart_upload()
+            .bucket(&s3.objects.name)
+            .key(&key)
+            .content_type(CONTENT_TYPE);
+        let begun = begin
+            .set_checksum_algorithm(sha256)
+            .send()
+            .await
+            .map_err(|error| StoreError::Unavailable(explain(error)))?;
         let unnamed = || StoreError::unavailable(S3Error::NoUpload(key));
         Ok(Parts {
             id: begun.upload_id.ok_or_else(unnamed)?,
@@ -187,8 +197,9 @@ impl Parts {
         // Servers may need time to join the parts. They get a second for each.
         let timeouts = timeouts(objects.timeout, bytes / 16);
         let parts = CompletedMultipartUpload::builder().set_parts(Some(mem::take(&mut self.sent)));
-        let complete = objects.client.complete_multipart_upload();
-        let complete = complete
+        let complete = objects
+            .client
+            .complete_multipart_upload()
             .bucket(&objects.name)
             .key(objects.key(&self.name))
             .upload_id(&self.id)
@@ -217,11 +228,18 @@ async fn send_part(
     let bytes = part.bytes;
     let (mut draft, checksum) = part.finish();
     let body = body_of(draft.work(Content::source).await?).await?;
-    let sha256 = s3.objects.checksums;
-    let sha256 = sha256.then(|| BASE64_STANDARD.encode(checksum.0));
+    let sha256 = s3
+        .objects
+        .checksums
+        .then(|| BASE64_STANDARD.encode(checksum.0));
     let timeouts = timeouts(s3.objects.timeout, bytes);
-    let send = s3.objects.client.upload_part();
-    let send = send.bucket(&s3.objects.name).key(key).upload_id(upload);
+    let send = s3
+        .objects
+        .client
+        .upload_part()
+        .bucket(&s3.objects.name)
+        .key(key)
+        .upload_id(upload);
     let sent = send
         .part_number(number)
         .set_content_length(i64::try_from(bytes).ok())
@@ -232,8 +250,11 @@ async fn send_part(
         .send()
         .await
         .map_err(|error| StoreError::Unavailable(explain(error)))?;
-    let sent = CompletedPart::builder().set_e_tag(sent.e_tag);
-    Ok(sent.part_number(number).set_checksum_sha256(sha256).build())
+    let completed = CompletedPart::builder().set_e_tag(sent.e_tag);
+    Ok(completed
+        .part_number(number)
+        .set_checksum_sha256(sha256)
+        .build())
 }
 
 impl Drop for Parts {

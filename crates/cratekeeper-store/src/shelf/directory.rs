@@ -9,25 +9,21 @@ use std::sync::Arc;
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 
-use super::{Object, Replaced, Stamp};
 use crate::blocking::{Calls, READ_WITHIN, WRITE_WITHIN};
+use crate::entry::{Entry, Replaced, Stamp};
+use crate::error::{At, Cause};
 use crate::leftovers::{LEFTOVER_AGE, UNFINISHED, remove_leftovers};
-use crate::remedies::Cause;
 
-/// Lock file, held while an object is replaced. It stays in the directory, empty.
+/// Lock file, held while an entry is replaced. It stays in the directory, empty.
 const LOCK: &str = ".lock";
 
 #[derive(Debug, Clone)]
-pub(super) struct Directory {
+pub(crate) struct Directory {
     root: Arc<Path>,
     /// Mode of the directory if it is created.
     mode: u32,
     calls: &'static Calls,
 }
-
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-struct At(PathBuf, #[source] io::Error);
 
 impl Directory {
     pub(super) fn new(root: PathBuf, mode: u32, calls: &'static Calls) -> Directory {
@@ -38,7 +34,7 @@ impl Directory {
         }
     }
 
-    pub(super) async fn get(&self, name: &str) -> Result<Option<Object>, Cause> {
+    pub(super) async fn get(&self, name: &str) -> Result<Option<Entry>, Cause> {
         let path = self.root.join(name);
         self.calls.run(READ_WITHIN, move || read(&path)).await?
     }
@@ -63,7 +59,7 @@ impl Directory {
         self.write(move || {
             create_root(&root, mode)?;
             let _lock = lock(&root)?;
-            if read(&path)?.map(|object| object.stamp) != expected {
+            if read(&path)?.map(|entry| entry.stamp) != expected {
                 return Ok(Replaced::Changed);
             }
             write(&path, &bytes)?;
@@ -98,7 +94,7 @@ impl Directory {
         self.calls.run(WRITE_WITHIN, work).await?
     }
 
-    pub(super) fn path(&self, name: &str) -> PathBuf {
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.root.join(name)
     }
 
@@ -107,9 +103,9 @@ impl Directory {
     }
 }
 
-fn read(path: &Path) -> Result<Option<Object>, Cause> {
+fn read(path: &Path) -> Result<Option<Entry>, Cause> {
     match fs::read(path) {
-        Ok(bytes) => Ok(Some(Object {
+        Ok(bytes) => Ok(Some(Entry {
             stamp: stamp(&bytes),
             bytes: bytes.into(),
         })),
@@ -138,7 +134,7 @@ fn create_root(root: &Path, mode: u32) -> Result<(), Cause> {
     create().map_err(|error| At(root.to_owned(), error).into())
 }
 
-/// Waits until no other process replaces an object. Dropping the file releases the lock, and so does a crash.
+/// Waits until no other process replaces an entry. Dropping the file releases the lock, and so does a crash.
 fn lock(root: &Path) -> Result<File, Cause> {
     let path = root.join(LOCK);
     let locked = || {
@@ -200,15 +196,15 @@ mod tests {
     use crate::{Shelf, ShelfError};
 
     #[tokio::test]
-    async fn stored_objects_can_be_read_and_removed() {
+    async fn stored_entries_can_be_read_and_removed() {
         let directory = tempfile::tempdir().expect("a directory");
         let shelf = Shelf::directory(directory.path().join("backup"));
         assert_eq!(shelf.get("segments/1").await.expect("reads"), None);
         for _ in 0..2 {
             shelf.put("segments/1", "one".into()).await.expect("puts");
         }
-        let object = shelf.get("segments/1").await.expect("reads");
-        assert_eq!(object.expect("is there").bytes, "one");
+        let entry = shelf.get("segments/1").await.expect("reads");
+        assert_eq!(entry.expect("is there").bytes, "one");
         for _ in 0..2 {
             shelf.remove("segments/1").await.expect("removes");
         }

@@ -19,9 +19,9 @@ use aws_sdk_s3::config::{
     Builder, RequestChecksumCalculation, ResponseChecksumValidation, StalledStreamProtectionConfig,
 };
 
-use crate::S3Options;
+use super::options::S3Options;
 #[cfg(not(feature = "simulation"))]
-use crate::plain_http;
+use super::plain_http;
 
 const ATTEMPTS: u32 = 3;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -52,7 +52,7 @@ pub(crate) fn configured(base: Builder, options: &S3Options) -> Client {
 
 #[cfg(feature = "simulation")]
 async fn base(options: &S3Options) -> Builder {
-    crate::simulation::base(options)
+    super::simulation::base(options)
 }
 
 /// Sets the region, credentials and connections.

@@ -4,8 +4,7 @@ use std::error::Error;
 
 use aws_sdk_s3::error::{ProvideErrorMetadata, SdkError};
 
-/// Why a call to a store failed.
-pub(crate) type Cause = Box<dyn Error + Send + Sync>;
+use crate::error::Cause;
 
 /// An error of the store, preceded by advice.
 #[derive(Debug, thiserror::Error)]

@@ -5,7 +5,9 @@ use std::time::Instant;
 use futures::StreamExt;
 use tracing::Instrument;
 
-use crate::{ChunkStream, Store, StoreError};
+use crate::error::StoreError;
+use crate::store::Store;
+use crate::verified::ChunkStream;
 
 /// Creates the counters of lost tarballs. Alerts cannot see the first increase of a counter that does not exist yet.
 pub(crate) fn prepare(store: &'static str) {

@@ -1,4 +1,12 @@
-//! Objects in an S3 bucket under a prefix. Reads each object back after a conditional write, because some servers ignore the condition.
+//! Requests to the keys of an S3 bucket below a prefix. Reads each key back after a conditional write, because some servers ignore the condition.
+
+pub(crate) mod client;
+pub(crate) mod options;
+#[cfg(not(feature = "simulation"))]
+mod plain_http;
+pub(crate) mod remedies;
+#[cfg(feature = "simulation")]
+mod simulation;
 
 use std::time::Duration;
 
@@ -16,10 +24,11 @@ use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 
-use super::{Object, Replaced, Stamp};
-use crate::client::{client, upload};
-use crate::remedies::{Cause, explain};
-use crate::{S3Options, StoreError};
+use crate::entry::{Entry, Replaced, Stamp};
+use crate::error::{Cause, StoreError};
+use client::{client, upload};
+use options::S3Options;
+use remedies::explain;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Bucket {
@@ -97,10 +106,12 @@ impl Bucket {
         name: &str,
         validity: Duration,
     ) -> Result<String, StoreError> {
-        let presigning = PresigningConfig::expires_in(validity);
-        let presigning = presigning.map_err(StoreError::unavailable)?;
-        let presigned = self.request(name).presigned(presigning).await;
-        let presigned = presigned.map_err(StoreError::unavailable)?;
+        let presigning = PresigningConfig::expires_in(validity).map_err(StoreError::unavailable)?;
+        let presigned = self
+            .request(name)
+            .presigned(presigning)
+            .await
+            .map_err(StoreError::unavailable)?;
         Ok(presigned.uri().to_owned())
     }
 
@@ -110,13 +121,13 @@ impl Bucket {
         found.map_err(|error| explain(*error))
     }
 
-    pub(super) async fn get(&self, name: &str) -> Result<Option<Object>, Cause> {
+    pub(crate) async fn get(&self, name: &str) -> Result<Option<Entry>, Cause> {
         let Some(found) = self.open(name).await? else {
             return Ok(None);
         };
         let stamp = Stamp(found.e_tag().unwrap_or_default().to_owned());
         let bytes = found.body.collect().await?.into_bytes();
-        Ok(Some(Object { bytes, stamp }))
+        Ok(Some(Entry { bytes, stamp }))
     }
 
     pub(crate) async fn put(&self, name: &str, bytes: &Bytes) -> Result<(), Cause> {
@@ -164,11 +175,11 @@ impl Bucket {
         expected: Option<&Stamp>,
     ) -> Result<bool, Cause> {
         let put = self.client.put_object();
-        let put = match expected {
+        let conditional = match expected {
             Some(Stamp(tag)) => put.if_match(tag),
             None => put.if_none_match("*"),
         };
-        let Err(error) = self.send(name, put, bytes).await else {
+        let Err(error) = self.send(name, conditional, bytes).await else {
             return Ok(false);
         };
         let status = error.raw_response().map(|it| it.status().as_u16());

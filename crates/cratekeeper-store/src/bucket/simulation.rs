@@ -12,7 +12,7 @@ use aws_smithy_types::body::SdkBody;
 use hyper_util::rt::TokioIo;
 use turmoil::net::TcpStream;
 
-use crate::S3Options;
+use super::options::S3Options;
 
 /// Ignores the environment variables and files of this machine, so that simulations are reproducible.
 pub(crate) fn base(options: &S3Options) -> Builder {
@@ -62,14 +62,13 @@ async fn send(request: HttpRequest) -> Result<HttpResponse, ConnectorError> {
         .parse()
         .map_err(|error: hyper::http::uri::InvalidUri| ConnectorError::user(error.into()))?;
     if let (None, Some(authority)) = (parts.headers.get("host"), uri.authority()) {
-        let host = authority.as_str().parse();
-        let host = host.map_err(|error: hyper::http::header::InvalidHeaderValue| {
-            ConnectorError::user(error.into())
-        })?;
+        let host = authority.as_str().parse().map_err(
+            |error: hyper::http::header::InvalidHeaderValue| ConnectorError::user(error.into()),
+        )?;
         parts.headers.insert("host", host);
     }
     let request = hyper::Request::from_parts(parts, body);
     let response = sender.send_request(request).await.map_err(hyper)?;
-    let response = response.map(SdkBody::from_body_1_x);
-    HttpResponse::try_from(response).map_err(|error| ConnectorError::other(error.into(), None))
+    HttpResponse::try_from(response.map(SdkBody::from_body_1_x))
+        .map_err(|error| ConnectorError::other(error.into(), None))
 }

@@ -1,0 +1,152 @@
+//! Files by checksum in a directory, as `ab/<checksum>.crate`. Each is written to a temporary file, synced and renamed, so a file with its final
+//! name is always complete and durable. Older releases write `ab/cd/<checksum>.crate`, which needs a new directory for almost every file.
+
+use std::fs::File;
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+
+use cratekeeper_domain::Checksum;
+use cratekeeper_faults::point;
+
+use super::Disk;
+use super::durable::parent;
+use super::reading::chunks;
+use crate::error::{StoreError, Stored, at};
+use crate::incoming::{Incoming, create_new};
+use crate::source::Source;
+use crate::verified::{self, ChunkStream};
+
+impl Disk {
+    pub(crate) async fn put(&self, checksum: &Checksum, source: Source, bytes: u64) -> Stored<()> {
+        let checksum = *checksum;
+        self.write(move |disk| disk.store(&checksum, &source, bytes))
+            .await
+    }
+
+    pub(crate) async fn read(&self, checksum: &Checksum) -> Stored<(u64, ChunkStream)> {
+        let checksum = *checksum;
+        let opened = self.look(move |disk| {
+            let Some((file, place)) = disk.find(&checksum)? else {
+                disk.is_there()?;
+                return Err(StoreError::Absent(checksum.into()));
+            };
+            let bytes = file.metadata().map_err(at(&place))?.len();
+            Ok((file, bytes))
+        });
+        let (file, bytes) = opened.await?;
+        if bytes == 0 && checksum != Checksum::of(b"") {
+            return Err(StoreError::Corrupt(checksum.into()));
+        }
+        // The next byte shows whether the file has become longer.
+        let chunks = chunks(file, 0..bytes + 1);
+        let stream = verified::stream(checksum.into(), checksum, &self.proven, chunks);
+        Ok((bytes, stream))
+    }
+
+    /// Returns the file with the tarball, or `None` if there is none.
+    pub(crate) async fn file(&self, checksum: &Checksum) -> Stored<Option<PathBuf>> {
+        let checksum = *checksum;
+        self.look(move |disk| {
+            let found = disk.find(&checksum)?;
+            if found.is_none() {
+                disk.is_there()?;
+            }
+            Ok(found.map(|(_, place)| place))
+        })
+        .await
+    }
+
+    pub(crate) async fn sizes(&self, checksums: Vec<Checksum>) -> Stored<Vec<Option<u64>>> {
+        self.look(move |disk| checksums.iter().map(|it| disk.size(it)).collect())
+            .await
+    }
+
+    /// From now on, writes new tarballs to `ab` instead of `ab/cd`. Nodes of older releases do not find them there.
+    pub(crate) fn store_flat(&self) {
+        self.flat.store(true, Ordering::Release);
+    }
+
+    /// Returns where a tarball can be: in `ab`, and in `ab/cd`.
+    fn places(&self, checksum: &Checksum) -> [PathBuf; 2] {
+        let name = checksum.to_string();
+        let (outer, file) = (self.root.join(&name[..2]), format!("{name}.crate"));
+        [outer.join(&file), outer.join(&name[2..4]).join(file)]
+    }
+
+    /// Nodes that store the same tarball at the same time can use both places. If one of them cannot be read, the other one is used.
+    fn find(&self, checksum: &Checksum) -> Stored<Option<(File, PathBuf)>> {
+        let mut failed = None;
+        for place in self.places(checksum) {
+            match File::open(&place) {
+                Ok(file) => return Ok(Some((file, place))),
+                Err(error) if error.kind() == ErrorKind::NotFound => {}
+                Err(error) => failed = failed.or(Some(at(&place)(error))),
+            }
+        }
+        failed.map_or(Ok(None), Err)
+    }
+
+    fn size(&self, checksum: &Checksum) -> Stored<Option<u64>> {
+        let Some((file, place)) = self.find(checksum)? else {
+            self.is_there()?;
+            return Ok(None);
+        };
+        Ok(Some(file.metadata().map_err(at(&place))?.len()))
+    }
+
+    fn store(&self, checksum: &Checksum, source: &Source, bytes: u64) -> Stored<()> {
+        self.is_there()?;
+        self.may_write()?;
+        let place = if let Some((mut found, place)) = self.find(checksum)? {
+            let (found_checksum, _) =
+                verified::copy(&mut found, &mut io::sink()).map_err(at(&place))?;
+            if found_checksum == *checksum {
+                // The process that renamed the file may have crashed, or may still crash, before the directory was synced.
+                self.fsync(&found, &place)?;
+                return self.settle(&place);
+            }
+            tracing::warn!(%checksum, "replacing a corrupt tarball on the disk");
+            place
+        } else {
+            let [flat, nested] = self.places(checksum);
+            if self.flat.load(Ordering::Acquire) {
+                flat
+            } else {
+                nested
+            }
+        };
+        let directory = parent(&place);
+        self.create_directory(directory)?;
+        let incoming = Incoming::below(directory);
+        self.write_verified(&incoming.path, checksum, source, bytes)?;
+        point!("tarball-written");
+        incoming.rename(&place)?;
+        point!("tarball-renamed");
+        self.settle(&place)
+    }
+
+    fn write_verified(
+        &self,
+        path: &Path,
+        checksum: &Checksum,
+        source: &Source,
+        bytes: u64,
+    ) -> Stored<()> {
+        let mut to = create_new(path).map_err(at(path))?;
+        let copied = match source {
+            // Most tarballs are small and in memory. A buffer for the copy would cost more than the copy.
+            Source::Memory(tarball) => to
+                .write_all(tarball)
+                .map(|()| (Checksum::of(tarball), tarball.len() as u64)),
+            Source::File(_) => {
+                let mut from = source.open().map_err(StoreError::unavailable)?;
+                verified::copy(&mut from, &mut to)
+            }
+        };
+        if copied.map_err(at(path))? != (*checksum, bytes) {
+            return Err(StoreError::Corrupt((*checksum).into()));
+        }
+        self.sync_new(&to, path)
+    }
+}

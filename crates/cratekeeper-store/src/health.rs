@@ -1,0 +1,89 @@
+//! Finds out whether the store is reachable and accepts writes, and reports its problems.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use crate::condition::Trouble;
+use crate::error::StoreError;
+use crate::store::Store;
+
+/// Record that is written to find out whether a store accepts writes again, and its size.
+const WRITE_TEST: &str = "write-test";
+const WRITE_TEST_BYTES: usize = 64 * 1024;
+/// How long an upload waits until it is known that the other nodes use this store, too. A cluster that has just started finds that out
+/// within a second.
+pub(crate) const SHARED_PATIENCE: Duration = Duration::from_secs(5);
+
+impl Store {
+    /// Checks whether the store is reachable now.
+    pub async fn check(&self) -> Result<(), StoreError> {
+        let check = async {
+            match self {
+                Store::Disk(disk) => disk.check().await,
+                Store::S3(s3) => s3.check().await,
+            }
+        };
+        self.call("check", Box::pin(check)).await
+    }
+
+    /// After a failed write: finds out whether the store accepts writes again.
+    pub async fn retry_write(&self) {
+        if self.condition().get(Trouble::NotWritable).is_none() {
+            return;
+        }
+        let records = self.node_records();
+        let written = async {
+            self.must_be_claimed().await?;
+            self.check().await?;
+            let test = Bytes::from_static(&[0; WRITE_TEST_BYTES]);
+            let written = records.put(WRITE_TEST, test).await;
+            written.map_err(StoreError::unavailable)
+        };
+        self.note_write(&written.await);
+    }
+
+    /// Records a problem of this store for operators, or that it is resolved. Returns whether that is news.
+    pub fn note(&self, trouble: Trouble, message: Option<String>) -> bool {
+        self.condition().note(trouble, message)
+    }
+
+    pub fn has(&self, trouble: Trouble) -> bool {
+        self.condition().get(trouble).is_some()
+    }
+
+    /// Returns why uploads fail at the moment, if this node knows a reason.
+    pub fn why_not_writable(&self) -> Option<String> {
+        self.condition().prevents_writes()
+    }
+
+    /// Returns all known problems, as a text for operators.
+    pub fn troubles(&self) -> Option<String> {
+        self.condition().describe()
+    }
+
+    pub(crate) async fn must_be_shared(&self, patience: Duration) -> Result<(), StoreError> {
+        let shared = self.condition().wait_resolved(Trouble::NotShared, patience);
+        shared.await.map_err(StoreError::NotShared)
+    }
+
+    /// Remembers whether the store accepts writes.
+    pub(crate) fn note_write(&self, written: &Result<(), StoreError>) {
+        match written {
+            Ok(()) => {
+                self.note(Trouble::NotWritable, None);
+            }
+            Err(error) => self.note_failure(error),
+        }
+    }
+
+    pub(crate) fn note_failure(&self, error: &StoreError) {
+        match error {
+            StoreError::Unavailable(_) => {
+                self.note(Trouble::NotWritable, Some(error.with_causes()));
+            }
+            // The upload was wrong, not the store, or nothing was written.
+            StoreError::Absent(_) | StoreError::Corrupt(_) | StoreError::NotShared(_) => {}
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! The names in a store that directories and buckets share. Existing stores depend on them, so they never change.
+
+use cratekeeper_domain::ObjectId;
+
+/// File with the ID of the cluster that owns the store.
+pub(crate) const CLAIM: &str = "CLUSTER";
+
+/// Directory or key prefix for the records about nodes.
+pub(crate) const NODE_RECORDS: &str = "nodes";
+/// The same for the records about mirrors.
+pub(crate) const MIRROR_RECORDS: &str = "mirrors";
+/// The same for the records about objects that no image needs.
+pub(crate) const SWEEP_RECORDS: &str = "sweep";
+/// The same for the numbers of downloads.
+pub(crate) const DOWNLOAD_RECORDS: &str = "downloads";
+/// The same for the positions of webhooks.
+pub(crate) const WEBHOOK_RECORDS: &str = "webhooks";
+/// All directories with records.
+pub(crate) const RECORDS: [&str; 5] = [
+    NODE_RECORDS,
+    MIRROR_RECORDS,
+    SWEEP_RECORDS,
+    DOWNLOAD_RECORDS,
+    WEBHOOK_RECORDS,
+];
+
+/// Directory or key prefix of all objects, and of nothing else.
+pub(crate) const OBJECTS: &str = "images";
+/// Maximum number of objects in one page of a list.
+pub(crate) const LISTED_MAX: usize = 1000;
+
+/// Returns the name of an object below [`OBJECTS`]. Objects are only ever found and deleted by this name.
+/// The folder is the end of the ID, because the beginning is the time. So 256 folders get equally many objects.
+pub(crate) fn name_of(object: &ObjectId) -> String {
+    let id = object.to_string();
+    format!("{}/{id}", &id[30..])
+}

@@ -1,0 +1,42 @@
+//! Records: small files with fixed names, in which nodes keep counts, positions and progress outside of the history. A record is only
+//! replaced, never deleted. Each subject has its own [`Shelf`].
+
+use crate::layout::{
+    DOWNLOAD_RECORDS, MIRROR_RECORDS, NODE_RECORDS, SWEEP_RECORDS, WEBHOOK_RECORDS,
+};
+use crate::shelf::Shelf;
+use crate::store::Store;
+
+impl Store {
+    /// Returns the records about the nodes that use this store.
+    pub fn node_records(&self) -> Shelf {
+        self.records(NODE_RECORDS)
+    }
+
+    /// Returns the records about the mirrors whose tarballs are in this store.
+    pub fn mirror_records(&self) -> Shelf {
+        self.records(MIRROR_RECORDS)
+    }
+
+    /// Returns the records with which the sweep remembers what no image needs.
+    pub fn sweep_records(&self) -> Shelf {
+        self.records(SWEEP_RECORDS)
+    }
+
+    /// Returns the records with the numbers of downloads.
+    pub fn download_records(&self) -> Shelf {
+        self.records(DOWNLOAD_RECORDS)
+    }
+
+    /// Returns the records that say how far the receivers of webhooks are.
+    pub fn webhook_records(&self) -> Shelf {
+        self.records(WEBHOOK_RECORDS)
+    }
+
+    fn records(&self, directory: &str) -> Shelf {
+        match self {
+            Store::Disk(disk) => Shelf::inside(disk.path(directory)),
+            Store::S3(s3) => Shelf::within(&s3.bucket, directory),
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! Files by checksum in an S3 bucket, as `<prefix>/ab/<checksum>.crate`. Only bytes that this process has hashed count as correct, because a
+//! server may ignore the checksum or the condition of a put.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use aws_sdk_s3::error::SdkError;
+use aws_sdk_s3::operation::head_object::HeadObjectOutput;
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use cratekeeper_domain::Checksum;
+use futures::TryStreamExt;
+use futures::stream::unfold;
+
+use super::sizes::length;
+use super::{S3, body_of};
+use crate::bucket::remedies::explain;
+use crate::error::{StoreError, Stored};
+use crate::source::Source;
+use crate::verified::{self, ChunkStream};
+
+const CONTENT_TYPE: &str = "application/gzip";
+/// Metadata key for the checksum, for stores that do not accept checksum headers.
+const SHA256: &str = "sha256";
+
+impl S3 {
+    pub(crate) async fn put(&self, checksum: &Checksum, source: Source, bytes: u64) -> Stored<()> {
+        verify(checksum, source.clone(), bytes).await?;
+        let is_unreadable = self.unreadable.lock().contains(checksum);
+        let name = name(checksum);
+        match self.head(&self.bucket.key(&name)).await {
+            Ok(found) if !is_unreadable && is_same(&found, checksum, bytes) => return Ok(()),
+            Ok(_) => {}
+            // The server responds, so an upload may succeed even if the key's policy does not allow HEAD.
+            Err(SdkError::ServiceError(refused)) if refused.raw().status().is_client_error() => {}
+            Err(error) => return Err(StoreError::Unavailable(explain(error))),
+        }
+        let put = self
+            .bucket
+            .client
+            .put_object()
+            .content_type(CONTENT_TYPE)
+            .set_content_length(i64::try_from(bytes).ok())
+            .body(body_of(source).await?);
+        let request = if self.bucket.checksums {
+            put
+        } else {
+            put.metadata(SHA256, checksum.to_string())
+        };
+        let stored = self.bucket.upload(&name, request, checksum, bytes).await;
+        stored.map_err(|error| StoreError::Unavailable(explain(error)))?;
+        self.unreadable.lock().pop(checksum);
+        Ok(())
+    }
+
+    pub(crate) async fn presign(&self, checksum: &Checksum, validity: Duration) -> Stored<String> {
+        self.bucket.presign(&name(checksum), validity).await
+    }
+
+    pub(crate) async fn read(&self, checksum: &Checksum) -> Stored<(u64, ChunkStream)> {
+        let (checksum, unreadable) = (*checksum, Arc::clone(&self.unreadable));
+        let failed = move || {
+            unreadable.lock().put(checksum, ());
+        };
+        let found = self
+            .bucket
+            .open(&name(&checksum))
+            .await
+            .inspect_err(|_| failed())
+            .map_err(StoreError::Unavailable)?
+            .ok_or(StoreError::Absent(checksum.into()))?;
+        let key = self.bucket.key(&name(&checksum));
+        let bytes = length(&key, found.content_length)?;
+        if bytes == 0 && checksum != Checksum::of(b"") {
+            return Err(StoreError::Corrupt(checksum.into()));
+        }
+        let chunks = unfold(found.body, async |mut body| {
+            body.next().await.map(|chunk| (chunk, body))
+        });
+        let stream = verified::stream(checksum.into(), checksum, &self.proven, chunks);
+        Ok((bytes, Box::pin(stream.inspect_err(move |_| failed()))))
+    }
+
+    pub(crate) async fn sizes(&self, checksums: Vec<Checksum>) -> Stored<Vec<Option<u64>>> {
+        let mut sizes = Vec::with_capacity(checksums.len());
+        for checksum in &checksums {
+            let key = self.bucket.key(&name(checksum));
+            sizes.push(self.size_of(&key).await?);
+        }
+        Ok(sizes)
+    }
+}
+
+fn name(checksum: &Checksum) -> String {
+    let name = checksum.to_string();
+    format!("{}/{name}.crate", &name[..2])
+}
+
+/// Returns whether the object contains these bytes. If the server stores neither the checksum nor the metadata, the answer is no
+/// and the bytes are sent again.
+fn is_same(found: &HeadObjectOutput, checksum: &Checksum, bytes: u64) -> bool {
+    let length = found.content_length.and_then(|it| u64::try_from(it).ok());
+    let verified = found.checksum_sha256.as_ref() == Some(&BASE64_STANDARD.encode(checksum.0));
+    let named = found.metadata().and_then(|it| it.get(SHA256)) == Some(&checksum.to_string());
+    length == Some(bytes) && (verified || named)
+}
+
+/// Verifies the bytes before an upload, because some servers ignore the checksum header.
+async fn verify(checksum: &Checksum, source: Source, bytes: u64) -> Stored<()> {
+    let hashed = crate::blocking::spawn_blocking(move || {
+        verified::copy(&mut source.open()?, &mut std::io::sink())
+    })
+    .await
+    .map_err(StoreError::unavailable)?;
+    if hashed.map_err(StoreError::unavailable)? != (*checksum, bytes) {
+        return Err(StoreError::Corrupt((*checksum).into()));
+    }
+    Ok(())
+}

@@ -1,0 +1,61 @@
+//! The store of a registry, and where it is: in a directory or in a bucket.
+
+use std::path::PathBuf;
+
+use crate::condition::Condition;
+use crate::disk::Disk;
+use crate::error::StoreError;
+use crate::proof::Proven;
+use crate::s3::S3;
+
+/// Contains the files, objects and records of a registry. All nodes use the same store.
+#[derive(Debug, Clone)]
+pub enum Store {
+    Disk(Disk),
+    S3(S3),
+}
+
+impl Store {
+    /// Kind and location of the store (`s3` or `disk`), for logs and status.
+    pub fn describe(&self) -> String {
+        match self {
+            Store::Disk(disk) => disk.describe(),
+            Store::S3(s3) => s3.describe(),
+        }
+    }
+
+    /// Returns whether the store is a directory. If it is, a backup contains its packages, too.
+    pub fn is_directory(&self) -> bool {
+        matches!(self, Store::Disk(_))
+    }
+
+    /// Returns the directory for files on their way to this store, which are deleted after a crash. `None` if the store is a bucket.
+    pub fn incoming(&self) -> Option<PathBuf> {
+        match self {
+            Store::Disk(disk) => Some(disk.incoming()),
+            Store::S3(_) => None,
+        }
+    }
+
+    /// Returns the free space, or `None` if it is unknown.
+    pub async fn free_bytes(&self) -> Result<Option<u64>, StoreError> {
+        match self {
+            Store::Disk(disk) => disk.free_bytes().await,
+            Store::S3(_) => Ok(None),
+        }
+    }
+
+    pub(crate) fn condition(&self) -> &Condition {
+        match self {
+            Store::Disk(disk) => &disk.condition,
+            Store::S3(s3) => &s3.condition,
+        }
+    }
+
+    pub(crate) fn proven(&self) -> &Proven {
+        match self {
+            Store::Disk(disk) => &disk.proven,
+            Store::S3(s3) => &s3.proven,
+        }
+    }
+}
