@@ -197,8 +197,9 @@ const HTTP_LAYERS: Layers = Layers {
     lines: &[
         "routes",
         "document pages",
-        "admin images",
-        "docs mirror packages",
+        "files images",
+        "api",
+        "docs mirror",
         "cargo",
         "uploads",
         "response",

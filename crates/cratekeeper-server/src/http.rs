@@ -1,14 +1,14 @@
-//! All calls of the registry's HTTP API, with one file per topic. `routes` lists the handlers, and only `error` chooses a status.
+//! Everything that the registry answers over HTTP, with one folder for each kind of client. `routes` lists the handlers, and only `error` chooses a status.
 
-mod admin;
+mod api;
 mod cargo;
 mod docs;
 mod document;
 mod error;
+mod files;
 mod images;
 mod limits;
 mod mirror;
-mod packages;
 mod pages;
 mod request;
 mod response;
@@ -17,7 +17,7 @@ mod schema;
 mod time;
 mod uploads;
 
-pub(crate) use admin::policy_file::{parse_private_names, parse_rules};
+pub(crate) use api::policy_file::{parse_private_names, parse_rules};
 pub(crate) use document::document;
 pub(crate) use limits::IMAGE_UPLOADS_MAX;
 pub(crate) use request::browser::is_from_page;

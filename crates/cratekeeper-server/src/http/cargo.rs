@@ -1,4 +1,4 @@
-//! Calls for cargo and other tools that work with crates.
+//! What cargo and tools for crates.io speak.
 
 pub(crate) mod crates;
 pub(crate) mod dependencies;
@@ -7,10 +7,8 @@ pub(crate) mod download;
 pub(crate) mod downloads;
 pub(crate) mod facts;
 pub(crate) mod index;
-pub(crate) mod lookup;
 pub(crate) mod owners;
 pub(crate) mod past_index;
-pub(crate) mod proofs;
 pub(crate) mod publish;
 pub(crate) mod search;
 pub(crate) mod settings;

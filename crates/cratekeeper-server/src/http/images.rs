@@ -28,7 +28,7 @@ use parking_lot::Mutex;
 use crate::app::{App, ImageSettings};
 use crate::http::error::ApiError;
 use crate::http::limits::IMAGE_MANIFESTS_KEPT_BYTES_MAX;
-use crate::http::packages::measure::measured;
+use crate::http::response::package_requests::measured;
 use crate::http::uploads::{Turns, UploadSpace};
 use crate::kept::Kept;
 

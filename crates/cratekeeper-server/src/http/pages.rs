@@ -39,7 +39,7 @@ use http::{HeaderMap, StatusCode};
 use crate::app::App;
 use crate::http::cargo::index;
 use crate::http::error::{self, ApiError};
-use crate::http::packages::{
+use crate::http::files::{
     without_gems_path, without_go_path, without_maven_path, without_npm_path, without_python_path,
 };
 use crate::http::response::protocol::{Protocol, format_of};

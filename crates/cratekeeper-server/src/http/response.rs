@@ -8,6 +8,7 @@ pub(crate) mod etag;
 pub(crate) mod held;
 pub(crate) mod measure;
 pub(crate) mod owners;
+pub(crate) mod package_requests;
 pub(crate) mod protocol;
 pub(crate) mod ranges;
 pub(crate) mod tarball;

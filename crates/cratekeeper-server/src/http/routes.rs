@@ -17,25 +17,25 @@ use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::admin::{
-    accounts, backup, cluster, crate_history, events, import, mirrored_tarball, namespaces,
-    package_history, policy, policy_replay, problems, reading_limits, teams, tokens, trusts,
-    upstreams, webhooks,
+use super::api::package;
+use super::api::{
+    accounts, backup, cluster, crate_history, events, import, mirrored_tarball, namespaces, policy,
+    policy_replay, problems, proofs, reading_limits, teams, tokens, trusts, upstreams, webhooks,
 };
 use super::cargo::{
-    crates, dependencies, download, downloads, index, owners, past_index, proofs, publish, search,
+    crates, dependencies, download, downloads, index, owners, past_index, publish, search,
     settings, trusted_publishing, yank,
 };
 use super::docs;
 use super::document;
+use super::files;
 use super::images;
 use super::mirror;
-use super::packages::{self, list, overview, owners as package_owners, versions};
 use super::pages::{self, feed, home, me};
 use crate::app::App;
 use crate::backup::BackupStatusCache;
-use crate::http::admin::backup::BackupSlots;
-use crate::http::admin::events::StreamSlots;
+use crate::http::api::backup::BackupSlots;
+use crate::http::api::events::StreamSlots;
 use crate::http::error::{ApiError, panicked};
 use crate::http::pages::feed::Feeds;
 use crate::http::pages::home::CatalogCache;
@@ -80,7 +80,7 @@ pub(crate) fn router(app: Arc<App>, backups: BackupStatusCache, stop: Cancellati
     if let Some(settings) = app.settings.images {
         routes = routes.merge(images::routes(settings, space.clone()));
     }
-    routes = routes.merge(packages::routes(
+    routes = routes.merge(files::routes(
         &app.settings.packages.formats,
         uploads,
         space,
@@ -140,8 +140,8 @@ fn quick_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(downloads::of_crate))
         .routes(routes!(downloads::of_version))
         .routes(routes!(crate_history::list))
-        .routes(routes!(list::search))
-        .routes(routes!(package_history::list))
+        .routes(routes!(package::list::search))
+        .routes(routes!(package::history::list))
         .routes(routes!(cluster::status))
         .routes(routes!(upstreams::list))
         .routes(routes!(upstreams::version))
@@ -172,12 +172,15 @@ fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(dependencies::list))
         .routes(routes!(crates::version, yank::remove))
         .routes(routes!(owners::list, owners::add, owners::remove))
-        .routes(routes!(overview::show, overview::change))
-        .routes(routes!(versions::change, versions::remove))
+        .routes(routes!(package::overview::show, package::overview::change))
         .routes(routes!(
-            package_owners::list,
-            package_owners::add,
-            package_owners::remove
+            package::versions::change,
+            package::versions::remove
+        ))
+        .routes(routes!(
+            package::owners::list,
+            package::owners::add,
+            package::owners::remove
         ))
         .routes(routes!(yank::yank))
         .routes(routes!(yank::unyank))

@@ -13,11 +13,11 @@ use crate::app::App;
 use crate::downloads::PackageDownloads;
 use crate::http::cargo::documentation::first_page;
 use crate::http::cargo::facts::facts_to_api;
-use crate::http::cargo::lookup::{published, summary};
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::crates::{published, summary};
 use crate::http::schema::{CratePath, VersionPath};
 use crate::http::time::rfc3339;
 

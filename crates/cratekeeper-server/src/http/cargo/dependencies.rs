@@ -14,10 +14,10 @@ use http::Uri;
 use crate::app::App;
 use crate::http::cargo::crates::version_to_api;
 use crate::http::cargo::facts::dependency_to_api;
-use crate::http::cargo::lookup::{published, summary};
 use crate::http::error::ApiError;
 use crate::http::request::extractors::KnownReader;
 use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::lookup::crates::{published, summary};
 use crate::http::request::paging::{PageParameters, window};
 use crate::http::schema::{CratePath, VersionPath};
 

@@ -3,8 +3,8 @@
 use cratekeeper_cluster::{CrateSummary, VersionSummary};
 use cratekeeper_domain::{CrateName, Rejection, RejectionKind, Version};
 
-use super::lookup::is_limited;
 use crate::app::{App, ReadAccess};
+use crate::http::request::lookup::crates::is_limited;
 
 /// Returns the path of the first page, if the version has documentation and this registry can show it.
 pub(crate) fn first_page(app: &App, krate: &CrateName, version: &VersionSummary) -> Option<String> {

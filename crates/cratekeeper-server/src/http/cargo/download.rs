@@ -12,10 +12,10 @@ use http::header::ETAG;
 use http::{HeaderMap, HeaderValue, Method};
 
 use crate::app::{App, ReadAccess};
-use crate::http::cargo::lookup;
 use crate::http::error::{ApiError, found, not_modified};
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::lookup::crates;
 use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 use crate::http::response::tarball::tarball_response;
@@ -61,10 +61,10 @@ pub(crate) async fn send(
     VersionPath { name, version }: &VersionPath,
     headers: &HeaderMap,
 ) -> Result<Response, ApiError> {
-    let entry = lookup::tarball(app, &app.visibility(caller), name, version)?;
+    let entry = crates::tarball(app, &app.visibility(caller), name, version)?;
     let etag = format!("\"{}\"", entry.checksum);
     let file_name = format!("{}-{version}.crate", entry.name);
-    let access = lookup::read_access(app, &entry.name);
+    let access = crates::read_access(app, &entry.name);
     let count = || count_download(app, caller, access, &entry.name.id(), version);
 
     let mut response = if etag::matches(headers, &etag) {

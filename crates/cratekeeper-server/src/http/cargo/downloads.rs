@@ -16,10 +16,10 @@ use time::Date;
 use crate::app::App;
 use crate::downloads::{Count, PackageDownloads};
 use crate::http::cargo::crates::{number_of, numbered};
-use crate::http::cargo::lookup::{published, summary};
 use crate::http::error::ApiError;
 use crate::http::request::extractors::KnownReader;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::crates::{published, summary};
 use crate::http::schema::{CratePath, VersionPath};
 
 /// Number of versions that have numbers of their own. crates.io has the same.

@@ -19,11 +19,11 @@ use metrics::Counter;
 use serde::Serialize;
 
 use crate::app::{App, ReadAccess};
-use crate::http::cargo::lookup;
 use crate::http::error::ApiError;
 use crate::http::request::caller::{Caller, LoginForLog};
 use crate::http::request::credential::reader_now;
 use crate::http::request::extractors::{KnownReader, Reader, UrlHere};
+use crate::http::request::lookup::crates;
 use crate::http::response::caching::{depends_on_host, freshness};
 use crate::http::response::compressed::{Encoding, Form, compressed, made};
 use crate::http::response::envelope;
@@ -191,7 +191,7 @@ async fn answer(
 ) -> Result<Response, ApiError> {
     let name = name_at(uri.path()).ok_or_else(no_crate)?;
     let known_position = etag::known_position(headers);
-    let file = lookup::index_file(app, caller, &name, known_position).await?;
+    let file = crates::index_file(app, caller, &name, known_position).await?;
     let file = file.ok_or_else(no_crate)?;
     let form = match Encoding::accepted(headers) {
         Some(encoding) => compressed(&file, encoding).await,
@@ -227,7 +227,7 @@ pub(crate) fn at_once<B>(
     let (name, headers) = (name_at(request.uri().path())?, request.headers());
     let asked_by = reader_at_once(app, request)?;
     let known_position = etag::known_position(headers);
-    let file = lookup::index_file_at_once(app, &name, known_position)?;
+    let file = crates::index_file_at_once(app, &name, known_position)?;
     let form = match Encoding::accepted(headers) {
         Some(encoding) => made(&file, encoding)?,
         None => None,

@@ -11,12 +11,12 @@ use http::HeaderMap;
 use http::request::Parts;
 
 use crate::app::App;
-use crate::http::cargo::lookup::{summary, visible};
 use crate::http::error::ApiError;
 use crate::http::request::body::read_small;
 use crate::http::request::caller::Caller;
 use crate::http::request::confirmed::Confirmed;
 use crate::http::request::extractors::KnownReader;
+use crate::http::request::lookup::crates::{summary, visible};
 use crate::http::request::owners::{owners_in, removal_from};
 use crate::http::response::owners::{changed, owner_to_api};
 use crate::http::schema::CratePath;

@@ -11,10 +11,10 @@ use http::header::{CONTENT_TYPE, ETAG};
 use http::{HeaderMap, HeaderValue, StatusCode};
 
 use super::index::{auth_required, config_response};
-use super::lookup;
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::request::extractors::{KnownReader, Reader, UrlHere};
+use crate::http::request::lookup::crates;
 use crate::http::response::caching::freshness;
 use crate::http::response::etag;
 use crate::http::time::past_moment;
@@ -72,7 +72,7 @@ pub(crate) async fn file(
 ) -> Result<Response, ApiError> {
     let time_ms = past_moment(&moment, app.cluster.time_ms())?;
     let name = name_at_index_path(&path).unwrap_or_default();
-    let file = lookup::past_index_file(&app, caller.as_ref(), &name, time_ms).await?;
+    let file = crates::past_index_file(&app, caller.as_ref(), &name, time_ms).await?;
     past_file_response(&app, &headers, file)
 }
 

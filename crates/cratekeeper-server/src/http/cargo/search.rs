@@ -10,10 +10,10 @@ use http::Uri;
 
 use crate::app::App;
 use crate::http::cargo::crates::crates_io_crate;
-use crate::http::cargo::lookup::all_visible;
 use crate::http::error::ApiError;
 use crate::http::request::extractors::KnownReader;
 use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::lookup::crates::all_visible;
 use crate::http::request::paging::{PageParameters, window};
 use crate::http::request::query::parameter;
 

@@ -11,10 +11,10 @@ use http::HeaderMap;
 
 use crate::app::App;
 use crate::http::cargo::crates::crates_io_crate;
-use crate::http::cargo::lookup::summary;
 use crate::http::error::ApiError;
 use crate::http::request::body::read_json;
 use crate::http::request::caller::Caller;
+use crate::http::request::lookup::crates::summary;
 use crate::http::schema::CratePath;
 
 /// Change the settings of a crate.

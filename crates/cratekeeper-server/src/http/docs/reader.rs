@@ -11,9 +11,9 @@ use http::request::Parts;
 use super::own_host;
 use crate::app::{App, ReadAccess};
 use crate::http::cargo::documentation::{NEEDS_OWN_HOST, must_be_shown};
-use crate::http::cargo::lookup;
 use crate::http::error::ApiError;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::crates;
 
 /// Someone who opens documentation.
 pub(super) struct DocsReader {
@@ -43,7 +43,7 @@ impl FromRequestParts<Arc<App>> for DocsReader {
 impl DocsReader {
     /// Returns the documentation of a version.
     pub(super) fn docs(&self, name: &str, version: &str) -> Result<StoredDocs, ApiError> {
-        let docs = lookup::docs(&self.app, &self.visibility, name, version)?;
+        let docs = crates::docs(&self.app, &self.visibility, name, version)?;
         self.may_show(&CrateName::parse(name)?)?;
         Ok(docs)
     }
@@ -58,6 +58,6 @@ impl DocsReader {
     pub(super) async fn krate(&self, name: &str) -> Result<CrateSummary, ApiError> {
         let (app, visibility) = (Arc::clone(&self.app), self.visibility.clone());
         let name = name.to_owned();
-        look_through(move || lookup::summary(&app, &visibility, &name)).await
+        look_through(move || crates::summary(&app, &visibility, &name)).await
     }
 }

@@ -11,7 +11,8 @@ use http::{HeaderMap, Method};
 use super::{CONTENT_DIGEST, ImageRequest, manifests, set};
 use crate::app::App;
 use crate::http::error::{ApiError, accepted, not_modified, temporarily_at};
-use crate::http::packages::lookup;
+use crate::http::request::lookup;
+use crate::http::request::lookup::images::find_in;
 use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 use crate::http::response::ranges::{content, no_such_part, wanted_part};
@@ -70,7 +71,7 @@ pub(super) async fn find(
     image: &ImageName,
     digest: &ContentDigest,
 ) -> Result<Option<StoredBlob>, ApiError> {
-    lookup::find_in(app, visibility, image, |cluster| {
+    find_in(app, visibility, image, |cluster| {
         cluster.image_blob(image, digest)
     })
     .await

@@ -13,9 +13,9 @@ use tokio::time::Instant;
 use super::ImageRequest;
 use crate::app::{App, ReadAccess};
 use crate::http::error::ApiError;
-use crate::http::packages::request::sent_secret;
 use crate::http::request::authorization::unauthenticated;
 use crate::http::request::caller::Caller;
+use crate::http::request::credential::sent_secret;
 
 /// What clients without a password get instead of a token. Some cannot read without one.
 pub(super) const ANONYMOUS: &str = "anonymous";

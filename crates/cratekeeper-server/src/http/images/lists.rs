@@ -20,8 +20,9 @@ use crate::http::error::ApiError;
 use crate::http::limits::{
     LIST_ITEMS_MAX, MANIFESTS_READ_MAX, REFERRERS_BYTES_MAX, REFERRERS_READ_MAX,
 };
-use crate::http::packages::lookup;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup;
+use crate::http::request::lookup::images::find_in;
 use crate::http::request::query::{number, parameter};
 
 const FILTERS: HeaderName = HeaderName::from_static("oci-filters-applied");
@@ -53,7 +54,7 @@ pub(super) async fn catalog(
 pub(super) async fn tags(mut request: ImageRequest) -> Result<Response, ApiError> {
     let reader = request.reader().await?;
     let (app, image) = (&request.app, &request.image);
-    let package = lookup::find_in(app, &reader.visibility, image, |cluster| {
+    let package = find_in(app, &reader.visibility, image, |cluster| {
         cluster.package(&image.id())
     });
     if package.await?.is_none() {
@@ -108,7 +109,7 @@ pub(super) async fn referrers(
     let wanted = parameter(query, "artifactType");
     let last = parameter(query, "last").map(|last| ContentDigest::parse(&last));
     let last = last.transpose()?;
-    let package = lookup::find_in(app, &reader.visibility, image, |cluster| {
+    let package = find_in(app, &reader.visibility, image, |cluster| {
         cluster.package(&image.id())
     });
     let (referrers, more) = if package.await?.is_some() {

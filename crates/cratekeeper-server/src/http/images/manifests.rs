@@ -24,10 +24,11 @@ use super::{CONTENT_DIGEST, ImageRequest, Images, set};
 use crate::app::App;
 use crate::http::error::{ApiError, accepted, created, not_modified};
 use crate::http::limits::MANIFESTS_READ_MAX;
-use crate::http::packages::lookup;
 use crate::http::request::body::read_up_to;
 use crate::http::request::caller::Caller;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup;
+use crate::http::request::lookup::images::find_in;
 use crate::http::request::query::parameters;
 use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
@@ -47,7 +48,7 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
         ..
     } = &request;
     let find = |cluster: &Cluster| find(cluster, image, &reference);
-    let found = lookup::find_in(app, &reader.visibility, image, find).await?;
+    let found = find_in(app, &reader.visibility, image, find).await?;
     let known = found.ok_or_else(|| {
         let what = match &reference {
             Reference::Tag(tag) => format!("tag `{tag}`"),
@@ -101,7 +102,7 @@ pub(super) async fn as_blob(
 ) -> Result<Option<Response>, ApiError> {
     let ImageRequest { app, image, .. } = request;
     let find = |cluster: &Cluster| cluster.image_manifest(image, digest);
-    let found = lookup::find_in(app, visibility, image, find).await?;
+    let found = find_in(app, visibility, image, find).await?;
     Ok(found.map(|known| {
         let mut response = Response::new(Body::empty());
         let headers = response.headers_mut();

@@ -13,8 +13,8 @@ use url::form_urlencoded;
 use super::client::{ANONYMOUS, identify, is_welcome_without_token, needs_token};
 use crate::app::App;
 use crate::http::error::ApiError;
-use crate::http::packages::request::sent_secret;
 use crate::http::request::body::read_small;
+use crate::http::request::credential::sent_secret;
 
 /// Clients keep a token for a minute unless they know better. A push can take an hour.
 const KEEP_SECONDS: u32 = 60 * 60;

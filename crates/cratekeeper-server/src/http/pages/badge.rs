@@ -10,13 +10,13 @@ use http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, VARY};
 use http::{HeaderMap, HeaderValue};
 
 use super::visit::Visit;
+use crate::http::api::package::attachments::newest_tag;
+use crate::http::api::package::versions::recommended;
 use crate::http::cargo::crates::max_version;
-use crate::http::cargo::lookup::summary;
 use crate::http::error::{ApiError, not_modified};
-use crate::http::packages::attachments::newest_tag;
-use crate::http::packages::lookup::{package, read_access};
-use crate::http::packages::versions::recommended;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::crates::summary;
+use crate::http::request::lookup::{package, read_access};
 use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 

@@ -26,9 +26,9 @@ use tokio::time::timeout;
 use tracing::Instrument;
 
 use crate::app::App;
+use crate::http::api::package::needs::KnownNeeds;
 use crate::http::error::ApiError;
 use crate::http::limits::{README_WAIT_MAX, READMES_WAITING_MAX};
-use crate::http::packages::needs::KnownNeeds;
 use cache::Cache;
 use inspection::Inspection;
 

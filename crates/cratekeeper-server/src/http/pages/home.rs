@@ -13,9 +13,9 @@ use tokio::sync::Mutex;
 use super::search::{list_crate, search_crates};
 use super::visit::{AnyVisit, Visit};
 use crate::app::App;
-use crate::http::cargo::lookup::visible;
 use crate::http::error::ApiError;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::crates::visible;
 
 /// Number of crates in each list.
 const CRATES_MAX: usize = 10;

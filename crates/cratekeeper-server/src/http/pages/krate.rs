@@ -25,12 +25,12 @@ use super::search::suggest_similar;
 use super::visit::Visit;
 use super::{badge, problems, settings};
 use crate::app::App;
-use crate::http::admin::crate_history::job;
+use crate::http::api::actors::job;
 use crate::http::cargo::crates::{default_version, highest, max_version};
 use crate::http::cargo::documentation::nearest;
-use crate::http::cargo::lookup::{no_version, summary};
 use crate::http::error::ApiError;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::crates::{no_version, summary};
 use crate::http::request::owners::manages;
 
 /// Number of versions in the menu next to the name of a crate. The page with all versions has the others.

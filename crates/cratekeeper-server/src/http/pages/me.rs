@@ -17,7 +17,7 @@ use super::accepts;
 use super::sign_in::show_form;
 use super::visit::{AnyVisit, Visit};
 use crate::app::App;
-use crate::http::admin::{accounts, tokens};
+use crate::http::api::{accounts, tokens};
 use crate::http::error::{ApiError, see_other};
 use crate::http::request::caller::Caller;
 use crate::random::random_bytes;

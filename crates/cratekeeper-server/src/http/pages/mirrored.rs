@@ -23,7 +23,7 @@ use super::list_parts::part_of;
 use super::search::suggest_similar;
 use super::visit::Visit;
 use crate::app::App;
-use crate::http::admin::upstreams::{mirrored_crate, sees_logins};
+use crate::http::api::upstreams::{mirrored_crate, sees_logins};
 use crate::http::error::ApiError;
 use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;

@@ -22,10 +22,10 @@ use super::contents::Inspector;
 use super::visit::Visit;
 use super::{badge, settings};
 use crate::app::App;
+use crate::http::api::package::needs::needs_of;
+use crate::http::api::package::versions::recommended;
 use crate::http::error::{ApiError, see_other};
-use crate::http::packages::lookup::package;
-use crate::http::packages::needs::needs_of;
-use crate::http::packages::versions::recommended;
+use crate::http::request::lookup::package;
 use crate::http::request::owners::manages_package;
 use crate::http::request::query::parameter;
 

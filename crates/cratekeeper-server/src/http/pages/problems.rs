@@ -18,8 +18,8 @@ use super::visit::Visit;
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCH_RESULTS_MAX;
-use crate::http::packages::documents::packages;
 use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::lookup::packages;
 use crate::http::request::query::parameter;
 use crate::problems::Examiner;
 

@@ -12,7 +12,7 @@ use super::form::{Form, lines, report_change, same_page, unknown_change};
 use super::list_parts::numbered_part_of;
 use super::search::{count_formats, find};
 use super::visit::Visit;
-use crate::http::admin::teams::remove_team;
+use crate::http::api::teams::remove_team;
 use crate::http::error::{ApiError, see_other};
 
 /// What the page of a team shows.

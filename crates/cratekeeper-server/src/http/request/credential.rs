@@ -285,3 +285,12 @@ pub(super) fn secret_of_session() -> ApiError {
     let sentence = "this is the secret of a session; use a token that the registry issued to you";
     unauthenticated(sentence).into()
 }
+
+/// Returns the token or password in the header. Tools that have none may send an empty password.
+pub(crate) fn sent_secret(headers: &HeaderMap) -> Option<String> {
+    let header = headers.get(AUTHORIZATION)?;
+    // A malformed header is not anonymous. The error says what is wrong with it.
+    let text = header.to_str().unwrap_or("malformed");
+    let secret = secret_in(text).map_or_else(|_| text.to_owned(), String::from);
+    (!secret.is_empty()).then_some(secret)
+}

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use cratekeeper_domain::{CRATES_IO, CrateName, Version, VersionFacts, Visibility};
 
 use crate::app::App;
-use crate::http::cargo::lookup::exists;
 use crate::http::error::ApiError;
+use crate::http::request::lookup::crates::exists;
 
 /// Returns a warning for each dependency on crates.io that has the same name as a crate of this registry. The author may have forgotten
 /// `registry`.

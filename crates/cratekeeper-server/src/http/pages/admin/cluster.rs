@@ -11,8 +11,8 @@ use cratekeeper_pages::{
 
 use super::check;
 use crate::backup::{BackupStatus, BackupStatusCache};
-use crate::http::admin::cluster::verdict::{Health, examine};
-use crate::http::admin::upstreams::last_contact_ms;
+use crate::http::api::cluster::verdict::{Health, examine};
+use crate::http::api::upstreams::last_contact_ms;
 use crate::http::error::ApiError;
 use crate::http::pages::visit::{AnyVisit, Visit};
 use crate::mirror::Mirror;

@@ -8,7 +8,7 @@ use cratekeeper_pages::HistoryFilter;
 use cratekeeper_wire::EventKind;
 use url::form_urlencoded;
 
-use crate::http::admin::event_json::event_to_api;
+use crate::http::api::event_json::event_to_api;
 use crate::http::error::ApiError;
 use crate::http::limits::{EVENT_STREAM_BATCH, HISTORY_PAGE_EVENTS, HISTORY_READ_MAX};
 use crate::http::pages::package::is_about_blobs;

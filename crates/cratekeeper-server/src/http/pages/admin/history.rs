@@ -17,7 +17,7 @@ use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use super::administrator;
 use super::event_search::{BATCH, EventSearch};
 use crate::app::App;
-use crate::http::admin::crate_history::{job, token_name};
+use crate::http::api::actors::{job, token_name};
 use crate::http::error::ApiError;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;

@@ -9,7 +9,7 @@ use cratekeeper_pages::{LimitsPage, RefusedForm};
 use http::{HeaderMap, Uri};
 
 use super::{administrator, administrators_form};
-use crate::http::admin::reading_limits::check_read_access;
+use crate::http::api::reading_limits::check_read_access;
 use crate::http::error::ApiError;
 use crate::http::pages::form::{Form, report_change, same_page, unknown_change};
 use crate::http::pages::list_parts::part_of;

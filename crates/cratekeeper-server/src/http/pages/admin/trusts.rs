@@ -12,7 +12,7 @@ use http::{HeaderMap, Uri};
 use url::form_urlencoded::byte_serialize;
 
 use super::{administrator, administrators_form};
-use crate::http::admin::new_trust::trust_jobs;
+use crate::http::api::new_trust::trust_jobs;
 use crate::http::error::ApiError;
 use crate::http::pages::form::{Form, lines, report_change, same_page, unknown_change, words};
 use crate::http::pages::list_parts::part_at;

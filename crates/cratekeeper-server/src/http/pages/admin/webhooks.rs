@@ -6,7 +6,7 @@ use cratekeeper_pages::{RefusedForm, WebhookRow, WebhooksPage};
 use http::{HeaderMap, Uri};
 
 use super::{administrator, administrators_form};
-use crate::http::admin::webhooks::{Progress, all, send_again, test};
+use crate::http::api::webhooks::{Progress, all, send_again, test};
 use crate::http::error::ApiError;
 use crate::http::pages::form::{Form, report_change, unknown_change};
 use crate::http::pages::visit::Visit;

@@ -6,10 +6,10 @@ use cratekeeper_pages::{DiffHead, VersionUrl};
 use http::Uri;
 
 use super::{OpenCrate, find};
-use crate::http::cargo::lookup::no_version;
 use crate::http::error::ApiError;
 use crate::http::pages::diff::{Asked, Comparable, Comparison};
 use crate::http::pages::visit::Visit;
+use crate::http::request::lookup::crates::no_version;
 
 pub(super) async fn show(
     visit: Visit,

@@ -15,12 +15,12 @@ use http::Uri;
 use super::{OpenCrate, find};
 use crate::app::{App, ReadAccess};
 use crate::downloads::{AccountDownloads, Accounts, PackageDownloads};
-use crate::http::cargo::lookup::read_access;
 use crate::http::error::ApiError;
 use crate::http::pages::downloads::{begin_ms, chart};
 use crate::http::pages::list_parts::part_of;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::crates::read_access;
 use crate::http::response::csv;
 
 /// Maximum number of accounts that the page names for each version. Thousands of pipelines can use the same one.

@@ -7,10 +7,10 @@ use http::header::VARY;
 use http::{HeaderMap, HeaderValue, Method};
 
 use crate::http::cargo::download;
-use crate::http::cargo::lookup::{read_access, tarball};
 use crate::http::error::ApiError;
 use crate::http::pages::contents::send_file;
 use crate::http::pages::visit::Visit;
+use crate::http::request::lookup::crates::{read_access, tarball};
 use crate::http::schema::VersionPath;
 
 pub(super) async fn file(

@@ -11,7 +11,7 @@ use http::Uri;
 
 use super::{OpenCrate, job};
 use crate::app::App;
-use crate::http::admin::crate_history::crate_events;
+use crate::http::api::crate_history::crate_events;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::pages::visit::Visit;

@@ -13,17 +13,17 @@ use http::Uri;
 
 use super::OpenPackage;
 use crate::app::App;
+use crate::http::api::package::attachments::Attached;
+use crate::http::api::package::manifests::{Reader, referrers};
 use crate::http::error::ApiError;
 use crate::http::limits::{IMAGE_VERSIONS_LISTED_MAX, MANIFEST_TAGS_MAX, MANIFESTS_READ_MAX};
-use crate::http::packages::attachments::Attached;
-use crate::http::packages::lookup::catch_up;
-use crate::http::packages::manifests::{Reader, referrers};
 use crate::http::pages::downloads::begin_ms;
 use crate::http::pages::form::Form;
 use crate::http::pages::list_parts::part_at;
 use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::catch_up;
 use crate::http::request::query::parameter;
 
 /// Number of versions on a page. The removal of each one takes several changes.

@@ -10,14 +10,14 @@ use http::Uri;
 
 use super::OpenPackage;
 use crate::app::App;
+use crate::http::api::package::needs::{dependent, needs_of};
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
-use crate::http::packages::lookup::visible;
-use crate::http::packages::needs::{dependent, needs_of};
 use crate::http::pages::contents::Inspector;
 use crate::http::pages::list_parts::part_at;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::visible;
 use crate::http::request::query::parameter;
 
 /// Number of dependents on a page. Their descriptions need space.

@@ -10,10 +10,10 @@ use http::{HeaderMap, HeaderValue, Uri};
 
 use crate::http::error::ApiError;
 use crate::http::limits::README_ARCHIVE_BYTES_MAX;
-use crate::http::packages::lookup::{package, read_access};
 use crate::http::pages::contents::send_file;
 use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
+use crate::http::request::lookup::{package, read_access};
 use crate::http::request::query::parameter;
 use crate::http::response::caching::revalidated;
 use crate::http::response::tarball::tarball_response;

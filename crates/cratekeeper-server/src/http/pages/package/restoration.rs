@@ -10,13 +10,13 @@ use cratekeeper_domain::{
 };
 
 use crate::app::App;
-use crate::http::admin::package_history::package_events;
+use crate::http::api::package::history::package_events;
 use crate::http::error::ApiError;
 use crate::http::images::client::may_push;
 use crate::http::images::content::read_small;
-use crate::http::packages::lookup::catch_up;
 use crate::http::request::caller::Caller;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::catch_up;
 
 /// How long the text and the layers of a removed manifest still exist, whatever the configuration is.
 const RESTORABLE_MS: u64 = 24 * 60 * 60 * 1000;

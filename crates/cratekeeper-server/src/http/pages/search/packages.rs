@@ -7,13 +7,13 @@ use cratekeeper_domain::{Format, PackageId, SearchQuery, Visibility};
 use cratekeeper_pages::{ListedPackage, Matches};
 
 use crate::app::App;
+use crate::http::api::package::attachments::newest_tag;
+use crate::http::api::package::versions::newest_version;
 use crate::http::error::ApiError;
-use crate::http::packages::attachments::newest_tag;
-use crate::http::packages::lookup::visible;
-use crate::http::packages::versions::newest_version;
 use crate::http::pages::downloads::recent_of_package;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::{look_through, not_prepared};
+use crate::http::request::lookup::visible;
 
 /// Number of packages without a usable version that a page lists.
 const UNUSABLE_MAX: usize = 20;

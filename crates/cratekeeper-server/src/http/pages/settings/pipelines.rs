@@ -6,8 +6,8 @@ use cratekeeper_domain::{
 };
 use tokio::time::Instant;
 
-use crate::http::admin::new_trust::trust_jobs;
-use crate::http::admin::trusts::DEFAULT_SCOPES;
+use crate::http::api::new_trust::trust_jobs;
+use crate::http::api::trusts::DEFAULT_SCOPES;
 use crate::http::error::ApiError;
 use crate::http::pages::form::{Form, unknown_change};
 use crate::http::pages::issuers::known_issuers;

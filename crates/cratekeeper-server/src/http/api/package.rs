@@ -1,0 +1,59 @@
+//! `/api/v1/package…` and `/api/v1/packages`: calls about packages of all formats.
+
+pub(crate) mod attachments;
+pub(crate) mod history;
+pub(crate) mod list;
+pub(crate) mod manifests;
+pub(crate) mod needs;
+pub(crate) mod overview;
+pub(crate) mod owners;
+pub(crate) mod sole_owners;
+pub(crate) mod versions;
+
+use cratekeeper_domain::{Format, PackageId};
+use http::Uri;
+use utoipa::IntoParams;
+
+use crate::http::error::ApiError;
+use crate::http::request::query::parameter;
+
+/// IDs contain slashes. These would not be safe in a path, because some proxies decode or reject `%2F`.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+#[expect(dead_code, reason = "only its description is used")]
+pub(crate) struct PackageParameter {
+    /// ID of the package.
+    #[param(example = "image:platform/api")]
+    id: String,
+}
+
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+#[expect(dead_code, reason = "only its description is used")]
+pub(crate) struct VersionParameter {
+    /// Version, as the package lists it.
+    #[param(example = "1.0.0")]
+    version: String,
+}
+
+impl PackageParameter {
+    /// Returns the ID in the query, which is not that of a crate.
+    pub(crate) fn read(uri: &Uri) -> Result<PackageId, ApiError> {
+        let id = parameter(uri.query(), "id").ok_or_else(|| {
+            ApiError::invalid(
+                "the parameter `id` is missing: expected a package such as `image:platform/api`",
+            )
+        })?;
+        let id = PackageId::parse(&id)?;
+        match id.format() {
+            Format::Crate => Err(ApiError::invalid(format!(
+                "`{id}` is the name of a crate: use `/api/v1/crates/{id}`, or write `image:{id}`"
+            ))),
+            _ => Ok(id),
+        }
+    }
+}
+
+pub(crate) fn texts<T: ToString>(values: impl IntoIterator<Item = T>) -> Vec<String> {
+    values.into_iter().map(|value| value.to_string()).collect()
+}

@@ -1,0 +1,255 @@
+//! `/api/v1/package/version?id=&version=`: yanks and removes versions of packages, and what the API shows of them.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::body::Body;
+use axum::extract::State;
+use cratekeeper_api::{self as api, Done, Removal, VersionSettings};
+use cratekeeper_cluster::{Cluster, NewestVersion, ReadError};
+use cratekeeper_domain::{
+    Format, Mark, Package, PackageChange, PackageId, PackageVersion, Scope, VersionMark,
+};
+use cratekeeper_formats::go::version::names_commit;
+use cratekeeper_formats::maven::completion::is_completion;
+use http::{HeaderMap, Uri};
+
+use crate::app::App;
+use crate::downloads::{Count, PackageDownloads};
+use crate::http::api::package::{PackageParameter, VersionParameter};
+use crate::http::error::ApiError;
+use crate::http::limits::{INCOMPLETE_VERSIONS_MAX, PACKAGE_FILES_READ_MAX};
+use crate::http::request::body::read_json;
+use crate::http::request::caller::Caller;
+use crate::http::request::extractors::Admin;
+use crate::http::request::query::{limit, parameter};
+use crate::http::time::rfc3339;
+use crate::new_versions::can_choose;
+
+/// Yank a version of a package, or undo that.
+///
+/// Builds that have already chosen a yanked version still get it, except those of Ruby gems. Images have tags instead of versions. Needs the scope
+/// `yank` and ownership.
+#[utoipa::path(
+    patch, path = "/api/v1/package/version", operation_id = "change_package_version", tag = "packages",
+    params(PackageParameter, VersionParameter), request_body = VersionSettings,
+    responses(
+        (status = 200, description = "The version has these settings. It may have had them before.", body = Done),
+        (status = 400, description = "A parameter or the body is invalid."),
+        (status = 403, description = "The token's scopes or patterns do not allow this, or the account does not own the package."),
+        (status = 404, description = "There is no such package or version."),
+        (status = 408, description = "The client stopped sending the body."),
+        (status = 413, description = "The body is larger than 64 KiB."),
+    ),
+    security(("token" = [])),
+)]
+pub(crate) async fn change(
+    State(app): State<Arc<App>>,
+    caller: Caller,
+    uri: Uri,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Json<Done>, ApiError> {
+    caller.authenticate()?;
+    let (id, version) = asked_for(&uri)?;
+    caller.require(Scope::Yank, Some(&id))?;
+    let wanted: VersionSettings = read_json(&headers, body, app.settings.body_idle_timeout).await?;
+    let mark = if wanted.yanked {
+        Mark::Yanked
+    } else {
+        Mark::Usable
+    };
+    mark_one(&caller, id, version, mark, wanted.message).await
+}
+
+/// Remove a version of a package.
+///
+/// Its files can no longer be downloaded. Except for snapshots of Maven, the version can never be published again. Needs the scope `admin`.
+#[utoipa::path(
+    delete, path = "/api/v1/package/version", operation_id = "remove_package_version", tag = "packages",
+    params(PackageParameter, VersionParameter), request_body = Removal,
+    responses(
+        (status = 200, description = "The version is removed. It may have been removed before.", body = Done),
+        (status = 400, description = "A parameter or the body is invalid."),
+        (status = 403, description = "The token does not have the scope `admin`."),
+        (status = 404, description = "There is no such package or version."),
+        (status = 408, description = "The client stopped sending the body."),
+        (status = 413, description = "The body is larger than 64 KiB."),
+    ),
+    security(("token" = [])),
+)]
+pub(crate) async fn remove(
+    State(app): State<Arc<App>>,
+    Admin(caller): Admin,
+    uri: Uri,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Json<Done>, ApiError> {
+    let (id, version) = asked_for(&uri)?;
+    let removal: Removal = read_json(&headers, body, app.settings.body_idle_timeout).await?;
+    mark_one(&caller, id, version, Mark::Removed, removal.reason).await
+}
+
+fn asked_for(uri: &Uri) -> Result<(PackageId, String), ApiError> {
+    let id = PackageParameter::read(uri)?;
+    if id.image().is_some() {
+        return Err(ApiError::invalid(format!(
+            "{} has tags instead of versions; use `cratekeeper package remove {id}` with a tag",
+            id.in_words()
+        )));
+    }
+    let version = parameter(uri.query(), "version").filter(|version| !version.is_empty());
+    let version = version.ok_or_else(|| {
+        ApiError::invalid("the parameter `version` is missing: expected a version such as `1.0.0`")
+    })?;
+    Ok((id, version))
+}
+
+async fn mark_one(
+    caller: &Caller,
+    id: PackageId,
+    version: String,
+    mark: Mark,
+    message: String,
+) -> Result<Json<Done>, ApiError> {
+    let marks = vec![VersionMark {
+        version,
+        mark,
+        message,
+    }];
+    let change = PackageChange::Mark { marks, seen: None };
+    caller.execute(change.of(id)).await?;
+    Ok(Json(Done::DONE))
+}
+
+/// Returns the versions that a request about a package wants, the newest first, and the version after which the next page begins. A page ends early if
+/// its versions have very many files.
+pub(super) fn read_page(
+    id: &PackageId,
+    package: &Package,
+    query: Option<&str>,
+    downloads: &PackageDownloads,
+) -> Result<(Vec<api::PackageVersion>, Option<String>), ApiError> {
+    let limit = limit(query)?;
+    if let Some(wanted) = parameter(query, "reference") {
+        let known = package.equal_versions(id.format(), &wanted);
+        let Some((version, known)) = known.first() else {
+            return Err(ApiError::missing(format!(
+                "the package has no version `{wanted}`"
+            )));
+        };
+        return Ok((vec![version_to_api(version, known, downloads)], None));
+    }
+    let mut versions = newest_first(package);
+    if let Some(after) = parameter(query, "after") {
+        let place = versions.iter().position(|(version, _)| *version == after);
+        versions.drain(..place.map_or(versions.len(), |place| place + 1));
+    }
+    let (mut page, mut files) = (Vec::new(), 0);
+    for (version, known) in versions {
+        let is_full = page.len() == limit || files > PACKAGE_FILES_READ_MAX;
+        if let Some(last) = page.last().filter(|_| is_full) {
+            let last: &api::PackageVersion = last;
+            let next = last.version.clone();
+            return Ok((page, Some(next)));
+        }
+        files += known.files.len();
+        page.push(version_to_api(version, known, downloads));
+    }
+    Ok((page, None))
+}
+
+/// Returns all versions, starting with the one that was created last.
+pub(crate) fn newest_first(package: &Package) -> Vec<(&str, &PackageVersion)> {
+    let versions = package.versions.iter();
+    let mut versions: Vec<_> = versions.map(|(it, known)| (it.as_str(), known)).collect();
+    versions.sort_by_key(|(_, known)| Reverse(known.first_sequence()));
+    versions
+}
+
+/// Returns the version that pages recommend. That is the newest one, unless builds cannot choose it yet, or it is not a release: a Maven snapshot, or a
+/// commit of a Go module.
+pub(crate) fn recommended<'a>(
+    cluster: &Cluster,
+    id: &PackageId,
+    package: &'a Package,
+) -> Result<Option<&'a str>, ReadError> {
+    let mut usable = newest_first(package)
+        .into_iter()
+        .filter(|(_, known)| known.mark == Mark::Usable)
+        .map(|(version, _)| version);
+    let newest = usable.clone().next();
+    let better = match id.format() {
+        Format::Go => usable.find(|version| !names_commit(version)),
+        Format::Maven => {
+            let mut releases_first: Vec<&str> = usable.collect();
+            releases_first.sort_by_key(|version| id.is_snapshot(version));
+            let mut complete = None;
+            for version in releases_first.into_iter().take(INCOMPLETE_VERSIONS_MAX) {
+                if can_choose(cluster, id, package, version)? {
+                    complete = Some(version);
+                    break;
+                }
+            }
+            complete
+        }
+        _ => None,
+    };
+    Ok(better.or(newest))
+}
+
+/// Like [`Cluster::newest_version`], but describes the [`recommended`] one.
+pub(crate) fn newest_version(
+    cluster: &Cluster,
+    id: &PackageId,
+    package: &Package,
+) -> Result<Option<NewestVersion>, ReadError> {
+    let Some(newest) = cluster.newest_version(id)? else {
+        return Ok(None);
+    };
+    let recommended = recommended(cluster, id, package)?;
+    let other = recommended.filter(|version| *version != newest.version);
+    let with_first_file = other.and_then(|version| {
+        let files = package.versions.get(version)?.files.values();
+        Some((version, files.min_by_key(|file| file.sequence)?))
+    });
+    Ok(Some(match with_first_file {
+        Some((version, first)) => NewestVersion {
+            version: version.to_owned(),
+            published_ms: first.published_at_ms,
+            ..newest
+        },
+        None => newest,
+    }))
+}
+
+fn version_to_api(
+    version: &str,
+    known: &PackageVersion,
+    downloads: &PackageDownloads,
+) -> api::PackageVersion {
+    let first = known.files.values().min_by_key(|file| file.sequence);
+    let mut total = Count::default();
+    let days = downloads.versions.get(version);
+    for count in days.into_iter().flat_map(|days| days.values()) {
+        total.add(*count);
+    }
+    let all = known.files.values();
+    let uploaded = all.filter(|it| !is_completion(&it.file.name));
+    let files = uploaded.map(|it| api::PackageFile {
+        name: it.file.name.clone(),
+        checksum: it.file.checksum.to_string(),
+        bytes: it.file.bytes,
+    });
+    api::PackageVersion {
+        version: version.to_owned(),
+        state: known.mark.as_str().to_owned(),
+        message: known.message.clone(),
+        published_by: first.and_then(|it| it.published_by.as_ref().map(ToString::to_string)),
+        published_at: rfc3339(first.map_or(0, |it| it.published_at_ms)),
+        files: files.collect(),
+        downloads: total.all,
+        pipeline_downloads: total.by_jobs,
+    }
+}

@@ -1,0 +1,58 @@
+//! `POST /api/v1/policy/replay`: tests a policy against everything that clients have used so far.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::body::Body;
+use axum::extract::State;
+use cratekeeper_api::{self as api, Replayed};
+use cratekeeper_domain::{Policy, validate_policy};
+use http::HeaderMap;
+
+use crate::app::App;
+use crate::http::api::policy_file::{parse_private_names, parse_rules, read_policy};
+use crate::http::error::ApiError;
+use crate::http::limits::LIST_ITEMS_MAX;
+use crate::http::request::confirmed::Confirmed;
+use crate::http::request::extractors::PolicyEditor;
+use crate::http::request::look_through::look_through;
+use crate::http::time::now_ms;
+use crate::mirror::newly_refused;
+
+/// Test a policy for mirrored crates.
+///
+/// Lists the versions in use that would be refused if you applied the policy now. Changes nothing. Needs the scope `policy`.
+#[utoipa::path(
+    post, path = "/api/v1/policy/replay", operation_id = "replay_policy", tag = "mirrors",
+    request_body = api::Policy,
+    responses(
+        (status = 200, description = "What would be refused.", body = Replayed),
+        (status = 400, description = "A rule is invalid, or the body is not valid JSON."),
+        (status = 403, description = "The token does not have the scope `policy`."),
+        (status = 408, description = "The client stopped sending the body."),
+        (status = 413, description = "The body is larger than 4 MiB."),
+    ),
+    security(("token" = [])),
+)]
+pub(crate) async fn replay(
+    State(app): State<Arc<App>>,
+    _editor: Confirmed<PolicyEditor>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Json<Replayed>, ApiError> {
+    let policy = read_policy(&headers, body, app.settings.body_idle_timeout).await?;
+    let (rules, private_names) = (parse_rules(&policy)?, parse_private_names(&policy)?);
+    validate_policy(&policy.contact, &private_names, &rules)?;
+    let current = app.cluster.policy()?;
+    let rules = rules.into_iter().map(|rule| (rule.name.clone(), rule));
+    let mut new = Policy::clone(&current);
+    new.private_names = private_names;
+    new.rules = rules.collect();
+    let replayed = look_through(move || {
+        let crates = app.cluster.used_crates()?;
+        let policies = [&*current, &new];
+        let refused = newly_refused(&app.cluster, &crates, policies, now_ms(), LIST_ITEMS_MAX);
+        Ok(refused?)
+    });
+    Ok(Json(replayed.await?))
+}

@@ -1,0 +1,115 @@
+//! Requests of clients such as pip and npm: who has sent them, and what that caller can see.
+
+use std::sync::Arc;
+
+use axum::extract::{Extension, FromRequestParts};
+use cratekeeper_domain::{Format, Scope, Visibility};
+use http::header::AUTHORIZATION;
+use http::request::Parts;
+use http::{HeaderMap, Method, Uri};
+
+use super::Shared;
+use crate::app::{App, ReadAccess};
+use crate::http::error::ApiError;
+use crate::http::request::authorization::unauthenticated;
+use crate::http::request::caller::Caller;
+use crate::http::request::credential::sent_secret;
+use crate::listen::TrailingSlash;
+
+/// A request about packages, without its body.
+pub(crate) struct PackageRequest {
+    pub(crate) app: Arc<App>,
+    pub(crate) method: Method,
+    pub(crate) uri: Uri,
+    pub(crate) headers: HeaderMap,
+    /// Whether the path had a slash at its end.
+    pub(super) has_trailing_slash: bool,
+    pub(super) shared: Arc<Shared>,
+    /// `None` if the client has sent no token.
+    caller: Option<Caller>,
+}
+
+impl FromRequestParts<Arc<App>> for PackageRequest {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        app: &Arc<App>,
+    ) -> Result<PackageRequest, ApiError> {
+        let shared = Extension::<Arc<Shared>>::from_request_parts(parts, app).await;
+        let Extension(shared) =
+            shared.map_err(|error| ApiError::broken("packages are not set up", error))?;
+        let caller = match sent_secret(&parts.headers) {
+            Some(_) => Some(Caller::from_request_parts(parts, app).await?),
+            None => None,
+        };
+        Ok(PackageRequest {
+            app: Arc::clone(app),
+            method: parts.method.clone(),
+            uri: parts.uri.clone(),
+            headers: parts.headers.clone(),
+            has_trailing_slash: parts.extensions.get::<TrailingSlash>().is_some(),
+            shared,
+            caller,
+        })
+    }
+}
+
+impl PackageRequest {
+    /// Returns who wants to change something. Whether they may do that is decided by the leader.
+    pub(crate) fn caller(&self) -> Result<&Caller, ApiError> {
+        let caller = self.caller.as_ref().ok_or_else(|| self.needs_token())?;
+        caller.authenticate()?;
+        Ok(caller)
+    }
+
+    /// Returns what the client can see, if it may read.
+    pub(crate) fn reader(&self) -> Result<Visibility, ApiError> {
+        match &self.caller {
+            Some(caller) => {
+                caller.authenticate()?;
+                if self.app.settings.read_access == ReadAccess::Authenticated {
+                    caller.require(Scope::Read, None)?;
+                }
+            }
+            None if self.app.settings.read_access == ReadAccess::Authenticated => {
+                return Err(self.needs_token());
+            }
+            None => {}
+        }
+        Ok(self.app.visibility(self.caller.as_ref()))
+    }
+
+    /// Returns the URL at which the client reaches the registry.
+    pub(super) fn url(&self) -> &str {
+        self.app.settings.url_for(&self.uri, &self.headers)
+    }
+
+    pub(super) fn is_from_job(&self) -> bool {
+        self.caller.as_ref().is_some_and(Caller::is_job)
+    }
+
+    /// For clients that send their token only after a 401. If a reading limit could hide packages of this format, those without a token get this
+    /// answer for everything that is missing. So it does not reveal what exists.
+    pub(crate) fn or_ask_for_token(&self, error: ApiError, format: Format) -> ApiError {
+        let can_be_hidden = self.app.cluster.access().limits_format(format);
+        if error.is_missing() && self.caller.is_none() && can_be_hidden {
+            return self.needs_token();
+        }
+        error
+    }
+
+    fn needs_token(&self) -> ApiError {
+        let url = &self.app.settings.public_url;
+        let sentence = if self.headers.contains_key(AUTHORIZATION) {
+            format!(
+                "the password is empty; set the variable that should contain your token, or get one at {url}/me"
+            )
+        } else {
+            format!(
+                "this needs a token: see {url}/me for how to get one, then use it as the password with any user name"
+            )
+        };
+        unauthenticated(sentence).into()
+    }
+}

@@ -1,0 +1,338 @@
+//! Publishes files of packages: receives a file, lets its format validate it, stores it, and executes the command. The format knows what is in the
+//! file, and the leader who may publish it.
+
+use std::borrow::Cow;
+use std::io::{self, Read, Seek};
+
+use axum::body::Body;
+use bytes::Bytes;
+use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
+use cratekeeper_domain::{
+    Checksum, Command, Mark, OtherHashes, Package, PackageChange, PackageFile, PackageId,
+    Rejection, RejectionKind, Scope, Upload,
+};
+use cratekeeper_formats::package::{SmallFile, ValidatedFile};
+use md5::Md5;
+use sha1::Sha1;
+use sha2::{Digest, Sha256, Sha512};
+use tempfile::NamedTempFile;
+use tokio::time::Instant;
+
+use super::request::PackageRequest;
+use crate::http::error::ApiError;
+use crate::http::limits::PACKAGE_UPLOAD_TIME_MAX;
+use crate::http::request::body::Incoming;
+use crate::http::request::caller::Caller;
+use crate::http::request::lookup::visible;
+use crate::http::uploads::{TakenSpace, no_disk_access, validate_file};
+use crate::spool::{Reading, Spool, Spooled, Writing};
+
+const MIB: u64 = 1024 * 1024;
+
+/// A file that has arrived completely. Nothing about it is validated yet.
+pub(crate) struct Received {
+    file: Spooled,
+    /// Computed while the file arrived.
+    pub(crate) hashes: OtherHashes,
+    /// In the directory for uploads.
+    space: TakenSpace,
+}
+
+impl Received {
+    pub(crate) fn checksum(&self) -> Checksum {
+        self.file.checksum
+    }
+}
+
+/// Returns the caller if it may publish something, so that others do not send a large file without effect. If the package is known already, the
+/// leader checks that it may publish this one. Call this before [`receive`].
+pub(crate) async fn admit<'a>(
+    request: &'a PackageRequest,
+    package: Option<&PackageId>,
+) -> Result<&'a Caller, ApiError> {
+    let caller = request.caller()?;
+    let Some(id) = package else {
+        let grant = caller.authenticate()?;
+        let may = |scope| grant.has(scope) && caller.account.role.allows(scope);
+        if !may(Scope::PublishUpdate) && !may(Scope::PublishNew) {
+            caller.require(Scope::PublishUpdate, None)?;
+        }
+        // The leader compares the patterns of the token with the package in the file.
+        return Ok(caller);
+    };
+    id.check_level(request.app.cluster.feature_level()?)?;
+    let known = visible(&request.app, &request.app.visibility(Some(caller)), id)?;
+    let nothing = Upload {
+        version: known
+            .as_deref()
+            .map_or(OTHER_VERSION, only_version)
+            .to_owned(),
+        files: Vec::new(),
+        description: String::new(),
+        facts: Vec::new(),
+        build: String::new(),
+    };
+    let change = PackageChange::Publish {
+        upload: Box::new(nothing),
+        tag: None,
+    };
+    foresee(request, caller, change.of(id.clone())).await?;
+    Ok(caller)
+}
+
+/// No format has such a version.
+const OTHER_VERSION: &str = "~";
+
+/// Returns the version that even a token which may only create packages can complete.
+fn only_version(package: &Package) -> &str {
+    let mut versions = package.versions.iter();
+    match (versions.next(), versions.next()) {
+        (Some((version, known)), None) if known.mark != Mark::Removed => version,
+        _ => OTHER_VERSION,
+    }
+}
+
+/// Receives a file. `part` gets each piece of the body, and returns the bytes of the file in it: a form contains other fields, and npm sends
+/// base64 in JSON. It can also collect what else the body contains.
+pub(crate) async fn receive(
+    request: &PackageRequest,
+    body: Body,
+    part: impl FnMut(&[u8]) -> Result<Cow<'_, [u8]>, Rejection>,
+) -> Result<Received, ApiError> {
+    receive_with_space(request, body, 1, part).await
+}
+
+/// Like [`receive`], with space for several files of the same size.
+async fn receive_with_space(
+    request: &PackageRequest,
+    body: Body,
+    files: u64,
+    mut part: impl FnMut(&[u8]) -> Result<Cow<'_, [u8]>, Rejection>,
+) -> Result<Received, ApiError> {
+    let app = &request.app;
+    let bytes_max = app.settings.packages.file_bytes_max;
+    let incoming = Incoming::new(&request.headers, body, app.settings.body_idle_timeout);
+    let mut incoming = incoming.within(PACKAGE_UPLOAD_TIME_MAX);
+    // Even base64 needs only a third more.
+    if incoming.claimed_bytes.is_some_and(|it| it / 2 > bytes_max) {
+        return Err(too_large(bytes_max));
+    }
+    if !app.cluster.has_room() {
+        return Err(ApiError::disk_full());
+    }
+    let expected = incoming.claimed_bytes.unwrap_or(bytes_max).min(bytes_max);
+    let login = &request.caller()?.account.login;
+    let directory = &request.shared.space;
+    let mut space = directory
+        .take(login, in_mib(expected.saturating_mul(files)))
+        .await?;
+    let mut spool = Spool::new(&app.settings.spool_dir);
+    let mut hashers = Hashers::default();
+    while let Some(piece) = incoming.next().await? {
+        let piece = part(&piece)?;
+        if bytes_max < spool.bytes + piece.len() as u64 {
+            return Err(too_large(bytes_max));
+        }
+        hashers.update(&piece);
+        spool.write(&piece).await.map_err(no_disk_access)?;
+    }
+    let file = spool.finish().await.map_err(no_disk_access)?;
+    space.keep(in_mib(file.bytes * files));
+    Ok(Received {
+        file,
+        hashes: hashers.finish(),
+        space,
+    })
+}
+
+/// Receives an archive, and replaces it by one that `write` creates from it, for formats that store archives in a form of their own.
+pub(crate) async fn receive_and_rewrite<T: Send + 'static>(
+    request: &PackageRequest,
+    body: Body,
+    write: impl FnOnce(&mut Reading, &mut Writing<'_>) -> Result<T, Rejection> + Send + 'static,
+) -> Result<(Received, T), ApiError> {
+    // Both archives exist for a while. If two uploads had space for one each, they could wait for each other.
+    let received = receive_with_space(request, body, 2, |piece| Ok(piece.into())).await?;
+    let directory = request.app.settings.spool_dir.clone();
+    let Received { file, space, .. } = received;
+    let writing = validate_file(file, move |reading, _| {
+        let mut file = match NamedTempFile::with_prefix_in("upload-", directory) {
+            Ok(file) => file,
+            Err(error) => return Ok(Err(error)),
+        };
+        let mut writing = Writing::to(file.as_file_mut());
+        let found = write(reading, &mut writing);
+        if let Err(error) = writing.finish() {
+            return Ok(Err(error));
+        }
+        let found = found?;
+        // The space is in use until this is done, even if the client disconnects.
+        Ok(finish_rewritten(file).map(|(file, hashes)| (file, hashes, found, space)))
+    });
+    let (former, written) = writing.await?;
+    let (file, hashes, found, mut space) = written.map_err(no_disk_access)?;
+    drop(former);
+    space.keep(in_mib(file.bytes));
+    let rewritten = Received {
+        file,
+        hashes,
+        space,
+    };
+    Ok((rewritten, found))
+}
+
+fn finish_rewritten(mut file: NamedTempFile) -> io::Result<(Spooled, OtherHashes)> {
+    let (mut hashers, mut sha256, mut bytes) = (Hashers::default(), Sha256::new(), 0);
+    let mut buffer = vec![0; 64 * 1024];
+    file.as_file_mut().rewind()?;
+    loop {
+        let read = file.as_file_mut().read(&mut buffer)?;
+        if read == 0 {
+            let checksum = Checksum(sha256.finalize().into());
+            return Ok((Spooled::of(file, checksum, bytes), hashers.finish()));
+        }
+        sha256.update(&buffer[..read]);
+        hashers.update(&buffer[..read]);
+        bytes += read as u64;
+    }
+}
+
+/// Lets the format validate a file, stores it and its small files, and publishes them. Gives a new version this tag. Returns when all ready nodes
+/// list the file. Publishing the same files again succeeds.
+pub(crate) async fn publish(
+    request: &PackageRequest,
+    received: Received,
+    tag: Option<String>,
+    validate: impl FnOnce(&mut Reading, u64) -> Result<ValidatedFile, Rejection> + Send + 'static,
+) -> Result<(), ApiError> {
+    let caller = request.caller()?;
+    let Received {
+        file,
+        hashes,
+        space,
+    } = received;
+    let (file, (validated, space)) = validate_file(file, move |reading, bytes| {
+        // The space is in use until this is done, even if the client disconnects.
+        Ok((validate(reading, bytes)?, space))
+    })
+    .await?;
+    let id = validated.package.clone();
+    id.check_level(request.app.cluster.feature_level()?)?;
+    let main = PackageFile {
+        name: validated.file_name.clone(),
+        checksum: file.checksum,
+        bytes: file.bytes,
+        hashes: id.format().compares_other_hashes().then(|| hashes.into()),
+    };
+    let more_files = validated.more_files.clone();
+    let upload = Box::new(upload_of(validated, main));
+    let command = PackageChange::Publish { upload, tag }.of(id);
+    // Check first whether the leader would reject this, so that no unused file is stored.
+    foresee(request, caller, command.clone()).await?;
+
+    // Store the files first. A file without an event only wastes space, but an event without its file would be a broken version.
+    let (store, uploads) = (&request.app.store, &request.shared.uploads);
+    for SmallFile { content, .. } in more_files {
+        let bytes = content.len() as u64;
+        let checksum = Checksum::of(&content);
+        store.put(&checksum, Bytes::from(content), bytes).await?;
+    }
+    uploads.store(store, file, space).await?;
+    caller.execute(command).await?;
+    Ok(())
+}
+
+fn upload_of(validated: ValidatedFile, main: PackageFile) -> Upload {
+    let small = validated.more_files.iter().map(|file| PackageFile {
+        name: file.name.clone(),
+        checksum: Checksum::of(&file.content),
+        bytes: file.content.len() as u64,
+        hashes: main.hashes.is_some().then(|| {
+            let mut hashers = Hashers::default();
+            hashers.update(&file.content);
+            hashers.finish().into()
+        }),
+    });
+    let mut files = vec![main.clone()];
+    files.extend(small);
+    Upload {
+        version: validated.version,
+        files,
+        description: one_line(&validated.description),
+        facts: validated.facts,
+        build: validated.build,
+    }
+}
+
+/// Returns the beginning of a text without line breaks and other control characters.
+fn one_line(text: &str) -> String {
+    let words: Vec<&str> = text
+        .split(|c: char| c.is_whitespace() || c.is_control())
+        .filter(|word| !word.is_empty())
+        .collect();
+    let line = words.join(" ");
+    line.chars().take(DESCRIPTION_CHARS_MAX).collect()
+}
+
+/// Fails if the leader would reject the command.
+async fn foresee(
+    request: &PackageRequest,
+    caller: &Caller,
+    command: impl Into<Command>,
+) -> Result<(), ApiError> {
+    let deadline = Instant::now() + request.app.settings.publish_deadline;
+    let asked = caller.request(command).await?;
+    Ok(request.app.cluster.foresee(&asked, deadline).await?)
+}
+
+fn in_mib(bytes: u64) -> u32 {
+    let mib = u32::try_from(bytes.div_ceil(MIB)).unwrap_or(u32::MAX);
+    mib.max(1)
+}
+
+fn too_large(bytes_max: u64) -> ApiError {
+    let sentence = format!(
+        "the file is too large: the maximum is {bytes_max} bytes; ask an administrator for a higher `packages.file_bytes_max`"
+    );
+    Rejection::new(RejectionKind::TooLarge, sentence).into()
+}
+
+#[derive(Default)]
+struct Hashers {
+    md5: Md5,
+    sha1: Sha1,
+    sha512: Sha512,
+}
+
+impl Hashers {
+    fn update(&mut self, piece: &[u8]) {
+        self.md5.update(piece);
+        self.sha1.update(piece);
+        self.sha512.update(piece);
+    }
+
+    fn finish(self) -> OtherHashes {
+        OtherHashes {
+            md5: self.md5.finalize().into(),
+            sha1: self.sha1.finalize().into(),
+            sha512: self.sha512.finalize().into(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn descriptions_become_one_line() {
+        assert_eq!(
+            one_line("  Buttons\r\n\tand \u{1b}[1m more "),
+            "Buttons and [1m more"
+        );
+        assert_eq!(
+            one_line(&"ä".repeat(2000)).chars().count(),
+            DESCRIPTION_CHARS_MAX
+        );
+    }
+}

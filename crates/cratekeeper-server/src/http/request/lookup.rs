@@ -1,0 +1,90 @@
+//! Finds the packages that a client can see. All others seem to be missing. Handlers get packages only from here, or from queries that take a
+//! [`Visibility`], so that none forgets reading limits.
+
+pub(crate) mod crates;
+pub(crate) mod images;
+pub(crate) mod public_names;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use cratekeeper_cluster::ReadError;
+use cratekeeper_domain::{CrateName, Format, Owner, Package, PackageId, Visibility};
+use tokio::time::Instant;
+
+use crate::app::{App, ReadAccess};
+use crate::http::error::ApiError;
+use crate::http::request::look_through::{look_through, not_prepared};
+
+/// Returns a package that is not a crate.
+pub(crate) fn package(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+) -> Result<Arc<Package>, ApiError> {
+    visible(app, visibility, id)?.ok_or_else(|| no_package(id))
+}
+
+/// Like [`package`], for lists. A package in a list can become hidden before it is shown.
+pub(crate) fn visible(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+) -> Result<Option<Arc<Package>>, ReadError> {
+    if app.cluster.can_see_package(visibility, id)? {
+        app.cluster.package(id)
+    } else {
+        Ok(None)
+    }
+}
+
+/// Returns the owners of a package of any format, if it exists.
+pub(crate) fn owners(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+) -> Result<Option<BTreeSet<Owner>>, ReadError> {
+    if id.format() != Format::Crate {
+        let package = visible(app, visibility, id)?;
+        return Ok(package.map(|package| package.ownership.owners.clone()));
+    }
+    let Ok(name) = CrateName::parse(id.as_str()) else {
+        return Ok(None);
+    };
+    let krate = crates::visible(app, visibility, &name)?;
+    Ok(krate.map(|krate| krate.owners.into_iter().collect()))
+}
+
+/// Waits until this node has everything that was acknowledged before. What is missing here may still be on its way.
+pub(crate) async fn catch_up(app: &App) -> Result<(), ApiError> {
+    let deadline = Instant::now() + app.settings.request_timeout;
+    Ok(app.cluster.barrier(deadline).await?)
+}
+
+/// Returns who may read a package. Caches may only share what is public.
+pub(crate) fn read_access(app: &App, id: &PackageId) -> ReadAccess {
+    match app.cluster.access().limit_of(id) {
+        Some(_) => ReadAccess::Authenticated,
+        None => app.settings.read_access,
+    }
+}
+
+/// The answer for a package that does not exist, or is hidden.
+pub(crate) fn no_package(id: &PackageId) -> ApiError {
+    let what = id.in_words().replacen("the ", "", 1);
+    ApiError::missing(format!("there is no {what} in this registry"))
+}
+
+/// Returns all packages of a format that the client can see, in order.
+pub(crate) async fn packages(
+    app: &Arc<App>,
+    format: Format,
+    visibility: Visibility,
+) -> Result<Vec<PackageId>, ApiError> {
+    let app = Arc::clone(app);
+    let looking = look_through(move || {
+        let found = app.cluster.packages(format, &visibility)?;
+        found.ok_or_else(not_prepared)
+    });
+    looking.await
+}
