@@ -1,4 +1,4 @@
-//! Packages of all formats except crates.
+//! Packages of all formats.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ pub struct PackageSummary {
     pub id: String,
     /// Owners: logins, and teams such as `team:platform`.
     pub owners: Vec<String>,
-    /// The usable version that was published last, or the tag of an image that was set last. Null if there is none.
+    /// The usable version that was published last, the highest one of a crate, or the tag of an image that was set last. Null if there is none.
     pub newest_version: Option<String>,
     /// Description of that version. Null for images.
     #[serde(default)]
@@ -33,7 +33,7 @@ pub struct PackageSummary {
 /// A package. An image has manifests, which tags name. All other packages have versions.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Package {
-    /// ID, such as `image:platform/api` or `npm:@acme/ui`.
+    /// ID, such as `anvils`, `image:platform/api` or `npm:@acme/ui`.
     pub id: String,
     /// Owners: logins, and teams such as `team:platform`.
     pub owners: Vec<String>,
@@ -54,7 +54,7 @@ pub struct Package {
     pub downloads: Downloads,
 }
 
-/// A version of a package that is neither a crate nor an image.
+/// A version of a package. Images have manifests instead.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(example = json!({"version": "1.0.0", "state": "yanked", "message": "leaks sockets", "published_by": "alice", "published_at": "2026-11-21T12:00:00Z", "files": [{"name": "ui-1.0.0.tgz", "checksum": "9f64a747e1b97f131fabb6b447296c9b6f0201e79fb3c5356e6c77e89b6a806a", "bytes": 12345}], "downloads": 12, "pipeline_downloads": 3}))]
 pub struct PackageVersion {
@@ -82,7 +82,7 @@ pub struct PackageVersion {
 pub struct VersionSettings {
     /// True if only builds that have already chosen the version still get it.
     pub yanked: bool,
-    /// Why it is yanked, or a warning about a usable version. Some clients show it.
+    /// Why it is yanked, or a warning about a usable version. Some clients show it. For a crate, it must be empty.
     #[serde(default)]
     pub message: String,
 }

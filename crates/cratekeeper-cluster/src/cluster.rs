@@ -2,6 +2,7 @@
 
 mod access;
 mod images;
+mod packages;
 mod version_changes;
 mod version_log;
 

@@ -2,6 +2,7 @@
 
 mod access;
 mod append;
+mod crate_package;
 mod current_policy;
 mod database;
 mod error;
@@ -41,6 +42,7 @@ pub(crate) mod version_changes;
 mod version_log;
 
 pub(crate) use append::{Appended, append};
+pub(crate) use crate_package::crate_as_package;
 pub(crate) use database::{Database, background_error, chain_hash_at, opening_error};
 pub(crate) use error::{Met, StorageError, is_damage, too_new};
 pub(crate) use families::{Family, META_APPLIED, META_MEMBERSHIP, STATE_FORMAT, removed_node};

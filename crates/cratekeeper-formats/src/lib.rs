@@ -1,4 +1,4 @@
-//! What clients of packages other than crates send, as pure functions with one folder for each format. They know paths, documents and headers, but
+//! What clients of images and file packages send, as pure functions with one folder for each format. They know paths, documents and headers, but
 //! neither accounts nor the store. The folder `docs` is for the documentation of crates.
 
 pub mod about;

@@ -22,7 +22,7 @@ enum Site {
     Crates,
     /// For crates of crates.io. It has one page for each of their files.
     DocsRs,
-    /// Files of other packages have no pages, but they can be opened.
+    /// Files of file packages have no pages, but they can be opened.
     Packages,
 }
 
@@ -43,7 +43,7 @@ impl VersionUrl {
         }
     }
 
-    /// For a package that is not a crate.
+    /// For a file package.
     pub fn of_package(id: &PackageId, version: &str) -> VersionUrl {
         VersionUrl {
             version: format!("/packages/{id}?version={}", encode_value(version)),

@@ -249,7 +249,7 @@ impl CrateHead {
     }
 }
 
-/// Says who can read a crate or another package with a reading limit.
+/// Says who can read a package with a reading limit.
 pub(crate) fn readers_notice(readers: &BTreeSet<Owner>, what: &str) -> Markup {
     html! {
         p.notice {

@@ -1,4 +1,4 @@
-//! Owners and readers of crates and other packages, as links to their pages.
+//! Owners and readers of packages, as links to their pages.
 
 use cratekeeper_domain::Owner;
 use maud::{Markup, html};

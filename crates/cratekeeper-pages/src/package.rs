@@ -1,4 +1,4 @@
-//! Pages about one package that is not a crate. This file has what they share: the head with its tabs.
+//! Pages about an image or a file package. This file has what they share: the head with its tabs.
 
 mod clean_up;
 mod commands;
@@ -49,7 +49,7 @@ pub struct PackageHead {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PackageTab {
     Readme,
-    /// Tags of an image, or versions of another package.
+    /// Tags of an image, or versions of a file package.
     Tags,
     /// What an image consists of.
     Contents,

@@ -1,4 +1,4 @@
-//! The operations about packages that are not crates.
+//! The operations about packages of all formats.
 
 use cratekeeper_tests::{ImageContent, NpmPackage};
 use serde_json::json;

@@ -1,121 +1,15 @@
-//! Queries about packages that are not crates, and about what images contain. What is missing here may still be on its way to this node, so
-//! only an answer after [`Cluster::barrier`] is final.
-
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+//! Queries about what images contain. What is missing here may still be on its way to this node, so only an answer after [`Cluster::barrier`] is
+//! final.
 
 use cratekeeper_domain::{
-    Account, ContentDigest, Format, ImageName, Mark, ObjectId, Owner, Package, PackageId,
-    PackageVersion, StoredBlob, StoredManifest, StoredTag, StreamState, Tag, Visibility,
+    ContentDigest, ImageName, ObjectId, StoredBlob, StoredManifest, StoredTag, Tag, Visibility,
 };
 
 use super::Cluster;
-use crate::api::{NewestVersion, ReadError};
-use crate::store::{image_queries, package_rows, search};
+use crate::api::ReadError;
+use crate::store::image_queries;
 
 impl Cluster {
-    /// Returns a package that is not a crate.
-    pub fn package(&self, id: &PackageId) -> Result<Option<Arc<Package>>, ReadError> {
-        let folded = self.node.state().folded(&id.stream())?;
-        match &*folded.state {
-            StreamState::Package(package) => self.found(package.clone()),
-            _ => self.found(None),
-        }
-    }
-
-    /// Returns what is known about each upload of a package, by sequence. Reads one event for each, so it blocks for a moment.
-    pub fn package_facts(&self, package: &Package) -> Result<BTreeMap<u64, Vec<u8>>, ReadError> {
-        let live = self.node.state().live();
-        let versions = package.versions.values();
-        let available = versions.filter(|version| version.mark != Mark::Removed);
-        let mut facts = BTreeMap::new();
-        for file in available.flat_map(|version| version.files.values()) {
-            if let Entry::Vacant(new) = facts.entry(file.sequence) {
-                new.insert(package_rows::facts(&live, file.sequence)?);
-            }
-        }
-        Ok(facts)
-    }
-
-    /// Like [`Cluster::package_facts`], but only about one build of a version. Also returns those of versions that were removed.
-    pub fn build_facts(
-        &self,
-        version: &PackageVersion,
-        build: &str,
-    ) -> Result<BTreeMap<u64, Vec<u8>>, ReadError> {
-        let live = self.node.state().live();
-        let mut facts = BTreeMap::new();
-        for file in version.files.values().filter(|file| file.build == build) {
-            if let Entry::Vacant(new) = facts.entry(file.sequence) {
-                new.insert(package_rows::facts(&live, file.sequence)?);
-            }
-        }
-        Ok(facts)
-    }
-
-    /// Returns the usable version of a package that was created last. Images have tags instead.
-    pub fn newest_version(&self, id: &PackageId) -> Result<Option<NewestVersion>, ReadError> {
-        self.found(package_rows::newest(&self.node.state().live(), id)?)
-    }
-
-    /// Returns all packages of a format that the client can see, in order. `None` while this node still prepares search. Looks at all of them,
-    /// so it blocks for a while.
-    pub fn packages(
-        &self,
-        format: Format,
-        visibility: &Visibility,
-    ) -> Result<Option<Vec<PackageId>>, ReadError> {
-        if format != Format::Crate {
-            return self.packages_below(&format!("{}:", format.as_str()), visibility);
-        }
-        // Only their IDs do not begin with the format.
-        let mut found = self.packages_below("", visibility)?;
-        if let Some(found) = &mut found {
-            found.retain(|id| id.format() == Format::Crate);
-        }
-        Ok(found)
-    }
-
-    /// Like [`Cluster::packages`], but returns only those whose IDs begin with `prefix`, and looks at no others.
-    pub fn packages_below(
-        &self,
-        prefix: &str,
-        visibility: &Visibility,
-    ) -> Result<Option<Vec<PackageId>>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let live = state.live();
-        if !search::is_prepared(&live)? {
-            return Ok(None);
-        }
-        let is_visible = |id: &PackageId| state.can_see_package(visibility, id);
-        Ok(Some(package_rows::packages(&live, prefix, is_visible)?))
-    }
-
-    /// Returns the packages of all formats that the account or one of its teams owns, in order. `None` while this node still prepares search. Looks at
-    /// all packages, so it blocks for a while.
-    pub fn packages_of(&self, account: &Account) -> Result<Option<Vec<PackageId>>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let live = state.live();
-        if !search::is_prepared(&live)? {
-            return Ok(None);
-        }
-        let access = state.access();
-        let is_own = |owners: &BTreeSet<Owner>| access.includes(owners, account);
-        Ok(Some(package_rows::owned(&live, is_own)?))
-    }
-
-    /// Returns whether a client can see a package. True if there is no such package.
-    pub fn can_see_package(
-        &self,
-        visibility: &Visibility,
-        id: &PackageId,
-    ) -> Result<bool, ReadError> {
-        Ok(self.node.state().can_see_package(visibility, id)?)
-    }
-
     pub fn image_tag(&self, image: &ImageName, tag: &Tag) -> Result<Option<StoredTag>, ReadError> {
         let tag = image_queries::tag(&self.node.state().live(), image, tag)?;
         self.found(tag.filter(|tag| !tag.removed))

@@ -1,4 +1,4 @@
-//! The rows about versions of packages that are neither crates nor images. With them, search knows the newest version that can be used.
+//! The rows about versions of file packages. With them, search knows the newest version that can be used.
 
 use std::collections::BTreeSet;
 

@@ -143,13 +143,21 @@ pub(crate) fn versions(
     database: &Database,
     name: &CanonicalName,
 ) -> Result<Vec<VersionSummary>, StorageError> {
+    version_rows(database, name)?.iter().map(summary).collect()
+}
+
+/// Like [`versions`], but returns their rows.
+pub(super) fn version_rows(
+    database: &Database,
+    name: &CanonicalName,
+) -> Result<Vec<state::VersionRow>, StorageError> {
     let mut rows = Vec::new();
     let versions = prefix(name.as_str());
     for item in database.scan(Family::Versions, &versions, &versions)? {
         rows.push(decode::<state::VersionRow>(Family::Versions, &item?.1)?);
     }
     rows.sort_by_key(|row| row.sequence);
-    rows.iter().map(summary).collect()
+    Ok(rows)
 }
 
 /// Returns the position of the newest event in a stream. 0 if there is none.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::krate::Version;
 use crate::name::Format;
 use crate::package::python_version::PythonVersion;
 
@@ -14,8 +15,11 @@ pub(crate) fn equal_in<'a, T>(
     let mut equal = match format {
         Format::Pypi => with_meaning(versions, wanted, |text| PythonVersion::parse(text).ok()),
         Format::Gem => with_meaning(versions, wanted, GemVersion::parse),
+        Format::Crate => with_meaning(versions, wanted, |text| {
+            Version::parse(text).ok().map(|it| it.without_build())
+        }),
         // Clients download files of Maven and Go by the exact version. npm has only one spelling.
-        Format::Crate | Format::Image | Format::Npm | Format::Maven | Format::Go => {
+        Format::Image | Format::Npm | Format::Maven | Format::Go => {
             Vec::from_iter(versions.get_key_value(wanted))
         }
     };
@@ -107,6 +111,13 @@ mod tests {
         let equal = equal_in(&all, format, wanted);
         let texts: Vec<&str> = equal.iter().map(|(text, ())| *text).collect();
         texts.join(" ")
+    }
+
+    #[test]
+    fn build_metadata_of_a_crate_means_nothing() {
+        let versions = ["1.0.0+linux", "1.0.0-rc.1", "1.0.1"];
+        assert_eq!(meant(Format::Crate, "1.0.0", &versions), "1.0.0+linux");
+        assert_eq!(meant(Format::Crate, "1.0", &versions), "");
     }
 
     #[test]

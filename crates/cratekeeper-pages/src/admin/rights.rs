@@ -25,7 +25,7 @@ const OF_A_PACKAGE: [(Scope, &str); 4] = [
     (Scope::ChangeOwners, "change the settings of"),
 ];
 
-/// What the rights to a crate or another package depend on.
+/// What the rights to a package depend on.
 #[derive(Debug)]
 pub struct PackageOwnership {
     pub id: PackageId,

@@ -17,7 +17,7 @@ pub struct CrateHistoryPage {
     pub neighbors: Neighbors,
 }
 
-/// An event in the history of a crate or another package.
+/// An event in the history of a package.
 #[derive(Debug)]
 pub struct EventRow {
     pub recorded: Recorded,

@@ -1,4 +1,4 @@
-//! `/packages/{id}`: a package that is neither a crate nor an image. Each tab has the same head, which says what people ask first.
+//! `/packages/{id}`: a file package. Each tab has the same head, which says what people ask first.
 
 use cratekeeper_domain::{Format, Mark, Owner};
 use maud::{Markup, html};

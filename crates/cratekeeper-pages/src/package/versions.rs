@@ -1,4 +1,4 @@
-//! The versions of a package that is neither a crate nor an image, which owners yank here.
+//! The versions of a file package, which owners yank here.
 
 use cratekeeper_domain::{Format, Job, Login, Mark};
 use maud::{Markup, html};

@@ -26,7 +26,7 @@ pub enum SearchResult {
     Package(ListedPackage),
 }
 
-/// A package that is not a crate.
+/// An image or a file package.
 #[derive(Debug)]
 pub struct ListedPackage {
     pub id: PackageId,

@@ -39,7 +39,7 @@ pub(super) struct Needed {
     name: String,
     /// For a part of an image, its digest.
     version: String,
-    /// For a package that is neither a crate nor an image.
+    /// For a file package.
     file: Option<String>,
     pub(super) place: Place,
     pub(super) bytes: u64,

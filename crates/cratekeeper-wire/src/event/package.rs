@@ -1,4 +1,4 @@
-//! Events of packages that are not crates ⇄ their payloads. Commands contain the same uploads and marks.
+//! Events of images and file packages ⇄ their payloads. Commands contain the same uploads and marks.
 
 use bytes::Bytes;
 use cratekeeper_domain::{

@@ -10,7 +10,7 @@ pub(crate) mod owners;
 pub(crate) mod sole_owners;
 pub(crate) mod versions;
 
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::PackageId;
 use http::Uri;
 use utoipa::IntoParams;
 
@@ -22,7 +22,7 @@ use crate::http::request::query::parameter;
 #[into_params(parameter_in = Query)]
 #[expect(dead_code, reason = "only its description is used")]
 pub(crate) struct PackageParameter {
-    /// ID of the package.
+    /// ID of the package. That of a crate is its name.
     #[param(example = "image:platform/api")]
     id: String,
 }
@@ -37,20 +37,14 @@ pub(crate) struct VersionParameter {
 }
 
 impl PackageParameter {
-    /// Returns the ID in the query, which is not that of a crate.
+    /// Returns the ID in the query.
     pub(crate) fn read(uri: &Uri) -> Result<PackageId, ApiError> {
         let id = parameter(uri.query(), "id").ok_or_else(|| {
             ApiError::invalid(
-                "the parameter `id` is missing: expected a package such as `image:platform/api`",
+                "the parameter `id` is missing: expected a package such as `anvils` or `image:platform/api`",
             )
         })?;
-        let id = PackageId::parse(&id)?;
-        match id.format() {
-            Format::Crate => Err(ApiError::invalid(format!(
-                "`{id}` is the name of a crate: use `/api/v1/crates/{id}`, or write `image:{id}`"
-            ))),
-            _ => Ok(id),
-        }
+        Ok(PackageId::parse(&id)?)
     }
 }
 

@@ -15,7 +15,7 @@ use crate::app::{App, ReadAccess};
 use crate::http::error::{ApiError, found, not_modified};
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
-use crate::http::request::lookup::crates;
+use crate::http::request::lookup::{crates, read_access};
 use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 use crate::http::response::tarball::tarball_response;
@@ -64,7 +64,7 @@ pub(crate) async fn send(
     let entry = crates::tarball(app, &app.visibility(caller), name, version)?;
     let etag = format!("\"{}\"", entry.checksum);
     let file_name = format!("{}-{version}.crate", entry.name);
-    let access = crates::read_access(app, &entry.name);
+    let access = read_access(app, &entry.name.id());
     let count = || count_download(app, caller, access, &entry.name.id(), version);
 
     let mut response = if etag::matches(headers, &etag) {

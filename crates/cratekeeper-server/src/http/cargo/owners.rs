@@ -6,7 +6,7 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::{FromRequestParts, Path, State};
 use cratekeeper_api::{self as api, Logins, OwnerList, OwnersChanged};
-use cratekeeper_domain::{Command, CrateName, Owner, OwnershipCommand, Scope, Visibility};
+use cratekeeper_domain::{CrateName, Owner, OwnershipCommand, Scope, Visibility};
 use http::HeaderMap;
 use http::request::Parts;
 
@@ -16,8 +16,8 @@ use crate::http::request::body::read_small;
 use crate::http::request::caller::Caller;
 use crate::http::request::confirmed::Confirmed;
 use crate::http::request::extractors::KnownReader;
-use crate::http::request::lookup::crates::{summary, visible};
-use crate::http::request::owners::{owners_in, removal_from};
+use crate::http::request::lookup::crates::summary;
+use crate::http::request::owners::{owners_in, removal};
 use crate::http::response::owners::{changed, owner_to_api};
 use crate::http::schema::CratePath;
 
@@ -111,7 +111,7 @@ pub(crate) async fn remove(
     }
     let (krate, owners) = asked_for(&caller, &name, &bytes)?;
     let changed = changed(&owners, "no longer", &format!("crate {name}"));
-    let command = removal(&app, &caller, &krate, owners)?;
+    let command = removal(&app, &caller, &krate.id(), owners)?;
     caller.execute(command).await?;
     Ok(Json(changed))
 }
@@ -131,16 +131,4 @@ fn owners_of(app: &App, visibility: &Visibility, name: &str) -> Result<Vec<api::
     let krate = summary(app, visibility, name)?;
     let owners = krate.owners.iter();
     owners.map(|owner| owner_to_api(app, owner)).collect()
-}
-
-/// Returns the command that removes owners of a crate, or an error if all others are disabled.
-fn removal(
-    app: &App,
-    caller: &Caller,
-    krate: &CrateName,
-    owners: Vec<Owner>,
-) -> Result<Command, ApiError> {
-    let found = visible(app, &app.visibility(Some(caller)), krate)?;
-    let known = found.map(|found| found.owners.into_iter().collect());
-    removal_from(app, &krate.id(), &known.unwrap_or_default(), owners)
 }

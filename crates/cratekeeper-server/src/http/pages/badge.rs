@@ -40,7 +40,7 @@ pub(super) async fn of_crate(
     }
 }
 
-/// For a package that is not a crate.
+/// For an image or a file package.
 pub(super) fn of_package(visit: &Visit, id: &PackageId, headers: &HeaderMap) -> Response {
     match newest_of(visit, id) {
         Ok(version) => send(visit, id, version.as_deref(), headers),

@@ -1,4 +1,4 @@
-//! `/search`: crates and other packages that match a query.
+//! `/search`: packages that match a query.
 
 mod packages;
 

@@ -25,8 +25,7 @@ use crate::app::App;
 use crate::http::api::reading_limits::check_read_access;
 use crate::http::error::{ApiError, see_other};
 use crate::http::limits::PAGE_ROWS_MAX;
-use crate::http::request::lookup;
-use crate::http::request::owners::removal_from;
+use crate::http::request::owners::removal;
 use crate::http::request::query::parameter;
 use crate::http::response::owners::shown_name;
 use pipelines::add_pipeline;
@@ -228,11 +227,7 @@ fn command(visit: &Visit, id: &PackageId, form: &Form) -> Result<Command, ApiErr
             let owners = form.owners("owner")?;
             OwnershipCommand::AddOwners(owners).of(id.clone())
         }
-        "remove-owner" => {
-            let visibility = app.visibility(Some(visit.caller()?));
-            let known = lookup::owners(app, &visibility, id)?.unwrap_or_default();
-            removal_from(app, id, &known, form.owners("owner")?)?
-        }
+        "remove-owner" => removal(app, visit.caller()?, id, form.owners("owner")?)?,
         "require-pipelines" => {
             let on = form.text("on") == "true";
             OwnershipCommand::RequireJobs(on).of(id.clone())

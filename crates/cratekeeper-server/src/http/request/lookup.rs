@@ -9,14 +9,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{CrateName, Format, Owner, Package, PackageId, Visibility};
+use cratekeeper_domain::{Format, Owner, Package, PackageId, StreamId, Visibility};
 use tokio::time::Instant;
 
 use crate::app::{App, ReadAccess};
 use crate::http::error::ApiError;
 use crate::http::request::look_through::{look_through, not_prepared};
 
-/// Returns a package that is not a crate.
+/// Returns a package of any format.
 pub(crate) fn package(
     app: &App,
     visibility: &Visibility,
@@ -38,21 +38,22 @@ pub(crate) fn visible(
     }
 }
 
-/// Returns the owners of a package of any format, if it exists.
+/// Returns the owners of a package, if it exists.
 pub(crate) fn owners(
     app: &App,
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<BTreeSet<Owner>>, ReadError> {
-    if id.format() != Format::Crate {
-        let package = visible(app, visibility, id)?;
-        return Ok(package.map(|package| package.ownership.owners.clone()));
-    }
-    let Ok(name) = CrateName::parse(id.as_str()) else {
-        return Ok(None);
+    let package = visible(app, visibility, id)?;
+    Ok(package.map(|it| it.ownership.owners.clone()))
+}
+
+/// Returns the ID of a package that the client can see, in the spelling with which it was published. Only names of crates have several.
+pub(crate) fn as_published(app: &App, id: PackageId) -> Result<PackageId, ReadError> {
+    let StreamId::Crate(name) = id.stream() else {
+        return Ok(id);
     };
-    let krate = crates::visible(app, visibility, &name)?;
-    Ok(krate.map(|krate| krate.owners.into_iter().collect()))
+    Ok(app.cluster.crate_name(&name)?.map_or(id, |it| it.id()))
 }
 
 /// Waits until this node has everything that was acknowledged before. What is missing here may still be on its way.

@@ -10,6 +10,7 @@ use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::request::body::parse_json;
 use crate::http::request::caller::Caller;
+use crate::http::request::lookup;
 
 /// Returns the accounts and teams that a request names.
 pub(crate) fn owners_in(body: &[u8]) -> Result<Vec<Owner>, ApiError> {
@@ -41,15 +42,16 @@ pub(crate) fn manages_package(
 }
 
 /// Returns the command that removes owners, unless no one who can act would remain. The leader checks this only for teams and pipelines: it does not
-/// know which other owners are disabled. If no owners are `known`, the package does not exist, and the leader says so.
-pub(crate) fn removal_from(
+/// know which other owners are disabled. It also reports a package that does not exist.
+pub(crate) fn removal(
     app: &App,
+    caller: &Caller,
     package: &PackageId,
-    known: &BTreeSet<Owner>,
     owners: Vec<Owner>,
 ) -> Result<Command, ApiError> {
-    let left = known.iter().filter(|owner| !owners.contains(owner));
-    let left: BTreeSet<Owner> = left.cloned().collect();
+    let known = lookup::owners(app, &app.visibility(Some(caller)), package)?;
+    let mut left = known.unwrap_or_default();
+    left.retain(|owner| !owners.contains(owner));
     if left.iter().any(|it| is_disabled(app, it).unwrap_or(false)) && !can_act(app, &left)? {
         return Err(ApiError::invalid(format!(
             "no one could manage {} any more, because {} cannot act; add another owner first",

@@ -20,7 +20,7 @@ pub(crate) enum Protocol {
     Npm,
     /// Jobs that publish Python packages, when they exchange their identity token.
     Exchange,
-    /// Clients of all other packages. They have passwords, and many show only the reason phrase of an error.
+    /// Clients of the other file packages. They have passwords, and many show only the reason phrase of an error.
     Packages,
 }
 

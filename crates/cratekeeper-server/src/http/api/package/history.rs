@@ -1,5 +1,5 @@
-//! `GET /api/v1/package/history?id=`: the events of a package that is not a crate, for everyone who may read it. For an image, they are in two
-//! streams: one about its owners, and one about its content.
+//! `GET /api/v1/package/history?id=`: the events of a package, for everyone who may read it. For an image, they are in two streams: one about its
+//! owners, and one about its content.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ const BATCH: usize = 100;
 
 /// Read the history of a package.
 ///
-/// Returns its events, newest first: who pushed, tagged and removed what, and who changed its owners.
+/// Returns its events, newest first: who published, tagged, yanked and removed what, and who changed its owners.
 #[utoipa::path(
     get, path = "/api/v1/package/history", operation_id = "list_package_events", tag = "packages",
     params(

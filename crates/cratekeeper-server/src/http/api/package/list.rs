@@ -1,28 +1,29 @@
-//! `GET /api/v1/packages`: the search for packages that are not crates.
+//! `GET /api/v1/packages`: the search for packages.
 
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{PackageList, PackageSummary, PageMeta};
-use cratekeeper_domain::{Format, PackageId, SearchQuery, Visibility};
+use cratekeeper_domain::{CrateName, Format, PackageId, SearchQuery, Visibility};
 use http::Uri;
 
 use crate::app::App;
 use crate::http::api::package::attachments::newest_tag;
 use crate::http::api::package::texts;
 use crate::http::api::package::versions::newest_version;
+use crate::http::cargo::crates::max_version;
 use crate::http::error::ApiError;
 use crate::http::request::extractors::KnownReader;
 use crate::http::request::look_through::{look_through, not_prepared};
-use crate::http::request::lookup::visible;
+use crate::http::request::lookup::{crates, visible};
 use crate::http::request::paging::{PageParameters, window};
 use crate::http::request::query::parameter;
 use crate::http::time::rfc3339;
 
 /// Search packages.
 ///
-/// Finds packages of all formats except crates, which have a search of their own. Without a search text, this lists all of them.
+/// Finds packages of all formats, but crates only with the filter `format:crate`. Without a search text, this lists all others.
 #[utoipa::path(
     get, path = "/api/v1/packages", operation_id = "search_packages", tag = "packages",
     params(
@@ -45,8 +46,9 @@ pub(crate) async fn search(
     let visibility = app.visibility(caller.as_ref());
     let found = look_through(move || {
         let mut query = SearchQuery::parse(&text);
-        let others = Format::ALL.into_iter();
-        query.formats = others.filter(|it| *it != Format::Crate).collect();
+        // Scripts that clean up what this call lists were written when it had no crates.
+        let is_wanted = |it: &Format| *it != Format::Crate || query.filters.formats.contains(it);
+        query.formats = Format::ALL.into_iter().filter(is_wanted).collect();
         query.downloads = app.downloads.recent();
         let found = app
             .cluster
@@ -72,12 +74,13 @@ fn summary(
     let Some(package) = visible(app, visibility, id)? else {
         return Ok(None);
     };
-    let (newest, description) = match id.image() {
-        Some(image) => (
+    let (newest, description) = match (id.format(), id.image()) {
+        (_, Some(image)) => (
             newest_tag(&app.cluster, &image)?.map(|(tag, _)| tag.to_string()),
             None,
         ),
-        None => {
+        (Format::Crate, _) => highest_version(app, visibility, id)?.unzip(),
+        _ => {
             let newest = newest_version(&app.cluster, id, &package)?;
             newest.map(|it| (it.version, it.description)).unzip()
         }
@@ -89,4 +92,19 @@ fn summary(
         description: description.filter(|text| !text.is_empty()),
         created_at: rfc3339(package.created_at_ms),
     }))
+}
+
+/// Returns the version of a crate that `cargo add` chooses, with its description.
+fn highest_version(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+) -> Result<Option<(String, String)>, ApiError> {
+    let krate = crates::visible(app, visibility, &CrateName::parse(id.as_str())?)?;
+    let Some(highest) = krate.as_ref().and_then(|it| max_version(&it.versions)) else {
+        return Ok(None);
+    };
+    let version = highest.version.to_string();
+    let (_, facts) = crates::published(app, visibility, id.as_str(), &version)?;
+    Ok(Some((version, facts.description.unwrap_or_default())))
 }

@@ -1,4 +1,4 @@
-//! `/api/v1/package?id=`: a package that is not a crate, with its versions and settings.
+//! `/api/v1/package?id=`: a package with its versions and settings.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,13 +20,13 @@ use crate::http::request::body::read_json;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
 use crate::http::request::look_through::look_through;
-use crate::http::request::lookup::package;
+use crate::http::request::lookup::{as_published, package};
 use crate::http::request::query::ListQuery;
 use crate::http::time::rfc3339;
 
 /// Get a package.
 ///
-/// Returns a container image with one page of its manifests, or another package with one page of its versions. Crates have calls of their own.
+/// Returns a container image with one page of its manifests, or any other package with one page of its versions.
 #[utoipa::path(
     get, path = "/api/v1/package", operation_id = "get_package", tag = "packages",
     params(PackageParameter, ManifestParameters, ListQuery),
@@ -43,10 +43,11 @@ pub(crate) async fn show(
     KnownReader(caller): KnownReader,
     uri: Uri,
 ) -> Result<Json<api::Package>, ApiError> {
-    let id = PackageParameter::read(&uri)?;
+    let wanted = PackageParameter::read(&uri)?;
     let visibility = app.visibility(caller.as_ref());
     let found = look_through(move || {
-        let known = package(&app, &visibility, &id)?;
+        let known = package(&app, &visibility, &wanted)?;
+        let id = as_published(&app, wanted)?;
         let downloads = app.downloads.of(&id);
         let (mut manifests, mut versions) = (Vec::new(), Vec::new());
         let next;

@@ -1,4 +1,4 @@
-//! `/api/v1/package/owners?id=`: the accounts and teams that can publish a package that is not a crate, and choose its owners.
+//! `/api/v1/package/owners?id=`: the accounts and teams that can publish a package, and choose its owners.
 
 use std::sync::Arc;
 
@@ -15,8 +15,8 @@ use crate::http::error::ApiError;
 use crate::http::request::body::read_small;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
-use crate::http::request::lookup::{package, visible};
-use crate::http::request::owners::{owners_in, removal_from};
+use crate::http::request::lookup::package;
+use crate::http::request::owners::{owners_in, removal};
 use crate::http::response::owners::{changed, owner_to_api};
 
 /// List the owners of a package.
@@ -121,9 +121,7 @@ pub(crate) async fn remove_owners(
 ) -> Result<OwnersChanged, ApiError> {
     caller.require(Scope::ChangeOwners, Some(&id))?;
     let changed = changed(&owners, "no longer", &id.in_words());
-    let known = visible(app, &app.visibility(Some(caller)), &id)?;
-    let known = known.map(|package| package.ownership.owners.clone());
-    let command = removal_from(app, &id, &known.unwrap_or_default(), owners)?;
+    let command = removal(app, caller, &id, owners)?;
     caller.execute(command).await?;
     Ok(changed)
 }

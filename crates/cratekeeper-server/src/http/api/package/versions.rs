@@ -9,7 +9,8 @@ use axum::extract::State;
 use cratekeeper_api::{self as api, Done, Removal, VersionSettings};
 use cratekeeper_cluster::{Cluster, NewestVersion, ReadError};
 use cratekeeper_domain::{
-    Format, Mark, Package, PackageChange, PackageId, PackageVersion, Scope, VersionMark,
+    Command, CrateCommand, CrateName, Format, Mark, Package, PackageChange, PackageId,
+    PackageVersion, Scope, Version, VersionMark,
 };
 use cratekeeper_formats::go::version::names_commit;
 use cratekeeper_formats::maven::completion::is_completion;
@@ -29,8 +30,8 @@ use crate::new_versions::can_choose;
 
 /// Yank a version of a package, or undo that.
 ///
-/// Builds that have already chosen a yanked version still get it, except those of Ruby gems. Images have tags instead of versions. Needs the scope
-/// `yank` and ownership.
+/// Builds that have already chosen a yanked version still get it, except those of Ruby gems. Images have tags instead of versions, and crates
+/// cannot keep a message. Needs the scope `yank` and ownership.
 #[utoipa::path(
     patch, path = "/api/v1/package/version", operation_id = "change_package_version", tag = "packages",
     params(PackageParameter, VersionParameter), request_body = VersionSettings,
@@ -60,7 +61,10 @@ pub(crate) async fn change(
     } else {
         Mark::Usable
     };
-    mark_one(&caller, id, version, mark, wanted.message).await
+    caller
+        .execute(marking(id, version, mark, wanted.message)?)
+        .await?;
+    Ok(Json(Done::DONE))
 }
 
 /// Remove a version of a package.
@@ -88,7 +92,10 @@ pub(crate) async fn remove(
 ) -> Result<Json<Done>, ApiError> {
     let (id, version) = asked_for(&uri)?;
     let removal: Removal = read_json(&headers, body, app.settings.body_idle_timeout).await?;
-    mark_one(&caller, id, version, Mark::Removed, removal.reason).await
+    caller
+        .execute(marking(id, version, Mark::Removed, removal.reason)?)
+        .await?;
+    Ok(Json(Done::DONE))
 }
 
 fn asked_for(uri: &Uri) -> Result<(PackageId, String), ApiError> {
@@ -106,21 +113,44 @@ fn asked_for(uri: &Uri) -> Result<(PackageId, String), ApiError> {
     Ok((id, version))
 }
 
-async fn mark_one(
-    caller: &Caller,
+/// Returns the command that yanks, unyanks or removes a version.
+pub(crate) fn marking(
     id: PackageId,
     version: String,
     mark: Mark,
     message: String,
-) -> Result<Json<Done>, ApiError> {
+) -> Result<Command, ApiError> {
+    if id.format() == Format::Crate {
+        return Ok(marking_of_crate(&id, &version, mark, message)?.into());
+    }
     let marks = vec![VersionMark {
         version,
         mark,
         message,
     }];
-    let change = PackageChange::Mark { marks, seen: None };
-    caller.execute(change.of(id)).await?;
-    Ok(Json(Done::DONE))
+    Ok(PackageChange::Mark { marks, seen: None }.of(id).into())
+}
+
+fn marking_of_crate(
+    id: &PackageId,
+    number: &str,
+    mark: Mark,
+    reason: String,
+) -> Result<CrateCommand, ApiError> {
+    let (krate, version) = (CrateName::parse(id.as_str())?, Version::parse(number)?);
+    match mark {
+        Mark::Removed => Ok(CrateCommand::RemoveVersion {
+            krate,
+            version,
+            reason,
+        }),
+        _ if !reason.is_empty() => Err(ApiError::invalid(format!(
+            "{} cannot keep a message about a version, because cargo shows none; repeat this without the message",
+            id.in_words()
+        ))),
+        Mark::Yanked => Ok(CrateCommand::Yank { krate, version }),
+        Mark::Usable => Ok(CrateCommand::Unyank { krate, version }),
+    }
 }
 
 /// Returns the versions that a request about a package wants, the newest first, and the version after which the next page begins. A page ends early if

@@ -24,8 +24,8 @@ use crate::http::limits::SEARCH_RESULTS_MAX;
 use crate::http::pages::form::{Form, report_change, unknown_change};
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::{look_through, not_prepared};
-use crate::http::request::lookup::crates::summary;
-use crate::http::request::lookup::package;
+use crate::http::request::lookup::crates::no_crate;
+use crate::http::request::lookup::{as_published, package};
 use crate::http::request::paging::page_number;
 use crate::http::request::query::parameter;
 use crate::random::random_bytes;
@@ -160,24 +160,13 @@ fn owned_by(
 
 /// Returns what the rights to a package depend on. The name of a crate can have any spelling.
 fn ownership(app: &App, visibility: &Visibility, text: &str) -> Result<PackageOwnership, ApiError> {
-    match PackageId::parse(text) {
-        Ok(id) if id.format() != Format::Crate => {
-            let ownership = package(app, visibility, &id)?.ownership.clone();
-            Ok(PackageOwnership {
-                id,
-                owners: ownership.owners,
-                only_jobs_publish: ownership.only_jobs_publish,
-            })
-        }
-        _ => {
-            let krate = summary(app, visibility, text)?;
-            Ok(PackageOwnership {
-                id: krate.name.id(),
-                owners: krate.owners.into_iter().collect(),
-                only_jobs_publish: krate.only_jobs_publish,
-            })
-        }
-    }
+    let id = PackageId::parse(text).map_err(|_| no_crate(text))?;
+    let ownership = package(app, visibility, &id)?.ownership.clone();
+    Ok(PackageOwnership {
+        id: as_published(app, id)?,
+        owners: ownership.owners,
+        only_jobs_publish: ownership.only_jobs_publish,
+    })
 }
 
 pub(crate) async fn change(

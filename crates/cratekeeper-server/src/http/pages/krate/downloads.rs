@@ -20,7 +20,7 @@ use crate::http::pages::downloads::{begin_ms, chart};
 use crate::http::pages::list_parts::part_of;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
-use crate::http::request::lookup::crates::read_access;
+use crate::http::request::lookup::read_access;
 use crate::http::response::csv;
 
 /// Maximum number of accounts that the page names for each version. Thousands of pipelines can use the same one.
@@ -63,7 +63,7 @@ async fn page(visit: &Visit, name: &str, uri: &Uri) -> Result<String, ApiError> 
 }
 
 fn known_accounts(app: &App, krate: &CrateSummary, manages: bool) -> KnownAccounts {
-    match read_access(app, &krate.name) {
+    match read_access(app, &krate.name.id()) {
         ReadAccess::Public => KnownAccounts::NotRecorded,
         ReadAccess::Authenticated if manages => KnownAccounts::Shown,
         ReadAccess::Authenticated => KnownAccounts::Hidden,

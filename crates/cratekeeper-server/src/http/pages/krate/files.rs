@@ -10,7 +10,8 @@ use crate::http::cargo::download;
 use crate::http::error::ApiError;
 use crate::http::pages::contents::send_file;
 use crate::http::pages::visit::Visit;
-use crate::http::request::lookup::crates::{read_access, tarball};
+use crate::http::request::lookup::crates::tarball;
+use crate::http::request::lookup::read_access;
 use crate::http::schema::VersionPath;
 
 pub(super) async fn file(
@@ -51,6 +52,6 @@ async fn read(
 ) -> Result<Response, ApiError> {
     let app = &visit.app;
     let published = tarball(app, &app.visibility(visit.signed_in()), name, version)?;
-    let access = read_access(app, &published.name);
+    let access = read_access(app, &published.name.id());
     send_file(app, &published.checksum, access, path, asked).await
 }

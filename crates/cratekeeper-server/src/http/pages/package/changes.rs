@@ -3,13 +3,12 @@
 use axum::body::Body;
 use axum::extract::Path;
 use axum::response::Response;
-use cratekeeper_domain::{
-    ImageChange, ImageName, Mark, PackageChange, PackageId, Scope, Tag, VersionMark,
-};
+use cratekeeper_domain::{ImageChange, ImageName, Mark, PackageId, Scope, Tag};
 use http::{HeaderMap, Uri};
 
 use super::restoration::restore;
 use super::{OpenPackage, clean_up};
+use crate::http::api::package::versions::marking;
 use crate::http::error::ApiError;
 use crate::http::pages::admin::administrator;
 use crate::http::pages::form::{Form, report_change, unknown_change};
@@ -36,7 +35,7 @@ impl OpenPackage {
     }
 }
 
-/// Answers the forms of all pages about a package that is not a crate.
+/// Answers the forms of all pages about an image or a file package.
 pub(in crate::http::pages) async fn change(
     visit: Visit,
     Path(id): Path<String>,
@@ -100,13 +99,7 @@ async fn change_version(
         Mark::Usable if form.text("keep") == "message" => known,
         Mark::Usable => String::new(),
     };
-    let marks = vec![VersionMark {
-        version: version.to_owned(),
-        mark,
-        message,
-    }];
-    let change = PackageChange::Mark { marks, seen: None };
-    let command = change.of(open.head.id.clone());
+    let command = marking(open.head.id.clone(), version.to_owned(), mark, message)?;
     visit.caller()?.execute(command).await?;
     Ok(version.to_owned())
 }

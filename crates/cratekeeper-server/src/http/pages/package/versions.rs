@@ -1,4 +1,4 @@
-//! `/packages/{id}`: the readme of a package that is neither a crate nor an image, and its versions, dependencies, dependents and files.
+//! `/packages/{id}`: the readme of a file package, and its versions, dependencies, dependents and files.
 
 use std::sync::Arc;
 

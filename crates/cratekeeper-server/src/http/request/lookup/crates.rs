@@ -5,7 +5,7 @@ use std::sync::Arc;
 use cratekeeper_cluster::{CrateSummary, IndexFile, ReadError, TarballEntry, VersionSummary};
 use cratekeeper_domain::{CanonicalName, CrateName, StoredDocs, Version, VersionFacts, Visibility};
 
-use crate::app::{App, ReadAccess};
+use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
 use crate::http::request::look_through::look_through;
@@ -130,17 +130,8 @@ pub(crate) fn no_version(name: &str, version: &str) -> ApiError {
     ))
 }
 
-fn no_crate(name: &str) -> ApiError {
+pub(crate) fn no_crate(name: &str) -> ApiError {
     ApiError::missing(format!("there is no crate `{name}` in this registry"))
-}
-
-/// Returns who may read a crate. Caches may only share what is public.
-pub(crate) fn read_access(app: &App, name: &CrateName) -> ReadAccess {
-    if is_limited(app, name) {
-        ReadAccess::Authenticated
-    } else {
-        app.settings.read_access
-    }
 }
 
 /// Returns whether a reading limit applies to a crate.
