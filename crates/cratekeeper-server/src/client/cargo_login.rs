@@ -29,12 +29,11 @@ impl CargoFiles {
     /// Returns the places that cargo would use for this process.
     pub(crate) fn here() -> CargoFiles {
         let folder = std::env::current_dir().unwrap_or_default();
-        let variables = std::env::vars_os();
-        let variables = variables.filter_map(|(name, value)| {
+        let variables = std::env::vars_os().filter_map(|(name, value)| {
             Some((name.into_string().ok()?, value.into_string().ok()?))
         });
-        let home = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty());
-        let home = home.map(PathBuf::from);
+        let configured = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty());
+        let home = configured.map(PathBuf::from);
         CargoFiles {
             variables: variables.collect(),
             folders: folder.ancestors().map(PathBuf::from).collect(),

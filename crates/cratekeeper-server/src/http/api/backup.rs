@@ -166,9 +166,9 @@ pub(crate) async fn tarballs(
 ) -> Result<Json<CheckedTarballs>, ApiError> {
     let after = number(uri.query(), "after")?.unwrap_or(0);
     let until = number(uri.query(), "until")?.unwrap_or(u64::MAX);
-    let checked = check_events(&app.cluster, &app.store, after, until).await;
+    let outcome = check_events(&app.cluster, &app.store, after, until).await;
     let checked =
-        checked.map_err(|error| ApiError::disturbed("cannot read the tarball store", error))?;
+        outcome.map_err(|error| ApiError::disturbed("cannot read the tarball store", error))?;
     Ok(Json(checked))
 }
 

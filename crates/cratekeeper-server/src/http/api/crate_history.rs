@@ -44,12 +44,12 @@ pub(crate) async fn list(
     uri: Uri,
 ) -> Result<Json<CrateHistory>, ApiError> {
     let (limit, before) = (limit(uri.query())?, number(uri.query(), "before")?);
-    let history = look_through(move || {
+    let reading = look_through(move || {
         let krate = summary(&app, &app.visibility(caller.as_ref()), &name)?;
         let sees_tokens = caller.is_some_and(|caller| manages(&app, &caller, &krate));
         crate_events(&app, &krate.name, sees_tokens, before, limit)
     });
-    let history = history.await?;
+    let history = reading.await?;
     let next = history.last().map(|(earliest, _)| earliest.position);
     let events = history
         .into_iter()

@@ -101,8 +101,8 @@ mod tests {
     fn events_have_the_same_names_as_in_the_store() {
         let document = crate::http::document();
         let schema = &document["components"]["schemas"]["Happened"]["oneOf"];
-        let types = schema.as_array().expect("a schema for each type").iter();
-        let types = types.map(|one| &one["properties"]["type"]["enum"][0]);
+        let schemas = schema.as_array().expect("a schema for each type").iter();
+        let types = schemas.map(|one| &one["properties"]["type"]["enum"][0]);
         let kinds = EventKind::ALL.iter().map(|kind| kind.name());
         assert_eq!(types.collect::<Vec<_>>(), kinds.collect::<Vec<_>>());
     }

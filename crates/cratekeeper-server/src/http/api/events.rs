@@ -81,8 +81,8 @@ pub(crate) async fn events(
         ))
     })?;
     let after = resumed_at(&headers).unwrap_or(after);
-    let events = follow(app, caller, after, slot).take_until(stop.cancelled_owned());
-    let events = Sse::new(events).keep_alive(KeepAlive::default());
+    let followed = follow(app, caller, after, slot).take_until(stop.cancelled_owned());
+    let events = Sse::new(followed).keep_alive(KeepAlive::default());
     let mut response = events.into_response();
     // axum lets caches keep the events and ask before they show them.
     response.headers_mut().remove(CACHE_CONTROL);

@@ -117,7 +117,7 @@ fn commands(records: &[u8], imported: u64) -> Result<Vec<Command>, ApiError> {
 /// Executes several commands at a time. If an administrator must first decide about some crates, it fails after it has imported all others.
 async fn execute(app: &App, caller: &Caller, commands: Vec<Command>) -> Result<(), ApiError> {
     let author = caller.author().await?;
-    let executions = commands.into_iter().map(async |command| {
+    let imports = commands.into_iter().map(async |command| {
         let krate = match &command {
             Command::Upstream(UpstreamCommand::Import { krate, .. }) => Some(krate.clone()),
             _ => None,
@@ -131,7 +131,7 @@ async fn execute(app: &App, caller: &Caller, commands: Vec<Command>) -> Result<(
             executed => executed.map(|_| None),
         }
     });
-    let mut executions = stream::iter(executions).buffer_unordered(IMPORTS_MAX);
+    let mut executions = stream::iter(imports).buffer_unordered(IMPORTS_MAX);
     let mut undecided = BTreeSet::new();
     while let Some(krate) = executions.try_next().await? {
         undecided.extend(krate);

@@ -149,8 +149,8 @@ async fn recorded(
     path: &MirroredVersionPath,
 ) -> Result<(MirroredTarball, bool), ApiError> {
     let (krate, version) = requested(path)?;
-    let file = app.cluster.upstream_file(&krate, None).await?;
-    let file = file.ok_or_else(not_recorded)?;
+    let recorded = app.cluster.upstream_file(&krate, None).await?;
+    let file = recorded.ok_or_else(not_recorded)?;
     let found = file.tarballs.get(&version).ok_or_else(not_recorded)?;
     let tarball = MirroredTarball {
         krate,

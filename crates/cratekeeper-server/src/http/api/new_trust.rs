@@ -30,8 +30,10 @@ pub(crate) async fn trust_jobs(
     // If there were two trusted pipelines for the same jobs, both would match equally well, and none would apply. So the first one gets the
     // additional crates and scopes.
     let access = app.cluster.access();
-    let known = access.trusts.values();
-    let known = known.filter_map(|it| Some((it, included(app, caller, it, &wanted)?)));
+    let known = access
+        .trusts
+        .values()
+        .filter_map(|it| Some((it, included(app, caller, it, &wanted)?)));
     let trust = match known.max_by_key(|(it, _)| it.trust.claims == wanted.claims) {
         Some((_, extended)) => {
             must_not_read_more(&extended, &wanted)?;

@@ -77,8 +77,8 @@ fn seen(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
     let Some(value) = headers.get(IF_MATCH).filter(|value| *value != "*") else {
         return Ok(None);
     };
-    let tag = value.to_str().unwrap_or_default();
-    let tag = tag.trim_start_matches("W/").trim_matches('"');
+    let header = value.to_str().unwrap_or_default();
+    let tag = header.trim_start_matches("W/").trim_matches('"');
     let seen = etag::as_sent(tag).parse().map_err(|_| {
         ApiError::invalid("invalid header `if-match`: expected the `etag` of the policy")
     });

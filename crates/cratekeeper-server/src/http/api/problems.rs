@@ -40,8 +40,8 @@ pub(crate) async fn list(
 ) -> Result<Json<FaultyCrateList>, ApiError> {
     let limit = limit(uri.query())?;
     let wanted = |key| parameter(uri.query(), key).filter(|text| !text.is_empty());
-    let after = wanted("after").map(|after| CrateName::parse(&after));
-    let after = after.transpose()?.map(|after| after.canonical());
+    let after_name = wanted("after").map(|after| CrateName::parse(&after));
+    let after = after_name.transpose()?.map(|after| after.canonical());
     let kind = wanted("kind");
     check_kind(kind.as_deref())?;
     let is_wanted = |problem: &Problem| {
@@ -49,13 +49,13 @@ pub(crate) async fn list(
             .is_none_or(|kind| problem.fault.kind() == kind)
     };
     let crates = app.faulty_crates.current(&app).await?;
-    let following = crates.iter().filter(|krate| {
+    let matching = crates.iter().filter(|krate| {
         after
             .as_ref()
             .is_none_or(|after| *after < krate.name.canonical())
             && krate.problems.iter().any(is_wanted)
     });
-    let following: Vec<&Arc<FaultyCrate>> = following.take(limit + 1).collect();
+    let following: Vec<&Arc<FaultyCrate>> = matching.take(limit + 1).collect();
     let shown = &following[..following.len().min(limit)];
     let next = shown.last().filter(|_| shown.len() < following.len());
     let advisories_ms = Examiner::new(&app, None)?.advisories_ms();

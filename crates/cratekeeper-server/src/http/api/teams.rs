@@ -136,8 +136,12 @@ pub(crate) async fn remove_team(
 
 /// Names the first crates of a list.
 fn first_of(crates: &[String]) -> String {
-    let named = crates.iter().take(CRATES_NAMED_MAX);
-    let named = named.cloned().collect::<Vec<_>>().join(", ");
+    let named = crates
+        .iter()
+        .take(CRATES_NAMED_MAX)
+        .cloned()
+        .collect::<Vec<_>>()
+        .join(", ");
     match crates.len().saturating_sub(CRATES_NAMED_MAX) {
         0 => named,
         more => format!("{named} and {more} more crates"),

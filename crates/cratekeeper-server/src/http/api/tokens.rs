@@ -96,8 +96,8 @@ pub(crate) async fn issue(
     may_manage(&caller, &login)?;
     let new: NewToken = read_json(&headers, body, app.settings.body_idle_timeout).await?;
     let scopes = Scope::parse_all(new.scopes.iter().map(String::as_str))?;
-    let crates = new.crates.iter().map(|pattern| Pattern::parse(pattern));
-    let crates = crates.collect::<Result<Vec<_>, _>>()?;
+    let patterns = new.crates.iter().map(|pattern| Pattern::parse(pattern));
+    let crates = patterns.collect::<Result<Vec<_>, _>>()?;
 
     let text = TokenText::from_random(random_bytes());
     let token = TokenId::from_random(random_bytes());

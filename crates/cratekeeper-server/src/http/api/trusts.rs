@@ -75,8 +75,8 @@ pub(crate) async fn list(
             caller.may_read()?;
             let id = PackageId::parse(&package)
                 .map_err(|_| ApiError::missing(format!("there is no package `{package}`")))?;
-            let owners = owners(&app, &app.visibility(Some(&caller)), &id)?;
-            let owners = owners.ok_or_else(|| no_package(&id))?;
+            let found = owners(&app, &app.visibility(Some(&caller)), &id)?;
+            let owners = found.ok_or_else(|| no_package(&id))?;
             if !manages_package(&app, &caller, &id, &owners) {
                 return Err(ApiError::forbidden(format!(
                     "only owners of {} can see its trusted pipelines",

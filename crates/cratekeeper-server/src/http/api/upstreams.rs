@@ -92,8 +92,8 @@ pub(crate) async fn version(
     }
     let sees_logins = caller.as_ref().is_some_and(sees_logins);
     let reading = spawn_blocking(move || {
-        let recorded = app.cluster.upstream_crate(&krate)?;
-        let recorded = recorded.and_then(|mut recorded| recorded.versions.remove(&version));
+        let known_crate = app.cluster.upstream_crate(&krate)?;
+        let recorded = known_crate.and_then(|mut recorded| recorded.versions.remove(&version));
         let Some(recorded) = recorded else {
             // A crate that the caller may not see makes no difference.
             let is_private =
@@ -116,8 +116,8 @@ pub(crate) async fn version(
             let line = &recorded.line;
             answer.refused_parts = refused_parts(&app.cluster, &policy, &krate, line, now_ms())?;
         }
-        let uses = app.cluster.uses(&krate)?.into_iter();
-        let uses = uses.filter(|first| first.version == version);
+        let all_uses = app.cluster.uses(&krate)?.into_iter();
+        let uses = all_uses.filter(|first| first.version == version);
         answer.first_uses = uses
             .map(|first| first_use_to_api(&first, sees_logins))
             .collect();

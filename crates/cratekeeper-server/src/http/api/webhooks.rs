@@ -55,8 +55,10 @@ pub(crate) struct Progress {
 
 /// Returns all webhooks in the configuration of this node, in order of their names.
 pub(crate) async fn all(app: &Arc<App>) -> Result<Vec<Progress>, ApiError> {
-    let webhooks = app.webhooks.values();
-    let webhooks = webhooks.map(|webhook| progress(Arc::clone(app), Arc::clone(webhook)));
+    let webhooks = app
+        .webhooks
+        .values()
+        .map(|webhook| progress(Arc::clone(app), Arc::clone(webhook)));
     try_join_all(webhooks).await
 }
 

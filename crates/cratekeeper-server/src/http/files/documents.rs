@@ -300,11 +300,11 @@ pub(crate) async fn find_file(
     let find = || {
         // Read again after the wait, because the package may have become hidden.
         let package = visible(&request.app, &request.reader()?, id)?;
-        let found = package.as_deref().and_then(|package| match version {
+        let entry = package.as_deref().and_then(|package| match version {
             Some(version) => Some((version, package.available(version)?.files.get(name)?)),
             None => package.file(name),
         });
-        let found = found.map(|(version, known)| (version.to_owned(), known.clone()));
+        let found = entry.map(|(version, known)| (version.to_owned(), known.clone()));
         Ok::<_, ApiError>(found)
     };
     if let Some(found) = find()? {

@@ -138,8 +138,8 @@ fn with_checksum(bytes: impl Into<Bytes>) -> Document {
 /// Answers with what the gems in `gems` need. Bundler first asks without this parameter, to find out whether it can use this.
 async fn dependencies(request: PackageRequest) -> Result<Response, ApiError> {
     request.reader()?;
-    let names = parameter(request.uri.query(), "gems").unwrap_or_default();
-    let names: BTreeSet<&str> = names.split(',').collect();
+    let listed = parameter(request.uri.query(), "gems").unwrap_or_default();
+    let names: BTreeSet<&str> = listed.split(',').collect();
     if GEMS_PER_REQUEST_MAX < names.len() {
         return Err(ApiError::invalid(format!(
             "too many gems in one request: {}, maximum {GEMS_PER_REQUEST_MAX}",
@@ -257,8 +257,8 @@ async fn find(request: &PackageRequest, stem: &str) -> Result<(PackageId, String
 /// Returns the token that the client has sent as its password. `gem push` stores the answer, and does not ask for it again.
 async fn log_in(request: PackageRequest) -> Result<String, ApiError> {
     request.caller()?;
-    let token = sent_secret(&request.headers).and_then(|it| TokenText::parse(&it).ok());
-    let token = token.ok_or_else(|| ApiError::invalid("the password must be a token"))?;
+    let sent = sent_secret(&request.headers).and_then(|it| TokenText::parse(&it).ok());
+    let token = sent.ok_or_else(|| ApiError::invalid("the password must be a token"))?;
     Ok(token.as_str().to_owned())
 }
 
@@ -305,8 +305,11 @@ async fn yank(request: PackageRequest, body: Body) -> Result<String, ApiError> {
 async fn owners(request: PackageRequest, Path(name): Path<String>) -> Result<Response, ApiError> {
     let id = known(&name)?;
     let gem = package(&request.app, &request.reader()?, &id)?;
-    let owners = gem.ownership.owners.iter();
-    let owners = owners.map(|owner| format!("- handle: \"{owner}\"\n  role: owner\n"));
+    let owners = gem
+        .ownership
+        .owners
+        .iter()
+        .map(|owner| format!("- handle: \"{owner}\"\n  role: owner\n"));
     let document = with_checksum(format!("---\n{}", owners.collect::<String>()));
     let access = read_access(&request.app, &id);
     Ok(answer(&request, access, TEXT, document))

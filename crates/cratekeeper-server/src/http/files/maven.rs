@@ -215,8 +215,8 @@ fn newest_build(
     version: &str,
     name: &str,
 ) -> Result<Option<String>, ApiError> {
-    let known = lookup::package(&request.app, &request.reader()?, package)?;
-    let known = known.available(version);
+    let whole = lookup::package(&request.app, &request.reader()?, package)?;
+    let known = whole.available(version);
     Ok(known.and_then(|known| metadata::newest_build(package, version, name, known)))
 }
 

@@ -140,8 +140,10 @@ fn explain(request: &PackageRequest, id: &PackageId, part: Part<'_>, error: ApiE
 }
 
 async fn show(request: &PackageRequest, id: &PackageId) -> Result<Response, ApiError> {
-    let accept = request.headers.get(ACCEPT);
-    let accept = accept.and_then(|value| value.to_str().ok());
+    let accept = request
+        .headers
+        .get(ACCEPT)
+        .and_then(|value| value.to_str().ok());
     let (kind, content_type) = if parameter(request.uri.query(), "write").is_some() {
         (Kind::Writable, JSON_TYPE)
     } else if accept.is_some_and(|types| types.contains(ABBREVIATED)) {
@@ -182,8 +184,8 @@ async fn search(request: PackageRequest, uri: Uri) -> Result<Response, ApiError>
         query.formats = vec![Format::Npm];
         query.downloads = app.downloads.recent();
         let size = size.min(SEARCH_PER_PAGE_MAX);
-        let matches = app.cluster.search(&query, from, size, &visibility)?;
-        let matches = matches.ok_or_else(not_prepared)?;
+        let found_names = app.cluster.search(&query, from, size, &visibility)?;
+        let matches = found_names.ok_or_else(not_prepared)?;
         let mut found = Vec::with_capacity(matches.names.len());
         for id in &matches.names {
             let id = PackageId::parse(id)?;

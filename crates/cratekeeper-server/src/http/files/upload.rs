@@ -111,8 +111,8 @@ async fn receive_with_space(
 ) -> Result<Received, ApiError> {
     let app = &request.app;
     let bytes_max = app.settings.packages.file_bytes_max;
-    let incoming = Incoming::new(&request.headers, body, app.settings.body_idle_timeout);
-    let mut incoming = incoming.within(PACKAGE_UPLOAD_TIME_MAX);
+    let begun = Incoming::new(&request.headers, body, app.settings.body_idle_timeout);
+    let mut incoming = begun.within(PACKAGE_UPLOAD_TIME_MAX);
     // Even base64 needs only a third more.
     if incoming.claimed_bytes.is_some_and(|it| it / 2 > bytes_max) {
         return Err(too_large(bytes_max));

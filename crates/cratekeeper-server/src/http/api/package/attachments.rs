@@ -27,8 +27,8 @@ impl Attached {
         });
         let mut manifests: Vec<_> = named.collect();
         for (tag, kind) in tags_about(&digest.to_string()) {
-            let tag = Tag::parse(&tag).ok();
-            let tag = tag.map_or(Ok(None), |tag| cluster.image_tag(image, &tag))?;
+            let parsed = Tag::parse(&tag).ok();
+            let tag = parsed.map_or(Ok(None), |tag| cluster.image_tag(image, &tag))?;
             let known = tag.map_or(Ok(None), |tag| cluster.image_manifest(image, &tag.digest))?;
             manifests.extend(known.map(|known| (kind.to_owned(), known)));
         }

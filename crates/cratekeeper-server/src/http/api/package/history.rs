@@ -52,16 +52,17 @@ pub(crate) async fn list(
 ) -> Result<Json<PackageHistory>, ApiError> {
     let id = PackageParameter::read(&uri)?;
     let (limit, before) = (limit(uri.query())?, number(uri.query(), "before")?);
-    let tag = parameter(uri.query(), "tag");
-    let tag = tag.map(|tag| Tag::parse(&tag)).transpose()?;
+    let tag_text = parameter(uri.query(), "tag");
+    let tag = tag_text.map(|tag| Tag::parse(&tag)).transpose()?;
     let history = look_through(move || {
         let known = package(&app, &app.visibility(caller.as_ref()), &id)?;
         let owners = &known.ownership.owners;
         let sees_tokens = caller.is_some_and(|it| manages_package(&app, &it, &id, owners));
         let is_wanted = |event: &Event| tag.as_ref().is_none_or(|tag| changes_tag(event, tag));
         let (events, next) = package_events(&app.cluster, &id, is_wanted, before, limit)?;
-        let events = events.into_iter();
-        let events = events.map(|event| to_api(&app, event, sees_tokens));
+        let events = events
+            .into_iter()
+            .map(|event| to_api(&app, event, sees_tokens));
         Ok(PackageHistory {
             events: events.collect::<Result<_, ApiError>>()?,
             next,
@@ -94,9 +95,11 @@ pub(crate) fn package_events(
     before: Option<u64>,
     limit: usize,
 ) -> Result<(Vec<Recorded>, Option<u64>), ReadError> {
-    let streams = id.streams().into_iter();
-    let streams = streams.map(|stream| Backwards::begin(cluster, stream, before));
-    let mut streams = streams.collect::<Result<Vec<_>, ReadError>>()?;
+    let begun = id
+        .streams()
+        .into_iter()
+        .map(|stream| Backwards::begin(cluster, stream, before));
+    let mut streams = begun.collect::<Result<Vec<_>, ReadError>>()?;
     let (mut events, mut earliest) = (Vec::new(), None);
     for _ in 0..HISTORY_READ_MAX {
         if events.len() == limit {
@@ -110,8 +113,10 @@ pub(crate) fn package_events(
             events.push(recorded);
         }
     }
-    let has_more = streams.iter_mut().map(Backwards::has_more);
-    let has_more = has_more.collect::<Result<Vec<bool>, _>>()?.contains(&true);
+    let unfinished = streams.iter_mut().map(Backwards::has_more);
+    let has_more = unfinished
+        .collect::<Result<Vec<bool>, _>>()?
+        .contains(&true);
     Ok((events, earliest.filter(|_| has_more)))
 }
 

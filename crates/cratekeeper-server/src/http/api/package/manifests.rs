@@ -169,11 +169,11 @@ impl Reader<'_> {
 
     fn tags(&self, known: &StoredManifest) -> Result<Vec<ImageTag>, ReadError> {
         let digest = &known.manifest.digest;
-        let tags = self
+        let stored = self
             .app
             .cluster
             .image_tags_of(self.image, digest, MANIFEST_TAGS_MAX)?;
-        let tags = tags.into_iter().map(|(name, tag)| ImageTag {
+        let tags = stored.into_iter().map(|(name, tag)| ImageTag {
             name: name.to_string(),
             set_by: tag.set_by.as_ref().map(Login::to_string),
             set_at: rfc3339(tag.set_at_ms),

@@ -106,9 +106,11 @@ impl KnownNeeds {
             Some(newest) => needs_of_newest(cluster, id, &newest.version)?,
             None => PackageNeeds::default(),
         };
-        let needed = needs.packages.iter();
-        let needed = needed.filter_map(|it| PackageId::new(id.format(), &it.name).ok());
-        let needed: Arc<[u64]> = needed.map(|it| self.hasher.hash_one(it)).collect();
+        let ids = needs
+            .packages
+            .iter()
+            .filter_map(|it| PackageId::new(id.format(), &it.name).ok());
+        let needed: Arc<[u64]> = ids.map(|it| self.hasher.hash_one(it)).collect();
         let value = (position, Arc::clone(&needed));
         let bytes = size_of_val(&*needed);
         self.kept.lock().insert(id.clone(), value, bytes);

@@ -106,8 +106,8 @@ fn asked_for(uri: &Uri) -> Result<(PackageId, String), ApiError> {
             id.in_words()
         )));
     }
-    let version = parameter(uri.query(), "version").filter(|version| !version.is_empty());
-    let version = version.ok_or_else(|| {
+    let wanted = parameter(uri.query(), "version").filter(|version| !version.is_empty());
+    let version = wanted.ok_or_else(|| {
         ApiError::invalid("the parameter `version` is missing: expected a version such as `1.0.0`")
     })?;
     Ok((id, version))
@@ -192,8 +192,11 @@ pub(super) fn read_page(
 
 /// Returns all versions, starting with the one that was created last.
 pub(crate) fn newest_first(package: &Package) -> Vec<(&str, &PackageVersion)> {
-    let versions = package.versions.iter();
-    let mut versions: Vec<_> = versions.map(|(it, known)| (it.as_str(), known)).collect();
+    let mut versions: Vec<_> = package
+        .versions
+        .iter()
+        .map(|(it, known)| (it.as_str(), known))
+        .collect();
     versions.sort_by_key(|(_, known)| Reverse(known.first_sequence()));
     versions
 }

@@ -85,8 +85,8 @@ async fn exchange(
     State(app): State<Arc<App>>,
     headers: HeaderMap,
 ) -> Result<Json<Value>, ApiError> {
-    let token = sent_secret(&headers);
-    let token = token.ok_or_else(|| unauthenticated("send the identity token of the job"))?;
+    let sent = sent_secret(&headers);
+    let token = sent.ok_or_else(|| unauthenticated("send the identity token of the job"))?;
     let (token, _) = token_for_job(&app, &token).await?;
     Ok(Json(json!({ "token": token.as_str() })))
 }

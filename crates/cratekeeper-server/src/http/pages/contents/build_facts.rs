@@ -27,8 +27,8 @@ pub(super) fn build_facts(manifest: &str) -> BuildFacts {
                 .flat_map(|it| self::dependencies(it, Some(target))),
         );
     }
-    let features = manifest.get("features").and_then(Value::as_table);
-    let features = features.into_iter().flatten();
+    let table = manifest.get("features").and_then(Value::as_table);
+    let features = table.into_iter().flatten();
     BuildFacts {
         license: text("license").or_else(|| text("license-file")),
         rust_version: text("rust-version"),

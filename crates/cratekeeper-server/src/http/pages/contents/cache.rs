@@ -33,14 +33,14 @@ fn text_bytes(contents: &Contents) -> usize {
         Readme::Missing | Readme::Later => 0,
     };
     let about = &contents.about;
-    let texts = [
+    let optional = [
         &contents.description,
         &about.license,
         &about.homepage,
         &about.repository,
         &about.documentation,
     ];
-    let texts = texts.into_iter().flatten().chain(&contents.programs);
+    let texts = optional.into_iter().flatten().chain(&contents.programs);
     let image = contents.image.as_ref().map_or(0, |image| image.bytes());
     readme + image + texts.map(String::len).sum::<usize>()
 }

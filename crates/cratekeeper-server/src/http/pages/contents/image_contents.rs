@@ -109,17 +109,17 @@ pub(super) async fn read(
     let manifest: Manifest = serde_json::from_slice(&text).unwrap_or_default();
     let named = manifest.config.as_ref();
     let digest = named.and_then(|config| ContentDigest::parse(&config.digest).ok());
-    let blob = match &digest {
+    let known_blob = match &digest {
         Some(digest) => app.cluster.image_blob(image, digest)?,
         None => None,
     };
-    let blob = blob.filter(|blob| blob.bytes <= IMAGE_CONFIGURATION_BYTES_MAX);
-    let configuration = match digest.zip(blob) {
+    let blob = known_blob.filter(|blob| blob.bytes <= IMAGE_CONFIGURATION_BYTES_MAX);
+    let stored = match digest.zip(blob) {
         Some((digest, blob)) => read_small(app, blob.object, blob.bytes, &digest).await?,
         None => Default::default(),
     };
     // That of other artifacts can be anything.
-    let configuration = serde_json::from_slice(&configuration).unwrap_or_default();
+    let configuration = serde_json::from_slice(&stored).unwrap_or_default();
     Ok(found(manifest, configuration))
 }
 
@@ -163,8 +163,8 @@ fn found(manifest: Manifest, configuration: Configuration) -> Contents {
         ("Kubernetes", configuration.kube_version.unwrap_or_default()),
         ("Dependencies", charts(configuration.dependencies)),
     ];
-    let environment = running.env.unwrap_or_default().into_iter();
-    let environment = environment.map(|variable| {
+    let variables = running.env.unwrap_or_default().into_iter();
+    let environment = variables.map(|variable| {
         let (name, value) = variable.split_once('=').unwrap_or((&variable, ""));
         (name.to_owned(), value.to_owned())
     });
@@ -201,8 +201,8 @@ impl Descriptor {
 impl Platform {
     /// Such as `linux/arm64/v8`. Empty if nothing is known.
     fn name(&self) -> String {
-        let parts = [&self.os, &self.architecture, &self.variant];
-        let parts = parts.into_iter().flatten().filter(|it| !it.is_empty());
+        let fields = [&self.os, &self.architecture, &self.variant];
+        let parts = fields.into_iter().flatten().filter(|it| !it.is_empty());
         parts.map(String::as_str).collect::<Vec<_>>().join("/")
     }
 }
@@ -225,8 +225,8 @@ fn names(map: Option<BTreeMap<String, IgnoredAny>>) -> String {
 }
 
 fn charts(dependencies: Option<Vec<ChartDependency>>) -> String {
-    let dependencies = dependencies.unwrap_or_default().into_iter();
-    let dependencies = dependencies.map(|it| format!("{} {}", it.name, it.version));
+    let listed = dependencies.unwrap_or_default().into_iter();
+    let dependencies = listed.map(|it| format!("{} {}", it.name, it.version));
     dependencies.collect::<Vec<_>>().join(", ")
 }
 

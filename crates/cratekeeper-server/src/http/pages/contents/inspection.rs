@@ -120,11 +120,11 @@ impl Collector for Inspection {
         let repository = manifest.repository.as_deref();
         let files = repository
             .and_then(|it| RepositoryFiles::new(it, git.sha1.as_deref(), folder, self.paths));
-        let url = self.tarball.url.with_repository(files);
-        let url = Some(&url);
+        let link_base = self.tarball.url.with_repository(files);
+        let url = Some(&link_base);
         let mut readmes = manifest.readmes.iter();
-        let readme = readmes.find_map(|path| Some((path, self.files.get(path)?)));
-        let readme = match readme {
+        let first_found = readmes.find_map(|path| Some((path, self.files.get(path)?)));
+        let readme = match first_found {
             Some((path, bytes)) if bytes.len() > README_BYTES_MAX => Readme::too_large(url, path),
             Some((path, bytes)) => Readme::new(url, path, bytes),
             None => Readme::Missing,

@@ -94,8 +94,8 @@ impl Collector for Lookup {
         if self.file.is_some() || self.folder.is_empty() {
             return self.file;
         }
-        let files = self.folder.into_iter();
-        let files = files.map(|((is_file, name), bytes)| ListedFile {
+        let entries = self.folder.into_iter();
+        let files = entries.map(|((is_file, name), bytes)| ListedFile {
             name,
             is_folder: !is_file,
             bytes,
@@ -126,11 +126,11 @@ mod tests {
             None => "nothing".to_owned(),
             Some(PackageEntry::File { bytes, content }) => format!("{bytes} {content:?}"),
             Some(PackageEntry::Folder { files, readme }) => {
-                let files = files.iter().map(|file| {
+                let lines = files.iter().map(|file| {
                     let slash = if file.is_folder { "/" } else { "" };
                     format!("{}{slash} {}", file.name, file.bytes)
                 });
-                let files = files.collect::<Vec<_>>().join(", ");
+                let files = lines.collect::<Vec<_>>().join(", ");
                 readme.map_or(files.clone(), |readme| format!("{files}; {readme:?}"))
             }
         }

@@ -341,11 +341,11 @@ mod tests {
         ];
         let of_these = |files: &[(&str, &[u8])]| {
             let description = gzip(b"name: kit\nlicenses:\n- MIT\n");
-            let parts = [
+            let members = [
                 ("metadata.gz", description),
                 ("data.tar.gz", gzip(&tar(files))),
             ];
-            let parts = parts
+            let parts = members
                 .each_ref()
                 .map(|(name, content)| (*name, &content[..]));
             let gem = of_gem(&mut &tar(&parts)[..]).expect("a gem");

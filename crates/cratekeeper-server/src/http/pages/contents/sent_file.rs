@@ -69,8 +69,8 @@ fn headers(path: &str, bytes: &[u8]) -> HeaderMap {
         None if is_text => ("text/plain; charset=utf-8", "inline"),
         None => ("application/octet-stream", "attachment"),
     };
-    let name = path.rsplit('/').next().unwrap_or(path);
-    let name = utf8_percent_encode(name, NON_ALPHANUMERIC);
+    let file_name = path.rsplit('/').next().unwrap_or(path);
+    let name = utf8_percent_encode(file_name, NON_ALPHANUMERIC);
     let disposition = format!("{use_as}; filename*=UTF-8''{name}");
     let mut headers = HeaderMap::new();
     let mut insert = |header: HeaderName, value: &str| {

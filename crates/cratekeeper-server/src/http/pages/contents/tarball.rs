@@ -42,8 +42,8 @@ pub(super) async fn read<C: Collector>(
     mut collector: C,
 ) -> Result<C::Found, ApiError> {
     // Packages of other languages have this limit.
-    let unpacked_bytes_max = app.settings.rules.unpacked_bytes_max;
-    let unpacked_bytes_max = unpacked_bytes_max.max(UNPACKED_BYTES_MAX);
+    let of_crates = app.settings.rules.unpacked_bytes_max;
+    let unpacked_bytes_max = of_crates.max(UNPACKED_BYTES_MAX);
     let reading = read_stored(app, checksum, move |tarball| {
         walk(tarball, unpacked_bytes_max, &mut collector)?;
         Ok(collector.finish())
@@ -68,9 +68,9 @@ pub(super) async fn read_stored<T: Send + 'static>(
     let reading = spawn_blocking(move || {
         // Held until the work is finished, even if the client has disconnected.
         let _turn = turn;
-        let found = read(&mut file);
+        let outcome = read(&mut file);
         // The store verifies a file only when all of it is read.
-        let found = found.and_then(|found| io::copy(&mut file, &mut io::sink()).map(|_| found));
+        let found = outcome.and_then(|found| io::copy(&mut file, &mut io::sink()).map(|_| found));
         match (file.failure, found) {
             (Some(error), _) => Err(error.into()),
             (None, Err(error)) => Err(ApiError::broken("cannot unpack the tarball", error)),
@@ -119,8 +119,8 @@ struct Arriving {
 impl Arriving {
     fn next_chunk(&mut self) -> Option<Result<Bytes, StoreError>> {
         let stream = &mut self.stream;
-        let next = async { timeout(TARBALL_PAUSE_MAX, stream.next()).await };
-        let next = self.runtime.block_on(next);
+        let receiving = async { timeout(TARBALL_PAUSE_MAX, stream.next()).await };
+        let next = self.runtime.block_on(receiving);
         next.unwrap_or_else(|elapsed| Some(Err(StoreError::Unavailable(elapsed.into()))))
     }
 }
@@ -156,8 +156,8 @@ pub(super) fn collect_from<C: Collector>(files: &[(&str, &[u8])], mut collector:
         let appended = archive.append_data(&mut header, path, *content);
         appended.expect("memory can be written");
     }
-    let packed = archive.into_inner().and_then(|gzip| gzip.finish());
-    let packed = packed.expect("memory can be written");
+    let compressed = archive.into_inner().and_then(|gzip| gzip.finish());
+    let packed = compressed.expect("memory can be written");
     walk(&mut &packed[..], 1 << 24, &mut collector).expect("a correct archive");
     collector.finish()
 }

@@ -110,8 +110,8 @@ mod tests {
                 let place = line.trim_start_matches("@ -");
                 let (start, count) = place.split_once(',').expect("a place");
                 let count = count.split(' ').next().expect("a number of lines");
-                let start: usize = start.parse().expect("a number");
-                let start = start - usize::from(count != "0");
+                let first_line: usize = start.parse().expect("a number");
+                let start = first_line - usize::from(count != "0");
                 new.extend_from_slice(&old[next..start]);
                 next = start;
             } else {

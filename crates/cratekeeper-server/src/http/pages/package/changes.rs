@@ -77,19 +77,21 @@ async fn change_version(
     open: &OpenPackage,
     form: &Form,
 ) -> Result<String, ApiError> {
-    let fields = [
+    let choices = [
         ("remove", Mark::Removed),
         ("yank", Mark::Yanked),
         ("unyank", Mark::Usable),
     ];
-    let mut fields = fields
+    let mut fields = choices
         .map(|(field, mark)| (form.text(field), mark))
         .into_iter();
     let (version, mark) = fields
         .find(|(version, _)| !version.is_empty())
         .ok_or_else(unknown_change)?;
-    let known = open.package.versions.get(version);
-    let known = known.map(|it| it.message.clone()).unwrap_or_default();
+    let chosen_version = open.package.versions.get(version);
+    let known = chosen_version
+        .map(|it| it.message.clone())
+        .unwrap_or_default();
     let message = match mark {
         Mark::Removed => {
             administrator(visit)?;

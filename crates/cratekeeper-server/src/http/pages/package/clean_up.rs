@@ -143,8 +143,8 @@ pub(super) async fn remove(
     form: &Form,
 ) -> Result<String, ApiError> {
     let caller = owner(visit, open)?;
-    let chosen = form.texts("digest").map(ContentDigest::parse);
-    let chosen = chosen.collect::<Result<BTreeSet<_>, _>>()?;
+    let digests = form.texts("digest").map(ContentDigest::parse);
+    let chosen = digests.collect::<Result<BTreeSet<_>, _>>()?;
     if chosen.is_empty() {
         return Err(ApiError::invalid("choose at least one version"));
     }

@@ -85,8 +85,8 @@ pub(super) async fn page(
 ) -> Result<String, ApiError> {
     let app = &visit.app;
     let wanted = |key| parameter(uri.query(), key);
-    let digest = wanted("digest").map(|text| ContentDigest::parse(&text));
-    let digest = digest.transpose()?;
+    let parsed = wanted("digest").map(|text| ContentDigest::parse(&text));
+    let digest = parsed.transpose()?;
     let tag = match wanted("tag") {
         Some(tag) => Some(Tag::parse(&tag)?),
         None if digest.is_some() => None,
@@ -174,8 +174,8 @@ fn attachments(
         found.manifests.extend(more.manifests);
         found.has_more |= more.has_more;
     }
-    let built = contents.map(|contents| contents.attestations.as_slice());
-    let built = built.unwrap_or_default().iter();
+    let attestations = contents.map(|contents| contents.attestations.as_slice());
+    let built = attestations.unwrap_or_default().iter();
     for (_, attestation) in built.filter(|(about, _)| *about == shown) {
         let known = app.cluster.image_manifest(image, attestation)?;
         let kind = "Attestation of the build".to_owned();

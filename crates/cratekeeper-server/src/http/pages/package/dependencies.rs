@@ -146,14 +146,14 @@ mod tests {
 
     #[test]
     fn the_version_before_is_found_by_its_numbers() {
-        let versions = [
+        let marks = [
             ("v1.9.0", Mark::Usable),
             ("v1.10.0", Mark::Usable),
             ("v1.11.0", Mark::Yanked),
             ("v2.0.0-rc.1", Mark::Usable),
             ("v2.0.0", Mark::Usable),
         ];
-        let versions = versions.map(|(version, mark)| {
+        let versions = marks.map(|(version, mark)| {
             let known = PackageVersion {
                 mark,
                 ..PackageVersion::default()

@@ -27,13 +27,13 @@ pub(super) async fn file(
 ) -> Result<Response, ApiError> {
     let app = &visit.app;
     let known = package(app, &app.visibility(visit.signed_in()), id)?;
-    let version = parameter(uri.query(), "version").unwrap_or_default();
-    let version = known.available(&version);
-    let tarball = version.and_then(|version| version.files.values().next());
+    let number = parameter(uri.query(), "version").unwrap_or_default();
+    let version = known.available(&number);
+    let first_file = version.and_then(|version| version.files.values().next());
     // The archives of other formats cannot be read piece by piece.
-    let tarball = tarball
+    let small_file = first_file
         .filter(|it| id.format() == Format::Npm && it.file.bytes <= README_ARCHIVE_BYTES_MAX);
-    let tarball = tarball.ok_or_else(|| {
+    let tarball = small_file.ok_or_else(|| {
         let what = id.in_words();
         ApiError::missing(format!("{what} has no file `{path}` that can be shown"))
     })?;

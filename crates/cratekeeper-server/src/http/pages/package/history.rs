@@ -20,8 +20,8 @@ use crate::http::request::query::{number, parameter};
 
 pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<String, ApiError> {
     let before = number(uri.query(), "before")?;
-    let tag = parameter(uri.query(), "tag");
-    let tag = tag.map(|tag| Tag::parse(&tag)).transpose()?;
+    let tag_text = parameter(uri.query(), "tag");
+    let tag = tag_text.map(|tag| Tag::parse(&tag)).transpose()?;
     let may_restore = open.may_restore(visit);
     let head = open.head;
     let (app, id, sees_tokens) = (Arc::clone(&visit.app), head.id.clone(), head.manages);

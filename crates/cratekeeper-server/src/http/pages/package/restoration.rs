@@ -50,8 +50,8 @@ pub(super) async fn restore(
     }
     // That can take a while, and a release may have got the tag in the meantime.
     let content = last_content(app, image, tag)?;
-    let known = app.cluster.image_manifest(image, &content)?;
-    let known = known.ok_or_else(|| {
+    let stored = app.cluster.image_manifest(image, &content)?;
+    let known = stored.ok_or_else(|| {
         ApiError::missing(format!(
             "cannot restore the tag `{tag}`: its content was removed more than a day ago; push it again"
         ))

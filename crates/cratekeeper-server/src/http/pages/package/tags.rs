@@ -106,8 +106,8 @@ async fn about(
     let platforms = inside.platforms.iter().map(|(name, _)| name.as_str());
     // An image for only one platform names it in its configuration.
     let single = own.image.as_ref().and_then(|it| it.setting("Platform"));
-    let links = [own, more].map(|contents| links_of(&contents.about));
-    let links = links.into_iter().find(|links| !links.is_empty());
+    let both = [own, more].map(|contents| links_of(&contents.about));
+    let links = both.into_iter().find(|links| !links.is_empty());
     Ok(ImageAbout {
         description: own.description.clone().or(more.description.clone()),
         license: own.about.license.clone().or(more.about.license.clone()),
@@ -152,8 +152,8 @@ fn find(
         reader: Reader::new(app, image, &downloads),
         known: HashMap::new(),
     };
-    let tags = set_by_people(cluster, image, tags)?.into_iter();
-    let tags = tags.map(|tag| rows.read(tag));
+    let by_people = set_by_people(cluster, image, tags)?.into_iter();
+    let tags = by_people.map(|tag| rows.read(tag));
     Ok(Found {
         tags: tags.collect::<Result<_, _>>()?,
         shown: shown.map(|shown| rows.read(shown)).transpose()?,

@@ -99,14 +99,15 @@ async fn look_inside(
 
 /// Returns the websites of a package, each with its name.
 pub(super) fn links_of(about: &About) -> Vec<(&'static str, String)> {
-    let links = [
+    let named = [
         ("Documentation", &about.documentation),
         ("Repository", &about.repository),
         ("Homepage", &about.homepage),
     ];
-    let links = links.into_iter();
-    let links = links.filter_map(|(name, address)| Some((name, address.clone()?)));
-    let mut links: Vec<_> = links.collect();
+    let present = named
+        .into_iter()
+        .filter_map(|(name, address)| Some((name, address.clone()?)));
+    let mut links: Vec<_> = present.collect();
     links.dedup_by(|(_, later), (_, earlier)| without_section(later) == without_section(earlier));
     links
 }
@@ -139,8 +140,8 @@ fn read(
             PackageContent::Dependencies(dependencies(app, visibility, &open, uri)?)
         }
         Some("files") => {
-            let files = known.filter(|(version, _)| package.available(version).is_some());
-            let files = files.map(|(_, known)| files_of(id.format(), known));
+            let available = known.filter(|(version, _)| package.available(version).is_some());
+            let files = available.map(|(_, known)| files_of(id.format(), known));
             let (files, neighbors) = part_of(files.unwrap_or_default(), uri, "files", FILES_MAX);
             PackageContent::Files(files, neighbors)
         }
@@ -164,8 +165,9 @@ fn read(
             links: Vec::new(),
         })
     });
-    let usable = newest_first(package).into_iter();
-    let usable = usable.filter(|(_, known)| known.mark == Mark::Usable);
+    let usable = newest_first(package)
+        .into_iter()
+        .filter(|(_, known)| known.mark == Mark::Usable);
     Ok(PackagePage {
         shown: shown_version.transpose()?,
         newest: current.map(str::to_owned),
@@ -227,12 +229,12 @@ impl Rows<'_> {
             place.map_or(all.len(), |place| place + 1)
         });
         let listed = all.iter().skip(first).take(PAGE_ROWS_MAX);
-        let rows = listed.map(|(version, known)| self.read(version, known));
-        let rows = rows.collect::<Result<Vec<_>, _>>()?;
+        let all_rows = listed.map(|(version, known)| self.read(version, known));
+        let rows = all_rows.collect::<Result<Vec<_>, _>>()?;
         let has_more = first + rows.len() < all.len();
         let last = rows.last().filter(|_| has_more);
-        let next = if tab.is_empty() { "?" } else { "&" };
-        let next = |last: &str| format!("{tab}{next}before={}", last.replace('+', "%2B"));
+        let separator = if tab.is_empty() { "?" } else { "&" };
+        let next = |last: &str| format!("{tab}{separator}before={}", last.replace('+', "%2B"));
         let neighbors = Neighbors {
             before: before.map(|_| format!("{}{tab}", uri.path())),
             after: last.map(|last| next(&last.version)),
@@ -243,8 +245,11 @@ impl Rows<'_> {
 
     fn read(&self, version: &str, known: &PackageVersion) -> Result<PackageVersionRow, ReadError> {
         let first = known.files.values().min_by_key(|file| file.sequence);
-        let tags = self.package.dist_tags.iter();
-        let tags = tags.filter(|(_, tagged)| *tagged == version);
+        let tags = self
+            .package
+            .dist_tags
+            .iter()
+            .filter(|(_, tagged)| *tagged == version);
         Ok(PackageVersionRow {
             version: version.to_owned(),
             mark: known.mark,
