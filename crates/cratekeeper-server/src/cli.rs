@@ -148,7 +148,7 @@ enum Command {
     Namespace(namespace::NamespaceCommand),
     /// Limit who can read certain packages. For everyone else, they do not exist.
     Limit(limit::LimitArguments),
-    /// Show, yank and remove packages and container images, and see who changed them.
+    /// Show, yank and remove crates, other packages and container images, and see who changed them.
     #[command(subcommand)]
     Package(package::PackageCommand),
     /// Publish all crates of a workspace in one step, or none.

@@ -140,7 +140,7 @@ mod tests {
           verify       Prove that the packages in a lock file are exactly what was published
 
         Manage packages and container images:
-          package      Show, yank and remove packages and container images, and see who changed them
+          package      Show, yank and remove crates, other packages and container images, and see who changed them
           docs         Publish and remove the documentation of crates
 
         Mirror other registries:

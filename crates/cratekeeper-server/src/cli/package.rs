@@ -1,11 +1,14 @@
-//! `cratekeeper package …`: container images and packages of other formats, except crates.
+//! `cratekeeper package …`: shows and changes crates, container images and file packages.
 
+mod crates;
+mod history;
 mod prune;
 mod removal;
 mod versions;
 
+use anyhow::ensure;
 use clap::Subcommand;
-use cratekeeper_api::{EventContent, Manifest, Package, PackageEvent, PackageSummary};
+use cratekeeper_api::{Manifest, Package, PackageSummary};
 use indicatif::BinaryBytes;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -18,26 +21,25 @@ use prune::PruneArguments;
 /// Number of packages in one answer of the registry, and of such answers for one search.
 const PACKAGES_PER_PAGE: u64 = 100;
 const PAGES_MAX: u64 = 100;
-const EVENTS_PER_PAGE: usize = 1000;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum PackageCommand {
-    /// Show packages of all formats except crates.
+    /// Show packages. Crates are shown only with `format:crate`.
     List {
-        /// Words in the name or description, `owner:LOGIN`, or a format such as `format:npm`. Default: show all.
+        /// Words in the name or description, `owner:LOGIN`, or a format such as `format:npm`. Default: show all images and packages of other languages.
         #[arg(value_name = "WORD")]
         words: Vec<String>,
     },
     /// Show the versions of a package, or the tags of an image: by whom and when they were published, and how often they were downloaded.
     Show {
-        /// ID of the package, such as `npm:@acme/ui` or `image:platform/api`.
+        /// Name of a crate, or the ID of another package, such as `npm:@acme/ui` or `image:platform/api`.
         package: String,
         /// Show only this version, tag or digest, with its files.
         reference: Option<String>,
     },
-    /// Show who has published, tagged or removed what, and when. The newest event comes first.
+    /// Show who has published, yanked, tagged or removed what, and when. The newest event comes first.
     History {
-        /// ID of the package, such as `image:platform/api`.
+        /// Name of a crate, or the ID of another package, such as `image:platform/api`.
         package: String,
         /// Show only when this tag was set or removed.
         tag: Option<String>,
@@ -47,18 +49,18 @@ pub(super) enum PackageCommand {
     },
     /// Yank versions of a package, so that only builds which have already chosen them still get them.
     Yank {
-        /// ID of the package, such as `npm:@acme/ui`.
+        /// Name of a crate, or the ID of another package, such as `npm:@acme/ui`.
         package: String,
         /// Versions, as `package show` lists them.
         #[arg(required = true, value_name = "VERSION")]
         versions: Vec<String>,
-        /// Why, for people who use the versions.
+        /// Why, for people who use the versions. Crates cannot have such a message.
         #[arg(long, value_name = "TEXT", default_value = "")]
         message: String,
     },
     /// Undo a yank.
     Unyank {
-        /// ID of the package, such as `npm:@acme/ui`.
+        /// Name of a crate, or the ID of another package, such as `npm:@acme/ui`.
         package: String,
         /// Versions, as `package show` lists them.
         #[arg(required = true, value_name = "VERSION")]
@@ -67,7 +69,7 @@ pub(super) enum PackageCommand {
     /// Remove versions of a package permanently, which only administrators can do. Of an image, remove tags or manifests, with everything that only
     /// they need.
     Remove {
-        /// ID of the package, such as `npm:@acme/ui` or `image:platform/api`.
+        /// Name of a crate, or the ID of another package, such as `npm:@acme/ui` or `image:platform/api`.
         package: String,
         /// Version, tag, or digest of a manifest. A manifest stays as long as it has another tag.
         #[arg(required = true, value_name = "REFERENCE")]
@@ -75,12 +77,38 @@ pub(super) enum PackageCommand {
         /// Why the versions are removed. The history keeps it permanently.
         #[arg(long, value_name = "TEXT", default_value = "")]
         message: String,
+        /// Remove versions of the crate, although a package of another format has the same name.
+        #[arg(long = "crate")]
+        means_crate: bool,
     },
     /// Remove old tags of images. Try it with `--dry-run` first.
     Prune(PruneArguments),
 }
 
+impl PackageCommand {
+    /// Returns the name of the crate that the command is about.
+    fn krate(&self) -> Option<String> {
+        match self {
+            PackageCommand::Show { package, .. }
+            | PackageCommand::History { package, .. }
+            | PackageCommand::Yank { package, .. }
+            | PackageCommand::Unyank { package, .. }
+            | PackageCommand::Remove { package, .. } => is_crate(package).then(|| package.clone()),
+            PackageCommand::List { .. } | PackageCommand::Prune(_) => None,
+        }
+    }
+}
+
 pub(super) async fn run(command: PackageCommand, api: &Api, output: Output) -> anyhow::Result<()> {
+    let krate = command.krate();
+    let done = execute(command, api, output).await;
+    done.map_err(|error| match krate {
+        Some(name) => crates::explain(error, &name),
+        None => error,
+    })
+}
+
+async fn execute(command: PackageCommand, api: &Api, output: Output) -> anyhow::Result<()> {
     match command {
         PackageCommand::List { words } => list(&words.join(" "), api, output).await,
         PackageCommand::Show { package, reference } => {
@@ -93,7 +121,7 @@ pub(super) async fn run(command: PackageCommand, api: &Api, output: Output) -> a
             package,
             tag,
             limit,
-        } => history(&package, tag, limit, api, output).await,
+        } => history::run(&package, tag, limit, api, output).await,
         PackageCommand::Yank {
             package,
             versions,
@@ -106,14 +134,21 @@ pub(super) async fn run(command: PackageCommand, api: &Api, output: Output) -> a
             package,
             references,
             message,
-        } if versions::has_versions(&package)? => {
-            versions::remove(&package, &references, &message, api, output).await
+            means_crate,
+        } => {
+            ensure!(
+                !means_crate || is_crate(&package),
+                "`{package}` is not a crate: leave out --crate"
+            );
+            if is_crate(&package) && !means_crate {
+                crates::must_be_unambiguous(&package, api).await?;
+            }
+            if versions::has_versions(&package)? {
+                versions::remove(&package, &references, &message, api, output).await
+            } else {
+                removal::run(&package, &references, api, output).await
+            }
         }
-        PackageCommand::Remove {
-            package,
-            references,
-            ..
-        } => removal::run(&package, &references, api, output).await,
         PackageCommand::Prune(arguments) => prune::run(arguments, api, output).await,
     }
 }
@@ -149,6 +184,11 @@ async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
         if page * PACKAGES_PER_PAGE >= total {
             break;
         }
+    }
+    let wants_crates = words.split_whitespace().any(|word| word == "format:crate");
+    let mut ids = all.iter().filter_map(|package| package["id"].as_str());
+    if wants_crates && !ids.any(is_crate) {
+        crates::must_be_listed(api).await?;
     }
     print::answer_as(output, &json!({ "packages": all }), |list: Packages| {
         let packages = list.packages.into_iter();
@@ -232,94 +272,4 @@ fn show(package: Package, is_one: bool) {
             ]
         }),
     );
-}
-
-async fn history(
-    package: &str,
-    tag: Option<String>,
-    limit: usize,
-    api: &Api,
-    output: Output,
-) -> anyhow::Result<()> {
-    let mut events = Vec::new();
-    let mut query = vec![
-        ("id", package.to_owned()),
-        ("limit", limit.clamp(1, EVENTS_PER_PAGE).to_string()),
-    ];
-    query.extend(tag.map(|tag| ("tag", tag)));
-    let mut before = None;
-    while events.len() < limit {
-        let place = before.map(|before: u64| ("before", before.to_string()));
-        let query: Vec<_> = query.iter().cloned().chain(place).collect();
-        let page = api.get_with(&["package", "history"], &query).await?;
-        // Each push adds several layers, and people look for what happened to tags.
-        let is_shown = |event: &&Value| {
-            let is_about_blobs =
-                matches!(event["type"].as_str(), Some("blob_added" | "blobs_removed"));
-            output == Output::Json || !is_about_blobs
-        };
-        events.extend(rows(&page, "events").filter(is_shown).cloned());
-        before = page["next"].as_u64();
-        if before.is_none() {
-            break;
-        }
-    }
-    events.truncate(limit);
-    print::answer(output, &json!({ "events": events }), || {
-        let head = ["TIME", "EVENT", "ABOUT", "BY", "JOB"];
-        table(head, events.iter().map(row));
-    });
-    Ok(())
-}
-
-fn row(event: &Value) -> [String; 5] {
-    let Ok(event) = PackageEvent::deserialize(event) else {
-        // A later release has more types of events.
-        let [time, kind] = ["time", "type"].map(|field| or_dash(event[field].as_str()));
-        return [time, kind, "-".into(), "-".into(), "-".into()];
-    };
-    let (what, about) = match event.event.content {
-        EventContent::TagSet { tag, digest } => ("tag set", format!("{tag} = {digest}")),
-        EventContent::TagRemoved { tag, digest } => ("tag removed", format!("{tag} = {digest}")),
-        EventContent::ManifestPushed { digest, .. } => ("pushed", digest),
-        EventContent::ManifestRemoved { digest } => ("removed", digest),
-        EventContent::OwnerAdded { login } => ("owner added", login),
-        EventContent::OwnerRemoved { login } => ("owner removed", login),
-        EventContent::OnlyJobsPublish { on: true } => ("only pipelines publish", "-".to_owned()),
-        EventContent::OnlyJobsPublish { on: false } => ("tokens publish, too", "-".to_owned()),
-        EventContent::PackageCreated {} => ("created", "-".to_owned()),
-        EventContent::FilesPublished { version, files, .. } => {
-            let files = commas(files.iter().map(|file| &file.name));
-            ("published", format!("{version}: {files}"))
-        }
-        EventContent::VersionMarked {
-            version,
-            mark,
-            message,
-        } => {
-            let about = if message.is_empty() {
-                version
-            } else {
-                format!("{version}: {message}")
-            };
-            (versions::verb(&mark), about)
-        }
-        EventContent::DistTagSet { tag, version } => match version {
-            Some(version) => ("tag set", format!("{tag} = {version}")),
-            None => ("tag removed", tag),
-        },
-        _ => ("other event", event.event.sequence.to_string()),
-    };
-    let job = event.job.map(|job| {
-        let parts = [job.source, job.run, job.commit].into_iter().flatten();
-        parts.collect::<Vec<_>>().join(" ")
-    });
-    let by = event.event.actor.login;
-    [
-        event.event.time,
-        what.to_owned(),
-        about,
-        or_dash(by),
-        or_dash(job),
-    ]
 }

@@ -72,9 +72,7 @@ pub(super) struct Image<'a> {
 impl Image<'_> {
     pub(super) fn new<'a>(id: &'a str, api: &'a Api) -> anyhow::Result<Image<'a>> {
         let Some(name) = PackageId::parse(id)?.image() else {
-            bail!(
-                "`{id}` is the name of a crate, whose versions can only be yanked; for an image, write `image:{id}`"
-            );
+            bail!("`{id}` is not an image: expected an ID such as `image:platform/api`");
         };
         let name = name.to_string();
         Ok(Image { id, name, api })

@@ -1,26 +1,22 @@
-//! Versions of packages that are neither crates nor images: shows, yanks and removes them.
+//! Versions of crates and file packages: shows, yanks and removes them.
 
 use std::collections::BTreeMap;
 
-use anyhow::{bail, ensure};
+use anyhow::ensure;
 use cratekeeper_api::{PackageVersion, Removal, VersionSettings};
 use cratekeeper_domain::{Format, PackageId};
 use indicatif::BinaryBytes;
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use super::is_crate;
 use crate::cli::Output;
 use crate::cli::print::{self, commas, line, note, or_dash, rows, table};
 use crate::client::Api;
 
 /// Returns false for an image, which has tags instead.
 pub(super) fn has_versions(package: &str) -> anyhow::Result<bool> {
-    match PackageId::parse(package)?.format() {
-        Format::Crate => bail!(
-            "`{package}` is the name of a crate, which cargo manages; other packages have IDs such as `npm:@acme/ui`"
-        ),
-        format => Ok(format != Format::Image),
-    }
+    Ok(PackageId::parse(package)?.format() != Format::Image)
 }
 
 pub(super) fn show(
@@ -116,8 +112,12 @@ pub(super) async fn remove(
     let reason = message.to_owned();
     let call = (Method::DELETE, json!(Removal { reason }));
     change(package, versions, call, "removed", api, output).await?;
+    // cargo never looks for a crate in another registry than the one that a manifest names.
+    if output == Output::Json || is_crate(package) {
+        return Ok(());
+    }
     // The removal has succeeded, also if this token cannot read.
-    if output == Output::Json || has_versions_left(package, api).await.unwrap_or(true) {
+    if has_versions_left(package, api).await.unwrap_or(true) {
         return Ok(());
     }
     note(format!(

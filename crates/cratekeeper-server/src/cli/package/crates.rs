@@ -1,0 +1,68 @@
+//! What can go wrong with the name of a crate: it may be another package without its format, and older registries refuse it.
+
+use anyhow::{anyhow, bail};
+use cratekeeper_domain::{Format, PackageId, Rejection};
+
+use crate::client::{Api, Rejected};
+
+/// Parts of the messages with which release 0.3.0 and earlier ones refuse calls about packages for a crate.
+const OLD_REFUSALS: [&str; 2] = [
+    "is the name of a crate: use",
+    "there is nothing at this address",
+];
+const TOO_OLD: &str = "the registry is older than 0.4.0, so `cratekeeper package` cannot show or change its crates. Upgrade it, or use cargo or the web pages";
+
+/// Adds advice to an error of a command about the crate `name`.
+pub(super) fn explain(error: anyhow::Error, name: &str) -> anyhow::Error {
+    if !error.is::<Rejected>() && !error.is::<Rejection>() {
+        return error;
+    }
+    let message = error.to_string();
+    let image = PackageId::new(Format::Image, name)
+        .map_or_else(|_| Format::Image.example().to_owned(), |id| id.to_string());
+    let advice = format!("Other packages have IDs such as `{image}` or `npm:@acme/ui`");
+    if is_old_refusal(&message) {
+        anyhow!("{TOO_OLD}. {advice}")
+    } else if message.contains("there is no crate") || PackageId::parse(name).is_err() {
+        anyhow!("{}. {advice}", message.trim_end_matches('.'))
+    } else {
+        error
+    }
+}
+
+/// Fails if the registry omits crates from every list of packages.
+pub(super) async fn must_be_listed(api: &Api) -> anyhow::Result<()> {
+    match refusal_of(Format::Crate.example(), api).await? {
+        Some(message) if is_old_refusal(&message) => bail!(TOO_OLD),
+        _ => Ok(()),
+    }
+}
+
+/// Fails if a package of another format has this name. A service often has a crate and an image with the same name and versions, and no one can undo
+/// the removal of the wrong one.
+pub(super) async fn must_be_unambiguous(name: &str, api: &Api) -> anyhow::Result<()> {
+    let formats = Format::ALL.into_iter().filter(|it| *it != Format::Crate);
+    for other in formats.filter_map(|format| PackageId::new(format, name).ok()) {
+        if refusal_of(other.as_str(), api).await?.is_none() {
+            bail!(
+                "cannot tell which package `{name}` is. Write `{other}` for the {}, or add --crate for a crate",
+                other.format().noun()
+            );
+        }
+    }
+    Ok(())
+}
+
+fn is_old_refusal(message: &str) -> bool {
+    OLD_REFUSALS.iter().any(|part| message.contains(part))
+}
+
+/// Returns why the registry does not show a package, or `None` if it does.
+async fn refusal_of(id: &str, api: &Api) -> anyhow::Result<Option<String>> {
+    let query = [("id", id.to_owned())];
+    match api.get_with(&["package", "owners"], &query).await {
+        Ok(_) => Ok(None),
+        Err(error) if error.is::<Rejected>() => Ok(Some(error.to_string())),
+        Err(error) => Err(error),
+    }
+}
