@@ -7,8 +7,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Client, NO_TOKEN, Page, Process, Scratch, Stage, cratekeeper, figure, free_port, pages,
-    wait_for, workspace,
+    Block, Client, NO_TOKEN, Page, Process, Scratch, Stage, cratekeeper, figure, free_port, pages,
+    released_pages, wait_for, workspace,
 };
 use serde_json::Value;
 
@@ -42,11 +42,49 @@ async fn every_command_in_the_documentation_works() {
             }
         }
         if page.blocks.iter().any(|block| block.not_run.is_none()) {
-            run_page(&page).await;
+            run_page("docs", &page).await;
         }
     }
     figure("blocks of commands in the documentation, run", run);
     figure("the same, not run for a reason that is given", not_run);
+}
+
+/// People have copied these commands into their scripts.
+#[tokio::test(flavor = "multi_thread")]
+async fn released_commands_still_work() {
+    let Some(released) = released_pages() else {
+        return;
+    };
+    let mut run = 0;
+    for mut page in released {
+        let is_run = |block: &&Block| block.not_run.is_none() && !block.prepares;
+        let blocks = page.blocks.iter().filter(is_run).count();
+        if blocks == 0 {
+            continue;
+        }
+        if page.stage == Stage::Nodes(1) {
+            page.blocks.insert(0, claim_of_names());
+        }
+        run_page("released", &page).await;
+        run += blocks;
+    }
+    assert!(run > 40, "where are the commands? {run} blocks");
+    figure("blocks of commands of the previous release, run", run);
+}
+
+/// Unlike an upgraded registry, a new one requires namespaces, which the pages of release 0.3.0 do not know.
+fn claim_of_names() -> Block {
+    let commands = format!(
+        "'{}' namespace claim npm:@acme 'pypi:acme-*' maven:com.acme go:example.com/acme 'gem:acme_*' \
+         --server https://crates.example.com --token-file admin-token",
+        cratekeeper().display()
+    );
+    Block {
+        line: 1,
+        commands,
+        not_run: None,
+        prepares: true,
+    }
 }
 
 #[test]
@@ -87,8 +125,8 @@ fn read_sources(directory: &Path, sources: &mut String) {
 
 /// Runs a page in an empty directory with an empty home. `cratekeeper` is the binary under test, and `deploy` and `docs` are those of the
 /// workspace.
-async fn run_page(page: &Page) {
-    let scratch = Scratch::new(&format!("docs-{}", page.path.replace(['/', '.'], "-")));
+async fn run_page(test: &str, page: &Page) {
+    let scratch = Scratch::new(&format!("{test}-{}", page.path.replace(['/', '.'], "-")));
     let place = scratch.path().join("place");
     let programs = scratch.path().join("bin");
     for directory in [&place, &programs, &scratch.path().join("home")] {

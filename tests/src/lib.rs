@@ -87,7 +87,7 @@ pub use oci::{Image, ImageContent, OCI_INDEX, OCI_MANIFEST, digest_of, next_page
 pub use otlp::{Collector, ReceivedSpan};
 pub use package::{Package, frame, frame_claiming};
 pub use package_clients::{ClientNetwork, PackageUser};
-pub use pages::{Block, Page, Stage, pages};
+pub use pages::{Block, Page, Stage, pages, released_pages};
 pub use pods::{Manifests, Pods, Termination};
 pub use ports::free_port;
 pub use power::{PoweredDisk, Tear, Torn, UnsyncedTails};

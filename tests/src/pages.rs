@@ -1,9 +1,11 @@
 //! Parses pages of the documentation: their blocks of commands, and the reasons why some blocks are not run.
 
 use std::fs;
-use std::path::Path;
+use std::process::Command;
 
 use crate::binary::workspace;
+use crate::previous::previous_commit;
+use crate::scratch::figure;
 
 /// What must be running while the commands of a page run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,12 +44,36 @@ pub fn pages() -> Vec<Page> {
         name.ends_with(".md").then(|| format!("docs/{name}"))
     }));
     paths.sort();
-    paths.iter().map(|path| read(path)).collect()
+    let read = |path: &str| fs::read_to_string(workspace().join(path)).expect("a page can be read");
+    paths.iter().map(|path| parse(path, &read(path))).collect()
 }
 
-fn read(path: &str) -> Page {
-    let text = fs::read_to_string(workspace().join(Path::new(path))).expect("a page can be read");
-    let blocks = blocks(path, &text);
+/// Like [`pages`], for those of the previous release. If the history is not available, prints a message and returns `None`.
+pub fn released_pages() -> Option<Vec<Page>> {
+    let commit = previous_commit();
+    let Some(listed) = git(&["ls-tree", "--name-only", &commit, "README.md", "docs/"]) else {
+        let reason = format!("skipped: this is no git repository with the commit {commit}");
+        figure("commands of the previous release", reason);
+        return None;
+    };
+    let paths = listed.lines().filter(|path| path.ends_with(".md"));
+    let read = |path: &str| git(&["show", &format!("{commit}:{path}")]).expect("git has the page");
+    Some(paths.map(|path| parse(path, &read(path))).collect())
+}
+
+fn git(arguments: &[&str]) -> Option<String> {
+    let mut command = Command::new("git");
+    let output = command
+        .current_dir(workspace())
+        .args(arguments)
+        .output()
+        .ok()?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    output.status.success().then(|| text.into_owned())
+}
+
+fn parse(path: &str, text: &str) -> Page {
+    let blocks = blocks(path, text);
     let first = text.lines().next().unwrap_or_default();
     let stage = match first {
         "<!-- stage: one node -->" => Stage::Nodes(1),

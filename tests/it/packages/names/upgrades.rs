@@ -10,6 +10,7 @@ use super::{
     assert_explained, claim, in_each_format, owners, publisher, team_of_alice, trusted_job,
     trusting,
 };
+use crate::rebuild::verified;
 
 /// Returns `None` if the release cannot be built.
 async fn without_namespaces(gitlab: &IdentityProvider, test: &str) -> Option<Cluster> {
@@ -19,6 +20,7 @@ async fn without_namespaces(gitlab: &IdentityProvider, test: &str) -> Option<Clu
 
 async fn upgrade(cluster: &mut Cluster) {
     cluster.nodes[0].stop().await;
+    verified(&cluster.nodes[0], "data of the previous release").await;
     cluster.nodes[0].use_binary(None);
     cluster.nodes[0].start_and_wait().await;
     let admin = cluster.admin();
