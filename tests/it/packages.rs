@@ -1,7 +1,9 @@
 //! Packages of other languages, with the programs that people use for them.
 
 pub(crate) mod all_formats;
+mod commands;
 mod copies;
+mod crates;
 mod dependencies;
 mod gem;
 mod go;

@@ -198,6 +198,7 @@ impl Registry {
         for path in [
             "/api/v1/crates",
             "/api/v1/crates?q=needs:anvils",
+            "/api/v1/packages?q=format:crate",
             "/api/v1/crates/anvils/reverse_dependencies",
         ] {
             let [alice, bob] = [self.alice.get(path).await, self.bob.get(path).await];
@@ -234,8 +235,9 @@ impl Registry {
             self.alice.publish(&package).await.expect_ok(&version);
         });
         join_all(published).await;
-        self.assert_times_are_equal("/api/v1/crates/alices", &[])
-            .await;
+        for path in ["/api/v1/crates/alices", "/api/v1/package?id=alices"] {
+            self.assert_times_are_equal(path, &[]).await;
+        }
     }
 
     /// On a busy machine, some requests take longer for other reasons. So this compares the shortest times, and tries again if they differ.

@@ -116,7 +116,7 @@ const MIRRORED_CHECKSUM: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{ver
 const MIRRORED_TARBALL: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{version}/tarball";
 
 #[rustfmt::skip]
-pub(super) const ROWS: [Row; 102] = [
+pub(super) const ROWS: [Row; 112] = [
     row("GET", "/", "/", Nothing, No, &[200]),
     row("GET", "/api/openapi.json", "/api/openapi.json", Nothing, No, &[200]),
     row("GET", "/me", "/me", NothingOrToken, No, &[200]),
@@ -166,6 +166,17 @@ pub(super) const ROWS: [Row; 102] = [
     row("DELETE", OWNERS, ALICES_OWNERS, Owning("change-owners"), Json(r#"{"users":["unknown"]}"#), &[400]),
     row("DELETE", OWNERS, ALICES_OWNERS, TokenAndReading, No, &[200]),
     row("DELETE", VERSION, "/api/v1/crates/alices/9.9.9", Admin, Json(r#"{"reason":"r"}"#), &[404]),
+    // The calls about packages need the same for a crate as those above.
+    row("GET", "/api/v1/packages", "/api/v1/packages?q=format:crate+alices", Reading, No, &[200]),
+    row("GET", PACKAGE, "/api/v1/package?id=alices", Reading, No, &[200]),
+    row("PATCH", PACKAGE, "/api/v1/package?id=alices", Owning("change-owners"), Json(r#"{"trustpub_only":false}"#), &[200]),
+    row("GET", "/api/v1/package/history", "/api/v1/package/history?id=alices", Reading, No, &[200]),
+    row("GET", PACKAGE_OWNERS, "/api/v1/package/owners?id=alices", Reading, No, &[200]),
+    row("PUT", PACKAGE_OWNERS, "/api/v1/package/owners?id=alices", Owning("change-owners"), Json(r#"{"users":["alice"]}"#), &[200]),
+    row("DELETE", PACKAGE_OWNERS, "/api/v1/package/owners?id=alices", Owning("change-owners"), Json(r#"{"users":["unknown"]}"#), &[400]),
+    row("PATCH", PACKAGE_VERSION, "/api/v1/package/version?id=alices&version=1.0.0", Owning("yank"), Json(r#"{"yanked":true}"#), &[200]),
+    row("PATCH", PACKAGE_VERSION, "/api/v1/package/version?id=alices&version=1.0.0", Owning("yank"), Json(r#"{"yanked":false}"#), &[200]),
+    row("DELETE", PACKAGE_VERSION, "/api/v1/package/version?id=alices&version=9.9.9", Admin, Json(r#"{"reason":"r"}"#), &[404]),
     // There is no such image. No token of these callers has patterns that name images, so only administrators can change them.
     row("GET", "/api/v1/packages", "/api/v1/packages", Reading, No, &[200]),
     row("GET", PACKAGE, "/api/v1/package?id=image:none", Reading, No, &[404]),

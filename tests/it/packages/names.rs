@@ -3,7 +3,7 @@
 mod commands;
 mod real_clients;
 mod upgrades;
-mod versions;
+pub(super) mod versions;
 
 use cratekeeper_tests::history::{Final, History, Promises, witness};
 use cratekeeper_tests::{
@@ -29,14 +29,14 @@ pub(crate) fn trusting(gitlab: &IdentityProvider) -> Setup {
 }
 
 /// Returns an ID or a pattern of the company for each format, including crates and images.
-fn in_each_format(name: &str) -> Vec<String> {
+pub(super) fn in_each_format(name: &str) -> Vec<String> {
     let others = [format!("acme-{name}"), format!("image:acme/{name}")];
     let ids = FORMATS.map(|format| id(format, name));
     ids.into_iter().chain(others).collect()
 }
 
 /// Creates a publisher with a token for everything.
-async fn publisher(admin: &Client, login: &str) -> Client {
+pub(super) async fn publisher(admin: &Client, login: &str) -> Client {
     admin.publisher(login).await;
     let all = [
         "*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*",

@@ -42,7 +42,7 @@ pub(super) async fn publish(client: &Client, id: &str, version: &str) -> Answer 
 }
 
 /// Like [`publish`], but panics unless that succeeds.
-pub(super) async fn published(client: &Client, id: &str, version: &str) {
+pub(crate) async fn published(client: &Client, id: &str, version: &str) {
     let answer = publish(client, id, version).await;
     assert!(answer.status < 300, "{id} {version}: {}", answer.text());
 }
