@@ -167,7 +167,7 @@ async fn the_history_of_a_crate_describes_every_event() {
 async fn a_forgotten_format_removes_no_crate() {
     let cluster = serving_images(1).start("forgotten_format").await;
     let admin = cluster.admin();
-    for id in ["shop", "image:shop", "image:platform/api"] {
+    for id in ["shop", "image:shop", "image:platform/api", "image:cart"] {
         published(&admin, id, "1.0.0").await;
     }
     for (line, advice) in [
@@ -175,6 +175,8 @@ async fn a_forgotten_format_removes_no_crate() {
         ("package remove image:shop 1.0.0 --crate", "is not a crate"),
         ("package remove platform/api 1.0.0", "`image:platform/api`"),
         ("package remove vacant 1.0.0", "`image:vacant`"),
+        ("package remove cart 1.0.0", "there is no crate `cart`"),
+        ("package history shop 1.0.0", "crates have no tags"),
         ("package yank vacant 1.0.0", "`image:vacant`"),
         ("package show platform/api", "`image:platform/api`"),
         ("package history vacant", "`image:vacant`"),
@@ -185,6 +187,9 @@ async fn a_forgotten_format_removes_no_crate() {
     }
     run(&cluster, "package prune image:platform/* --keep 0").await;
     assert_eq!(state(&cluster, "shop", "1.0.0").await, "usable");
+
+    let partly = "package unyank shop 1.0.0 9.9.9";
+    assert_refused(&cluster, partly, "unyanked shop 1.0.0").await;
 
     run(&cluster, "package remove shop 1.0.0 --crate").await;
     assert_eq!(state(&cluster, "shop", "1.0.0").await, "removed");

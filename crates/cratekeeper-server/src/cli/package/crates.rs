@@ -10,6 +10,7 @@ const OLD_REFUSALS: [&str; 2] = [
     "is the name of a crate: use",
     "there is nothing at this address",
 ];
+const NO_CRATE: &str = "there is no crate";
 const TOO_OLD: &str = "the registry is older than 0.4.0, so `cratekeeper package` cannot show or change its crates. Upgrade it, or use cargo or the web pages";
 
 /// Adds advice to an error of a command about the crate `name`.
@@ -23,7 +24,7 @@ pub(super) fn explain(error: anyhow::Error, name: &str) -> anyhow::Error {
     let advice = format!("Other packages have IDs such as `{image}` or `npm:@acme/ui`");
     if is_old_refusal(&message) {
         anyhow!("{TOO_OLD}. {advice}")
-    } else if message.contains("there is no crate") || PackageId::parse(name).is_err() {
+    } else if message.contains(NO_CRATE) || PackageId::parse(name).is_err() {
         anyhow!("{}. {advice}", message.trim_end_matches('.'))
     } else {
         error
@@ -41,6 +42,11 @@ pub(super) async fn must_be_listed(api: &Api) -> anyhow::Result<()> {
 /// Fails if a package of another format has this name. A service often has a crate and an image with the same name and versions, and no one can undo
 /// the removal of the wrong one.
 pub(super) async fn must_be_unambiguous(name: &str, api: &Api) -> anyhow::Result<()> {
+    // The removal then reports that the crate is missing.
+    let refusal = refusal_of(name, api).await?;
+    if refusal.is_some_and(|message| message.contains(NO_CRATE)) {
+        return Ok(());
+    }
     let formats = Format::ALL.into_iter().filter(|it| *it != Format::Crate);
     for other in formats.filter_map(|format| PackageId::new(format, name).ok()) {
         if refusal_of(other.as_str(), api).await?.is_none() {

@@ -112,17 +112,19 @@ pub(super) async fn remove(
     let reason = message.to_owned();
     let call = (Method::DELETE, json!(Removal { reason }));
     change(package, versions, call, "removed", api, output).await?;
-    // cargo never looks for a crate in another registry than the one that a manifest names.
-    if output == Output::Json || is_crate(package) {
-        return Ok(());
-    }
     // The removal has succeeded, also if this token cannot read.
-    if has_versions_left(package, api).await.unwrap_or(true) {
+    if output == Output::Json || has_versions_left(package, api).await.unwrap_or(true) {
         return Ok(());
     }
-    note(format!(
-        "This was the last version. No one else can take the name. If builds should get the public package with this name, run `cratekeeper namespace claim {package} --public`"
-    ));
+    note(if is_crate(package) {
+        format!(
+            "This was the last version. Through a mirror, builds can now get a public crate with this name. To prevent that, add `{package}` to `private_names` in the policy"
+        )
+    } else {
+        format!(
+            "This was the last version. No one else can take the name. If builds should get the public package with this name, run `cratekeeper namespace claim {package} --public`"
+        )
+    });
     Ok(())
 }
 
@@ -145,11 +147,16 @@ async fn change(
         has_versions(package)?,
         "`{package}` is an image, which has tags instead of versions: use `cratekeeper package remove {package} TAG`"
     );
-    for version in versions {
+    for (before, version) in versions.iter().enumerate() {
         let query = [("id", package.to_owned()), ("version", version.clone())];
         let path = ["package", "version"];
-        api.send_with(method.clone(), &path, &query, Some(body.clone()))
-            .await?;
+        let sent = api.send_with(method.clone(), &path, &query, Some(body.clone()));
+        if let Err(error) = sent.await {
+            if before > 0 {
+                note(format!("{done} {package} {}", commas(&versions[..before])));
+            }
+            return Err(error);
+        }
     }
     print::answer(output, &json!({ done: versions }), || {
         line(format!("{done} {package} {}", commas(versions)));

@@ -25,7 +25,7 @@ use crate::app::App;
 use crate::http::api::package::needs::needs_of;
 use crate::http::api::package::versions::recommended;
 use crate::http::error::{ApiError, see_other};
-use crate::http::request::lookup::package;
+use crate::http::request::lookup::{no_package, package};
 use crate::http::request::owners::manages_package;
 use crate::http::request::query::parameter;
 
@@ -92,6 +92,10 @@ async fn page(
 
 impl OpenPackage {
     pub(super) fn load(visit: &Visit, id: &PackageId) -> Result<OpenPackage, ApiError> {
+        // Crates have pages and forms of their own.
+        if id.format() == Format::Crate {
+            return Err(no_package(id));
+        }
         let (app, visitor) = (&visit.app, visit.signed_in());
         let known = package(app, &app.visibility(visitor), id)?;
         let only_jobs_publish = known.ownership.only_jobs_publish;

@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{PackageEvent, PackageHistory};
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Event, ImageEvent, PackageId, Recorded, StreamId, Tag};
+use cratekeeper_domain::{Event, Format, ImageEvent, PackageId, Recorded, StreamId, Tag};
 use http::Uri;
 
 use crate::app::App;
@@ -54,6 +54,11 @@ pub(crate) async fn list(
     let (limit, before) = (limit(uri.query())?, number(uri.query(), "before")?);
     let tag_text = parameter(uri.query(), "tag");
     let tag = tag_text.map(|tag| Tag::parse(&tag)).transpose()?;
+    if tag.is_some() && id.format() == Format::Crate {
+        return Err(ApiError::invalid(format!(
+            "crates have no tags; leave out the tag, or write `image:{id}` for an image"
+        )));
+    }
     let history = look_through(move || {
         let known = package(&app, &app.visibility(caller.as_ref()), &id)?;
         let owners = &known.ownership.owners;
