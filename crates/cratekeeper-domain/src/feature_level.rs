@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 12] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 13] = [
     FeatureLevel {
         level: 1,
         since: "0.1.0",
@@ -74,6 +74,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 12] = [
         level: 12,
         since: "0.4.0",
         allows: "namespaces, which decide who can create a package; npm packages without a scope; tokens that read only some packages; tokens that jobs exchange without an event; Maven snapshots whose builds get their time from the leader; indexes of images that name layers or lack platforms",
+    },
+    FeatureLevel {
+        level: 13,
+        since: "0.4.0",
+        allows: "files of packages and documentation that free their space when they are no longer needed",
     },
 ];
 
@@ -172,6 +177,9 @@ impl Feature {
 
     /// Indexes of which an image has only some manifests. An older node would stop at them.
     pub const MISSING_PLATFORMS: Feature = Feature::at(12, "images with missing platforms need");
+
+    /// Files of packages and documentation are objects. An older node would look for them under their checksum, and delete the objects.
+    pub const FILE_OBJECTS: Feature = Feature::at(13, "files that can be deleted need");
 }
 
 impl Feature {

@@ -41,6 +41,7 @@ fn must_fit_into_the_index(file: ValidatedFile) {
             checksum: Checksum::of(b""),
             bytes: 0,
             hashes: None,
+            object: None,
         },
         published_at_ms: 0,
         published_by: None,

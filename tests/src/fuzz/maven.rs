@@ -47,6 +47,7 @@ fn list(id: &PackageId, version: &str, name: &str) {
             checksum: Checksum::of(b""),
             bytes: 0,
             hashes: None,
+            object: None,
         },
         published_at_ms: 0,
         published_by: None,

@@ -388,6 +388,7 @@ fn package_file(file: api::PackageFile) -> Result<PackageFile, Rejection> {
         checksum: Checksum::parse(&file.checksum)?,
         bytes: file.bytes,
         hashes: None,
+        object: None,
     })
 }
 
@@ -395,6 +396,7 @@ fn stored_archive(archive: &api::DocsArchive) -> Result<StoredArchive, Rejection
     Ok(StoredArchive {
         checksum: Checksum::parse(&archive.checksum)?,
         bytes: archive.bytes,
+        object: None,
     })
 }
 

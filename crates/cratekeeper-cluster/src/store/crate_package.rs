@@ -47,6 +47,7 @@ fn version_of(krate: &Krate, row: &VersionRow) -> Result<PackageVersion, Storage
             checksum: checksum_of(row)?,
             bytes: row.tarball_bytes,
             hashes: None,
+            object: None,
         },
         published_at_ms: row.published_at_ms,
         published_by: unless_empty(&row.published_by, Login::parse)?,

@@ -63,6 +63,7 @@ fn the_encoding_of_rows_never_changes() {
     let archive = |byte, bytes| StoredArchive {
         checksum: vec![byte; 32].into(),
         bytes,
+        ..Default::default()
     };
     let docs = StoredDocs {
         library: "foo_bar".to_owned(),

@@ -92,6 +92,7 @@ mod tests {
         let archive = StoredArchive {
             checksum: Checksum::of(content.as_bytes()),
             bytes: 1,
+            object: None,
         };
         CrateCommand::StoreDocs {
             krate: krate("foo"),

@@ -346,6 +346,7 @@ mod tests {
             checksum: Checksum::of(id.as_bytes()),
             bytes: 1,
             hashes: None,
+            object: None,
         };
         let upload = Upload {
             version: "1.0.0".to_owned(),

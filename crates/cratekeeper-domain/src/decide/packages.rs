@@ -531,6 +531,7 @@ mod tests {
             checksum: Checksum::of(content.as_bytes()),
             bytes: content.len() as u64,
             hashes: None,
+            object: None,
         });
         Upload {
             version: version.to_owned(),

@@ -144,6 +144,7 @@ mod tests {
             checksum: Checksum::of(content.as_bytes()),
             bytes: 1,
             hashes: None,
+            object: None,
         };
         let upload = Box::new(Upload {
             version: "1.0-SNAPSHOT".to_owned(),

@@ -1,6 +1,7 @@
 //! The documentation of a version, as the tarball store has it.
 
 use crate::checksum::Checksum;
+use crate::name::ObjectId;
 
 /// The output of `cargo doc` in two archives.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,4 +18,6 @@ pub struct StoredDocs {
 pub struct StoredArchive {
     pub checksum: Checksum,
     pub bytes: u64,
+    /// The object that contains it. `None`: it is stored under its checksum.
+    pub object: Option<ObjectId>,
 }

@@ -1,8 +1,9 @@
 //! The files of a file package, with their hashes.
 
 use crate::checksum::Checksum;
+use crate::name::ObjectId;
 
-/// A file in the tarball store, under its SHA-256.
+/// A file in the tarball store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PackageFile {
     pub name: String,
@@ -10,6 +11,8 @@ pub struct PackageFile {
     pub bytes: u64,
     /// Only for formats whose clients compare other hashes.
     pub hashes: Option<Box<OtherHashes>>,
+    /// The object that contains it. `None`: it is stored under its checksum, as all files were before feature level 13.
+    pub object: Option<ObjectId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

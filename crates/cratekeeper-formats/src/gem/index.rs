@@ -120,6 +120,7 @@ mod tests {
                 checksum: Checksum::of(b""),
                 bytes: 0,
                 hashes: None,
+                object: None,
             },
             published_at_ms: 1_797_934_500_000,
             published_by: None,

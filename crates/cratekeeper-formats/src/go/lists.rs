@@ -148,6 +148,7 @@ pub(super) mod tests {
                     checksum: Checksum::of(text.as_bytes()),
                     bytes: 1,
                     hashes: None,
+                    object: None,
                 },
                 published_at_ms: 1_797_934_800_000,
                 published_by: None,

@@ -54,6 +54,7 @@ mod tests {
                 checksum: Checksum::of(b""),
                 bytes: 0,
                 hashes: None,
+                object: None,
             };
             let published = PublishedFile {
                 file: file.clone(),

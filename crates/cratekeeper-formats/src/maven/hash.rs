@@ -88,6 +88,7 @@ mod tests {
                 sha1: Sha1::digest(content).into(),
                 sha512: Sha512::digest(content).into(),
             })),
+            object: None,
         }
     }
 

@@ -221,6 +221,7 @@ mod tests {
                 checksum: Checksum::of(b""),
                 bytes: 0,
                 hashes: None,
+                object: None,
             };
             self.add_file(version, build, file, facts);
         }

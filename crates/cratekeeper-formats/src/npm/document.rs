@@ -264,6 +264,7 @@ pub(super) mod tests {
                         sha1: [1; 20],
                         sha512: [2; 64],
                     })),
+                    object: None,
                 },
                 published_at_ms: 1_795_262_400_500 + sequence * 1000,
                 published_by: None,

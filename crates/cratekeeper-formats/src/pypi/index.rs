@@ -296,6 +296,7 @@ mod tests {
                 checksum: Checksum([u8::try_from(name.len()).unwrap(); 32]),
                 bytes: 10,
                 hashes: None,
+                object: None,
             };
             let published = PublishedFile {
                 file,

@@ -194,6 +194,7 @@ mod tests {
             checksum: Checksum([1; 32]),
             bytes: 1,
             hashes: None,
+            object: None,
         };
         let published = |names: &[&str]| PackageEvent::FilesPublished {
             upload: Box::new(Upload {

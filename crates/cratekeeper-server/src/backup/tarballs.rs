@@ -427,6 +427,7 @@ mod tests {
                 checksum: Checksum::of(name.as_bytes()),
                 bytes: 1,
                 hashes: None,
+                object: None,
             });
             let upload = Box::new(Upload {
                 version: version.to_owned(),
@@ -463,6 +464,7 @@ mod tests {
                 checksum: Checksum::of(version.as_bytes()),
                 bytes: 1,
                 hashes: None,
+                object: None,
             };
             let upload = Box::new(Upload {
                 version: version.to_owned(),
@@ -501,6 +503,7 @@ mod tests {
         let archive = |byte| StoredArchive {
             checksum: Checksum([byte; 32]),
             bytes: 1,
+            object: None,
         };
         let stored = |static_files| CrateEvent::DocsStored {
             version: version(),

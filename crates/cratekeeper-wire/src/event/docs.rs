@@ -5,6 +5,7 @@ use cratekeeper_domain::{Checksum, CrateEvent, StoredArchive, StoredDocs, Versio
 use prost::Message;
 
 use crate::DecodeError;
+use crate::event::image::{decode_object, encode_object};
 use crate::pb::event as pb;
 use crate::scalar::bytes;
 
@@ -51,6 +52,7 @@ fn encode_archive(archive: &StoredArchive) -> pb::StoredArchive {
     pb::StoredArchive {
         checksum: Bytes::copy_from_slice(&archive.checksum.0),
         bytes: archive.bytes,
+        object: encode_object(archive.object),
     }
 }
 
@@ -58,5 +60,6 @@ fn decode_archive(archive: &pb::StoredArchive) -> Result<StoredArchive, DecodeEr
     Ok(StoredArchive {
         checksum: Checksum(bytes(&archive.checksum, "checksum")?),
         bytes: archive.bytes,
+        object: decode_object(&archive.object)?,
     })
 }

@@ -93,6 +93,18 @@ pub(crate) fn decode_blob(
     Ok((decode_digest(&blob.digest)?, blob.bytes, object))
 }
 
+/// For files that can also be stored under their checksum. They have no bytes here.
+pub(super) fn encode_object(object: Option<ObjectId>) -> Bytes {
+    object.map_or_else(Bytes::new, |it| Bytes::copy_from_slice(&it.0))
+}
+
+pub(super) fn decode_object(object: &[u8]) -> Result<Option<ObjectId>, DecodeError> {
+    if object.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(ObjectId(bytes(object, "object")?)))
+}
+
 /// Events and commands contain this message.
 pub fn encode_image_manifest(manifest: &ImageManifest) -> pb::ImageManifest {
     let media_type = match manifest.media_type {

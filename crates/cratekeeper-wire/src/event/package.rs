@@ -7,6 +7,7 @@ use cratekeeper_domain::{
 use prost::Message;
 
 use crate::DecodeError;
+use crate::event::image::{decode_object, encode_object};
 use crate::pb::event as pb;
 use crate::scalar::bytes;
 
@@ -87,6 +88,7 @@ fn encode_file(file: &PackageFile) -> pb::PackageFile {
         checksum: Bytes::copy_from_slice(&file.checksum.0),
         bytes: file.bytes,
         hashes,
+        object: encode_object(file.object),
     }
 }
 
@@ -103,6 +105,7 @@ fn decode_file(file: pb::PackageFile) -> Result<PackageFile, DecodeError> {
         checksum: Checksum(bytes(&file.checksum, "checksum")?),
         bytes: file.bytes,
         hashes: file.hashes.map(decode).transpose()?,
+        object: decode_object(&file.object)?,
     })
 }
 

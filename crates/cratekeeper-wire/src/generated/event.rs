@@ -156,6 +156,9 @@ pub struct StoredArchive {
     pub checksum: ::prost::bytes::Bytes,
     #[prost(uint64, tag = "2")]
     pub bytes: u64,
+    /// The object that contains it, 16 bytes. Written from feature level 13 on. Empty: it is stored under its checksum.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub object: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct OwnerAdded {
@@ -752,6 +755,9 @@ pub struct PackageFile {
     /// Absent: no client compares them.
     #[prost(message, optional, tag = "4")]
     pub hashes: ::core::option::Option<OtherHashes>,
+    /// The object that contains it, 16 bytes. Written from feature level 13 on. Empty: it is stored under its checksum.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub object: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct OtherHashes {

@@ -78,10 +78,12 @@ pub(crate) fn docs() -> StoredDocs {
         pages: StoredArchive {
             checksum: Checksum([0xab; 32]),
             bytes: 12_345,
+            object: None,
         },
         static_files: Some(StoredArchive {
             checksum: Checksum([0xcd; 32]),
             bytes: 1_600_000,
+            object: None,
         }),
     }
 }

@@ -15,6 +15,7 @@ pub(crate) fn upload() -> Upload {
         checksum: Checksum([0xab; 32]),
         bytes: 12_345,
         hashes,
+        object: None,
     });
     Upload {
         version: "1.0.0".to_owned(),

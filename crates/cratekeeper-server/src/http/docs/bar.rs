@@ -122,6 +122,7 @@ mod tests {
                 pages: StoredArchive {
                     checksum: Checksum([0; 32]),
                     bytes: 1,
+                    object: None,
                 },
                 static_files: None,
             }),

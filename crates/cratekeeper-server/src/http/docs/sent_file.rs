@@ -158,6 +158,7 @@ mod tests {
                 stored: StoredArchive {
                     checksum: Checksum([0; 32]),
                     bytes: 1,
+                    object: None,
                 },
                 bar: None,
                 headers: &HeaderMap::new(),

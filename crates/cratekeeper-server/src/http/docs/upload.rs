@@ -113,6 +113,7 @@ async fn admit(
     let nothing = StoredArchive {
         checksum: Checksum::of(b""),
         bytes: 0,
+        object: None,
     };
     let command = CrateCommand::StoreDocs {
         krate: krate.clone(),
@@ -200,5 +201,6 @@ fn archive_of(file: &Spooled) -> StoredArchive {
     StoredArchive {
         checksum: file.checksum,
         bytes: file.bytes,
+        object: None,
     }
 }

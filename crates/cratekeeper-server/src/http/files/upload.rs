@@ -223,6 +223,7 @@ pub(crate) async fn publish(
         checksum: file.checksum,
         bytes: file.bytes,
         hashes: id.format().compares_other_hashes().then(|| hashes.into()),
+        object: None,
     };
     let more_files = validated.more_files.clone();
     let upload = Box::new(upload_of(validated, main));
@@ -252,6 +253,7 @@ fn upload_of(validated: ValidatedFile, main: PackageFile) -> Upload {
             hashers.update(&file.content);
             hashers.finish().into()
         }),
+        object: None,
     });
     let mut files = vec![main.clone()];
     files.extend(small);
