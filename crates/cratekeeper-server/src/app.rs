@@ -14,6 +14,7 @@ use ipnet::IpNet;
 
 use crate::docs_url::DocsUrl;
 use crate::downloads::Downloads;
+use crate::existing_objects::ExistingObjects;
 use crate::issuers::Issuers;
 use crate::mirror::Mirrors;
 use crate::other_urls::OtherUrls;
@@ -26,7 +27,8 @@ use crate::webhooks::Webhook;
 pub(crate) struct App {
     pub(crate) cluster: Cluster,
     pub(crate) store: Store,
-    pub(crate) downloads: Downloads,
+    pub(crate) existing_objects: ExistingObjects,
+    pub(crate) downloads: Arc<Downloads>,
     pub(crate) mirrors: Mirrors,
     pub(crate) known_choices: KnownChoices,
     pub(crate) faulty_crates: FaultyCrates,
@@ -61,8 +63,6 @@ pub(crate) struct RateLimitSettings {
 pub(crate) struct ImageSettings {
     /// Maximum size of a blob.
     pub(crate) blob_bytes_max: u64,
-    /// How long unused objects are kept, so that older backups can be restored.
-    pub(crate) restorable: Duration,
 }
 
 /// Settings for packages of all formats except crates.
@@ -96,6 +96,8 @@ pub(crate) struct HttpSettings {
     /// `None` means that this registry has no container images.
     pub(crate) images: Option<ImageSettings>,
     pub(crate) packages: PackageSettings,
+    /// How long unused objects of all formats are kept, so that older backups can be restored.
+    pub(crate) restorable: Duration,
     pub(crate) json_bytes_max: u32,
     pub(crate) tarball_bytes_max: u32,
     /// Maximum number of publishes that this node receives or validates at the same time. Others wait.

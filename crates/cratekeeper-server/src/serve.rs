@@ -2,7 +2,6 @@
 
 mod drain;
 mod founding;
-mod images;
 mod in_use;
 pub(crate) mod open_files;
 mod ops;
@@ -12,6 +11,7 @@ mod signals;
 mod store;
 mod store_watch;
 mod supervisor;
+mod sweep;
 pub(crate) mod token_recovery;
 
 use std::io;
@@ -42,6 +42,7 @@ use crate::app::{App, ReadAccess};
 use crate::backup::{BackupSettings, BackupStatusCache, run_scheduled_backups};
 use crate::config::{Settings, StartSettings, TarballSettings};
 use crate::downloads::Downloads;
+use crate::existing_objects::ExistingObjects;
 use crate::http::{IMAGE_UPLOADS_MAX, index_file_at_once, router};
 use crate::issuers::Issuers;
 use crate::listen::{IndexAliases, ListenSettings, Listener, OpenConnections};
@@ -284,11 +285,8 @@ pub(crate) async fn simulate(
     let restore = restore(&store);
     let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
     let app = new_app(&settings, &cluster, store);
-    if let Some(images) = &app.settings.images {
-        let freeing = images::free_space(cluster.clone(), app.store.clone(), images.restorable);
-        let stopped = stop.clone();
-        tokio::spawn(async move { stopped.run_until_cancelled(freeing).await });
-    }
+    let (freeing, stopped) = (sweep::free_space(Arc::clone(&app)), stop.clone());
+    tokio::spawn(async move { stopped.run_until_cancelled(freeing).await });
     let router = router(app, BackupStatusCache::new(None), stop.clone());
     let serving = listener.serve(router, stop);
     tokio::spawn(async move { serving.await.close(LAST_NODE_GRACE).await });
@@ -297,8 +295,10 @@ pub(crate) async fn simulate(
 
 fn new_app(settings: &Settings, cluster: &Cluster, store: Store) -> Arc<App> {
     let http = settings.http.clone();
+    let downloads = Arc::new(Downloads::new(store.download_records()));
+    downloads.answer_nodes(cluster);
     Arc::new(App {
-        downloads: Downloads::new(store.download_records()),
+        downloads,
         mirrors: Mirrors::new(
             settings.upstreams.clone(),
             cluster,
@@ -307,6 +307,7 @@ fn new_app(settings: &Settings, cluster: &Cluster, store: Store) -> Arc<App> {
             &http.registry_name,
             settings.advisories.is_some(),
         ),
+        existing_objects: ExistingObjects::default(),
         known_choices: KnownChoices::default(),
         faulty_crates: FaultyCrates::default(),
         running_requests: RunningRequests::default(),
@@ -333,27 +334,20 @@ fn start_background(
         let backups = run_scheduled_backups(backup, cluster.clone(), store, spool);
         tokio::spawn(backups)
     });
-    let images = app.settings.images.as_ref().map(|settings| {
-        let store = app.store.clone();
-        tokio::spawn(images::free_space(
-            cluster.clone(),
-            store,
-            settings.restorable,
-        ))
-    });
     let advisories =
         advisories.map(|source| tokio::spawn(record_advisories(source, cluster.clone())));
     let tasks = [
         tokio::spawn(keep_up(metrics)),
         tokio::spawn(supervisor::send_reports(cluster.clone())),
         tokio::spawn(store_watch::watch(cluster.clone(), app.store.clone())),
+        tokio::spawn(sweep::free_space(Arc::clone(app))),
         tokio::spawn(async move { mirroring.mirrors.maintain().await }),
         tokio::spawn(async move { counting.downloads.keep_sharing(&counting.cluster).await }),
     ];
     let webhooks = app.webhooks.values();
     let webhooks =
         webhooks.map(|webhook| tokio::spawn(keep_delivering(Arc::clone(app), Arc::clone(webhook))));
-    let configured = backups.into_iter().chain(images).chain(advisories);
+    let configured = backups.into_iter().chain(advisories);
     tasks
         .into_iter()
         .chain(configured)

@@ -20,6 +20,7 @@ mod faulty_s3;
 mod files;
 #[cfg(test)]
 mod files_tests;
+mod folders;
 mod health;
 mod incoming;
 mod layout;
@@ -35,6 +36,7 @@ mod s3;
 mod shelf;
 mod source;
 mod store;
+mod stored_file;
 mod verified;
 
 pub use bucket::options::S3Options;
@@ -42,8 +44,10 @@ pub use condition::Trouble;
 pub use entry::{Entry, Stamp};
 pub use error::{Item, StoreError};
 pub use files::Download;
+pub use folders::{Folders, folder_of};
 pub use objects::{OBJECT_BYTES_MAX, ObjectWriter, new_object_id};
 pub use shelf::{Shelf, ShelfError};
 pub use source::{OpenSource, Source};
 pub use store::Store;
+pub use stored_file::StoredFile;
 pub use verified::ChunkStream;

@@ -247,9 +247,26 @@ async fn long_lists_come_in_pages() {
             fs::write(place, "").unwrap();
         }
         let mut listed = tested.all().await;
+        assert_listed_by_folder(&tested.store, &listed).await;
         listed.sort_unstable();
         expected.sort_unstable();
         assert!(listed == expected);
+    }
+}
+
+/// `all` are in the folders 100 and 200.
+async fn assert_listed_by_folder(store: &Store, all: &[ObjectId]) {
+    let (low, high) = all.split_at(all.partition_point(|object| object.0[15] == 100));
+    for (first, enough, objects, next) in [
+        (0, usize::MAX, all, None),
+        (100, 1, low, Some(200)),
+        (101, 1, high, None),
+        (200, 1, high, None),
+        (201, 1, &[], None),
+    ] {
+        let folders = store.list_folders(first, enough).await.unwrap();
+        assert!(folders.objects == objects, "from {first}");
+        assert_eq!(folders.next, next, "from {first}");
     }
 }
 

@@ -55,7 +55,7 @@ pub(super) struct Node {
     /// reports not ready. With less than half of it, the node also rejects log entries from the leader, and catches up once there
     /// is free space again. A full disk therefore neither stops the process nor corrupts data.
     pub(super) disk_reserve_bytes: u64,
-    /// Maximum number of crates that the leader keeps in memory to decide quickly.
+    /// Maximum number of crates, accounts and sessions that a node keeps in memory, for decisions and token checks. Other packages need no such memory.
     pub(super) folded_crates_max: usize,
     /// Memory for the cache of index files, in bytes.
     pub(super) index_cache_bytes: usize,
@@ -474,8 +474,8 @@ impl Default for Packages {
 pub(super) struct Images {
     /// Maximum size of a layer or another file of an image, in bytes.
     pub(super) blob_bytes_max: u64,
-    /// How many days the files of removed images are kept, so that you can restore a backup of that age with all its images. With 0, their
-    /// space is free within 3 days.
+    /// How many days the files of removed images, removed versions, old snapshot builds and replaced documentation are kept, so that you can
+    /// restore a backup of that age completely. This applies to all formats, also without images. With 0, their space is free within 3 days.
     pub(super) restorable_days: u64,
     /// Whether tags that are versions, such as `1.4.0` and `v1.4.0-rc.1`, never get other content, even after their removal.
     pub(super) fixed_versions: bool,

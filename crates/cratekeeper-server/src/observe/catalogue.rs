@@ -87,6 +87,7 @@ const WEBHOOKS: &str = "where webhooks are configured";
 const LIMIT: &str = "where requests are limited";
 const MIRROR: &str = "where other registries are mirrored";
 const IMAGES: &str = "where container images are enabled";
+const OBJECTS: &str = "from feature level 8 on";
 const PACKAGES: &str = "where `packages.formats` enables some";
 const PROVIDER: &str = "where people sign in with a provider";
 const ISSUERS: &str = "where issuers of identity tokens are configured";
@@ -265,6 +266,17 @@ const REGISTRY: &[Metric] = &[
         &["type"],
         "Events applied by this node since it started, including those it replayed from its log.",
     ),
+    counter(
+        "cratekeeper_events_folded_total",
+        &[],
+        "Events that were read to derive the state of a crate, an account or another stream. Grows quickly if `node.folded_crates_max` is too low.",
+    ),
+    counter(
+        "cratekeeper_package_rows_read_total",
+        &[],
+        "Rows that were read about file packages and the owners of images.",
+    )
+    .only("where such packages exist"),
     gauge(
         "cratekeeper_search_sequence",
         &[],
@@ -557,15 +569,15 @@ const TARBALLS: &[Metric] = &[
     counter(
         "cratekeeper_image_deleted_objects_total",
         &[],
-        "Layers, manifests and other objects that this node has deleted from the store, because no image needs them.",
+        "Objects that this node has deleted from the store, because no image, file package or documentation needs them.",
     )
-    .only(IMAGES),
+    .only(OBJECTS),
     gauge(
         "cratekeeper_image_last_sweep_timestamp_seconds",
         &[],
-        "Time of the last search for objects that no image needs, in seconds since 1970. 0 on nodes that have not been the leader since their start.",
+        "Time of the last successful sweep, which deletes unused objects of all formats, in seconds since 1970. 0 on nodes that have not been the leader since their start.",
     )
-    .only(IMAGES),
+    .only(OBJECTS),
 ];
 
 const MIRRORS: &[Metric] = &[

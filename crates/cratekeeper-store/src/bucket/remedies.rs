@@ -55,7 +55,7 @@ fn remedy(status: Option<u16>, code: &str, message: &str) -> Option<&'static str
         "RequestTimeTooSkewed" => "the clock of this machine is wrong (synchronize it)",
         // Responses to HEAD have no error code.
         "AccessDenied" | "" if status == Some(403) => {
-            "access denied (the credentials need s3:GetObject, s3:PutObject and s3:ListBucket, and for backups and images s3:DeleteObject; without s3:ListBucket, S3 denies access to objects that do not exist)"
+            "access denied (the credentials need s3:GetObject, s3:PutObject and s3:ListBucket, and s3:DeleteObject for backups and to free space; without s3:ListBucket, S3 denies access to objects that do not exist)"
         }
         _ => return None,
     })

@@ -281,8 +281,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Removed images do not free space
-          description: "{{ $labels.job }} {{ $labels.namespace }} has not deleted unused layers of container images for 3 days, so its tarball store grows."
+          summary: Unused files are not deleted
+          description: "{{ $labels.job }} {{ $labels.namespace }} has not deleted unused files of images, packages and documentation for 3 days, so its tarball store grows."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-image-sweep-too-old.md
   - name: cratekeeper-requests
     rules:

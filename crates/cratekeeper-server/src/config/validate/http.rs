@@ -62,6 +62,7 @@ pub(super) fn settings(config: &ConfigFile, data_dir: &Path) -> anyhow::Result<H
         docs_url: docs::url(&config.docs, &public_url)?,
         images: images::settings(config, &public_url)?,
         packages: packages::settings(&config.packages, &own_urls)?,
+        restorable: images::restorable(config)?,
         public_url,
         other_urls: OtherUrls::new(&other_urls),
         json_bytes_max: http.json_bytes_max,

@@ -1,8 +1,8 @@
-//! Validates `[images]`: the limits of container images.
+//! Validates `[images]`: the limits of container images, and how long unused objects of all formats are kept.
 
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{bail, ensure};
 use cratekeeper_store::OBJECT_BYTES_MAX;
 use url::Url;
 
@@ -28,13 +28,6 @@ pub(super) fn settings(
             "images.blob_bytes_max"
         )
     );
-    let days = u32::try_from(images.restorable_days);
-    let days = days.ok().filter(|days| *days <= RESTORABLE_DAYS_MAX);
-    let days = days.ok_or_else(|| {
-        let expected = format!("0 to {RESTORABLE_DAYS_MAX} days");
-        let key = "images.restorable_days";
-        invalid("time", images.restorable_days, &expected, key)
-    })?;
     if !config.packages.formats.iter().any(|it| it == "image") {
         return Ok(None);
     }
@@ -50,8 +43,18 @@ pub(super) fn settings(
     );
     Ok(Some(ImageSettings {
         blob_bytes_max: images.blob_bytes_max,
-        restorable: DAY * days,
     }))
+}
+
+pub(super) fn restorable(config: &ConfigFile) -> anyhow::Result<Duration> {
+    let days = config.images.restorable_days;
+    match u32::try_from(days) {
+        Ok(days) if days <= RESTORABLE_DAYS_MAX => Ok(DAY * days),
+        _ => {
+            let expected = format!("0 to {RESTORABLE_DAYS_MAX} days");
+            bail!(invalid("time", days, &expected, "images.restorable_days"))
+        }
+    }
 }
 
 #[cfg(test)]
@@ -74,10 +77,17 @@ mod tests {
     fn images_are_off_unless_a_format_enables_them() {
         let url = "https://crates.example.org";
         let enabled = judged(url, |_| {}).unwrap().unwrap();
-        assert_eq!(enabled.restorable, 7 * DAY);
         assert_eq!(enabled.blob_bytes_max, 34_359_738_368);
         let disabled = judged(url, |config| config.packages.formats.clear());
         assert_eq!(disabled, Ok(None));
+    }
+
+    #[test]
+    fn unused_objects_are_kept_for_a_week_even_without_images() {
+        let mut config = ConfigFile::default();
+        assert_eq!(restorable(&config).unwrap(), 7 * DAY);
+        config.images.restorable_days = u64::MAX;
+        assert_snapshot!(restorable(&config).unwrap_err(), @"invalid time 18446744073709551615: expected 0 to 3650 days. Correct images.restorable_days.");
     }
 
     #[test]
@@ -85,8 +95,6 @@ mod tests {
         let url = "https://crates.example.org";
         let large = judged(url, |config| config.images.blob_bytes_max = u64::MAX);
         assert_snapshot!(large.unwrap_err(), @"invalid size 18446744073709551615: expected 1 to 167772160000 bytes. Correct images.blob_bytes_max.");
-        let long = judged(url, |config| config.images.restorable_days = u64::MAX);
-        assert_snapshot!(long.unwrap_err(), @"invalid time 18446744073709551615: expected 0 to 3650 days. Correct images.restorable_days.");
         let below = judged("https://example.org/crates", |_| {});
         assert_snapshot!(below.unwrap_err(), @r#"invalid public URL "https://example.org/crates": expected a URL without a path, because clients of container images use `/v2/` at the root of the host. Correct http.public_url, or remove "image" from packages.formats."#);
         assert!(

@@ -1,15 +1,30 @@
-//! Frees the space of images. A blob that no manifest names for a day is removed from its image ([`cleaning`]). An object that no image names for
-//! long is deleted from the store ([`sweep`]). Only the leader does this.
+//! Frees space in the store. Only the leader does this. Once a day, a sweep deletes objects that no image, file package or documentation names.
+//! Before that, [`cleaning`] removes blobs from an image if none of its manifests has named them for a day.
+//!
+//! Deletion is the only thing here that can lose data, so it has several conditions:
+//! - An object is deleted only if it was found without a name at least twice, a day apart. An upload that is in progress is named within 12
+//!   hours, or never. So younger objects do not count, and no object gets a name after it has counted.
+//! - It stays for as long as backups must be restorable. A restore can name it again, so all waiting times then begin again.
+//! - Immediately before, the leader asks a majority whether it has missed anything, and checks that the store still belongs to this history.
 
 mod cleaning;
-mod sweep;
+mod deletion;
+mod leader;
+mod progress;
+#[cfg(test)]
+mod random_tests;
+mod record;
+mod records;
+mod step;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::Feature;
-use cratekeeper_store::Store;
 use tokio::time::{MissedTickBehavior, interval};
+
+use crate::app::App;
 
 /// How often a node checks whether it is the leader and something is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -35,11 +50,12 @@ impl Timer {
     }
 }
 
-/// Runs until it is aborted. `restorable` is the time for which deleted objects stay, so that a backup from before still finds them.
-pub(super) async fn free_space(cluster: Cluster, store: Store, restorable: Duration) {
+/// Runs until it is aborted.
+pub(super) async fn free_space(app: Arc<App>) {
+    let (cluster, has_images) = (&app.cluster, app.settings.images.is_some());
     let mut ticks = interval(CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    // With a lower level, there are no images, and an alert would complain that nothing is swept.
+    // With a lower level, there are no objects, and an alert would complain that nothing is swept.
     while !cluster
         .feature_level()
         .is_ok_and(|level| level >= Feature::IMAGES.level)
@@ -48,37 +64,43 @@ pub(super) async fn free_space(cluster: Cluster, store: Store, restorable: Durat
     }
     // Create these now, so that alerts and dashboards can use them before the first deletion and the first sweep.
     metrics::counter!("cratekeeper_image_deleted_objects_total").increment(0);
-    metrics::gauge!("cratekeeper_image_last_sweep_timestamp_seconds").set(0.0);
-    metrics::gauge!("cratekeeper_image_stored_bytes").set(0.0);
+    step::report(0);
+    if has_images {
+        cleaning::report(0);
+    }
     let (mut cleaning, mut sweep) = (Timer::default(), Timer::default());
     loop {
         ticks.tick().await;
-        let Some(now_ms) = leader_time_ms(&cluster) else {
+        let Some(now_ms) = leader_time_ms(cluster) else {
             // Another leader may do it in the meantime.
             (cleaning, sweep) = (Timer::default(), Timer::default());
-            metrics::gauge!("cratekeeper_image_stored_bytes").set(0.0);
+            if has_images {
+                cleaning::report(0);
+            }
             continue;
         };
-        if cleaning.is_due(now_ms)
-            && let Err(error) = cleaning::clean(&cluster, now_ms, &mut cleaning).await
+        if has_images
+            && cleaning.is_due(now_ms)
+            && let Err(error) = cleaning::clean(cluster, now_ms, &mut cleaning).await
             // A node that has just started tries again in a moment.
             && cluster.readiness().ready
         {
             tracing::warn!(error = %format!("{error:#}"), "cannot remove unused blobs of images");
         }
         if sweep.is_due(now_ms)
-            && let Err(error) = sweep::sweep(&cluster, &store, restorable, &mut sweep).await
+            && let Err(error) = step::run(&app, &mut sweep).await
+            // Otherwise, the next leader continues.
+            && leader_time_ms(cluster).is_some()
         {
-            tracing::warn!(error = %format!("{error:#}"), "cannot delete unused objects of images");
+            tracing::warn!(error = %format!("{error:#}"), "cannot delete unused objects");
         }
     }
 }
 
 /// Returns `None` if this node must not remove anything now.
 fn leader_time_ms(cluster: &Cluster) -> Option<u64> {
-    let level = cluster.feature_level().ok()?;
     let now_ms = cluster.deletion_time_ms()?;
-    (level >= Feature::IMAGES.level && !cluster.is_draining()).then_some(now_ms)
+    (!cluster.is_draining()).then_some(now_ms)
 }
 
 #[cfg(test)]

@@ -43,6 +43,11 @@ pub(super) async fn clean(cluster: &Cluster, now_ms: u64, timer: &mut Timer) -> 
     }
     let reading = cluster.clone();
     let bytes = crate::blocking::spawn_blocking(move || reading.image_blob_bytes());
-    metrics::gauge!("cratekeeper_image_stored_bytes").set(bytes.await?? as f64);
+    report(bytes.await??);
     Ok(())
+}
+
+/// Sets the metric with the size of all blobs.
+pub(super) fn report(bytes: u64) {
+    metrics::gauge!("cratekeeper_image_stored_bytes").set(bytes as f64);
 }

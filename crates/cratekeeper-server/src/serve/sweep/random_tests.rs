@@ -11,9 +11,11 @@ use cratekeeper_domain::{
     Scope, Settings, SignInRules, StoredBlob, StoredTag, StreamId, StreamState, Tag, TokenHash,
     TokenId, View, decide,
 };
+use cratekeeper_store::folder_of;
 use fastrand::Rng;
 
-use super::{Record, without_name};
+use super::progress::Progress;
+use super::record::{Names, Record};
 
 const MINUTE_MS: u64 = 60 * 1000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
@@ -140,7 +142,11 @@ struct Registry {
     backups: Vec<(u64, State)>,
     /// Number of restores, which is also the ID of the history.
     restores: usize,
-    record: String,
+    /// By folder.
+    records: BTreeMap<u8, String>,
+    /// The record of release 0.3.0.
+    inherited: String,
+    progress: Vec<u8>,
     deleted: usize,
 }
 
@@ -158,7 +164,9 @@ impl Registry {
             late: Vec::new(),
             backups: Vec::new(),
             restores: 0,
-            record: String::new(),
+            records: BTreeMap::new(),
+            inherited: String::new(),
+            progress: Vec::new(),
             deleted: 0,
         };
         let created = AccountEvent::AccountCreated {
@@ -340,24 +348,65 @@ impl Registry {
         }
     }
 
-    /// Clients continue during a sweep.
+    /// One step of a sweep, in which the leader can crash. Clients continue meanwhile.
     fn sweep(&mut self) {
-        let last = Record::of(&self.restores.to_string(), &self.record);
-        if last.pause_ms(self.now_ms) > 0 {
+        let history = self.restores.to_string();
+        let progress = Progress::of(&history, &self.progress);
+        if progress.pause_ms(self.now_ms) > 0 {
             return;
         }
-        let objects = self.store.iter().copied().collect();
-        self.push_or_remove();
-        let next = last.next(objects, &self.named(), self.now_ms);
-        self.record = next.encode();
-        let due = if self.missing == Some(Missing::FoundTwice) {
-            next.unnamed.into_keys().collect()
-        } else {
-            next.due(self.restorable)
+        let last_folder = match self.random.u8(..4) {
+            0 => self.random.u8(progress.next_folder..),
+            _ => u8::MAX,
         };
+        let mut objects: Vec<ObjectId> = self.store.iter().copied().collect();
+        objects.retain(|object| (progress.next_folder..=last_folder).contains(&folder_of(object)));
+        objects.sort_by_key(folder_of);
+        let (names, inherited) = (self.names(), Record::of(&history, &self.inherited));
+        let mut due = Vec::new();
+        for folder in objects.chunk_by(|one, other| folder_of(one) == folder_of(other)) {
+            if self.random.u8(..) == 0 {
+                // The leader crashes.
+                return;
+            }
+            let text = self.records.entry(folder_of(&folder[0])).or_default();
+            let next = Record::of(&history, text).next(folder, &names, &inherited);
+            *text = next.encode();
+            due.extend(self.due(next));
+        }
+        self.delete(due);
+        if last_folder == u8::MAX {
+            self.inherited.clear();
+        }
+        let next = progress.after(last_folder.checked_add(1), false, self.now_ms);
+        self.progress = serde_json::to_vec(&next).expect("it is JSON");
+    }
+
+    /// A node of release 0.3.0 leads for a while. It has one record for all folders.
+    fn sweep_as_older_release(&mut self) {
+        let objects: Vec<ObjectId> = self.store.iter().copied().collect();
+        let last = Record::of(&self.restores.to_string(), &self.inherited);
+        let next = last.next(&objects, &self.names(), &Record::default());
+        self.inherited = next.encode();
+        self.delete(self.due(next));
+    }
+
+    fn names(&mut self) -> Names {
         self.push_or_remove();
-        let named = self.named();
-        for object in without_name(due, &named) {
+        Names::new(self.named(), self.now_ms, self.now_ms)
+    }
+
+    fn due(&self, record: Record) -> Vec<ObjectId> {
+        if self.missing == Some(Missing::FoundTwice) {
+            record.unnamed.into_keys().collect()
+        } else {
+            record.due(self.restorable)
+        }
+    }
+
+    /// Does not read the names again, because the rules must be safe without that.
+    fn delete(&mut self, due: Vec<ObjectId>) {
+        for object in due {
             self.push_or_remove();
             self.store.remove(&object);
             self.deleted += 1;
@@ -394,6 +443,7 @@ impl Registry {
             0 | 1 => self.clean(),
             2..5 => self.sweep(),
             5 => self.back_up_or_restore(),
+            6 if self.random.bool() => self.sweep_as_older_release(),
             _ => self.push_or_remove(),
         }
     }
