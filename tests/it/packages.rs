@@ -10,9 +10,14 @@ mod go;
 mod maven;
 pub(crate) mod names;
 mod npm;
+mod objects;
+mod prune;
 mod python;
 mod readmes;
 mod release_dates;
+mod repeated;
+pub(crate) mod rows;
+pub(crate) mod space;
 mod turned_off;
 
 pub(crate) use copies::{

@@ -15,6 +15,7 @@ mod past_index;
 mod power;
 mod promises;
 mod sign_in;
+mod space;
 mod views;
 mod webhooks;
 
@@ -67,6 +68,7 @@ fn detectors() -> Vec<&'static Detector> {
         sign_in::DETECTORS,
         images::DETECTORS,
         packages::DETECTORS,
+        space::DETECTORS,
         names::DETECTORS,
         imports::DETECTORS,
         joint_publishes::DETECTORS,

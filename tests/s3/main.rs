@@ -1,12 +1,14 @@
-//! `s3-server ADDRESS DIRECTORY BUCKET KEY_ID SECRET`: a real S3 server over HTTP for the tests, which compiles in seconds. It
-//! stores objects as files in the directory.
+//! `s3-server ADDRESS DIRECTORY BUCKET KEY_ID SECRET [--any-time]`: a real S3 server over HTTP for the tests, which compiles in seconds. It
+//! stores objects as files in the directory. With `--any-time`, it accepts requests of clients whose clock is wrong.
 
 use std::error::Error;
+use std::sync::Arc;
 
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use s3s::access::{S3Access, S3AccessContext};
 use s3s::auth::SimpleAuth;
+use s3s::config::{S3Config, StaticConfigProvider};
 use s3s::service::S3ServiceBuilder;
 use s3s::{S3Result, s3_error};
 use s3s_fs::FileSystem;
@@ -32,13 +34,18 @@ impl S3Access for Only {
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [address, directory, bucket, key_id, secret] = &arguments[..] else {
-        return Err("expected ADDRESS DIRECTORY BUCKET KEY_ID SECRET".into());
+    let [address, directory, bucket, key_id, secret, options @ ..] = &arguments[..] else {
+        return Err("expected ADDRESS DIRECTORY BUCKET KEY_ID SECRET [--any-time]".into());
     };
     let files = FileSystem::new(directory).map_err(|error| format!("{directory}: {error:?}"))?;
     let mut service = S3ServiceBuilder::new(files);
     service.set_auth(SimpleAuth::from_single(key_id, secret.as_str()));
     service.set_access(Only(bucket.clone()));
+    if options == ["--any-time"] {
+        let mut config = S3Config::default();
+        config.presigned_url_max_skew_time_secs = u32::MAX;
+        service.set_config(Arc::new(StaticConfigProvider::new(Arc::new(config))));
+    }
     let service = service.build();
     let listener = TcpListener::bind(address).await?;
     loop {

@@ -28,6 +28,7 @@ pub struct S3Server {
     secret: String,
     /// The configuration file of garage, if the server is garage.
     garage: Option<PathBuf>,
+    accepts_any_time: bool,
     process: Option<Process>,
 }
 
@@ -41,6 +42,20 @@ impl S3Server {
     /// Like [`S3Server::start`], on another address of this machine, for clients in their own networks.
     pub async fn start_at(scratch: &Scratch, address: Ipv4Addr) -> S3Server {
         let garage = std::env::var("CRATEKEEPER_S3").is_ok_and(|server| server == "garage");
+        S3Server::start_with(scratch, address, garage, false).await
+    }
+
+    /// Starts a server for nodes whose clocks jump by days. It is never garage, which would reject their requests.
+    pub async fn accepting_any_time(scratch: &Scratch) -> S3Server {
+        S3Server::start_with(scratch, Ipv4Addr::LOCALHOST, false, true).await
+    }
+
+    async fn start_with(
+        scratch: &Scratch,
+        address: Ipv4Addr,
+        garage: bool,
+        accepts_any_time: bool,
+    ) -> S3Server {
         let directory = scratch.path().join("s3");
         fs::create_dir_all(directory.join("data").join(BUCKET)).expect("it is writable");
         let port = free_port();
@@ -52,6 +67,7 @@ impl S3Server {
             log: scratch.log("s3"),
             key_id: "cratekeeper-tests".to_owned(),
             secret: "ab".repeat(32),
+            accepts_any_time,
             process: None,
         };
         server.restart().await;
@@ -140,7 +156,8 @@ impl S3Server {
         let address = format!("{}:{}", self.address, self.port);
         let data = self.directory.join("data");
         let data = data.to_str().expect("a test's path is UTF-8");
-        let arguments = [&address, data, BUCKET, &self.key_id, &self.secret];
+        let mut arguments = vec![&address, data, BUCKET, &self.key_id, &self.secret];
+        arguments.extend(self.accepts_any_time.then_some("--any-time"));
         Process::start("s3-server", &program, arguments, &self.log)
     }
 }

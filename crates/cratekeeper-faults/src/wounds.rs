@@ -244,6 +244,14 @@ pub const WOUNDS: &[Named] = &[
         sentence: "The sweep deletes objects although this leader has not applied all acknowledged pushes.",
     },
     Named {
+        name: "sweep-ignores-late-events",
+        sentence: "The sweep counts an object as unused while its event can still arrive.",
+    },
+    Named {
+        name: "sweep-ignores-a-format",
+        sentence: "The sweep does not know that gems name objects.",
+    },
+    Named {
         name: "objects-of-any-age",
         sentence: "The leader adds a blob whose object is so old that a sweep may have deleted it.",
     },
@@ -270,6 +278,10 @@ pub const WOUNDS: &[Named] = &[
     Named {
         name: "package-file-replaced",
         sentence: "A file of a package can be published again with different content.",
+    },
+    Named {
+        name: "decision-from-incomplete-rows",
+        sentence: "A node reads the rows of a package although they lack events that an older release has stored.",
     },
     Named {
         name: "file-names-compared-exactly",

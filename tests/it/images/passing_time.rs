@@ -1,4 +1,4 @@
-//! Nodes that serve images, and whose clocks can jump ahead. So no test waits for days.
+//! Nodes whose clocks can jump ahead. So no test waits for days.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,6 +18,7 @@ pub(crate) struct Registry {
     pub(crate) cluster: Cluster,
     pub(crate) admin: Client,
     clocks: Vec<FakeClock>,
+    store: PathBuf,
 }
 
 impl Registry {
@@ -35,12 +36,18 @@ impl Registry {
         }
         let registry = Registry {
             admin: cluster.admin(),
+            store: cluster.scratch.path().join("tarballs"),
             cluster,
             clocks,
         };
         // The first sweep comes right after the start. Later ones come only after the clocks have jumped.
-        registry.wait_for_sweep(1.0).await;
+        registry.wait_for_sweep(1.0, None).await;
         Some(registry)
+    }
+
+    /// Looks for the files of the store in this directory, such as that of an S3 server.
+    pub(crate) fn stored_in(self, store: PathBuf) -> Registry {
+        Registry { store, ..self }
     }
 
     /// Sets all clocks this many seconds ahead of the real time.
@@ -52,17 +59,26 @@ impl Registry {
 
     /// Sets the clocks ahead, and waits for the next sweep. A cleaning comes before it.
     pub(crate) async fn sweep_after(&self, seconds: i64) {
+        self.jump_and_sweep(seconds, None).await;
+    }
+
+    /// Like [`Registry::sweep_after`], while one node may not answer.
+    pub(crate) async fn sweep_without(&self, frozen: usize, seconds: i64) {
+        self.jump_and_sweep(seconds, Some(frozen)).await;
+    }
+
+    async fn jump_and_sweep(&self, seconds: i64, frozen: Option<usize>) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.expect("the time").as_secs_f64();
         self.jump(seconds);
-        self.wait_for_sweep(now + seconds as f64).await;
+        self.wait_for_sweep(now + seconds as f64, frozen).await;
     }
 
     /// Waits for a sweep at this time or later.
-    async fn wait_for_sweep(&self, time: f64) {
+    async fn wait_for_sweep(&self, time: f64, frozen: Option<usize>) {
         wait_until("a sweep", SWEEP_TIMEOUT, async || {
-            for node in &self.cluster.nodes {
-                if node.metric(LAST_SWEEP).await >= Some(time) {
+            for (place, node) in self.cluster.nodes.iter().enumerate() {
+                if Some(place) != frozen && node.metric(LAST_SWEEP).await >= Some(time) {
                     return true;
                 }
             }
@@ -72,7 +88,7 @@ impl Registry {
     }
 
     pub(crate) fn store(&self) -> PathBuf {
-        self.cluster.scratch.path().join("tarballs")
+        self.store.clone()
     }
 
     /// Returns the names of all objects in the store.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
-use cratekeeper_tests::{Image, ImageContent, digest_of, figure, wait_until};
+use cratekeeper_tests::{Image, ImageContent, digest_of, figure, older_release, wait_until};
 
 use super::passing_time::{DAY, HOUR, MINUTE, Registry};
 use super::{assert_explained, serving_images, small_image};
@@ -155,6 +155,25 @@ async fn a_backup_from_before_a_sweep_restores_all_images() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_single_node_warns_that_a_wrong_clock_delays_deletions() {
+    let Some(registry) = start("deletions_after_wrong_clock").await else {
+        return;
+    };
+    registry.jump(60 * DAY);
+    registry
+        .admin
+        .create_account("alice", "reader")
+        .await
+        .expect_ok("an event");
+    registry.jump(0);
+    wait_until("a warning", WAIT_TIMEOUT, async || {
+        let said = registry.cluster.nodes[0].said();
+        said.contains("no unused files are deleted")
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_the_owner_of_the_store_deletes() {
     let Some(registry) = start("taken_images").await else {
         return;
@@ -181,5 +200,31 @@ async fn only_the_owner_of_the_store_deletes() {
 
     fs::write(&claim, ours).expect("the store is writable");
     registry.sweep_after(26 * HOUR + 9 * DAY).await;
+    assert_eq!(registry.objects(), BTreeSet::new());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upgrade_does_not_change_when_an_object_is_deleted() {
+    let Some(older) = older_release("0.3.0") else {
+        return;
+    };
+    let setup = serving_images(1).binary(&older);
+    let Some(mut registry) = Registry::start(setup, "upgraded_sweep").await else {
+        return;
+    };
+    let (image, content) = (registry.admin.image("platform/api"), small_image(1));
+    image.push("1.0.0", &content).await;
+    remove(&image, &content).await;
+    let before = registry.objects();
+    registry.sweep_after(26 * HOUR).await;
+    registry.sweep_after(26 * HOUR + 4 * DAY).await;
+
+    let node = &mut registry.cluster.nodes[0];
+    node.stop().await;
+    node.use_binary(None);
+    node.start_and_wait().await;
+    registry.sweep_after(26 * HOUR + 6 * DAY).await;
+    assert_eq!(registry.objects(), before, "backups still need them");
+    registry.sweep_after(26 * HOUR + 8 * DAY).await;
     assert_eq!(registry.objects(), BTreeSet::new());
 }

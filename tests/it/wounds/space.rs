@@ -1,0 +1,37 @@
+//! Packages that people publish and remove while days pass. The sweep deletes nothing that a client or a young backup needs.
+
+use cratekeeper_tests::Setup;
+use futures::FutureExt;
+
+use super::{Detector, Stage};
+use crate::images::passing_time::Registry;
+use crate::packages::all_formats::serving_all_formats;
+use crate::packages::space::{
+    a_late_event_counts, only_unused_files_are_deleted, restorable_for_a_day,
+};
+
+pub(super) const DETECTORS: &[Detector] = &[
+    Detector {
+        name: "packages of all formats while days pass",
+        scenario: |stage| days_pass(stage).boxed_local(),
+        wounds: &[("sweep-ignores-a-format", "a file in use is deleted")],
+    },
+    Detector {
+        name: "a file that is named only between two sweeps",
+        scenario: |stage| late_event(stage).boxed_local(),
+        wounds: &[("sweep-ignores-late-events", "a new backup lacks a file")],
+    },
+];
+
+async fn with_clocks(stage: Stage, setup: Setup) -> Registry {
+    let registry = Registry::start(setup.wounded(stage.wound), stage.scratch).await;
+    registry.expect("scripts/setup installs libfaketime")
+}
+
+async fn days_pass(stage: Stage) {
+    only_unused_files_are_deleted(&with_clocks(stage, serving_all_formats(1)).await).await;
+}
+
+async fn late_event(stage: Stage) {
+    a_late_event_counts(&with_clocks(stage, restorable_for_a_day()).await).await;
+}
