@@ -9,8 +9,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_domain::{
     Account, Actor, Checksum, Closeness, Command, CrateName, Credential, Event, Format, Login,
-    Owner, Rejection, RequestId, SessionId, Settings, StoredDocs, TokenHash, TokenId, Verdict,
-    Version,
+    Owner, PackageId, Rejection, RequestId, SessionId, Settings, StoredDocs, StreamId, TokenHash,
+    TokenId, Verdict, Version,
 };
 use cratekeeper_wire::TreeHead;
 use futures::future::BoxFuture;
@@ -59,6 +59,23 @@ pub type RecordFuture<T> = BoxFuture<'static, Result<T, String>>;
 pub struct Records {
     pub read: Arc<dyn Fn(String) -> RecordFuture<Option<Bytes>> + Send + Sync>,
     pub write: Arc<dyn Fn(String, Bytes) -> RecordFuture<()> + Send + Sync>,
+}
+
+/// For each version of a package that was downloaded today or yesterday: the last day, such as `2026-11-21`.
+pub type LastDownloads = BTreeMap<String, String>;
+/// Returns those that this node knows. `None` if some of its own may be missing.
+pub type DownloadsReader =
+    Arc<dyn Fn(PackageId) -> BoxFuture<'static, Option<LastDownloads>> + Send + Sync>;
+
+/// By node ID.
+pub type DownloadsOfNodes = BTreeMap<u64, Result<LastDownloads, Unanswered>>;
+
+/// Why a node has not answered a question.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unanswered {
+    /// Its release does not know the question.
+    OlderRelease,
+    Failed,
 }
 
 /// The owner of a tarball store.
@@ -123,7 +140,7 @@ pub struct NodeOptions {
     /// Free space to keep on the disk of `data_dir`. With less, the node accepts no changes and does not lead. With less than half of it,
     /// the node does not accept log entries from the leader either.
     pub disk_reserve_bytes: u64,
-    /// Maximum number of crates whose state the leader keeps in memory. `index_cache_bytes` limits the memory for index files.
+    /// Maximum number of crates, accounts and sessions whose state is in memory. `index_cache_bytes` limits the memory for index files.
     pub folded_crates_max: usize,
     pub index_cache_bytes: usize,
 }
@@ -241,6 +258,9 @@ impl Request {
         }
     }
 }
+
+/// The events that a command would have according to this node, or `None` if only the leader can tell.
+pub type Foreseen = Option<Vec<(StreamId, Event)>>;
 
 /// An acknowledged command.
 #[derive(Debug, Clone, PartialEq, Eq)]

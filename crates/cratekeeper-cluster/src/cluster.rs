@@ -1,6 +1,7 @@
 //! [`Cluster`]: the handle the server holds.
 
 mod access;
+mod downloads;
 mod images;
 mod packages;
 mod version_changes;
@@ -22,9 +23,9 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use crate::api::{
-    ClusterStatus, CrateSummary, Dependent, ExecuteError, Executed, Failure, FirstUse, FoundCrates,
-    HistoryHead, IndexFile, MembershipError, NewestCrates, NodeOptions, Presented, ReadError,
-    Readiness, Rebuilt, Request, StartError, TarballEntry, UpstreamFile, VersionSummary,
+    ClusterStatus, CrateSummary, Dependent, ExecuteError, Executed, Failure, FirstUse, Foreseen,
+    FoundCrates, HistoryHead, IndexFile, MembershipError, NewestCrates, NodeOptions, Presented,
+    ReadError, Readiness, Rebuilt, Request, StartError, TarballEntry, UpstreamFile, VersionSummary,
 };
 use crate::node::gauges::Gauges;
 use crate::node::removal_notice::RemovalNotice;
@@ -64,12 +65,12 @@ impl Cluster {
     }
 
     /// Returns the rejection that `execute` would return, as far as this node can confirm it. Use this to reject a request before anything
-    /// is stored for it. Only `execute` makes the decision. Nothing is written.
+    /// is stored for it. Otherwise, returns the events that this node expects. Only `execute` makes the decision. Nothing is written.
     pub fn foresee<'a>(
         &'a self,
         request: &'a Request,
         deadline: Instant,
-    ) -> BoxFuture<'a, Result<(), ExecuteError>> {
+    ) -> BoxFuture<'a, Result<Foreseen, ExecuteError>> {
         self.node.foresee(request, deadline).boxed()
     }
 

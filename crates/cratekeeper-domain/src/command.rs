@@ -2,6 +2,7 @@
 
 mod image;
 mod neighbor_search;
+mod objects;
 mod package;
 mod reads;
 
@@ -412,6 +413,9 @@ impl Command {
         }
         if self.scopes().contains(&Scope::ReadMatching) {
             Feature::READ_MATCHING.check(level)?;
+        }
+        if self.has_files_in_objects() {
+            Feature::FILE_OBJECTS.check(level)?;
         }
         let mut others = self.patterns();
         others.retain(|it| !it.is_for_crates());

@@ -7,6 +7,7 @@ mod images;
 mod installation;
 mod namespaces;
 mod new_names;
+mod objects;
 mod ownership;
 mod packages;
 mod policy;

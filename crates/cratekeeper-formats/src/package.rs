@@ -24,6 +24,8 @@ pub struct ValidatedFile {
 pub struct SmallFile {
     pub name: String,
     pub content: Vec<u8>,
+    /// Whether the registry still reads it after its version was removed.
+    pub outlives_version: bool,
 }
 
 /// A package that a client can see.

@@ -11,7 +11,7 @@ use cratekeeper_faults::point;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::Instrument;
 
-use crate::api::{ExecuteError, Executed, Request};
+use crate::api::{ExecuteError, Executed, Foreseen, Request};
 use crate::node::Node;
 use crate::node::decision::{DecisionInput, storage};
 use crate::peer::CallError;
@@ -87,16 +87,16 @@ impl Node {
         &self,
         request: &Request,
         deadline: Instant,
-    ) -> Result<(), ExecuteError> {
-        if self.load_input(request)?.decide(self, request).is_ok() {
-            return Ok(());
+    ) -> Result<Foreseen, ExecuteError> {
+        if let Ok(events) = self.load_input(request)?.decide(self, request) {
+            return Ok(Some(events));
         }
         // This node may lag behind what the caller has seen, so a rejection counts only after a barrier. If the barrier fails, the leader
         // decides when the command is executed.
         if self.barrier(deadline).await.is_ok() {
-            self.load_input(request)?.decide(self, request)?;
+            return Ok(Some(self.load_input(request)?.decide(self, request)?));
         }
-        Ok(())
+        Ok(None)
     }
 
     async fn attempt(

@@ -1,5 +1,6 @@
 //! Stores and removes the documentation of a version.
 
+use super::objects::must_be_new;
 use super::versions::{published_crate, published_version};
 use super::{Caller, Decision};
 use crate::access::Scope;
@@ -27,9 +28,14 @@ pub(super) fn store(
         caller.must_be_a_job(&package, &krate.ownership)?;
     }
     let existing = published_version(krate, version)?;
-    if existing.docs.as_ref() == Some(docs) {
+    if existing
+        .docs
+        .as_ref()
+        .is_some_and(|it| it.has_same_content(docs))
+    {
         return Ok(Vec::new());
     }
+    must_be_new(docs.pages.object, caller.now_ms)?;
     Ok(vec![CrateEvent::DocsStored {
         version: existing.version.clone(),
         docs: docs.clone(),

@@ -10,7 +10,7 @@ use crate::command::{ImageChange, ImageCommand};
 use crate::event::{Event, ImageEvent};
 use crate::feature_level::Feature;
 use crate::image::{ArtifactKind, ContentDigest, ImageManifest};
-use crate::limits::{TAGS_PER_REMOVAL_MAX, TAGS_PER_REQUEST_MAX, UPLOAD_LASTS_MS};
+use crate::limits::{TAGS_PER_REMOVAL_MAX, TAGS_PER_REQUEST_MAX};
 use crate::name::{ImageName, ObjectId, StreamId, Tag};
 use crate::rejection::{Rejection, invalid};
 use crate::state::View;
@@ -115,7 +115,7 @@ fn may_remove(image: &ImageName, caller: &Caller<'_>, view: &View) -> Result<(),
 
 /// An object without an event is deleted later. So a node that was frozen in the middle of an upload must not add it then.
 fn must_be_recent(object: &ObjectId, now_ms: u64) -> Result<(), Rejection> {
-    if object.created_ms().abs_diff(now_ms) <= UPLOAD_LASTS_MS {
+    if object.is_recent(now_ms) {
         return Ok(());
     }
     invalid(

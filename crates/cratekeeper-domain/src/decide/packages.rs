@@ -1,6 +1,7 @@
 //! Publishes of file packages, and the marks and tags of their versions. The rules are the same for all formats.
 
 use super::new_names::{create, must_be_ours};
+use super::objects::must_be_new;
 use super::ownership::existing;
 use super::snapshots::{restored, with_build};
 use super::{Caller, Decision, conflict, missing};
@@ -57,7 +58,11 @@ fn publish(
     let name = equal.first().map_or(&*upload.version, |&(name, _)| name);
     let known = equal.first().map(|&(_, version)| version);
     if let Some(package) = package {
-        may_publish(id, package, name, caller)?;
+        let allowed = may_publish(id, package, name, caller);
+        if allowed.is_err() && is_repeated(id, package, name, upload, tag, caller) {
+            return Ok(Vec::new());
+        }
+        allowed?;
         must_be_ours(id, view)?;
     }
     // A gem has a file for each version, and clients find it by the exact one.
@@ -90,20 +95,9 @@ fn publish(
         }
         return Ok(events);
     }
-    if equal.is_empty() && package.is_some_and(|it| PACKAGE_VERSIONS_MAX <= it.available_versions())
-    {
-        return invalid(format!(
-            "{} has {PACKAGE_VERSIONS_MAX} versions, which is the maximum; ask an administrator to remove old ones",
-            id.in_words()
-        ));
-    }
-    let known_bytes = package.map_or(0, Package::facts_bytes);
-    if PACKAGE_FACTS_BYTES_MAX < known_bytes + upload.facts.len() {
-        return invalid(format!(
-            "the versions of {} have {} MiB of metadata together, which is the maximum; ask an administrator to remove old versions",
-            id.in_words(),
-            PACKAGE_FACTS_BYTES_MAX >> 20,
-        ));
+    must_fit(id, package, &upload, equal.is_empty())?;
+    for file in &files {
+        must_be_new(file.object, caller.now_ms)?;
     }
     events.extend(restored.map(Event::from));
     let version = upload.version.clone();
@@ -114,6 +108,29 @@ fn publish(
         events.extend(tagged.into_iter().map(Event::from));
     }
     Ok(events)
+}
+
+/// Rejects an upload with which the package would have too many versions, or too much metadata.
+fn must_fit(
+    id: &PackageId,
+    package: Option<&Package>,
+    upload: &Upload,
+    is_new_version: bool,
+) -> Result<(), Rejection> {
+    if is_new_version && package.is_some_and(|it| PACKAGE_VERSIONS_MAX <= it.available_versions()) {
+        return invalid(format!(
+            "{} has {PACKAGE_VERSIONS_MAX} versions, which is the maximum; ask an administrator to remove old ones",
+            id.in_words()
+        ));
+    }
+    if PACKAGE_FACTS_BYTES_MAX < package.map_or(0, Package::facts_bytes) + upload.facts.len() {
+        return invalid(format!(
+            "the versions of {} have {} MiB of metadata together, which is the maximum; ask an administrator to remove old versions",
+            id.in_words(),
+            PACKAGE_FACTS_BYTES_MAX >> 20,
+        ));
+    }
+    Ok(())
 }
 
 fn check_limits(upload: &Upload) -> Result<(), Rejection> {
@@ -159,7 +176,7 @@ fn may_publish(
     caller: &Caller<'_>,
 ) -> Result<(), Rejection> {
     let update = caller.may(Scope::PublishUpdate, id);
-    if package.versions.keys().all(|known| known == version) {
+    if package.omitted.versions == 0 && package.versions.keys().all(|known| known == version) {
         // Most clients send the files of a version one by one, and a token that may only create packages must be able to complete the first one.
         update.or_else(|_| caller.may(Scope::PublishNew, id))?;
     } else {
@@ -167,6 +184,32 @@ fn may_publish(
     }
     caller.must_own(id, &package.ownership)?;
     caller.must_be_a_job(id, &package.ownership)
+}
+
+/// Returns whether the caller has published exactly this, and its token may still publish the package.
+fn is_repeated(
+    id: &PackageId,
+    package: &Package,
+    version: &str,
+    upload: &Upload,
+    tag: Option<&str>,
+    caller: &Caller<'_>,
+) -> bool {
+    let Some(known) = package.versions.get(version) else {
+        return false;
+    };
+    let is_own = |file: &PackageFile| {
+        known.files.get(&file.name).is_some_and(|it| {
+            it.file.checksum == file.checksum && caller.has_made(it.published_by.as_ref())
+        })
+    };
+    let is_set = |tag| package.dist_tags.get(tag).is_some_and(|it| it == version);
+    let may = |scope| caller.may(scope, id).is_ok();
+    known.mark == Mark::Usable
+        && !upload.files.is_empty()
+        && upload.files.iter().all(is_own)
+        && tag.is_none_or(is_set)
+        && (may(Scope::PublishUpdate) || may(Scope::PublishNew))
 }
 
 /// Returns those of the files that the version does not have yet. A file never gets other content. `equal` are all versions that are the same to
@@ -293,14 +336,14 @@ fn hides_yanked(format: Format) -> bool {
 }
 
 /// Rejects files whose name belongs to another version, because clients find a file only by its name. Older releases accepted `1.0` and `1.0.0` of a
-/// Python package as two versions, whose files can have the same name. Maven has a folder for each version.
+/// Python package as two versions, whose files can have the same name.
 fn must_be_unique(
     id: &PackageId,
     upload: &Upload,
     files: &[PackageFile],
     package: &Package,
 ) -> Result<(), Rejection> {
-    if id.format() == Format::Maven {
+    if !id.format().has_unique_file_names() {
         return Ok(());
     }
     let others = package.versions.iter();

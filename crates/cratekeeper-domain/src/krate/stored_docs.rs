@@ -14,6 +14,15 @@ pub struct StoredDocs {
     pub static_files: Option<StoredArchive>,
 }
 
+impl StoredDocs {
+    /// Returns whether both have the same files, wherever these are stored.
+    pub(crate) fn has_same_content(&self, other: &StoredDocs) -> bool {
+        self.library == other.library
+            && self.pages.checksum == other.pages.checksum
+            && self.static_files == other.static_files
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredArchive {
     pub checksum: Checksum,

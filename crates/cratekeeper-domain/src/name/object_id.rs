@@ -1,13 +1,17 @@
-//! IDs of the objects in which the store keeps the parts of images.
+//! IDs of the objects in which the store keeps everything that can be deleted.
 
+use crate::limits::UPLOAD_LASTS_MS;
 use crate::rejection::{Rejection, invalid};
 
-/// Name of an object in the tarball store that contains a blob or manifest. It is never used again, so an object can be deleted without a look at
-/// uploads that are in progress. This is a version 7 UUID, which begins with the time.
+/// Name of an object in the tarball store that contains a part of an image, a file or documentation. It is never used again, so an object can be deleted
+/// without a look at uploads that are in progress. This is a version 7 UUID, which begins with the time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectId(pub [u8; 16]);
 
 impl ObjectId {
+    /// Stands in a command for content that was not stored, because the package seems to have it already. No event names it.
+    pub const UNSTORED: ObjectId = ObjectId([0; 16]);
+
     /// 32 lower-case hex digits.
     pub fn parse(text: &str) -> Result<ObjectId, Rejection> {
         let mut bytes = [0; 16];
@@ -22,6 +26,11 @@ impl ObjectId {
     pub fn created_ms(&self) -> u64 {
         let time = self.0[..6].iter();
         time.fold(0, |time, byte| time << 8 | u64::from(*byte))
+    }
+
+    /// Returns whether an event can still give the object its first name.
+    pub(crate) fn is_recent(&self, now_ms: u64) -> bool {
+        self.created_ms().abs_diff(now_ms) <= UPLOAD_LASTS_MS
     }
 }
 

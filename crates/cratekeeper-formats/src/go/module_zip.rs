@@ -15,6 +15,7 @@ use super::commit::id_in;
 use super::contents::{Contents, folder_of_go_mod};
 use super::facts::Facts;
 use super::go_mod::GoMod;
+use super::retractions::Retractions;
 use super::version;
 use crate::archive::zip::Zip;
 use crate::archive::{invalid, too_large, unpacked_bytes_max, zip};
@@ -54,6 +55,8 @@ pub fn module_zip(
         build: String::new(),
         more_files: vec![SmallFile {
             name: format!("{version}.mod"),
+            // Other versions stay retracted.
+            outlives_version: !Retractions::parse(&go_mod).is_empty(),
             content: go_mod,
         }],
     })

@@ -30,6 +30,10 @@ impl Retractions {
         Retractions(ranges)
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(super) fn contain(&self, version: &Version) -> bool {
         let is_between = |(first, last): &(Version, Version)| {
             compare(first, version) != Ordering::Greater

@@ -39,8 +39,8 @@ pub fn deployed(part: Part<'_>, list: &str) -> Option<(String, String)> {
     }
 }
 
-/// Returns the file that completes a build which its client has just deployed. `None` if the build has a main file, or is complete already. The store has
-/// the content, because it is that of the POM. The package needs the facts about this build only.
+/// Returns the file that completes a build which its client has just deployed. `None` if the build has a main file, or is complete already. It has the
+/// checksum of the POM, but no content in the store. The package needs the facts about this build only.
 pub fn completing_file(package: &Listed<'_>, version: &str, build: &str) -> Option<PackageFile> {
     let known = package.package.available(version)?;
     let (_, artifact) = coordinates(package.id);
@@ -55,6 +55,8 @@ pub fn completing_file(package: &Listed<'_>, version: &str, build: &str) -> Opti
             "{COMPLETION}{}",
             if build.is_empty() { version } else { build }
         ),
+        // The POM can lose its object before the leader decides.
+        object: None,
         ..pom.file.clone()
     })
 }

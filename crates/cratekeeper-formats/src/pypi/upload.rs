@@ -57,6 +57,7 @@ pub fn upload(form: &Fields, file: impl Read + Seek) -> Result<ValidatedFile, Re
         Kind::Wheel => vec![SmallFile {
             name: format!("{}{METADATA_ENDING}", form.file_name),
             content: found.content,
+            outlives_version: false,
         }],
         // Building a source archive can change its metadata.
         Kind::Zip | Kind::TarGz => Vec::new(),

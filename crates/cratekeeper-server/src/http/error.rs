@@ -169,6 +169,11 @@ impl ApiError {
         self.status == StatusCode::NOT_FOUND
     }
 
+    /// Returns whether the command was based on a state that has changed since.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.status == StatusCode::PRECONDITION_FAILED
+    }
+
     /// Returns the outcome in one word, for a metric.
     pub(crate) fn outcome(&self) -> &'static str {
         match self.status {

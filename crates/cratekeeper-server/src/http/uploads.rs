@@ -1,6 +1,8 @@
 //! Uploads of crates, which are stored under their checksum: each waits for a slot, is received and validated, and is then stored. Uploads of
-//! other formats share the directory for them.
+//! other formats share the directory for them, and become objects.
 
+pub(crate) mod missing;
+mod objects;
 mod receive;
 mod slots;
 mod space;
@@ -14,6 +16,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinError;
 
 use crate::http::error::ApiError;
+pub(crate) use objects::Publication;
 pub(crate) use receive::{no_disk_access, receive_file, validate_file};
 pub(crate) use slots::Slot;
 pub(crate) use space::{TakenSpace, UploadSpace};
@@ -25,6 +28,8 @@ pub(crate) struct Uploads {
     slots: Arc<Semaphore>,
     /// Of files that are being stored.
     turns: Arc<Turns<Checksum>>,
+    /// Of publications, by their first file.
+    publications: Arc<Turns<Option<Checksum>>>,
 }
 
 impl Uploads {
@@ -32,6 +37,7 @@ impl Uploads {
         Uploads {
             slots: Arc::new(Semaphore::new(slots.max(1))),
             turns: Arc::default(),
+            publications: Arc::default(),
         }
     }
 }

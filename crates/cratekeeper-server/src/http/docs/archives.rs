@@ -66,7 +66,7 @@ impl Archives {
 
 async fn read(app: &App, stored: StoredArchive) -> Result<Arc<DocsArchive>, ApiError> {
     let _turn = READING.acquire().await;
-    let (_, mut stream) = app.store.read(&stored.checksum).await?;
+    let mut stream = app.store.read_file(stored.into()).await?;
     let mut bytes = Vec::with_capacity(usize::try_from(stored.bytes).unwrap_or_default());
     loop {
         let next = timeout(TARBALL_PAUSE_MAX, stream.next()).await;

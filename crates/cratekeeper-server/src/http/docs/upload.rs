@@ -20,7 +20,9 @@ use crate::http::limits::DOCS_PACKED_MAX;
 use crate::http::request::body::Incoming;
 use crate::http::request::caller::Caller;
 use crate::http::schema::VersionPath;
-use crate::http::uploads::{TakenSpace, UploadSpace, Uploads, receive_file, validate_file};
+use crate::http::uploads::{
+    Publication, TakenSpace, UploadSpace, Uploads, receive_file, validate_file,
+};
 use crate::spool::Spooled;
 
 static PACKING: Semaphore = Semaphore::const_new(DOCS_PACKED_MAX);
@@ -64,18 +66,21 @@ pub(crate) async fn store(
     let incoming = Incoming::new(&parts.headers, body, app.settings.body_idle_timeout);
     let (file, space) = receive(&app, &caller, &space, incoming).await?;
     let packed = packed(file, krate.clone(), space).await?;
-    // Store the archives first. One without an event only wastes space, but an event without its archive would be broken documentation.
-    if let Some(static_files) = packed.static_files {
-        uploads.store(&app.store, static_files, ()).await?;
-    }
-    uploads.store(&app.store, packed.pages, packed.held).await?;
     let docs = page(&krate, &version, &packed.docs.library);
     let command = CrateCommand::StoreDocs {
         krate,
         version: parsed,
         docs: packed.docs,
     };
-    caller.execute(command).await?;
+    let publication = Publication {
+        command: command.into(),
+        deletable: vec![packed.pages],
+        // All crates of a toolchain share them.
+        permanent: packed.static_files.into_iter().collect(),
+    };
+    uploads
+        .publish(&app, &caller, publication, packed.held)
+        .await?;
     Ok(Json(Stored { docs }))
 }
 
@@ -126,7 +131,8 @@ async fn admit(
     };
     let deadline = Instant::now() + app.settings.publish_deadline;
     let asked = caller.request(command).await?;
-    Ok(app.cluster.foresee(&asked, deadline).await?)
+    app.cluster.foresee(&asked, deadline).await?;
+    Ok(())
 }
 
 async fn receive(

@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
-use cratekeeper_domain::{Checksum, Format, Package, PackageId, PublishedFile};
+use cratekeeper_domain::{Checksum, Format, PackageId, PackagePart, PublishedFile};
 use cratekeeper_formats::image::range::Wanted;
 use cratekeeper_formats::package::Listed;
 use futures::{StreamExt, TryStreamExt, future};
@@ -26,7 +26,7 @@ use crate::blocking::spawn_blocking;
 use crate::http::error::{ApiError, not_modified};
 use crate::http::limits::{DOCUMENTS_KEPT_BYTES_MAX, DOCUMENTS_RENDERED_MAX};
 use crate::http::request::lookup::public_names::served;
-use crate::http::request::lookup::{catch_up, no_package, packages, read_access, visible};
+use crate::http::request::lookup::{catch_up, no_package, packages, read_access, visible_parts};
 use crate::http::response::caching::{depends_on_host, revalidated};
 use crate::http::response::compressed::{Encoding, compressed_once};
 use crate::http::response::etag;
@@ -134,13 +134,13 @@ where
     let visibility = request.reader()?;
     let known = etag::known_position(&request.headers);
     let find_here = async || {
-        let Some(package) = served(&request.app, &visibility, id)? else {
+        let Some(package) = served(&request.app, &visibility, id, &[])? else {
             return Ok(None);
         };
         if known.is_some_and(|known| package.position < known) {
             return Ok(None);
         }
-        current(request, id, &package, kind, render.clone()).await
+        current(request, id, package.position, kind, render.clone()).await
     };
     if let Some(found) = find_here().await? {
         return Ok(found);
@@ -149,19 +149,19 @@ where
     // The package may have become hidden during the wait.
     let visibility = request.reader()?;
     // If the package is still older, the client's ETag is from another history.
-    let package = served(&request.app, &visibility, id)?.ok_or_else(|| no_package(id))?;
-    let document = current(request, id, &package, kind, render).await?;
+    let package = served(&request.app, &visibility, id, &[])?.ok_or_else(|| no_package(id))?;
+    let document = current(request, id, package.position, kind, render).await?;
     document.ok_or_else(|| {
         let what = id.in_words();
         ApiError::missing(format!("{what} has nothing at this address"))
     })
 }
 
-/// Returns the document as of this state of the package.
+/// Returns the document as of this position of the package, or a later one. Only a document that is not in memory needs the versions.
 async fn current<R>(
     request: &PackageRequest,
     id: &PackageId,
-    package: &Arc<Package>,
+    position: u64,
     kind: &str,
     render: R,
 ) -> Result<Option<Rendered>, ApiError>
@@ -171,7 +171,7 @@ where
     let documents = &request.shared.documents.0;
     let url = request.url().to_owned();
     // Documents can contain the URL.
-    let key = (id.clone(), format!("{kind} {url}"), package.position);
+    let mut key = (id.clone(), format!("{kind} {url}"), position);
     if let Some(known) = documents.lock().get(&key) {
         return Ok(Some(known));
     }
@@ -180,10 +180,11 @@ where
     if let Some(known) = documents.lock().get(&key) {
         return Ok(Some(known));
     }
-    let (app, id, package) = (Arc::clone(&request.app), id.clone(), Arc::clone(package));
+    let (app, id) = (Arc::clone(&request.app), id.clone());
     let rendering = spawn_blocking(move || {
         // Held until this is done, even if the client disconnects.
         let _turn = turn;
+        let package = app.cluster.package(&id)?.ok_or_else(|| no_package(&id))?;
         let facts = app.cluster.package_facts(&package)?;
         let bytes = render(&Listed {
             id: &id,
@@ -191,17 +192,19 @@ where
             facts: &facts,
             url: &url,
         });
-        Ok::<_, ApiError>(bytes.map(|bytes| Rendered {
+        let rendered = bytes.map(|bytes| Rendered {
             document: Document::new(package.position, bytes),
             forms: Arc::default(),
-        }))
+        });
+        Ok::<_, ApiError>((package.position, rendered))
     });
-    let rendered = rendering
+    let (rendered_position, rendered) = rendering
         .await
         .map_err(|fault| ApiError::broken("cannot render the document", fault))??;
     if let Some(rendered) = &rendered {
         // Compressed forms need about a quarter of this in addition.
         let bytes = rendered.document.bytes.len() / 4 * 5;
+        key.2 = rendered_position;
         documents.lock().insert(key, rendered.clone(), bytes);
     }
     Ok(rendered)
@@ -297,9 +300,13 @@ pub(crate) async fn find_file(
     version: Option<&str>,
     name: &str,
 ) -> Result<(String, PublishedFile), ApiError> {
+    let part = match version {
+        Some(version) => PackagePart::File { version, name },
+        None => PackagePart::FilesNamed(name),
+    };
     let find = || {
         // Read again after the wait, because the package may have become hidden.
-        let package = visible(&request.app, &request.reader()?, id)?;
+        let package = visible_parts(&request.app, &request.reader()?, id, &[part])?;
         let entry = package.as_deref().and_then(|package| match version {
             Some(version) => Some((version, package.available(version)?.files.get(name)?)),
             None => package.file(name),
@@ -343,7 +350,7 @@ async fn send(
             Wanted::Nothing => return Ok(no_such_part(bytes)),
         };
         // These clients were not tested with redirects to the store.
-        let (_, stream) = app.store.read(&file.checksum).await?;
+        let stream = app.store.read_file(file.into()).await?;
         let checksum = file.checksum;
         let stream = stream.inspect_err(move |error| {
             // The status is already sent. The connection closes before the announced length, and clients try again.

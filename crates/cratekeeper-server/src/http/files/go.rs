@@ -8,12 +8,13 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use cratekeeper_domain::{Format, Package, PackageChange, PackageId};
+use cratekeeper_domain::{Format, Package, PackageChange, PackageId, PackagePart};
 use cratekeeper_formats::go::path::{ModulePath, Part, parse};
 use cratekeeper_formats::go::{
     Retractions, is_branch, lists, module_zip, version, version_of_commit,
 };
 use cratekeeper_formats::package::{Listed, ValidatedFile};
+use cratekeeper_store::StoredFile;
 use futures::TryStreamExt;
 use http::{Method, StatusCode};
 
@@ -23,8 +24,8 @@ use super::upload;
 use crate::app::App;
 use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
-use crate::http::request::lookup::public_names::{must_not_be_removed, served};
-use crate::http::request::lookup::visible;
+use crate::http::request::lookup::public_names::must_not_be_removed;
+use crate::http::request::lookup::{package_parts, visible};
 
 const TEXT: &str = "text/plain; charset=utf-8";
 const JSON: &str = "application/json";
@@ -98,7 +99,10 @@ async fn read(request: &PackageRequest, id: &PackageId, part: Part) -> Result<Re
         }
         Part::Mod(version) => {
             let name = format!("{version}.mod");
-            small_file(request, id, Some(&version), &name, TEXT).await
+            let response = small_file(request, id, Some(&version), &name, TEXT).await?;
+            // Builds fail without this file, even if they choose a later version.
+            request.app.downloads.note_use(id, &version);
+            Ok(response)
         }
         Part::Zip(version) => {
             let name = format!("{version}.zip");
@@ -113,15 +117,31 @@ async fn hidden_retractions(
     request: &PackageRequest,
     id: &PackageId,
 ) -> Result<(String, Retractions), ApiError> {
-    let package = served(&request.app, &request.reader()?, id)?;
-    let Some((version, known)) = package.as_deref().and_then(lists::hidden_latest) else {
+    // As a document, the name stays in memory until the module changes.
+    let render = |module: &Listed<'_>| {
+        let hidden = lists::hidden_latest(module.package);
+        Some(hidden.map_or_else(Vec::new, |(version, _)| version.into()))
+    };
+    let hidden = rendered(request, id, "hidden latest", render).await?;
+    let version = &*String::from_utf8_lossy(&hidden.bytes);
+    if version.is_empty() {
+        return Ok((String::new(), Retractions::default()));
+    }
+    let name = &format!("{version}.mod");
+    let parts = [PackagePart::File { version, name }];
+    let module = package_parts(&request.app, &request.reader()?, id, &parts)?;
+    let Some(known) = module
+        .versions
+        .get(version)
+        .and_then(|it| it.files.get(name))
+    else {
         return Ok((String::new(), Retractions::default()));
     };
-    let (store, checksum) = (&request.app.store, &known.file.checksum);
+    let (store, stored) = (&request.app.store, StoredFile::from(&known.file));
     let mut go_mod = Vec::new();
-    // Backups leave out what was removed.
-    if store.contains(checksum).await? {
-        let (_, mut pieces) = store.read(checksum).await?;
+    // Backups leave out what was removed. The sweep only deletes such a file if it retracts nothing.
+    if store.has_file(stored).await? {
+        let mut pieces = store.read_file(stored).await?;
         while let Some(piece) = pieces.try_next().await? {
             go_mod.extend_from_slice(&piece);
         }

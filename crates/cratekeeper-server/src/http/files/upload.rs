@@ -5,13 +5,12 @@ use std::borrow::Cow;
 use std::io::{self, Read, Seek};
 
 use axum::body::Body;
-use bytes::Bytes;
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
 use cratekeeper_domain::{
     Checksum, Command, Mark, OtherHashes, Package, PackageChange, PackageFile, PackageId,
-    Rejection, RejectionKind, Scope, Upload,
+    PackagePart, Rejection, RejectionKind, Scope, Upload,
 };
-use cratekeeper_formats::package::{SmallFile, ValidatedFile};
+use cratekeeper_formats::package::ValidatedFile;
 use md5::Md5;
 use sha1::Sha1;
 use sha2::{Digest, Sha256, Sha512};
@@ -23,8 +22,8 @@ use crate::http::error::ApiError;
 use crate::http::limits::PACKAGE_UPLOAD_TIME_MAX;
 use crate::http::request::body::Incoming;
 use crate::http::request::caller::Caller;
-use crate::http::request::lookup::visible;
-use crate::http::uploads::{TakenSpace, no_disk_access, validate_file};
+use crate::http::request::lookup::{visible, visible_parts};
+use crate::http::uploads::{Publication, TakenSpace, no_disk_access, validate_file};
 use crate::spool::{Reading, Spool, Spooled, Writing};
 
 const MIB: u64 = 1024 * 1024;
@@ -61,7 +60,8 @@ pub(crate) async fn admit<'a>(
         return Ok(caller);
     };
     id.check_level(request.app.cluster.feature_level()?)?;
-    let known = visible(&request.app, &request.app.visibility(Some(caller)), id)?;
+    let visibility = request.app.visibility(Some(caller));
+    let known = visible_parts(&request.app, &visibility, id, &[PackagePart::OnlyVersion])?;
     let nothing = Upload {
         version: known
             .as_deref()
@@ -76,8 +76,21 @@ pub(crate) async fn admit<'a>(
         upload: Box::new(nothing),
         tag: None,
     };
-    foresee(request, caller, change.of(id.clone())).await?;
-    Ok(caller)
+    match foresee(request, caller, change.of(id.clone())).await {
+        Err(refusal) if !may_repeat(request, caller, id)? => Err(refusal),
+        Ok(()) | Err(_) => Ok(caller),
+    }
+}
+
+/// Returns whether the caller has published a file of the package. It may send that again, whoever owns the package now.
+fn may_repeat(request: &PackageRequest, caller: &Caller, id: &PackageId) -> Result<bool, ApiError> {
+    if caller.require(Scope::PublishUpdate, Some(id)).is_err() {
+        return Ok(false);
+    }
+    let known = visible(&request.app, &request.app.visibility(Some(caller)), id)?;
+    let versions = known.iter().flat_map(|package| package.versions.values());
+    let mut files = versions.flat_map(|version| version.files.values());
+    Ok(files.any(|file| file.published_by.as_ref() == Some(&caller.account.login)))
 }
 
 /// No format has such a version.
@@ -227,20 +240,23 @@ pub(crate) async fn publish(
     };
     let more_files = validated.more_files.clone();
     let upload = Box::new(upload_of(validated, main));
-    let command = PackageChange::Publish { upload, tag }.of(id);
-    // Check first whether the leader would reject this, so that no unused file is stored.
-    foresee(request, caller, command.clone()).await?;
-
-    // Store the files first. A file without an event only wastes space, but an event without its file would be a broken version.
-    let (store, uploads) = (&request.app.store, &request.shared.uploads);
-    for SmallFile { content, .. } in more_files {
-        let bytes = content.len() as u64;
-        let checksum = Checksum::of(&content);
-        store.put(&checksum, Bytes::from(content), bytes).await?;
+    let mut publication = Publication {
+        command: PackageChange::Publish { upload, tag }.of(id).into(),
+        deletable: vec![file],
+        permanent: Vec::new(),
+    };
+    for small in more_files {
+        let files = if small.outlives_version {
+            &mut publication.permanent
+        } else {
+            &mut publication.deletable
+        };
+        files.push(Spooled::in_memory(small.content));
     }
-    uploads.store(store, file, space).await?;
-    caller.execute(command).await?;
-    Ok(())
+    let uploads = &request.shared.uploads;
+    uploads
+        .publish(&request.app, caller, publication, space)
+        .await
 }
 
 fn upload_of(validated: ValidatedFile, main: PackageFile) -> Upload {
@@ -284,7 +300,8 @@ async fn foresee(
 ) -> Result<(), ApiError> {
     let deadline = Instant::now() + request.app.settings.publish_deadline;
     let asked = caller.request(command).await?;
-    Ok(request.app.cluster.foresee(&asked, deadline).await?)
+    request.app.cluster.foresee(&asked, deadline).await?;
+    Ok(())
 }
 
 fn in_mib(bytes: u64) -> u32 {

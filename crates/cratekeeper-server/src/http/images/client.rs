@@ -85,7 +85,8 @@ pub(super) async fn foresee(
 ) -> Result<(), ApiError> {
     let deadline = Instant::now() + app.settings.publish_deadline;
     let request = caller.request(command).await?;
-    Ok(app.cluster.foresee(&request, deadline).await?)
+    app.cluster.foresee(&request, deadline).await?;
+    Ok(())
 }
 
 pub(super) async fn identify(head: &mut Parts, app: &Arc<App>) -> Result<Caller, ApiError> {

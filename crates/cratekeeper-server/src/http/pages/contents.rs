@@ -87,7 +87,8 @@ impl Inspector {
     ) -> Arc<Contents> {
         let (app, checksum) = (Arc::clone(app), tarball.checksum);
         let key = (tarball.url.code(""), checksum);
-        let reading = async move { tarball::read(&app, &checksum, Inspection::new(tarball)).await };
+        let reading =
+            async move { tarball::read(&app, checksum.into(), Inspection::new(tarball)).await };
         self.find(key, reading).await
     }
 

@@ -47,6 +47,7 @@ impl LoginForLog {
 }
 
 /// A client with a known credential. [`Caller::require`] checks what it allows.
+#[derive(Clone)]
 pub(crate) struct Caller {
     pub(crate) account: Arc<Account>,
     pub(crate) credential: Credential,

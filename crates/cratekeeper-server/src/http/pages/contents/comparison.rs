@@ -45,8 +45,8 @@ pub(crate) async fn compare_packages(
     [before, after]: [Checksum; 2],
 ) -> Result<PackageDiff, ApiError> {
     let turn = turn().await?;
-    let before = tarball::read(app, &before, Before::new(turn)).await?;
-    let found = tarball::read(app, &after, Comparing::new(before)).await?;
+    let before = tarball::read(app, before.into(), Before::new(turn)).await?;
+    let found = tarball::read(app, after.into(), Comparing::new(before)).await?;
     found.ok_or_else(|| {
         ApiError::missing(format!(
             "one of these versions has more than {COMPARED_PATHS_MAX} files, which is too many to compare them"
@@ -104,7 +104,7 @@ async fn content(
     checksum: &Checksum,
     path: &str,
 ) -> Result<Option<FileContent>, ApiError> {
-    match look_up(app, checksum, path, COMPARED_FILE_BYTES_MAX).await {
+    match look_up(app, (*checksum).into(), path, COMPARED_FILE_BYTES_MAX).await {
         Ok(PackageEntry::File { content, .. }) => Ok(Some(content)),
         Ok(PackageEntry::Folder { .. }) => Ok(None),
         Err(error) if error.is_missing() => Ok(None),

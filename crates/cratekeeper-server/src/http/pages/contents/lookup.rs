@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::ops::ControlFlow;
 
-use cratekeeper_domain::Checksum;
 use cratekeeper_pages::{FileContent, ListedFile, PackageEntry};
+use cratekeeper_store::StoredFile;
 
 use super::tarball::{self, Collector};
 use crate::app::App;
@@ -15,11 +15,11 @@ use crate::http::limits::{FOLDER_README_BYTES_MAX, SENT_FILE_BYTES_MAX};
 /// Returns what is at `path`, which is empty for the whole package. A file has its content if this is not larger than `content_bytes_max`.
 pub(crate) async fn look_up(
     app: &App,
-    checksum: &Checksum,
+    stored: StoredFile,
     path: &str,
     content_bytes_max: u64,
 ) -> Result<PackageEntry, ApiError> {
-    let found = tarball::read(app, checksum, Lookup::new(path, content_bytes_max)).await?;
+    let found = tarball::read(app, stored, Lookup::new(path, content_bytes_max)).await?;
     found.ok_or_else(|| ApiError::missing(format!("there is no file `{path}` in this version")))
 }
 

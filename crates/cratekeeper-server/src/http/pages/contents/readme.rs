@@ -10,6 +10,7 @@ use cratekeeper_domain::limits::{
 use cratekeeper_domain::{Format, PackageFile, PackageId, PackageVersion, Rejection};
 use cratekeeper_formats::about::About;
 use cratekeeper_formats::archive::zip;
+use cratekeeper_formats::maven::completion::is_completion;
 use cratekeeper_formats::pypi::readme::Readme as Description;
 use cratekeeper_formats::pypi::upload::METADATA_ENDING;
 use cratekeeper_formats::{gem, maven, npm, pypi};
@@ -34,7 +35,7 @@ pub(super) fn telling_file(format: Format, version: &PackageVersion) -> Option<P
             .or_else(|| files.find(|it| it.name.ends_with(".tar.gz"))),
         Format::Go => files.find(|it| it.name.ends_with(".zip")),
         // The newest build of a snapshot is the last.
-        Format::Maven => files.rfind(|it| it.name.ends_with(".pom")),
+        Format::Maven => files.rfind(|it| it.name.ends_with(".pom") && !is_completion(&it.name)),
         Format::Crate | Format::Image => None,
     };
     file.cloned()
@@ -47,7 +48,7 @@ pub(super) async fn read(
     version: &str,
     file: &PackageFile,
 ) -> Result<Contents, ApiError> {
-    let (checksum, format) = (&file.checksum, id.format());
+    let (stored, format) = (file.into(), id.format());
     let bytes_max = match format {
         Format::Go => README_ZIP_BYTES_MAX,
         _ => README_ARCHIVE_BYTES_MAX,
@@ -57,16 +58,16 @@ pub(super) async fn read(
     }
     let of_stored = match format {
         Format::Pypi if file.name.ends_with(METADATA_ENDING) => of_python,
-        Format::Pypi => return tarball::read(app, checksum, PythonSource(None)).await,
+        Format::Pypi => return tarball::read(app, stored, PythonSource(None)).await,
         Format::Maven => of_maven,
         Format::Go => of_go,
         Format::Gem => of_gem,
         Format::Npm | Format::Crate | Format::Image => {
             let url = VersionUrl::of_package(id, version);
-            return tarball::read(app, checksum, NpmPackage::new(url)).await;
+            return tarball::read(app, stored, NpmPackage::new(url)).await;
         }
     };
-    tarball::read_stored(app, checksum, of_stored).await
+    tarball::read_stored(app, stored, of_stored).await
 }
 
 fn found(readme: Readme, about: About) -> Contents {

@@ -2,8 +2,9 @@
 
 use axum::body::Body;
 use axum::response::Response;
-use cratekeeper_domain::{Checksum, is_binary};
+use cratekeeper_domain::is_binary;
 use cratekeeper_pages::{FileContent, PackageEntry, image_type};
+use cratekeeper_store::StoredFile;
 use http::header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, VARY};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -22,13 +23,13 @@ const POLICY: &str = "sandbox; default-src 'none'; img-src data:; style-src 'uns
 /// Answers with the file at `path` of the package with this tarball. The visitor must be allowed to read the package.
 pub(crate) async fn send_file(
     app: &App,
-    tarball: &Checksum,
+    tarball: StoredFile,
     access: ReadAccess,
     path: &str,
     asked: &HeaderMap,
 ) -> Result<Response, ApiError> {
     // The file is the same as long as the tarball is.
-    let etag = format!("\"{tarball}\"");
+    let etag = format!("\"{}\"", tarball.checksum);
     let mut response = if etag::matches(asked, &etag) {
         not_modified()
     } else {
@@ -44,8 +45,8 @@ pub(crate) async fn send_file(
     Ok(response)
 }
 
-async fn sent(app: &App, checksum: &Checksum, path: &str) -> Result<Response, ApiError> {
-    let found = look_up(app, checksum, path, SENT_FILE_BYTES_MAX).await?;
+async fn sent(app: &App, tarball: StoredFile, path: &str) -> Result<Response, ApiError> {
+    let found = look_up(app, tarball, path, SENT_FILE_BYTES_MAX).await?;
     let PackageEntry::File {
         content: FileContent::Bytes(bytes),
         ..

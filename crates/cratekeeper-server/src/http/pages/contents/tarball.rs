@@ -4,9 +4,8 @@ use std::io::{self, BufReader, Read};
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
-use cratekeeper_domain::Checksum;
 use cratekeeper_domain::limits::UNPACKED_BYTES_MAX;
-use cratekeeper_store::{ChunkStream, StoreError};
+use cratekeeper_store::{ChunkStream, StoreError, StoredFile};
 use flate2::bufread::GzDecoder;
 use futures::StreamExt;
 use tokio::runtime::Handle;
@@ -38,13 +37,13 @@ pub(super) trait Collector: Send + 'static {
 /// Passes the files of a tarball to the collector, and returns what it found. Fails unless the whole tarball is correct.
 pub(super) async fn read<C: Collector>(
     app: &App,
-    checksum: &Checksum,
+    stored: StoredFile,
     mut collector: C,
 ) -> Result<C::Found, ApiError> {
     // Packages of other languages have this limit.
     let of_crates = app.settings.rules.unpacked_bytes_max;
     let unpacked_bytes_max = of_crates.max(UNPACKED_BYTES_MAX);
-    let reading = read_stored(app, checksum, move |tarball| {
+    let reading = read_stored(app, stored, move |tarball| {
         walk(tarball, unpacked_bytes_max, &mut collector)?;
         Ok(collector.finish())
     });
@@ -54,11 +53,11 @@ pub(super) async fn read<C: Collector>(
 /// Passes a stored file to `read`. Fails unless the whole file is correct.
 pub(super) async fn read_stored<T: Send + 'static>(
     app: &App,
-    checksum: &Checksum,
+    stored: StoredFile,
     read: impl FnOnce(&mut dyn Read) -> io::Result<T> + Send + 'static,
 ) -> Result<T, ApiError> {
     let turn = TURNS.acquire().await;
-    let (_, stream) = app.store.read(checksum).await?;
+    let stream = app.store.read_file(stored).await?;
     let mut file = Arriving {
         stream,
         runtime: Handle::current(),

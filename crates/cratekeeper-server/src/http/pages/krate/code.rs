@@ -34,8 +34,8 @@ async fn page(visit: &Visit, asked: &CodePath, uri: &Uri) -> Result<String, ApiE
         ));
     }
     let path = asked.path.trim_matches('/');
-    let checksum = &open.version.checksum;
-    let entry = look_up(&visit.app, checksum, path, SHOWN_FILE_BYTES_MAX).await?;
+    let tarball = open.version.checksum.into();
+    let entry = look_up(&visit.app, tarball, path, SHOWN_FILE_BYTES_MAX).await?;
     let (entry, neighbors) = match entry {
         PackageEntry::Folder { files, readme } => {
             let (files, neighbors) = part_of(files, uri);

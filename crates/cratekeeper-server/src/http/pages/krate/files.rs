@@ -53,5 +53,5 @@ async fn read(
     let app = &visit.app;
     let published = tarball(app, &app.visibility(visit.signed_in()), name, version)?;
     let access = read_access(app, &published.name.id());
-    send_file(app, &published.checksum, access, path, asked).await
+    send_file(app, published.checksum.into(), access, path, asked).await
 }

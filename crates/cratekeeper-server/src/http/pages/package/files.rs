@@ -4,6 +4,7 @@
 use axum::body::Body;
 use axum::response::Response;
 use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_formats::maven::completion::is_completion;
 use futures::TryStreamExt;
 use http::header::{CONTENT_TYPE, VARY};
 use http::{HeaderMap, HeaderValue, Uri};
@@ -38,7 +39,7 @@ pub(super) async fn file(
         ApiError::missing(format!("{what} has no file `{path}` that can be shown"))
     })?;
     let access = read_access(app, id);
-    send_file(app, &tarball.file.checksum, access, path, headers).await
+    send_file(app, (&tarball.file).into(), access, path, headers).await
 }
 
 /// Clients have addresses of their own, but these accept no cookies.
@@ -52,11 +53,12 @@ pub(super) async fn download(
     let known = package(app, &app.visibility(visitor), id)?;
     let version = parameter(uri.query(), "version").unwrap_or_default();
     let files = known.available(&version).map(|version| &version.files);
-    let file = files.and_then(|files| files.get(name)).ok_or_else(|| {
+    let named = files.and_then(|files| files.get(name));
+    let file = named.filter(|_| !is_completion(name)).ok_or_else(|| {
         let what = id.in_words();
         ApiError::missing(format!("{what} has no file `{name}` in this version"))
     })?;
-    let (_, stream) = app.store.read(&file.file.checksum).await?;
+    let stream = app.store.read_file((&file.file).into()).await?;
     let by_job = visitor.is_some_and(Caller::is_job);
     app.downloads.count(id, &version, by_job);
     let checksum = file.file.checksum;

@@ -1,0 +1,40 @@
+//! The objects that commands about file packages and documentation name.
+
+use super::{Command, CrateCommand, PackageChange, PackageCommand};
+use crate::checksum::Checksum;
+use crate::name::ObjectId;
+
+impl Command {
+    /// Names the object that contains the files with this checksum. The static files of rustdoc never get one.
+    pub fn put_in_object(&mut self, checksum: Checksum, object: ObjectId) {
+        match self {
+            Command::Crate(CrateCommand::StoreDocs { docs, .. })
+                if docs.pages.checksum == checksum =>
+            {
+                docs.pages.object = Some(object);
+            }
+            Command::Package(PackageCommand {
+                change: PackageChange::Publish { upload, .. },
+                ..
+            }) => {
+                let files = upload.files.iter_mut();
+                for file in files.filter(|file| file.checksum == checksum) {
+                    file.object = Some(object);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns whether a file or an archive of the command is an object. An older leader would ignore that, and publish a file that no one finds.
+    pub(super) fn has_files_in_objects(&self) -> bool {
+        match self {
+            Command::Crate(CrateCommand::StoreDocs { docs, .. }) => docs.pages.object.is_some(),
+            Command::Package(PackageCommand {
+                change: PackageChange::Publish { upload, .. },
+                ..
+            }) => upload.files.iter().any(|file| file.object.is_some()),
+            _ => false,
+        }
+    }
+}

@@ -1,0 +1,201 @@
+//! Stores the files of file packages and of documentation as objects, and executes the command that names them.
+//!
+//! A repeated upload stores nothing, except to repair a file. Its command names [`ObjectId::UNSTORED`], so the leader can only confirm that it knows the
+//! files. It never names an existing object, which may have lost its name since.
+
+use std::io::{self, Read};
+use std::sync::Arc;
+
+use cratekeeper_domain::{
+    Checksum, Command, CrateCommand, CrateEvent, Event, Feature, ObjectId, PackageChange,
+    PackageCommand, PackageEvent, PackagePart, StreamId,
+};
+use cratekeeper_store::{OpenSource, StoredFile, new_object_id};
+use sha2::{Digest, Sha256};
+use tokio::time::Instant;
+use tracing::Instrument;
+
+use super::{Uploads, no_disk_access, stopped};
+use crate::app::App;
+use crate::blocking::spawn_blocking;
+use crate::http::error::ApiError;
+use crate::http::request::caller::Caller;
+use crate::spool::Spooled;
+
+/// Size of the pieces in which a file is read from the directory for uploads.
+const PIECE_BYTES: u64 = 256 * 1024;
+
+/// Validated files, and the command that publishes them.
+pub(crate) struct Publication {
+    /// Names no objects yet.
+    pub(crate) command: Command,
+    /// Files that the sweep deletes when nothing names them anymore.
+    pub(crate) deletable: Vec<Spooled>,
+    /// Files that are stored under their checksum at every feature level.
+    pub(crate) permanent: Vec<Spooled>,
+}
+
+impl Uploads {
+    /// Returns when the files are published. This continues if the client stops waiting for a slow store, and keeps what is held for the upload.
+    /// Otherwise, each retry would have to begin again.
+    pub(crate) async fn publish(
+        &self,
+        app: &Arc<App>,
+        caller: &Caller,
+        publication: Publication,
+        held: impl Send + 'static,
+    ) -> Result<(), ApiError> {
+        let content = publication.deletable.first().map(|file| file.checksum);
+        // After another upload of the same bytes, this one is a repetition.
+        let turn = self.publications.of(content).lock_owned().await;
+        let (uploads, app, caller) = (self.clone(), Arc::clone(app), caller.clone());
+        let publishing = async move {
+            let published = publish(&uploads, &app, &caller, publication).await;
+            drop((held, turn));
+            published
+        };
+        let published = tokio::spawn(publishing.in_current_span()).await;
+        published.map_err(|error| stopped("storing the files", error))?
+    }
+}
+
+async fn publish(
+    uploads: &Uploads,
+    app: &App,
+    caller: &Caller,
+    publication: Publication,
+) -> Result<(), ApiError> {
+    let Publication {
+        command,
+        mut deletable,
+        mut permanent,
+    } = publication;
+    // If the level rises after this, the leader still accepts files by checksum.
+    if app.cluster.feature_level()? < Feature::FILE_OBJECTS.level {
+        permanent.append(&mut deletable);
+    }
+    // Check first whether the leader would reject this, so that no unused file is stored.
+    let deadline = Instant::now() + app.settings.publish_deadline;
+    let asked = caller.request(command.clone()).await?;
+    let foreseen = app.cluster.foresee(&asked, deadline).await?;
+    let is_repeated = foreseen.is_some_and(|events| !events.iter().any(adds_files));
+
+    // Store the files first. A file without an event only wastes space, but an event without its file would be a broken version.
+    for file in permanent {
+        uploads.store(&app.store, file, ()).await?;
+    }
+    if is_repeated {
+        let mut repeated = command.clone();
+        for file in &deletable {
+            repair(app, &command, file).await?;
+            repeated.put_in_object(file.checksum, ObjectId::UNSTORED);
+        }
+        match caller.execute(repeated).await {
+            // The known files were removed or replaced in the meantime.
+            Err(error) if error.is_outdated() => {}
+            executed => return executed.map(drop),
+        }
+    }
+    let mut new = command;
+    for file in &deletable {
+        let object = new_object_id();
+        write(app, object, file).await?;
+        new.put_in_object(file.checksum, object);
+    }
+    caller.execute(new).await.map(drop)
+}
+
+fn adds_files((_, event): &(StreamId, Event)) -> bool {
+    matches!(
+        event,
+        Event::Package(PackageEvent::FilesPublished { .. })
+            | Event::Crate(CrateEvent::DocsStored { .. })
+    )
+}
+
+/// Stores a known file again if the store has lost it, or has other bytes.
+async fn repair(app: &App, command: &Command, file: &Spooled) -> Result<(), ApiError> {
+    let Some(known) = known_file(app, command, file.checksum)? else {
+        return Ok(());
+    };
+    let (store, checksum, bytes) = (&app.store, file.checksum, file.bytes);
+    let Some(object) = known.object() else {
+        return Ok(store.put(&checksum, file.source.clone(), bytes).await?);
+    };
+    if !store.has_intact_object(&object, checksum, bytes).await? {
+        write(app, object, file).await?;
+        tracing::warn!(%object, %checksum, "repaired a missing or corrupt object with an upload of the same file");
+    }
+    Ok(())
+}
+
+/// Returns the published file with this checksum that the command repeats.
+fn known_file(
+    app: &App,
+    command: &Command,
+    checksum: Checksum,
+) -> Result<Option<StoredFile>, ApiError> {
+    Ok(match command {
+        Command::Crate(CrateCommand::StoreDocs { krate, version, .. }) => {
+            let docs = app.cluster.docs(&krate.canonical(), version)?;
+            let pages = docs.map(|docs| docs.pages);
+            pages.filter(|it| it.checksum == checksum).map(Into::into)
+        }
+        Command::Package(PackageCommand {
+            package: id,
+            change: PackageChange::Publish { upload, .. },
+        }) => {
+            let parts = [PackagePart::Version(&upload.version)];
+            let package = app.cluster.package_parts(id, &parts)?.unwrap_or_default();
+            let versions = package.equal_versions(id.format(), &upload.version);
+            let files = versions.iter().flat_map(|(_, known)| known.files.values());
+            let equal = files.filter(|it| it.file.checksum == checksum);
+            let is_sent = |name: &str| upload.files.iter().any(|file| file.name == name);
+            // A known file can have another spelling, or the name of the newest build.
+            let closest = equal.max_by_key(|it| (is_sent(&it.file.name), it.sequence));
+            closest.map(|known| StoredFile::from(&known.file))
+        }
+        _ => None,
+    })
+}
+
+/// Writes the file as this object, unless the disk of this node has changed its bytes.
+async fn write(app: &App, object: ObjectId, file: &Spooled) -> Result<(), ApiError> {
+    let spool = &app.settings.spool_dir;
+    let mut writer = app.store.copy_object(object, spool).await?;
+    let source = file.source.clone();
+    let mut reader = on_disk(move || source.open()).await?;
+    let mut hasher = Sha256::new();
+    loop {
+        let piece;
+        (reader, hasher, piece) = on_disk(move || next_piece(reader, hasher)).await?;
+        if piece.is_empty() {
+            break;
+        }
+        writer.write(piece.into()).await?;
+    }
+    if Checksum(hasher.finalize().into()) != file.checksum {
+        let changed = io::Error::other("the file has changed in the directory for uploads");
+        return Err(no_disk_access(changed));
+    }
+    writer.finish(Some(file.checksum)).await?;
+    Ok(())
+}
+
+fn next_piece(
+    mut reader: OpenSource,
+    mut hasher: Sha256,
+) -> io::Result<(OpenSource, Sha256, Vec<u8>)> {
+    let mut piece = Vec::new();
+    reader.by_ref().take(PIECE_BYTES).read_to_end(&mut piece)?;
+    hasher.update(&piece);
+    Ok((reader, hasher, piece))
+}
+
+async fn on_disk<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<T, ApiError> {
+    let done = spawn_blocking(work).await;
+    done.map_err(|error| stopped("storing the file", error))?
+        .map_err(no_disk_access)
+}

@@ -1,0 +1,88 @@
+//! Reads a published file, wherever it is: under its checksum, or in an object.
+
+use cratekeeper_domain::{Checksum, ObjectId, PackageFile, StoredArchive};
+use futures::TryStreamExt;
+
+use crate::{ChunkStream, Store, StoreError};
+
+/// The tarball of a crate, a file of a file package, or an archive with documentation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StoredFile {
+    pub checksum: Checksum,
+    /// Its object, and the size of that. `None` for a file by checksum.
+    object: Option<(ObjectId, u64)>,
+}
+
+impl StoredFile {
+    pub fn object(&self) -> Option<ObjectId> {
+        self.object.map(|(object, _)| object)
+    }
+}
+
+/// Only for crates, which are never objects.
+impl From<Checksum> for StoredFile {
+    fn from(checksum: Checksum) -> StoredFile {
+        StoredFile {
+            checksum,
+            object: None,
+        }
+    }
+}
+
+impl From<&PackageFile> for StoredFile {
+    fn from(file: &PackageFile) -> StoredFile {
+        StoredFile {
+            checksum: file.checksum,
+            object: file.object.map(|object| (object, file.bytes)),
+        }
+    }
+}
+
+impl From<StoredArchive> for StoredFile {
+    fn from(archive: StoredArchive) -> StoredFile {
+        StoredFile {
+            checksum: archive.checksum,
+            object: archive.object.map(|object| (object, archive.bytes)),
+        }
+    }
+}
+
+impl Store {
+    /// Returns the bytes of the file. If they do not match its checksum, the stream ends with `Corrupt` before its last chunk.
+    pub async fn read_file(&self, file: StoredFile) -> Result<ChunkStream, StoreError> {
+        let StoredFile { checksum, object } = file;
+        match object {
+            Some((object, bytes)) => self.read_object(&object, 0..bytes, Some(checksum)).await,
+            None => Ok(self.read(&checksum).await?.1),
+        }
+    }
+
+    /// Returns whether the file exists. Does not read its bytes.
+    pub async fn has_file(&self, file: StoredFile) -> Result<bool, StoreError> {
+        match file.object() {
+            Some(object) => Ok(self.object_bytes(&object).await?.is_some()),
+            None => self.contains(&file.checksum).await,
+        }
+    }
+
+    /// Returns whether the object has exactly this content. Reads all of it.
+    pub async fn has_intact_object(
+        &self,
+        object: &ObjectId,
+        checksum: Checksum,
+        bytes: u64,
+    ) -> Result<bool, StoreError> {
+        if self.object_bytes(object).await? != Some(bytes) {
+            return Ok(false);
+        }
+        let read = async {
+            let mut pieces = self.read_object(object, 0..bytes, Some(checksum)).await?;
+            while pieces.try_next().await?.is_some() {}
+            Ok(true)
+        };
+        match read.await {
+            Err(StoreError::Absent(_) | StoreError::Corrupt(_)) => Ok(false),
+            read => read,
+        }
+    }
+}
