@@ -59,6 +59,9 @@ pub struct MissingTarball {
     #[serde(default)]
     pub file: Option<String>,
     pub checksum: String,
+    /// ID of the object that contains a file of a file package, or documentation. Null if the file is stored under its checksum.
+    #[serde(default)]
+    pub object: Option<String>,
     pub bytes: u64,
     /// Size of the tarball in the store, or null if it is missing.
     pub found: Option<u64>,
@@ -71,6 +74,9 @@ impl fmt::Display for MissingTarball {
             write!(f, "{file} ")?;
         }
         write!(f, "({})", self.checksum)?;
+        if let Some(object) = &self.object {
+            write!(f, " in the object {object}")?;
+        }
         match self.found {
             None => f.write_str(" is not in the store"),
             Some(found) if found == self.bytes => f.write_str(" is corrupt"),

@@ -4,6 +4,7 @@
 
 mod api;
 mod archive;
+mod builds;
 mod copies;
 mod create;
 mod packages;

@@ -1,6 +1,7 @@
 //! Nodes that join, rebuilds and restored backups have all packages, and backups name files that the store has lost.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +14,7 @@ use serde_json::json;
 
 use super::all_formats::{FORMATS, paths, publish, serving_all_formats, wheel};
 use crate::documentation::{documentation, store};
+use crate::hostile_input::files_below;
 use crate::images::small_image;
 use crate::snapshots::{applied, purge_beyond};
 
@@ -152,7 +154,7 @@ async fn back_up(cluster: &Cluster, create: &[&str]) -> String {
 }
 
 /// Deletes the node's data and all packages, and restores the backup. Returns what the command prints.
-async fn lose_and_restore(cluster: &mut Cluster, place: &str) -> String {
+pub(super) async fn lose_and_restore(cluster: &mut Cluster, place: &str) -> String {
     cluster.nodes[0].wipe();
     let store = cluster.scratch.path().join("tarballs");
     std::fs::remove_dir_all(store).expect("the test's directory is writable");
@@ -187,10 +189,13 @@ async fn backups_contain_packages_and_name_missing_ones() {
 async fn a_lost_file_returns(cluster: &Cluster, from: &Path, place: &str) {
     let create = ["backup", "create", "--to", place];
     a_lost_file_is_named(cluster, &create).await;
-    let lost = Checksum::of(&wheel("kit").bytes()).to_string();
-    let file = format!("{}/{lost}.crate", &lost[..2]);
-    let store = cluster.scratch.path().join("tarballs");
-    std::fs::copy(from.join("packages").join(&file), store.join(file)).expect("it is there");
+    let (packages, store) = (
+        from.join("packages"),
+        cluster.scratch.path().join("tarballs"),
+    );
+    let copy = wheel_in(&packages).expect("the backup has it");
+    let name = copy.strip_prefix(&packages).expect("it is in the backup");
+    std::fs::copy(&copy, store.join(name)).expect("it is writable");
     cluster.command(&create).await;
     cluster.command(&["backup", "verify", place]).await;
 }
@@ -199,7 +204,7 @@ async fn a_lost_file_returns(cluster: &Cluster, from: &Path, place: &str) {
 async fn a_corrupt_file_does_not_stop_a_backup(cluster: &Cluster, place: &str) {
     let intact = wheel("kit").bytes();
     let checksum = Checksum::of(&intact).to_string();
-    let file = cluster.stored_tarball(&checksum).expect("it is stored");
+    let file = wheel_in(&cluster.scratch.path().join("tarballs")).expect("it is stored");
     std::fs::write(&file, vec![0; intact.len()]).expect("it is writable");
     for command in [
         &["backup", "create", "--to", place][..],
@@ -251,10 +256,18 @@ async fn a_backup_without_packages_is_no_surprise(cluster: &mut Cluster, place: 
     .await;
 }
 
+/// Finds the object with the wheel of the Python package `kit` in a store.
+fn wheel_in(store: &Path) -> Option<PathBuf> {
+    let (content, mut objects) = (wheel("kit").bytes(), BTreeSet::new());
+    files_below(&store.join("images"), &mut objects);
+    let is_wheel = |file: &PathBuf| std::fs::read(file).is_ok_and(|it| it == content);
+    objects.into_iter().find(is_wheel)
+}
+
 /// Deletes a file of the Python package `kit`. The command must fail because of that. Returns its output.
 pub(crate) async fn a_lost_file_is_named(cluster: &Cluster, command: &[&str]) -> String {
     let lost = Checksum::of(&wheel("kit").bytes()).to_string();
-    if let Some(file) = cluster.stored_tarball(&lost) {
+    if let Some(file) = wheel_in(&cluster.scratch.path().join("tarballs")) {
         std::fs::remove_file(file).expect("the test's directory is writable");
     }
     let outcome = crate::backups::run(cluster, command).await;

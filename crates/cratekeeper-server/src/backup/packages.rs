@@ -77,7 +77,7 @@ impl RestoredPackages {
             let named = self.missing.iter().take(MISSING_NAMED_MAX);
             let named: Vec<String> = named.map(ToString::to_string).collect();
             problems.push(format!(
-                "{} package files are missing, and their downloads will fail: {}{}. The backup does not contain them. Copy them from the store that the registry used before, or remove these versions",
+                "{} package files are missing, and their downloads will fail: {}{}. The backup does not contain them. Copy them from the store that the registry used before, publish them again, or remove these versions",
                 self.missing_count,
                 named.join("; "),
                 if named.len() < self.missing.len() { "; …" } else { "" }

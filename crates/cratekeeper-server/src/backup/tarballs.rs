@@ -1,5 +1,5 @@
-//! What a history needs in the tarball store: the tarballs and files of its versions, and the objects of its images. Checks that a store has
-//! all of it.
+//! What a history needs in the tarball store: the files of its versions and of their documentation, and the parts of its images. Checks that a
+//! store has all of it.
 
 use std::collections::HashMap;
 
@@ -10,13 +10,15 @@ use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{
     CanonicalName, Checksum, ContentDigest, CrateEvent, Event, ImageEvent, ImageName, Mark,
-    ObjectId, PackageEvent, PackageFile, PackageId, Recorded, StoredArchive, StoredDocs, StreamId,
-    Version,
+    ObjectId, PackageEvent, PackageFile, PackageId, PackagePart, Recorded, StoredArchive,
+    StoredDocs, StreamId, Upload, Version,
 };
 use cratekeeper_formats::maven::completion::is_completion;
 use cratekeeper_store::{Store, StoreError};
 use cratekeeper_wire::decode_record;
 use futures::{StreamExt, TryStreamExt, stream};
+
+use super::builds::NewestBuilds;
 
 /// Maximum number of concurrent requests to the store, and of tarballs in each.
 const CONCURRENT_REQUESTS_MAX: usize = 16;
@@ -52,6 +54,15 @@ pub(super) enum Place {
     Object(ObjectId, ContentDigest),
 }
 
+impl Place {
+    fn of(checksum: Checksum, object: Option<ObjectId>) -> Place {
+        match object {
+            Some(object) => Place::Object(object, ContentDigest::Sha256(checksum.0)),
+            None => Place::Tarball(checksum),
+        }
+    }
+}
+
 impl Needed {
     /// Returns what version 1.0.0 of a crate with these bytes needs.
     #[cfg(test)]
@@ -72,14 +83,20 @@ impl Needed {
 
     /// Describes it as missing, or as having this size in the store.
     pub(super) fn missing(self, found: Option<u64>) -> MissingTarball {
+        let (checksum, object) = match self.place {
+            Place::Tarball(checksum) => (checksum.to_string(), None),
+            Place::Object(object, ContentDigest::Sha256(hash)) if self.file.is_some() => {
+                (Checksum(hash).to_string(), Some(object.to_string()))
+            }
+            // The digest of a part of an image is its version.
+            Place::Object(object, _) => (format!("images/{object}"), None),
+        };
         MissingTarball {
             name: self.name,
             version: self.version,
             file: self.file,
-            checksum: match self.place {
-                Place::Tarball(checksum) => checksum.to_string(),
-                Place::Object(object, _) => format!("images/{object}"),
-            },
+            checksum,
+            object,
             bytes: self.bytes,
             found,
         }
@@ -94,8 +111,12 @@ enum Part {
     Version(String),
     /// The documentation of this version, with its scripts and styles.
     Docs(String),
-    /// The files of this version of a package. They can only be removed together.
+    /// All files of this version of a file package.
     Files(String),
+    /// The files of a snapshot that belong to this build.
+    Build(String, String),
+    /// The file of a snapshot that has this name, which contains no build.
+    File(String, String),
     Manifest(ContentDigest),
     Blob(ContentDigest),
 }
@@ -107,6 +128,8 @@ impl Part {
             Part::Version(version) => format!("{stream} version {version}"),
             Part::Docs(version) => format!("{stream} docs {version}"),
             Part::Files(version) => format!("{stream} files {version}"),
+            Part::Build(version, build) => format!("{stream} build {version} {build}"),
+            Part::File(version, name) => format!("{stream} file {version} {name}"),
             Part::Manifest(digest) => format!("{stream} manifest {digest}"),
             Part::Blob(digest) => format!("{stream} blob {digest}"),
         };
@@ -117,7 +140,10 @@ impl Part {
 /// The last event that removes or replaces each part. A first pass over the history collects them. The second one can then handle a few records at a
 /// time, because a list of everything that a history needs can have gigabytes.
 #[derive(Default)]
-pub(super) struct Removals(HashMap<Checksum, u64>);
+pub(super) struct Removals {
+    last: HashMap<Checksum, u64>,
+    builds: NewestBuilds,
+}
 
 impl Removals {
     /// The records must be in order.
@@ -129,8 +155,18 @@ impl Removals {
     }
 
     fn add(&mut self, recorded: &Recorded) {
-        for part in removed(&recorded.event) {
-            self.0.insert(part.key(&recorded.stream), recorded.sequence);
+        let stream = &recorded.stream;
+        for part in removed(recorded) {
+            self.last.insert(part.key(stream), recorded.sequence);
+        }
+        if let Event::Package(PackageEvent::FilesPublished { upload }) = &recorded.event
+            && !upload.build.is_empty()
+        {
+            let version = Part::Files(upload.version.clone()).key(stream);
+            let build = Part::Build(upload.version.clone(), upload.build.clone()).key(stream);
+            if let Some(forgotten) = self.builds.add(version, build) {
+                self.last.insert(forgotten, recorded.sequence);
+            }
         }
     }
 
@@ -145,16 +181,19 @@ impl Removals {
 
     fn lasting_of(&self, recorded: &Recorded) -> Vec<Needed> {
         let lasts = |part: &Part| {
-            let last = self.0.get(&part.key(&recorded.stream));
+            let last = self.last.get(&part.key(&recorded.stream));
             last.is_none_or(|last| *last <= recorded.sequence)
         };
-        let lasting = needed(recorded).into_iter().filter(|(part, _)| lasts(part));
-        lasting.map(|(_, needed)| needed).collect()
+        let lasting = needed(recorded).into_iter();
+        lasting
+            .filter(|(parts, _)| parts.iter().all(lasts))
+            .map(|(_, needed)| needed)
+            .collect()
     }
 }
 
-/// Returns what an event needs in the store, and for which parts of its stream.
-fn needed(recorded: &Recorded) -> Vec<(Part, Needed)> {
+/// Returns what an event needs in the store, and the parts of its stream that contain each.
+fn needed(recorded: &Recorded) -> Vec<(Vec<Part>, Needed)> {
     match (&recorded.stream, &recorded.event) {
         (
             _,
@@ -173,7 +212,7 @@ fn needed(recorded: &Recorded) -> Vec<(Part, Needed)> {
                 place: Place::Tarball(*checksum),
                 bytes: *tarball_bytes,
             };
-            vec![(Part::Version(version), needed)]
+            vec![(vec![Part::Version(version)], needed)]
         }
         (StreamId::Crate(name), Event::Crate(CrateEvent::DocsStored { version, docs })) => {
             needed_docs(name, version, docs)
@@ -183,41 +222,51 @@ fn needed(recorded: &Recorded) -> Vec<(Part, Needed)> {
         }
         (StreamId::Package(id), Event::Package(PackageEvent::FilesPublished { upload })) => {
             let files = upload.files.iter();
-            // Such a file has the content of another one.
+            // Such a file has no content.
             let files = files.filter(|file| !is_completion(&file.name));
-            let files = files.map(|file| needed_file(id, &upload.version, file));
+            let files = files.map(|file| needed_file(id, upload, file));
             files.collect()
         }
         _ => Vec::new(),
     }
 }
 
-fn needed_docs(name: &CanonicalName, version: &Version, docs: &StoredDocs) -> Vec<(Part, Needed)> {
+fn needed_docs(
+    name: &CanonicalName,
+    version: &Version,
+    docs: &StoredDocs,
+) -> Vec<(Vec<Part>, Needed)> {
     let version = version.to_string();
     let needed = |archive: &StoredArchive| Needed {
         name: name.to_string(),
         version: version.clone(),
         file: Some("documentation".to_owned()),
-        place: Place::Tarball(archive.checksum),
+        place: Place::of(archive.checksum, archive.object),
         bytes: archive.bytes,
     };
     let archives = [&docs.pages].into_iter().chain(&docs.static_files);
-    let parts = archives.map(|it| (Part::Docs(version.clone()), needed(it)));
+    let parts = archives.map(|it| (vec![Part::Docs(version.clone())], needed(it)));
     parts.collect()
 }
 
-fn needed_file(id: &PackageId, version: &str, file: &PackageFile) -> (Part, Needed) {
+fn needed_file(id: &PackageId, upload: &Upload, file: &PackageFile) -> (Vec<Part>, Needed) {
+    let version = || upload.version.clone();
     let needed = Needed {
         name: id.to_string(),
-        version: version.to_owned(),
+        version: version(),
         file: Some(file.name.clone()),
-        place: Place::Tarball(file.checksum),
+        place: Place::of(file.checksum, file.object),
         bytes: file.bytes,
     };
-    (Part::Files(version.to_owned()), needed)
+    let within = if upload.build.is_empty() {
+        Part::File(version(), file.name.clone())
+    } else {
+        Part::Build(version(), upload.build.clone())
+    };
+    (vec![Part::Files(version()), within], needed)
 }
 
-fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Part, Needed)> {
+fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Vec<Part>, Needed)> {
     let (part, object, bytes) = match event {
         ImageEvent::BlobAdded {
             digest,
@@ -244,12 +293,12 @@ fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Part, Neede
         place: Place::Object(*object, *digest),
         bytes: *bytes,
     };
-    Some((part, needed))
+    Some((vec![part], needed))
 }
 
 /// Returns the parts that no longer need what earlier events have stored.
-fn removed(event: &Event) -> Vec<Part> {
-    match event {
+fn removed(recorded: &Recorded) -> Vec<Part> {
+    match &recorded.event {
         Event::Crate(CrateEvent::VersionRemoved { version, .. }) => {
             let parts = [Part::Version, Part::Docs].map(|part| part(version.to_string()));
             parts.into()
@@ -272,6 +321,16 @@ fn removed(event: &Event) -> Vec<Part> {
             mark: Mark::Removed,
             ..
         }) => vec![Part::Files(version.clone())],
+        // Only a snapshot can get another file with the same name.
+        Event::Package(PackageEvent::FilesPublished { upload })
+            if upload.build.is_empty()
+                && matches!(&recorded.stream, StreamId::Package(id) if id.is_snapshot(&upload.version)) =>
+        {
+            let names = upload.files.iter().map(|file| file.name.clone());
+            names
+                .map(|name| Part::File(upload.version.clone(), name))
+                .collect()
+        }
         _ => Vec::new(),
     }
 }
@@ -310,12 +369,18 @@ fn is_still_needed(
     needed: &Needed,
 ) -> anyhow::Result<bool> {
     if let (StreamId::Package(id), Some(name)) = (&recorded.stream, &needed.file) {
-        let package = cluster.package(id)?;
+        let part = PackagePart::File {
+            version: &needed.version,
+            name,
+        };
+        let package = cluster.package_parts(id, &[part])?;
         let version = package
             .as_deref()
             .and_then(|known| known.available(&needed.version));
         // Old builds of a Maven snapshot are missing there, too.
-        return Ok(version.is_some_and(|version| version.files.contains_key(name)));
+        let file = version.and_then(|version| version.files.get(name));
+        // A later event can have replaced the file.
+        return Ok(file.is_some_and(|file| file.sequence == recorded.sequence));
     }
     Ok(match (&recorded.stream, &recorded.event) {
         (_, Event::Crate(CrateEvent::VersionPublished { facts, .. })) => {
@@ -385,7 +450,11 @@ async fn sizes(store: &Store, some: &[Needed]) -> Result<Vec<Option<u64>>, Store
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::{Actor, CrateName, ImageManifest, ManifestType, RequestId, Upload};
+    use std::collections::HashSet;
+
+    use cratekeeper_domain::{
+        Actor, CrateName, ImageManifest, ManifestType, RequestId, StreamState,
+    };
 
     use super::*;
 
@@ -494,6 +563,73 @@ mod tests {
             some.flat_map(|it| removals.lasting_of(it)).count()
         };
         assert_eq!([copied(0, 1), copied(0, 3), copied(2, 4)], [0, 1, 1]);
+    }
+
+    /// Returns a history in which a snapshot gets new builds, late files of old ones, and other files without a build, and is removed.
+    fn history_of_a_snapshot(id: &PackageId) -> Vec<Recorded> {
+        let version = || "1-SNAPSHOT".to_owned();
+        let marked = |mark| PackageEvent::VersionMarked {
+            version: version(),
+            mark,
+            message: String::new(),
+        };
+        let published = |step: u8, build: Option<u8>| {
+            let file = PackageFile {
+                name: build.map_or("kit.zip".to_owned(), |it| format!("kit-{it}-{step}.jar")),
+                checksum: Checksum([0; 32]),
+                bytes: 1,
+                hashes: None,
+                object: Some(ObjectId([step; 16])),
+            };
+            let upload = Box::new(Upload {
+                version: version(),
+                files: vec![file],
+                description: String::new(),
+                facts: Vec::new(),
+                build: build.map(|it| it.to_string()).unwrap_or_default(),
+            });
+            PackageEvent::FilesPublished { upload }
+        };
+        let events = (0..160).map(|step: u8| match step {
+            0 => PackageEvent::PackageCreated,
+            100 => marked(Mark::Removed),
+            101 => marked(Mark::Usable),
+            _ if step.is_multiple_of(11) => published(step, None),
+            _ if step.is_multiple_of(3) => published(step, Some(step / 2 + 1)),
+            _ => published(step, Some(step)),
+        });
+        let numbered = (1..).zip(events).map(|(sequence, event)| Recorded {
+            sequence,
+            ..recorded(event.in_stream(id))
+        });
+        numbered.collect()
+    }
+
+    /// A backup that continues another one sees only the end of the history.
+    #[test]
+    fn events_need_exactly_the_objects_that_their_package_still_has() {
+        let id = PackageId::parse("maven:com.acme:kit").expect("an ID");
+        let history = history_of_a_snapshot(&id);
+        let mut state = StreamState::new(&id.stream());
+        for (until, next) in (1..).zip(&history) {
+            state.fold(next);
+            let StreamState::Package(Some(package)) = &state else {
+                panic!("the first event creates the package");
+            };
+            for after in (0..until).step_by(25) {
+                let versions = package.available("1-SNAPSHOT").into_iter();
+                let files = versions.flat_map(|version| version.files.values());
+                let named: HashSet<Place> = files
+                    .filter(|it| it.sequence > after as u64)
+                    .map(|it| Place::of(it.file.checksum, it.file.object))
+                    .collect();
+                let (seen, mut removals) = (&history[after..until], Removals::default());
+                seen.iter().for_each(|it| removals.add(it));
+                let lasting = seen.iter().flat_map(|it| removals.lasting_of(it));
+                let needed: HashSet<Place> = lasting.map(|it| it.place).collect();
+                assert_eq!(needed, named, "events {after} to {until}");
+            }
+        }
     }
 
     #[test]

@@ -245,7 +245,7 @@ fn report(store: &Store, gaps: &VecDeque<Gap>) {
         let named = missing.iter().take(MISSING_LISTED_MAX);
         let named: Vec<_> = named.map(ToString::to_string).collect();
         format!(
-            "{} lacks at least {} files of published packages: {}. Was it replaced by an older copy, or was a backup without packages restored? Copy the missing files from the store that the nodes used before",
+            "{} lacks at least {} files of published packages: {}. Was it replaced by an older copy, or was a backup without packages restored? Copy the missing files from the store that the nodes used before, or publish or push them again",
             store.describe(),
             missing.len(),
             named.join("; ")

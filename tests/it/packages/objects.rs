@@ -1,0 +1,203 @@
+//! Files of file packages and pages of documentation are objects: they are stored once, repaired by the next upload, and backups need only those that
+//! something names.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bytes::Bytes;
+use cratekeeper_domain::Checksum;
+use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
+use cratekeeper_tests::{Client, Cluster, Package, wait_until, zip};
+use reqwest::Method;
+use serde_json::json;
+
+use super::all_formats::{FORMATS, id, paths, publish, wheel};
+use super::copies::{lose_and_restore, serving_everything};
+use crate::documentation::{documentation, store};
+use crate::hostile_input::files_below;
+use crate::images::passing_time::{DAY, Registry};
+use crate::images::small_image;
+
+const DOCS: &str = "/docs/anvils/1.0.0/anvils/forge.js";
+const SNAPSHOT: &str = "/maven/com/acme/nightly/1.0-SNAPSHOT/nightly-1.0";
+const MODULE: &str = "/go/example.com/acme/old/@v";
+
+/// Publishes `kit` in all formats, and a crate with documentation. Can be repeated.
+async fn publish_everything(admin: &Client) {
+    for format in FORMATS {
+        let published = publish(admin, format, "kit").await;
+        assert!(published.status < 300, "{format}: {}", published.text());
+    }
+    let package = Package::new("anvils", "1.0.0");
+    admin.publish(&package).await.expect_ok("a crate");
+    document(admin, "current").await;
+}
+
+async fn document(admin: &Client, text: &str) {
+    let archive = documentation(&[("anvils/forge.js", text)]);
+    let stored = store(admin, "anvils/1.0.0", archive).await;
+    stored.expect_ok("documentation");
+}
+
+/// Returns what clients get of [`publish_everything`], and at these other paths.
+async fn downloads(admin: &Client, more: &[String]) -> Vec<Bytes> {
+    let of_kit = FORMATS.map(|format| paths(format, "kit")).concat();
+    let mut bodies = Vec::new();
+    for path in of_kit.iter().chain(more).map(|it| &**it).chain([DOCS]) {
+        bodies.push(admin.get(path).await.expect_ok(path).body);
+    }
+    bodies
+}
+
+/// Returns the paths of all objects of a store, below its folder for them.
+fn objects_in(store: &Path) -> BTreeSet<PathBuf> {
+    let (folder, mut files) = (store.join("images"), BTreeSet::new());
+    files_below(&folder, &mut files);
+    let names = files.iter().filter_map(|it| it.strip_prefix(&folder).ok());
+    names.map(Path::to_owned).collect()
+}
+
+fn store_of(cluster: &Cluster) -> PathBuf {
+    cluster.scratch.path().join("tarballs")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn publishing_again_repairs_missing_and_corrupt_files() {
+    let mut cluster = serving_everything().start("repaired_files").await;
+    let (admin, store) = (cluster.admin(), store_of(&cluster));
+    publish_everything(&admin).await;
+    let (objects, sequence) = (objects_in(&store), admin.sequence().await);
+    // Wheels and Go modules have two files.
+    assert_eq!(objects.len(), FORMATS.len() + 2 + 1, "{objects:?}");
+    let files = || objects.iter().map(|it| store.join("images").join(it));
+    let written = || -> Vec<_> {
+        let times = files().map(|it| fs::metadata(it).and_then(|it| it.modified()));
+        times.map(|it| it.expect("it is stored")).collect()
+    };
+    let (before, first_written) = (downloads(&admin, &[]).await, written());
+    publish_everything(&admin).await;
+    assert_eq!(written(), first_written, "an intact file was stored again");
+
+    let lose = |file: &Path| fs::remove_file(file);
+    let corrupt = |file: &Path| fs::write(file, vec![0; fs::read(file)?.len()]);
+    for damage in [lose, corrupt] {
+        files().for_each(|file| damage(&file).expect("it is writable"));
+        publish_everything(&admin).await;
+        // Documentation stays in memory.
+        cluster.nodes[0].stop().await;
+        cluster.nodes[0].start_and_wait().await;
+        assert!(downloads(&admin, &[]).await == before, "a file differs");
+    }
+    assert_eq!(objects_in(&store), objects);
+    assert_eq!(admin.sequence().await, sequence);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn files_by_checksum_are_served_after_the_level_rises() {
+    let setup = serving_everything().set("cluster.feature_level_max", 12);
+    let mut cluster = setup.start("files_by_checksum").await;
+    let (admin, store) = (cluster.admin(), store_of(&cluster));
+    publish_everything(&admin).await;
+    let before = downloads(&admin, &[]).await;
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].unset("cluster.feature_level_max");
+    cluster.nodes[0].start_and_wait().await;
+    wait_until("the level rises", Duration::from_secs(30), async || {
+        admin.cluster().await["feature_level"].as_u64() > Some(12)
+    })
+    .await;
+    assert!(downloads(&admin, &[]).await == before, "a file differs");
+
+    let checksum = Checksum::of(&wheel("kit").bytes()).to_string();
+    let lost = cluster.stored_tarball(&checksum).expect("it is stored");
+    fs::remove_file(lost).expect("it is writable");
+    let sequence = admin.sequence().await;
+    publish_everything(&admin).await;
+    assert!(downloads(&admin, &[]).await == before, "a file differs");
+    assert_eq!(admin.sequence().await, sequence);
+    assert_eq!(objects_in(&store), BTreeSet::new());
+    publish(&admin, "npm", "tool").await;
+    assert_eq!(objects_in(&store).len(), 1);
+}
+
+async fn put(admin: &Client, path: &str, body: impl Into<Bytes>) {
+    let answer = admin.send(Method::PUT, path, Some(body.into())).await;
+    assert!(answer.status < 300, "{path}: {}", answer.text());
+}
+
+async fn remove(admin: &Client, id: &str, version: &str) {
+    let path = format!("/api/v1/package/version?id={id}&version={version}");
+    let reason = json!({"reason": "a mistake"}).to_string();
+    let removed = admin.send(Method::DELETE, &path, Some(reason.into())).await;
+    removed.expect_ok("a removal");
+}
+
+/// Lets files lose their names in every way. Returns the paths of those that stay.
+async fn publish_and_discard(admin: &Client) -> Vec<String> {
+    document(admin, "replaced").await;
+    document(admin, "current").await;
+    publish(admin, "npm", "mistake").await;
+    remove(admin, &id("npm", "mistake"), "1.0.0").await;
+    let build = |number| format!("{SNAPSHOT}-20261222.101500-{number}.jar");
+    put(admin, &build(0), "removed").await;
+    remove(admin, &id("maven", "nightly"), "1.0-SNAPSHOT").await;
+    let mut paths: Vec<String> = (0..SNAPSHOT_BUILDS_MAX + 2).map(build).collect();
+    for path in &paths {
+        put(admin, path, "the same in every build").await;
+    }
+    // The retraction still applies when the files of its version are deleted.
+    for (version, more) in [("v1.0.0", ""), ("v1.1.0", ""), ("v1.2.0", "retract v1.1.0")] {
+        let go_mod = format!("module example.com/acme/old\n{more}\n");
+        let path = format!("{MODULE}/{version}.zip");
+        put(admin, &path, zip(&[("go.mod", &go_mod)])).await;
+    }
+    remove(admin, &id("go", "old"), "v1.2.0").await;
+    paths.split_off(2)
+}
+
+async fn assert_retracted(admin: &Client) {
+    let list = admin.get(&format!("{MODULE}/list")).await;
+    assert_eq!(list.expect_ok("the versions").text().trim(), "v1.0.0");
+}
+
+/// A new backup copies what its events need, and the sweep keeps what the state names. Both must be the same.
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_backups_find_all_files() {
+    let setup = serving_everything().set("images.restorable_days", 1);
+    let Some(mut registry) = Registry::start(setup, "restored_files").await else {
+        return;
+    };
+    let (admin, store) = (registry.admin.clone(), registry.store());
+    let scratch = registry.cluster.scratch.path().to_owned();
+    let places = ["continued", "new"].map(|name| scratch.join(name).display().to_string());
+    let create = |place| ["backup", "create", "--check-tarballs", "all", "--to", place];
+    publish_everything(&admin).await;
+    admin.image("acme/api").push("1.0", &small_image(1)).await;
+    registry.cluster.command(&create(&places[0])).await;
+    let kept = publish_and_discard(&admin).await;
+    let (before, stored) = (downloads(&admin, &kept).await, objects_in(&store));
+    for days in [2, 4, 6] {
+        registry.sweep_after(days * DAY).await;
+    }
+    let named = objects_in(&store);
+    // Two of documentation, three builds, and one each of npm and Go.
+    assert_eq!(stored.len() - named.len(), 7);
+    assert_retracted(&admin).await;
+
+    let cluster = &mut registry.cluster;
+    let config = cluster.nodes[0].config().display().to_string();
+    for place in &places {
+        cluster.command(&create(place)).await;
+        let verify = ["backup", "verify", "--tarballs", "--config", &config, place];
+        cluster.command(&verify).await;
+    }
+    assert_eq!(objects_in(&scratch.join("new/packages")), named);
+    cluster.nodes[0].stop().await;
+    let restored = lose_and_restore(cluster, &places[0]).await;
+    assert!(!restored.contains("missing"), "{restored}");
+    assert_eq!(objects_in(&store), named);
+    cluster.nodes[0].start_and_wait().await;
+    assert!(downloads(&admin, &kept).await == before, "a file differs");
+}
