@@ -55,8 +55,9 @@ pub use namespaces::{
 };
 pub use owners::{Logins, Owner, OwnerList, OwnersChanged};
 pub use packages::{
-    Downloads, DownloadsOfDay, ImageTag, Manifest, Package, PackageEvent, PackageHistory,
-    PackageList, PackageSettings, PackageSummary, PackageVersion, VersionSettings,
+    Downloads, DownloadsOfDay, ImageTag, LastDownloads, Manifest, MissingNode, Package,
+    PackageEvent, PackageHistory, PackageList, PackageSettings, PackageSummary, PackageVersion,
+    VersionSettings,
 };
 pub use policy::{Conditions, NewlyRefused, Policy, Replayed, Rule};
 pub use problems::{FaultyCrate, FaultyCrateList, FaultyDependency, Problem};

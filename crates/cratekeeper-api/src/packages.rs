@@ -41,6 +41,9 @@ pub struct Package {
     pub trustpub_only: bool,
     #[schema(format = DateTime)]
     pub created_at: String,
+    /// Grows with each change of a file package. Null for crates and images.
+    #[serde(default)]
+    pub position: Option<u64>,
     /// Manifests of an image, sorted by digest.
     pub manifests: Vec<Manifest>,
     /// Versions of any other package, the newest first.
@@ -56,7 +59,7 @@ pub struct Package {
 
 /// A version of a package. Images have manifests instead.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[schema(example = json!({"version": "1.0.0", "state": "yanked", "message": "leaks sockets", "published_by": "alice", "published_at": "2026-11-21T12:00:00Z", "files": [{"name": "ui-1.0.0.tgz", "checksum": "9f64a747e1b97f131fabb6b447296c9b6f0201e79fb3c5356e6c77e89b6a806a", "bytes": 12345}], "downloads": 12, "pipeline_downloads": 3}))]
+#[schema(example = json!({"version": "1.0.0", "state": "yanked", "message": "leaks sockets", "published_by": "alice", "published_at": "2026-11-21T12:00:00Z", "updated_at": "2026-11-21T12:00:00Z", "files": [{"name": "ui-1.0.0.tgz", "checksum": "9f64a747e1b97f131fabb6b447296c9b6f0201e79fb3c5356e6c77e89b6a806a", "bytes": 12345}], "downloads": 12, "pipeline_downloads": 3, "downloaded_on": "2026-11-22"}))]
 pub struct PackageVersion {
     pub version: String,
     /// `usable`, `yanked` (only builds that have already chosen the version still get it) or `removed` (by an administrator, permanently).
@@ -67,12 +70,20 @@ pub struct PackageVersion {
     pub published_by: Option<String>,
     #[schema(format = DateTime)]
     pub published_at: String,
+    /// When the version got its last file, such as the newest build of a Maven snapshot.
+    #[serde(default)]
+    #[schema(format = DateTime)]
+    pub updated_at: Option<String>,
     /// Of a Maven snapshot, only those of the newest builds.
     pub files: Vec<PackageFile>,
     /// Downloads of all files in the last 90 days.
     pub downloads: u64,
     /// Those of pipelines.
     pub pipeline_downloads: u64,
+    /// Day of the last download in the last 90 days. For a Go module, that of its `go.mod` counts, too.
+    #[serde(default)]
+    #[schema(format = Date)]
+    pub downloaded_on: Option<String>,
 }
 
 /// Whether clients can choose a version.
@@ -144,6 +155,30 @@ pub struct Downloads {
     pub complete_since: Option<String>,
     /// Days with downloads, oldest first.
     pub days: Vec<DownloadsOfDay>,
+}
+
+/// What all nodes know about the last downloads of a package.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"asked_at": "2026-11-21T12:00:00Z", "versions": {"1.0.0": "2026-11-21"}, "missing_nodes": []}))]
+pub struct LastDownloads {
+    /// Downloads up to this time are included, except those of `missing_nodes`.
+    #[schema(format = DateTime)]
+    pub asked_at: String,
+    /// Day of the last download for each version that was downloaded today or yesterday. An image has digests of manifests instead of versions.
+    pub versions: BTreeMap<String, String>,
+    pub missing_nodes: Vec<MissingNode>,
+}
+
+/// A node that has not reported its last downloads.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MissingNode {
+    /// ID of the node.
+    pub node: u64,
+    /// True if its release is older than 0.4.0. It then shares its downloads only once a minute.
+    pub has_older_release: bool,
+    /// Its downloads up to this time are included anyway. Null if there is no such time.
+    #[schema(format = DateTime)]
+    pub known_until: Option<String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

@@ -7,6 +7,7 @@ pub(crate) mod corruption;
 pub(crate) mod decision;
 pub(crate) mod disk_watch;
 pub(crate) mod divergence;
+pub(crate) mod downloads;
 pub(crate) mod drain;
 pub(crate) mod elections;
 pub(crate) mod enter;
@@ -20,6 +21,7 @@ pub(crate) mod leader;
 pub(crate) mod leaving;
 pub(crate) mod lookup;
 pub(crate) mod membership;
+pub(crate) mod missing_rows;
 pub(crate) mod missing_voters;
 pub(crate) mod offline;
 pub(crate) mod older_copies;
@@ -34,7 +36,6 @@ pub(crate) mod removal;
 pub(crate) mod removal_notice;
 pub(crate) mod restore;
 pub(crate) mod scrub;
-pub(crate) mod search;
 pub(crate) mod shared_store;
 pub(crate) mod start;
 pub(crate) mod status;
@@ -55,7 +56,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::api::{Failure, NodeOptions, RaftOptions, StartError};
+use crate::api::{DownloadsReader, Failure, NodeOptions, RaftOptions, StartError};
 use crate::causes::with_causes;
 use crate::contact::Contact;
 use crate::identity::Identity;
@@ -102,6 +103,8 @@ pub(crate) struct Node {
     removing: tokio::sync::Mutex<()>,
     /// Announcements that this node will be removed.
     removal_notices: Mutex<Notices>,
+    /// Set by the server, which counts downloads.
+    downloads_reader: Mutex<Option<DownloadsReader>>,
     /// When the removal of this node from its cluster must be over.
     leaving_until: Mutex<Option<Instant>>,
     /// Set while this node has no contact with a majority.

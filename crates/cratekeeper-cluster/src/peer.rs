@@ -7,6 +7,7 @@ mod client;
 mod commands;
 mod connection;
 mod dial;
+mod downloads;
 mod encoding;
 mod forward;
 mod host;

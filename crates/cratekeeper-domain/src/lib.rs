@@ -58,7 +58,7 @@ pub use name::{
 };
 pub use package::{
     Mark, NeededPackage, OtherHashes, PackageFile, PackageNeeds, PythonVersion, UNNAMED_BUILD,
-    distinct_part,
+    distinct_part, gem_segments, version_numbers,
 };
 pub use rejection::{Rejection, RejectionKind, reject_versions, shown};
 pub use search::{
@@ -67,10 +67,10 @@ pub use search::{
 pub use state::{
     Access, Account, AdmittedNode, Choices, CrateVerdicts, Credential, Fault, FaultyCrate,
     FaultyDependency, FixParts, ImageNeeds, ImageView, Installation, Krate, Neighbors, OwnVersion,
-    Ownership, Package, PackageVersion, Policy, Problem, PublishedFile, PublishedVersion,
-    ReadingLimit, Session, StoredBlob, StoredManifest, StoredTag, StreamState, Team, Token,
-    TrustedJobs, UpstreamChanges, UpstreamCrate, UpstreamVersion, UsedVersions, VersionVerdict,
-    View, Visibility, license_fault,
+    Ownership, Package, PackagePart, PackageVersion, Policy, Problem, PublishedFile,
+    PublishedVersion, ReadingLimit, Session, StoredBlob, StoredManifest, StoredTag, StreamState,
+    Team, Token, TrustedJobs, UpstreamChanges, UpstreamCrate, UpstreamVersion, UsedVersions,
+    VersionTotals, VersionVerdict, View, Visibility, license_fault,
 };
 pub use text_file::{decode_text, is_binary, tidy_pem};
 pub use timestamp::utc_seconds;

@@ -9,6 +9,7 @@ mod python_version;
 mod snapshot;
 
 pub use equal_files::distinct_part;
+pub use equal_versions::{gem_segments, version_numbers};
 pub use file::{OtherHashes, PackageFile};
 pub use mark::Mark;
 pub use needs::{NeededPackage, PackageNeeds};

@@ -11,4 +11,5 @@ pub mod maven;
 pub mod needs;
 pub mod npm;
 pub mod package;
+pub mod prerelease;
 pub mod pypi;

@@ -9,6 +9,8 @@
 
 mod accounts;
 mod known;
+mod large;
+mod last;
 mod package;
 mod record;
 mod sums;
@@ -44,7 +46,7 @@ const START_INTERVAL: Duration = Duration::from_secs(1);
 const ATTEMPTS_MAX: usize = 5;
 /// After the end of a day, its record can change for this long, because clocks differ and writes take time.
 const SETTLES_WITHIN: Duration = Duration::from_secs(5 * 60);
-/// Maximum number of records that a node reads at the same time after its start. Unpacked, each can have 40 MB.
+/// Maximum number of records that a node reads at the same time after its start. Unpacked, each needs up to ten times the size of its text.
 const READS_MAX: usize = 4;
 /// A day is added to the total this long after it has begun. Until then, nodes whose clock is behind can still add to its record.
 const TOTAL_AFTER: Duration = Duration::from_secs(8 * 24 * 60 * 60);
@@ -93,6 +95,12 @@ impl Downloads {
         let mut own = self.own.lock();
         own.waiting
             .add(package.as_str(), version, Count::one(by_job));
+    }
+
+    /// Records that a build needs a version, without counting a download.
+    pub(crate) fn note_use(&self, package: &PackageId, version: &str) {
+        let mut own = self.own.lock();
+        own.waiting.add(package.as_str(), version, Count::default());
     }
 
     /// Also remembers the account for 90 days. This is only for packages that not everyone can read.
@@ -477,6 +485,33 @@ mod tests {
         }
         let others = restarted.downloads.of_at(&id("anvils-core"), NOON);
         assert!(others.versions.is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_use_is_known_on_all_nodes_but_is_not_a_download() {
+        let (_store, [first, second]) = cluster();
+        first.downloads.note_use(&id("anvils"), "1.0.0");
+        first.share(NOON).await;
+        second.share(NOON).await;
+        let found = second.downloads.of_at(&id("anvils"), NOON);
+        assert!(found.versions.is_empty());
+        assert_eq!(found.used_on["1.0.0"], NOON.date());
+    }
+
+    #[tokio::test]
+    async fn a_node_reports_its_last_downloads_also_after_a_restart() {
+        let (_store, [node]) = cluster();
+        let last = |node: &Node, now| node.downloads.last_of(&id("anvils"), now);
+        let today = BTreeMap::from([("1.0.0".to_owned(), NOON.date().to_string())]);
+        node.share(NOON).await;
+        node.pull();
+        assert_eq!(last(&node, NOON).as_ref(), Some(&today));
+        node.share(NOON).await;
+        let restarted = node.restarted();
+        assert_eq!(last(&restarted, NOON), None);
+        restarted.share(NOON + DAY).await;
+        assert_eq!(last(&restarted, NOON + DAY), Some(today));
+        assert_eq!(last(&restarted, NOON + 2 * DAY), Some(BTreeMap::new()));
     }
 
     #[tokio::test]

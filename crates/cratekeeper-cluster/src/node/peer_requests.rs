@@ -4,13 +4,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_domain::Actor;
+use cratekeeper_domain::{Actor, PackageId};
 use cratekeeper_wire::pb::peer as pb;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use crate::api::{ClusterStatus, ExecuteError, Executed, MembershipError, Request};
+use crate::api::{ClusterStatus, ExecuteError, Executed, LastDownloads, MembershipError, Request};
 use crate::node::{JoinedNode, Node};
 use crate::peer::{
     Answer, CallError, Change, Confirmation, JoinAnswer, Joined, NoQuorum, PeerRequests, ReadIndex,
@@ -117,6 +117,11 @@ impl PeerRequests for ServedNode {
             node.record_for_others(&incarnation).await
         }
         .boxed()
+    }
+
+    fn last_downloads(&self, package: PackageId) -> BoxFuture<'static, Option<LastDownloads>> {
+        let node = self.node.upgrade();
+        async move { node?.own_last_downloads(package).await }.boxed()
     }
 
     fn expect_removal(&self, valid_for: Duration) -> bool {

@@ -140,6 +140,7 @@ impl Node {
             waiting: Mutex::default(),
             removing: tokio::sync::Mutex::default(),
             removal_notices: Mutex::default(),
+            downloads_reader: Mutex::default(),
             leaving_until: Mutex::default(),
             missing_voters: Mutex::default(),
             failure: watch::Sender::new(None),

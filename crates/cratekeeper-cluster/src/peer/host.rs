@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_domain::Actor;
+use cratekeeper_domain::{Actor, PackageId};
 use cratekeeper_wire::pb::peer as pb;
 use futures::future::BoxFuture;
 use openraft::async_runtime::WatchReceiver;
@@ -22,7 +22,7 @@ use crate::node_file::NodeFile;
 use crate::raft::Raft;
 use crate::raft_types::{LogId, Member, Vote};
 use crate::store::Progress;
-use crate::{ClusterStatus, ExecuteError, Executed, MembershipError, Request};
+use crate::{ClusterStatus, ExecuteError, Executed, LastDownloads, MembershipError, Request};
 
 /// The answer of this node itself. A node never forwards a request that was forwarded to it.
 pub(crate) type Answer<T, E> = BoxFuture<'static, Result<T, CallError<E>>>;
@@ -90,6 +90,9 @@ pub(crate) trait PeerRequests: Send + Sync {
 
     /// Returns the record of the node with this volume from this node's tarball store. The error describes what failed.
     fn record(&self, incarnation: String) -> BoxFuture<'static, Result<Option<Bytes>, String>>;
+
+    /// Returns the last downloads of a package that this node knows. `None` if some of its own may be missing.
+    fn last_downloads(&self, package: PackageId) -> BoxFuture<'static, Option<LastDownloads>>;
 
     /// Announces the removal of this node, for the given time. Returns true while clients may still need the node.
     fn expect_removal(&self, valid_for: Duration) -> bool;

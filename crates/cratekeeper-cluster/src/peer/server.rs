@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::Actor;
+use cratekeeper_domain::{Actor, PackageId};
 use cratekeeper_wire::decode_actor;
 use cratekeeper_wire::pb::event as pb_event;
 use cratekeeper_wire::pb::peer as pb;
@@ -418,6 +418,20 @@ impl Peer for PeerCalls {
             .await
             .map_err(Status::unavailable)?;
         Ok(Response::new(pb::ReadRecordReply { record }))
+    }
+
+    async fn last_downloads(
+        &self,
+        call: Request<pb::LastDownloadsRequest>,
+    ) -> Result<Response<pb::LastDownloadsReply>, Status> {
+        let joined = self.for_member(&call)?;
+        let package = PackageId::parse(&call.get_ref().package)
+            .map_err(|rejection| Status::invalid_argument(rejection.sentence))?;
+        let answer = joined.requests.last_downloads(package).await;
+        let known = answer.ok_or_else(|| Status::unavailable("its downloads may be incomplete"))?;
+        let to_pb = |(version, day)| pb::LastDownload { version, day };
+        let versions = known.into_iter().map(to_pb).collect();
+        Ok(Response::new(pb::LastDownloadsReply { versions }))
     }
 }
 

@@ -28,6 +28,23 @@ pub(crate) fn equal_in<'a, T>(
     with_texts.collect()
 }
 
+/// Returns the numbers in a version that are not zero, such as `1.2` for `1.0.2rc0`. Equal versions have the same ones, so a reader needs no others to find
+/// them. `None` if only equal texts are equal versions. Stored keys contain the result, so it must never change.
+pub fn version_numbers(format: Format, version: &str) -> Option<String> {
+    let with_numbers = match format {
+        Format::Pypi => version,
+        // Platforms such as `i386` and `i686` are equal.
+        Format::Gem => version.split_once('-').map_or(version, |(it, _)| it),
+        Format::Crate => version.split_once('+').map_or(version, |(it, _)| it),
+        Format::Image | Format::Npm | Format::Maven | Format::Go => return None,
+    };
+    let numbers = with_numbers
+        .split(|c: char| !c.is_ascii_digit())
+        .map(|number| number.trim_start_matches('0'))
+        .filter(|number| !number.is_empty());
+    Some(numbers.collect::<Vec<_>>().join("."))
+}
+
 fn with_meaning<'a: 'b, 'b, T, M: PartialEq>(
     versions: &'a BTreeMap<String, T>,
     wanted: &'b str,
@@ -55,14 +72,14 @@ impl<'a> GemVersion<'a> {
         let (number, platform) = text.split_once('-').unwrap_or((text, "ruby"));
         let is_version = number.starts_with(|c: char| c.is_ascii_digit());
         is_version.then(|| GemVersion {
-            segments: segments(number),
+            segments: gem_segments(number),
             platform: platform_parts(platform),
         })
     }
 }
 
-/// Splits `2.rc10` into `2`, `rc` and `10`. Zeros before the first word and at the end mean nothing.
-fn segments(number: &str) -> Vec<&[u8]> {
+/// Splits the version `2.rc10` of a gem into `2`, `rc` and `10`. Zeros before the first word and at the end mean nothing.
+pub fn gem_segments(number: &str) -> Vec<&[u8]> {
     let is_same_kind = |left: &u8, right: &u8| left.is_ascii_digit() == right.is_ascii_digit();
     let parts = number.split('.');
     let all = parts.flat_map(|part| part.as_bytes().chunk_by(is_same_kind));

@@ -112,6 +112,11 @@ impl PythonVersion {
         Some(PythonVersion { text, order })
     }
 
+    /// Returns whether installers skip this version unless they are asked for prereleases. These include development releases.
+    pub fn is_prerelease(&self) -> bool {
+        self.order.stage != Stage::Final || self.order.dev != Dev::Released
+    }
+
     /// The spelling that clients show.
     pub fn as_str(&self) -> &str {
         &self.text

@@ -48,11 +48,11 @@ fn packed(value: &[u8]) -> io::Result<Vec<u8>> {
 }
 
 /// Splits a version into its number and its platform.
-pub(super) fn split(version: &str) -> (&str, &str) {
+pub(crate) fn split(version: &str) -> (&str, &str) {
     version.split_once('-').unwrap_or((version, "ruby"))
 }
 
-pub(super) fn is_prerelease(version: &str) -> bool {
+pub(crate) fn is_prerelease(version: &str) -> bool {
     version.contains(|c: char| c.is_ascii_alphabetic())
 }
 

@@ -81,7 +81,7 @@ pub(super) enum PackageCommand {
         #[arg(long = "crate")]
         means_crate: bool,
     },
-    /// Remove old tags of images. Try it with `--dry-run` first.
+    /// Remove old tags of images, or old prereleases and snapshots of other packages. Try it with `--dry-run` first.
     Prune(PruneArguments),
 }
 
@@ -170,7 +170,8 @@ pub(super) fn call_about<'a>(
     }
 }
 
-async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
+/// Returns the packages of all pages.
+async fn search(words: &str, api: &Api) -> anyhow::Result<Vec<Value>> {
     let mut all = Vec::new();
     for page in 1..=PAGES_MAX {
         let query = [
@@ -185,6 +186,11 @@ async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
             break;
         }
     }
+    Ok(all)
+}
+
+async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
+    let all = search(words, api).await?;
     let wants_crates = words.split_whitespace().any(|word| word == "format:crate");
     let mut ids = all.iter().filter_map(|package| package["id"].as_str());
     if wants_crates && !ids.any(is_crate) {

@@ -15,7 +15,7 @@ pub(super) const DAYS: usize = 90;
 /// If a node has not shared its numbers for this time, pulls may be missing.
 pub(super) const CURRENT_FOR: Duration = Duration::from_secs(5 * 60);
 /// Maximum size of all records in memory. The oldest ones count as lost if there is no space for them.
-pub(super) const KNOWN_BYTES_MAX: usize = 64 * 1024 * 1024;
+pub(super) const KNOWN_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// The nodes of the cluster, by ID.
 #[derive(Debug, Clone)]
@@ -139,6 +139,13 @@ impl Known {
                 before.is_some_and(ran_until_midnight)
             }
         }
+    }
+
+    /// Returns when each node has last added its numbers to one of these records.
+    pub(super) fn last_shared(&self) -> Shared {
+        // The oldest day comes first, so the last time remains.
+        let records = self.records();
+        records.flat_map(|(_, it)| it.shared.clone()).collect()
     }
 
     /// Returns whether all nodes have shared their numbers lately, and this one knows them.

@@ -16,6 +16,8 @@ pub(crate) struct PackageDownloads {
     pub(crate) complete_since: Option<Date>,
     /// Those of the last 90 days, by version and day.
     pub(crate) versions: BTreeMap<String, BTreeMap<Date, Count>>,
+    /// Day on which each version was last downloaded, or needed without a download.
+    pub(crate) used_on: BTreeMap<String, Date>,
     /// True if some of them may be missing. Those from before counting began do not matter here.
     pub(crate) lacks_some: bool,
     pub(crate) total: Total,
@@ -43,10 +45,15 @@ impl PackageDownloads {
     ) -> PackageDownloads {
         let today = now.date();
         let mut versions = BTreeMap::<String, BTreeMap<Date, Count>>::new();
+        let mut used_on = BTreeMap::new();
         let mut add = |day: Date, counts: BTreeMap<String, Count>| {
             for (version, count) in counts {
-                let days = versions.entry(version).or_default();
-                days.entry(day).or_default().add(count);
+                let last = used_on.entry(version.clone()).or_insert(day);
+                *last = day.max(*last);
+                if count.all > 0 {
+                    let days = versions.entry(version).or_default();
+                    days.entry(day).or_default().add(count);
+                }
             }
         };
         for (day, record) in known.records() {
@@ -65,6 +72,7 @@ impl PackageDownloads {
                 .filter(|_| waiting.iter().all(|counts| !counts.lacks_some)),
             lacks_some: is_unsure || known.lacks_some(None, today),
             versions,
+            used_on,
             total,
         }
     }

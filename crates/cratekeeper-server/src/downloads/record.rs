@@ -1,6 +1,6 @@
 //! The record of one day: lines of text, compressed with zstd. The first one says when each node has last added its numbers. Each other line has a
 //! package, its versions, and for each version the number of all downloads and that of pipelines. The same line with an account says which of them
-//! this account has made.
+//! this account has made. The number 0 means that a build has needed the version without downloading it.
 //!
 //! ```text
 //! 2026-11-21 1=1795262400000 2=1795262431000
@@ -19,8 +19,11 @@ use time::Date;
 use time::format_description::StaticFormatDescription;
 use time::macros::format_description;
 
-/// Maximum size of a record before its compression. This is enough for 10,000 crates with 15 versions each, or for 45,000 manifests of images, all
-/// downloaded on the same day.
+use super::large;
+
+/// Maximum size of the numbers of a day before their compression. This is enough for 1.2 million versions, or for 380,000 manifests of images.
+const DAY_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// The same for a total, and for what release 0.3.0 reads of a day.
 pub(super) const RECORD_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum size of the lines with accounts in a record. This is enough for 35,000 of them. If there is no space for another one, its downloads only
 /// count for the package.
@@ -78,6 +81,16 @@ pub(super) struct Counts {
 
 impl Counts {
     pub(super) fn add(&mut self, package: &str, version: &str, count: Count) {
+        self.add_within(DAY_BYTES_MAX, package, version, count);
+    }
+
+    pub(super) fn add_within(
+        &mut self,
+        bytes_max: usize,
+        package: &str,
+        version: &str,
+        count: Count,
+    ) {
         let package_bytes = match self.packages.get_mut(package) {
             Some(versions) => {
                 if let Some(known) = versions.get_mut(version) {
@@ -92,7 +105,7 @@ impl Counts {
         let (used, max) = if names_account {
             (&mut self.account_bytes, ACCOUNTS_BYTES_MAX)
         } else {
-            (&mut self.bytes, RECORD_BYTES_MAX)
+            (&mut self.bytes, bytes_max)
         };
         let bytes = *used + package_bytes + version.len() + NUMBERS_BYTES;
         if bytes > max {
@@ -290,20 +303,32 @@ impl Content {
 
     /// Returns the record as it is stored.
     pub(super) fn pack(&self) -> io::Result<Bytes> {
+        let whole = self.pack_with(&self.counts)?;
+        if self.counts.bytes <= RECORD_BYTES_MAX {
+            return Ok(whole);
+        }
+        let mut shortened = Counts::default();
+        for (package, version, count) in self.counts.iter() {
+            shortened.add_within(RECORD_BYTES_MAX, package, version, count);
+        }
+        large::join(&whole, &self.pack_with(&shortened)?)
+    }
+
+    fn pack_with(&self, counts: &Counts) -> io::Result<Bytes> {
         let mut text = self.day.to_string();
         for (node, at_ms) in &self.shared {
             write!(text, " {node}={at_ms}").map_err(io::Error::other)?;
         }
-        if self.counts.lacks_some {
+        if counts.lacks_some {
             write!(text, " {INCOMPLETE}").map_err(io::Error::other)?;
         }
-        self.counts.write(&mut text).map_err(io::Error::other)?;
+        counts.write(&mut text).map_err(io::Error::other)?;
         pack(&text)
     }
 
     /// Returns `None` if the record is corrupt.
     pub(super) fn unpack(record: &[u8]) -> Option<Content> {
-        let text = text_of(record)?;
+        let text = text_of(large::whole(record)?)?;
         let mut lines = text.lines();
         let mut first = lines.next()?.split(' ');
         let day = parse_day(first.next()?)?;
@@ -356,7 +381,11 @@ pub(super) fn counts_in(versions: &str) -> impl Iterator<Item = (&str, Count)> {
 
 pub(super) fn text_of(record: &[u8]) -> Option<String> {
     // The text is shorter than the limit, apart from its first line.
-    let text = zstd::bulk::decompress(record, 2 * RECORD_BYTES_MAX).ok()?;
+    let mut capacity = 2 * DAY_BYTES_MAX;
+    if let Ok(Some(bytes)) = zstd::zstd_safe::get_frame_content_size(record) {
+        capacity = capacity.min(usize::try_from(bytes).ok()?);
+    }
+    let text = zstd::bulk::decompress(record, capacity).ok()?;
     String::from_utf8(text).ok()
 }
 
@@ -475,6 +504,29 @@ mod tests {
     }
 
     #[test]
+    fn a_busy_day_is_complete_but_not_for_the_previous_release() {
+        let mut content = Content::new(DAY, false);
+        content.shared.insert(1, 7);
+        for number in 0..120_000 {
+            let digest = format!("sha256:{number:064}");
+            content.counts.add("image:a/b", &digest, count(1, 0));
+        }
+        assert!(!content.counts.lacks_some);
+        let record = content.pack().unwrap();
+        assert_eq!(Content::unpack(&record).as_ref(), Some(&content));
+        let packed = PackedCounts::new(&content.counts).unwrap();
+        assert_eq!(packed.find("image:a/b").len(), 120_000);
+        assert_eq!(Content::unpack(&record[..100]), None);
+
+        // This is how 0.3.0 unpacks a record.
+        let text = zstd::bulk::decompress(&record, 2 * RECORD_BYTES_MAX).unwrap();
+        let older = Content::unpack(&pack(str::from_utf8(&text).unwrap()).unwrap()).unwrap();
+        assert!(older.counts.lacks_some && older.counts.bytes <= RECORD_BYTES_MAX);
+        assert!(older.counts.of("image:a/b").len() > 45_000);
+        assert_eq!(older.shared, content.shared);
+    }
+
+    #[test]
     fn the_size_of_a_record_is_limited() {
         let mut content = Content::new(DAY, false);
         let counts = &mut content.counts;
@@ -484,10 +536,10 @@ mod tests {
             counts.add(&package, &format!("1.{minor}.0"), count(123_456, 123_456));
         }
         assert!(!counts.lacks_some, "10,000 crates fit");
-        for number in 0..20_000 {
-            counts.add("image:a/b", &format!("sha256:{number:064}"), count(1, 0));
+        for number in 0..30_000 {
+            counts.add("image:a/b", &format!("sha256:{number:01024}"), count(1, 0));
         }
-        assert!(counts.lacks_some && counts.bytes <= RECORD_BYTES_MAX);
+        assert!(counts.lacks_some && counts.bytes <= DAY_BYTES_MAX);
         let record = content.pack().unwrap();
         assert_eq!(Content::unpack(&record), Some(content.clone()));
 

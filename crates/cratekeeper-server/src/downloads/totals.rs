@@ -251,7 +251,7 @@ fn add(counts: &mut Counts, package: &str, version: &str, count: Count) {
     let version = counted_as(package, version);
     let has_space = counts.bytes() < VERSIONS_BYTES_MAX || counts.contains(package, version);
     let version = if has_space { version } else { OTHER_VERSIONS };
-    counts.add(package, version, count);
+    counts.add_within(RECORD_BYTES_MAX, package, version, count);
 }
 
 #[cfg(test)]

@@ -142,6 +142,7 @@ fn quick_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(crate_history::list))
         .routes(routes!(package::list::search))
         .routes(routes!(package::history::list))
+        .routes(routes!(package::last_downloads::show))
         .routes(routes!(cluster::status))
         .routes(routes!(upstreams::list))
         .routes(routes!(upstreams::version))

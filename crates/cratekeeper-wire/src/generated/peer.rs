@@ -1258,6 +1258,25 @@ pub struct ReadRecordReply {
     pub record: ::core::option::Option<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LastDownloadsRequest {
+    #[prost(string, tag = "1")]
+    pub package: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LastDownloadsReply {
+    #[prost(message, repeated, tag = "1")]
+    pub versions: ::prost::alloc::vec::Vec<LastDownload>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LastDownload {
+    /// For an image, the digest of a manifest.
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+    /// Such as `2026-11-21`.
+    #[prost(string, tag = "2")]
+    pub day: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ChangeReply {
     #[prost(oneof = "change_reply::Outcome", tags = "1, 2, 3, 4, 5, 6")]
     pub outcome: ::core::option::Option<change_reply::Outcome>,
@@ -2150,6 +2169,32 @@ pub mod peer_client {
                 .insert(GrpcMethod::new("cratekeeper.peer.v1.Peer", "ReadRecord"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns the versions of a package that were downloaded today or yesterday, including what the receiver has not shared yet.
+        /// Releases before 0.4 do not support it.
+        pub async fn last_downloads(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LastDownloadsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LastDownloadsReply>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::CheckedCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/cratekeeper.peer.v1.Peer/LastDownloads",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("cratekeeper.peer.v1.Peer", "LastDownloads"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -2246,6 +2291,15 @@ pub mod peer_server {
             &self,
             request: tonic::Request<super::ReadRecordRequest>,
         ) -> std::result::Result<tonic::Response<super::ReadRecordReply>, tonic::Status>;
+        /// Returns the versions of a package that were downloaded today or yesterday, including what the receiver has not shared yet.
+        /// Releases before 0.4 do not support it.
+        async fn last_downloads(
+            &self,
+            request: tonic::Request<super::LastDownloadsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LastDownloadsReply>,
+            tonic::Status,
+        >;
     }
     /// Calls between members of a cluster. The metadata of each call names the sender and the receiver (`ck-cluster`, `ck-from`,
     /// `ck-from-incarnation`, `ck-to`, `ck-to-incarnation`). If these are wrong, the call is refused with FAILED_PRECONDITION.
@@ -2880,6 +2934,51 @@ pub mod peer_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ReadRecordSvc(inner);
+                        let codec = crate::CheckedCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/cratekeeper.peer.v1.Peer/LastDownloads" => {
+                    #[allow(non_camel_case_types)]
+                    struct LastDownloadsSvc<T: Peer>(pub Arc<T>);
+                    impl<
+                        T: Peer,
+                    > tonic::server::UnaryService<super::LastDownloadsRequest>
+                    for LastDownloadsSvc<T> {
+                        type Response = super::LastDownloadsReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LastDownloadsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peer>::last_downloads(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = LastDownloadsSvc(inner);
                         let codec = crate::CheckedCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -2,6 +2,7 @@
 
 pub(crate) mod attachments;
 pub(crate) mod history;
+pub(crate) mod last_downloads;
 pub(crate) mod list;
 pub(crate) mod manifests;
 pub(crate) mod needs;

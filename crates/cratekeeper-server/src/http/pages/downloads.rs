@@ -140,6 +140,7 @@ mod tests {
             today,
             complete_since: None,
             versions: BTreeMap::from([("1.0.0".to_owned(), days.into())]),
+            used_on: BTreeMap::new(),
             lacks_some: false,
             total: Total::default(),
         };
@@ -167,6 +168,7 @@ mod tests {
             today,
             complete_since: None,
             versions: versions.collect(),
+            used_on: BTreeMap::new(),
             lacks_some: false,
             total: Total::default(),
         };

@@ -7,7 +7,7 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use cratekeeper_api::{self as api, Done, DownloadsOfDay, PackageSettings};
-use cratekeeper_domain::{OwnershipCommand, Scope};
+use cratekeeper_domain::{Format, OwnershipCommand, Scope};
 use http::{HeaderMap, Uri};
 use time::Date;
 
@@ -57,11 +57,13 @@ pub(crate) async fn show(
         } else {
             (versions, next) = versions::read_page(&id, &known, uri.query(), &downloads)?;
         }
+        let has_position = !matches!(id.format(), Format::Crate | Format::Image);
         Ok(api::Package {
             id: id.to_string(),
             owners: texts(&known.ownership.owners),
             trustpub_only: known.ownership.only_jobs_publish,
             created_at: rfc3339(known.created_at_ms),
+            position: has_position.then_some(known.position),
             manifests,
             versions,
             dist_tags: known.dist_tags.clone(),

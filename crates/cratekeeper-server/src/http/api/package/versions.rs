@@ -72,13 +72,18 @@ pub(crate) async fn change(
 /// Its files can no longer be downloaded. Except for snapshots of Maven, the version can never be published again. Needs the scope `admin`.
 #[utoipa::path(
     delete, path = "/api/v1/package/version", operation_id = "remove_package_version", tag = "packages",
-    params(PackageParameter, VersionParameter), request_body = Removal,
+    params(
+        PackageParameter, VersionParameter,
+        ("position" = Option<u64>, Query, description = "Removes the version of a file package only if the package still has this `position`."),
+    ),
+    request_body = Removal,
     responses(
         (status = 200, description = "The version is removed. It may have been removed before.", body = Done),
         (status = 400, description = "A parameter or the body is invalid."),
         (status = 403, description = "The token does not have the scope `admin`."),
         (status = 404, description = "There is no such package or version."),
         (status = 408, description = "The client stopped sending the body."),
+        (status = 412, description = "The package has another position."),
         (status = 413, description = "The body is larger than 64 KiB."),
     ),
     security(("token" = [])),
@@ -92,10 +97,22 @@ pub(crate) async fn remove(
 ) -> Result<Json<Done>, ApiError> {
     let (id, version) = asked_for(&uri)?;
     let removal: Removal = read_json(&headers, body, app.settings.body_idle_timeout).await?;
-    caller
-        .execute(marking(id, version, Mark::Removed, removal.reason)?)
-        .await?;
+    let command = match expected_position(&id, &uri)? {
+        Some(seen) => file_marking(id, version, Mark::Removed, removal.reason, Some(seen)),
+        None => marking(id, version, Mark::Removed, removal.reason)?,
+    };
+    caller.execute(command).await?;
     Ok(Json(Done::DONE))
+}
+
+fn expected_position(id: &PackageId, uri: &Uri) -> Result<Option<u64>, ApiError> {
+    match parameter(uri.query(), "position").map(|text| text.parse()) {
+        None => Ok(None),
+        Some(Ok(position)) if id.format() != Format::Crate => Ok(Some(position)),
+        Some(_) => Err(ApiError::invalid(
+            "invalid parameter `position`: expected the position of a file package",
+        )),
+    }
 }
 
 fn asked_for(uri: &Uri) -> Result<(PackageId, String), ApiError> {
@@ -123,12 +140,23 @@ pub(crate) fn marking(
     if id.format() == Format::Crate {
         return Ok(marking_of_crate(&id, &version, mark, message)?.into());
     }
+    Ok(file_marking(id, version, mark, message, None))
+}
+
+/// With `seen`, the leader refuses if the package has another position.
+fn file_marking(
+    id: PackageId,
+    version: String,
+    mark: Mark,
+    message: String,
+    seen: Option<u64>,
+) -> Command {
     let marks = vec![VersionMark {
         version,
         mark,
         message,
     }];
-    Ok(PackageChange::Mark { marks, seen: None }.of(id).into())
+    PackageChange::Mark { marks, seen }.of(id).into()
 }
 
 fn marking_of_crate(
@@ -263,6 +291,7 @@ fn version_to_api(
     downloads: &PackageDownloads,
 ) -> api::PackageVersion {
     let first = known.files.values().min_by_key(|file| file.sequence);
+    let updated_ms = known.files.values().map(|file| file.published_at_ms).max();
     let mut total = Count::default();
     let days = downloads.versions.get(version);
     for count in days.into_iter().flat_map(|days| days.values()) {
@@ -281,8 +310,10 @@ fn version_to_api(
         message: known.message.clone(),
         published_by: first.and_then(|it| it.published_by.as_ref().map(ToString::to_string)),
         published_at: rfc3339(first.map_or(0, |it| it.published_at_ms)),
+        updated_at: Some(rfc3339(updated_ms.unwrap_or_default())),
         files: files.collect(),
         downloads: total.all,
         pipeline_downloads: total.by_jobs,
+        downloaded_on: downloads.used_on.get(version).map(ToString::to_string),
     }
 }

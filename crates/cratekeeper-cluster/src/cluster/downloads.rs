@@ -1,0 +1,25 @@
+//! Questions to all nodes about downloads that they may not have shared yet.
+
+use cratekeeper_domain::PackageId;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use tokio::time::Instant;
+
+use super::Cluster;
+use crate::api::{DownloadsOfNodes, DownloadsReader, ReadError};
+
+impl Cluster {
+    /// Sets how this node answers [`Cluster::last_downloads`]. Until then, it does not answer.
+    pub fn answer_last_downloads(&self, reader: DownloadsReader) {
+        self.node.answer_last_downloads(reader);
+    }
+
+    /// Asks all members, including this one.
+    pub fn last_downloads<'a>(
+        &'a self,
+        package: &'a PackageId,
+        deadline: Instant,
+    ) -> BoxFuture<'a, Result<DownloadsOfNodes, ReadError>> {
+        self.node.last_downloads(package, deadline).boxed()
+    }
+}
