@@ -116,7 +116,7 @@ const MIRRORED_CHECKSUM: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{ver
 const MIRRORED_TARBALL: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{version}/tarball";
 
 #[rustfmt::skip]
-pub(super) const ROWS: [Row; 112] = [
+pub(super) const ROWS: [Row; 113] = [
     row("GET", "/", "/", Nothing, No, &[200]),
     row("GET", "/api/openapi.json", "/api/openapi.json", Nothing, No, &[200]),
     row("GET", "/me", "/me", NothingOrToken, No, &[200]),
@@ -171,6 +171,7 @@ pub(super) const ROWS: [Row; 112] = [
     row("GET", PACKAGE, "/api/v1/package?id=alices", Reading, No, &[200]),
     row("PATCH", PACKAGE, "/api/v1/package?id=alices", Owning("change-owners"), Json(r#"{"trustpub_only":false}"#), &[200]),
     row("GET", "/api/v1/package/history", "/api/v1/package/history?id=alices", Reading, No, &[200]),
+    row("GET", "/api/v1/package/last-downloads", "/api/v1/package/last-downloads?id=alices", TokenAndReading, No, &[200]),
     row("GET", PACKAGE_OWNERS, "/api/v1/package/owners?id=alices", Reading, No, &[200]),
     row("PUT", PACKAGE_OWNERS, "/api/v1/package/owners?id=alices", Owning("change-owners"), Json(r#"{"users":["alice"]}"#), &[200]),
     row("DELETE", PACKAGE_OWNERS, "/api/v1/package/owners?id=alices", Owning("change-owners"), Json(r#"{"users":["unknown"]}"#), &[400]),

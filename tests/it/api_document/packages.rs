@@ -22,6 +22,7 @@ pub(super) async fn packages(calls: &mut Calls) {
         ("get_package", format!("{PATH}?{id}&reference=1.0.0")),
         ("list_package_owners", format!("{PATH}/owners?{id}")),
         ("list_package_events", format!("{PATH}/history?{id}")),
+        ("get_last_downloads", format!("{PATH}/last-downloads?{id}")),
     ] {
         calls.call(operation, &path, 200, None).await;
         let missing = path.replace("platform/api", "none");
@@ -68,6 +69,10 @@ async fn versions(calls: &mut Calls) {
     let version = format!("{PATH}/version?{id}&version=1.0.0");
     let yanked = || Some(json!({"yanked": true, "message": "leaks sockets"}));
     let reason = || Some(json!({"reason": "It contained a key."}));
+    let outdated = format!("{version}&position=1");
+    calls
+        .call("remove_package_version", &outdated, 412, reason())
+        .await;
     let missing = version.replace("1.0.0", "2.0.0");
     for (path, status) in [(&version, 200), (&missing, 404)] {
         calls

@@ -129,6 +129,7 @@ impl Registry {
         for path in [
             "/api/v1/package?id=image:",
             "/api/v1/package/history?id=image:",
+            "/api/v1/package/last-downloads?id=image:",
             "/api/v1/package/owners?id=image:",
         ] {
             let ask = async |name: &str| -> (u16, String) {

@@ -60,6 +60,12 @@ async fn every_command_accepts_every_format() {
         ] {
             assert_prints(&cluster, &line, part).await;
         }
+        let prune = format!("package prune {id} --keep 1");
+        match format {
+            Format::Crate => assert_refused(&cluster, &prune, "cannot be pruned").await,
+            Format::Image => assert_prints(&cluster, &prune, "removed manifests: 0").await,
+            _ => assert_prints(&cluster, &prune, "removed versions: 0").await,
+        }
         change_rights(&cluster, id, format.word()).await;
         if format == Format::Image {
             let yank = format!("package yank {id} {version}");

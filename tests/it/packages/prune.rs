@@ -1,0 +1,376 @@
+//! `cratekeeper package prune` removes only what no one needs, in all formats.
+
+use std::fmt::Write;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use cratekeeper_tests::lab::FakeClock;
+use cratekeeper_tests::{Cluster, Outcome, Setup, cratekeeper, previous_release, wait_until};
+use serde_json::{Value, json};
+use time::{Date, OffsetDateTime};
+
+use super::all_formats::{FORMATS, id};
+use super::names::publisher;
+use super::names::versions::published;
+use crate::images::small_image;
+
+const IMAGE: &str = "image:platform/api";
+const OLD_IMAGES: &str = "image:* --unpulled 2d";
+/// The time to which the clocks jump. No test runs until the end of this day.
+static LATER: LazyLock<OffsetDateTime> = LazyLock::new(|| {
+    let midnight = OffsetDateTime::now_utc().date().midnight();
+    midnight.assume_utc() + time::Duration::days(6) + time::Duration::HOUR
+});
+
+/// Nodes for which days can pass.
+struct Registry {
+    cluster: Cluster,
+    clocks: Vec<FakeClock>,
+}
+
+impl Registry {
+    /// Returns `None` without libfaketime.
+    async fn start(nodes: usize, test: &str) -> Option<Registry> {
+        Registry::start_with(nodes, None, test).await
+    }
+
+    /// Also returns `None` without the previous release.
+    async fn of_previous_release(nodes: usize, test: &str) -> Option<Registry> {
+        Registry::start_with(nodes, Some(previous_release()?), test).await
+    }
+
+    async fn start_with(nodes: usize, binary: Option<&Path>, test: &str) -> Option<Registry> {
+        let formats = [&FORMATS[..], &["image"]].concat();
+        let setup = Setup::nodes(nodes).set("packages.formats", formats);
+        let mut clocks = Vec::new();
+        let starting = setup.start_with(test, |cluster| {
+            for node in &mut cluster.nodes {
+                clocks.extend(FakeClock::of(node, &cluster.scratch));
+                node.use_binary(binary);
+            }
+        });
+        let cluster = starting.await;
+        let image = cluster.admin().image("platform/api");
+        for (tag, content) in [("v1", 10), ("v2", 20)] {
+            image.push(tag, &small_image(content)).await;
+        }
+        (clocks.len() == nodes).then_some(Registry { cluster, clocks })
+    }
+
+    fn record_of(&self, day: Date) -> PathBuf {
+        let records = self.cluster.scratch.path().join("tarballs/downloads");
+        fs::create_dir_all(&records).expect("it is writable");
+        records.join(format!("{:02}", day.to_julian_day() % 90))
+    }
+
+    /// Stops the nodes, and leaves the records of five days without downloads, except for these lines on the last day.
+    fn pass_days(&mut self, lines: &str) {
+        for node in &mut self.cluster.nodes {
+            node.kill();
+        }
+        for days_ago in 0..5 {
+            let time = *LATER - time::Duration::days(days_ago);
+            let (day, ms) = (time.date(), (time.unix_timestamp() - 1) * 1000);
+            let downloads = if days_ago == 0 { lines } else { "" };
+            let text = format!("{day} 1={ms} 2={ms} 3={ms}{downloads}");
+            let record = zstd::encode_all(text.as_bytes(), 1).expect("it is compressed");
+            fs::write(self.record_of(day), record).expect("it is writable");
+        }
+        for clock in &self.clocks {
+            clock.jump((*LATER - OffsetDateTime::now_utc()).whole_seconds() + 1);
+        }
+    }
+
+    async fn start_again(&mut self) {
+        for node in &mut self.cluster.nodes {
+            node.start();
+        }
+        for node in &mut self.cluster.nodes {
+            node.wait_ready().await;
+        }
+    }
+
+    /// Lets days pass, and waits until all nodes know that no download of the last ones is missing.
+    async fn days_later(&mut self, lines: &str) {
+        self.pass_days(lines);
+        self.start_again().await;
+        for place in 0..self.cluster.nodes.len() {
+            let what = format!("node {place} knows all downloads");
+            wait_until(&what, Duration::from_secs(90), async || {
+                self.package(place, IMAGE).await["downloads"]["complete_since"].is_string()
+            })
+            .await;
+        }
+    }
+
+    async fn package(&self, place: usize, id: &str) -> Value {
+        let path = format!("/api/v1/package?id={id}");
+        let node = self.cluster.admin_at(place);
+        node.get(&path).await.expect_ok(id).json()
+    }
+
+    /// Returns the versions that are not removed, in the order of their texts.
+    async fn versions(&self, id: &str) -> Vec<String> {
+        let package = self.package(0, id).await;
+        let all = package["versions"].as_array().expect("versions").iter();
+        let left = all.filter(|it| it["state"] != "removed");
+        let text = |it: &Value| it["version"].as_str().expect("a version").to_owned();
+        let mut versions: Vec<String> = left.map(text).collect();
+        versions.sort();
+        versions
+    }
+
+    async fn tags(&self) -> Vec<String> {
+        let image = self.cluster.admin_at(0).image("platform/api");
+        image.tags(None).await
+    }
+
+    /// Runs the command through the first node.
+    async fn prune_as(&self, token: &str, line: &str) -> Outcome {
+        let token_file = self.cluster.scratch.path().join("token-for-prune");
+        fs::write(&token_file, token).expect("it is writable");
+        let mut command = tokio::process::Command::new(cratekeeper());
+        command.args(["package", "prune"]).args(line.split(' '));
+        command.args(["--server", &self.cluster.nodes[0].url(), "--token-file"]);
+        let running = command.arg(token_file).kill_on_drop(true).output();
+        running.await.expect("the binary starts").into()
+    }
+
+    async fn prune(&self, line: &str) -> Outcome {
+        let outcome = self.prune_as(&self.cluster.admin_token, line).await;
+        assert!(outcome.success, "{line}: {}", outcome.stderr);
+        outcome
+    }
+
+    async fn assert_fails(&self, line: &str, part: &str) -> Outcome {
+        let outcome = self.prune_as(&self.cluster.admin_token, line).await;
+        let Outcome { stdout, stderr, .. } = &outcome;
+        assert!(!outcome.success, "{line}: {stdout}");
+        assert!(stderr.contains(part), "{line}: no `{part}` in {stderr}");
+        outcome
+    }
+}
+
+/// Returns a prerelease as the registry lists it.
+fn prerelease(format: &str, number: u8) -> String {
+    match format {
+        "npm" => format!("2.0.0-rc.{number}"),
+        "pypi" => format!("2.0.0rc{number}"),
+        "maven" => format!("2.{number}-SNAPSHOT"),
+        "go" => format!("v1.0.1-0.2026122210150{number}-abcdef12345{number}"),
+        _ => format!("2.0.0.rc{number}"),
+    }
+}
+
+/// Returns versions that must stay although they are old.
+fn finals(format: &str) -> [&'static str; 2] {
+    match format {
+        "pypi" => ["1.0.0", "1.0.0.post1"],
+        "maven" => ["1.0.0", "1.1-rc1"],
+        "go" => ["v1.0.0", "v1.1.0-rc.1"],
+        _ => ["0.1.0", "1.0.0"],
+    }
+}
+
+/// Returns where builds get a version. Those of Go may need only its `go.mod`.
+fn address(format: &str, version: &str) -> String {
+    match format {
+        "npm" => format!("/npm/@acme/kit/-/kit-{version}.tgz"),
+        "pypi" => format!("/pypi/files/acme-kit/acme_kit-{version}-py3-none-any.whl"),
+        "maven" => format!("/maven/com/acme/kit/{version}/kit-{version}.pom"),
+        "go" => format!("/go/example.com/acme/kit/@v/{version}.mod"),
+        _ => format!("/gems/gems/acme_kit-{version}.gem"),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn prune_spares_final_and_used_versions() {
+    let Some(mut registry) = Registry::start(1, "pruned_versions").await else {
+        return;
+    };
+    let admin = registry.cluster.admin();
+    let publish = async |format: &str, name: &str, version: &str| {
+        published(&admin, &id(format, name), version.trim_start_matches('v')).await;
+    };
+    // The first build of this snapshot is the oldest of all.
+    publish("maven", "kit", &prerelease("maven", 5)).await;
+    for format in FORMATS {
+        publish(format, "other", &prerelease(format, 1)).await;
+        for version in finals(format) {
+            publish(format, "kit", version).await;
+        }
+        for number in 1..=4 {
+            publish(format, "kit", &prerelease(format, number)).await;
+        }
+    }
+    let (tag, tagged) = ("/npm/-/package/@acme%2fkit/dist-tags/next", "2.0.0-rc.3");
+    admin.put_json(tag, &json!(tagged)).await.expect_ok("a tag");
+    registry.days_later("").await;
+
+    for format in FORMATS {
+        let [unused, used, older, newest, fresh] = [1, 2, 3, 4, 5].map(|it| prerelease(format, it));
+        publish(format, "kit", &fresh).await;
+        admin.get(&address(format, &used)).await.expect_ok(&used);
+        let (kit, pattern) = (id(format, "kit"), id(format, "k*"));
+        let before = registry.versions(&kit).await;
+        let plan = format!("{pattern} --unpulled 2d --dry-run");
+        let planned = registry.prune(&plan).await.stdout;
+        for reason in ["stays: was downloaded on", "of 7 versions would be removed"] {
+            assert!(planned.contains(reason), "{planned}");
+        }
+        let is_fresh = |row: &str| row.contains(&fresh) && row.contains("stays");
+        assert!(planned.lines().any(is_fresh), "{planned}");
+        // No one knows what was downloaded a month ago.
+        registry.prune(&format!("{pattern} --unpulled 30d")).await;
+        assert_eq!(registry.versions(&kit).await, before);
+
+        let rule = format!("{pattern} --keep 2 --unpulled 2d --output json");
+        let pruned = registry.prune(&rule).await;
+        assert_eq!(pruned.stderr, "", "one node needs no wait");
+        let mut gone = vec![older, unused.clone()];
+        gone.retain(|version| version != tagged);
+        let removed = gone.iter().map(|it| json!({"package": kit, "version": it}));
+        let answer: Value = serde_json::from_str(&pruned.stdout).expect("JSON");
+        assert_eq!(answer["removed"], removed.collect::<Value>(), "{answer:#}");
+        let left = registry.versions(&kit).await;
+        assert_eq!(left.len() + gone.len(), before.len());
+        assert!([used, newest, fresh].iter().all(|it| left.contains(it)));
+        assert!(admin.get(&address(format, &unused)).await.status >= 400);
+        assert_eq!(registry.versions(&id(format, "other")).await, [unused]);
+    }
+    assert_eq!(registry.tags().await, ["v1", "v2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_administrators_prune_versions_that_have_not_changed() {
+    let Some(registry) = Registry::start(1, "who_prunes").await else {
+        return;
+    };
+    let (admin, kit) = (registry.cluster.admin(), id("maven", "kit"));
+    let alice = publisher(&admin, "alice").await;
+    published(&alice, &kit, "1-SNAPSHOT").await;
+    let refused = registry.prune_as(alice.token(), "maven:* --keep 0").await;
+    assert!(!refused.success && refused.stdout.is_empty());
+    assert!(refused.stderr.contains("only administrators"));
+    let dry_run = "maven:* --keep 0 --dry-run";
+    let planned = registry.prune_as(alice.token(), dry_run).await;
+    assert!(planned.success && planned.stdout.contains("1 of 1 versions"));
+    let with_tags = "maven:* --keep 0 --tags git-*";
+    registry.assert_fails(with_tags, "only for images").await;
+
+    let seen = registry.package(0, &kit).await["position"].clone();
+    published(&alice, &kit, "1-SNAPSHOT").await;
+    let path = format!("/api/v1/package/version?id={kit}&version=1-SNAPSHOT&position={seen}");
+    let reason = Some(json!({"reason": "old"}).to_string().into());
+    let removal = admin.send(reqwest::Method::DELETE, &path, reason).await;
+    assert_eq!(removal.status, 412, "{}", removal.text());
+    assert_eq!(registry.versions(&kit).await, ["1-SNAPSHOT"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn prune_spares_what_another_node_has_just_served() {
+    let Some(mut registry) = Registry::start(3, "pulled_elsewhere").await else {
+        return;
+    };
+    let (admin, kit) = (registry.cluster.admin(), id("gem", "kit"));
+    for version in ["1.0.rc1", "1.0.rc2"] {
+        published(&admin, &kit, version).await;
+    }
+    registry.days_later("").await;
+
+    let other = registry.cluster.admin_at(1);
+    let image = other.image("platform/api");
+    image.get("manifests/v1").await.expect_ok("a pull");
+    registry.prune(OLD_IMAGES).await;
+    assert_eq!(registry.tags().await, ["v1"]);
+    let file = address("gem", "1.0.rc1");
+    other.get(&file).await.expect_ok("a download");
+    registry.prune("gem:* --unpulled 2d").await;
+    assert_eq!(registry.versions(&kit).await, ["1.0.rc1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn prune_removes_nothing_unpulled_while_a_node_is_down() {
+    let Some(mut registry) = Registry::start(3, "pruned_without_a_node").await else {
+        return;
+    };
+    registry.days_later("").await;
+    let follower = 1 + usize::from(registry.cluster.leader().await == 1);
+    registry.cluster.nodes[follower].kill();
+    let line = format!("{OLD_IMAGES} --wait 5");
+    let failed = registry.assert_fails(&line, "(no answer) within 5 s").await;
+    let announced = "waiting up to 5 s for the last downloads of node";
+    assert!(failed.stderr.contains(announced), "{}", failed.stderr);
+    assert_eq!(registry.tags().await, ["v1", "v2"]);
+
+    // This rule does not depend on pulls.
+    registry.prune("image:* --keep 1").await;
+    assert_eq!(registry.tags().await, ["v2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn prune_names_a_node_of_the_previous_release() {
+    let Some(mut registry) = Registry::of_previous_release(3, "pruned_during_upgrade").await else {
+        return;
+    };
+    for node in &mut registry.cluster.nodes[..2] {
+        node.use_binary(None);
+    }
+    registry.days_later("").await;
+    let line = format!("{OLD_IMAGES} --wait 0");
+    registry.assert_fails(&line, "(older than 0.4.0)").await;
+    assert_eq!(registry.tags().await, ["v1", "v2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn of_an_older_registry_only_images_are_pruned() {
+    let Some(mut registry) = Registry::of_previous_release(1, "pruned_old_registry").await else {
+        return;
+    };
+    let (admin, kit) = (registry.cluster.admin(), id("gem", "kit"));
+    published(&admin, &kit, "1.0.rc1").await;
+    registry.days_later("").await;
+    let image = admin.image("platform/api");
+    image.get("manifests/v1").await.expect_ok("a pull");
+    let pruned = registry.prune(OLD_IMAGES).await;
+    assert_eq!(pruned.stderr, "", "one node needs no wait");
+    assert_eq!(registry.tags().await, ["v1"]);
+    let versions = "gem:* --keep 0";
+    registry.assert_fails(versions, "older than 0.4.0").await;
+    assert_eq!(registry.versions(&kit).await, ["1.0.rc1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_busy_day_loses_no_pull_and_does_not_stop_prune() {
+    let Some(mut registry) = Registry::start(1, "busy_day").await else {
+        return;
+    };
+    let mut lines = format!(
+        "\nanvils 1.0.0=1/0\n{IMAGE} {}=7/0",
+        small_image(10).digest()
+    );
+    lines.push_str("\nimage:zoo");
+    for number in 0..60_000 {
+        write!(lines, " sha256:{number:064}=1/0").expect("it is a text");
+    }
+    registry.days_later(&lines).await;
+    registry.prune(OLD_IMAGES).await;
+    assert_eq!(registry.tags().await, ["v1"]);
+
+    // The node has written this record again. The previous release reads a part of it, and knows that the rest is missing.
+    let record = fs::read(registry.record_of(LATER.date())).expect("the record");
+    let Some(mut older) = Registry::of_previous_release(1, "busy_day_before").await else {
+        return;
+    };
+    older.pass_days("");
+    fs::write(older.record_of(LATER.date()), record).expect("it is writable");
+    older.start_again().await;
+    wait_until("it reads the record", Duration::from_secs(90), async || {
+        older.package(0, IMAGE).await["downloads"]["days"][0]["downloads"] == 7
+    })
+    .await;
+    let package = older.package(0, IMAGE).await;
+    assert_eq!(package["downloads"]["complete_since"], Value::Null);
+}
