@@ -257,6 +257,10 @@ pub const POINTS: &[Named] = &[
         sentence: "They are on disk, and CURRENT names the old generation.",
     },
     Named {
+        name: "rows-before-catch-up",
+        sentence: "A node has opened its state, and has not added the rows that an older release left out.",
+    },
+    Named {
         name: "stop-draining",
         sentence: "A node that stops is no longer ready.",
     },

@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_domain::{
-    Event, Format, Package, PackageEvent, PackageId, PackageVersion, Recorded, StreamId,
+    Event, Format, Package, PackageEvent, PackageId, PackagePart, PackageVersion, Recorded,
+    StreamId,
 };
 use cratekeeper_formats::go::version::names_commit;
 use cratekeeper_formats::maven;
@@ -40,7 +41,7 @@ pub(crate) fn is_news(
         }
         _ => return Ok(!cluster.adds_files(recorded)?),
     }
-    let Some(package) = cluster.package(id)? else {
+    let Some(package) = cluster.package_parts(id, &[PackagePart::Version(&upload.version)])? else {
         return Ok(false);
     };
     let Some(artifact) = Artifact::find(cluster, id, &package, &upload.version) else {

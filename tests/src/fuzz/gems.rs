@@ -58,7 +58,7 @@ fn must_fit_into_the_index(file: ValidatedFile) {
         ownership: Ownership::default(),
         position: 1,
         versions: BTreeMap::from([(file.version.clone(), version)]),
-        dist_tags: BTreeMap::new(),
+        ..Package::default()
     };
     let listed = Listed {
         id: &file.package,

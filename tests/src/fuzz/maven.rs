@@ -1,7 +1,5 @@
 //! Fuzzes what clients of Maven repositories send: paths and POMs.
 
-use std::collections::BTreeMap;
-
 use cratekeeper_domain::limits::{DESCRIPTION_CHARS_MAX, FACTS_BYTES_MAX};
 use cratekeeper_domain::{
     Checksum, Ownership, Package, PackageFile, PackageId, PackageVersion, PublishedFile,
@@ -63,7 +61,7 @@ fn list(id: &PackageId, version: &str, name: &str) {
         ownership: Ownership::default(),
         position: 1,
         versions: [(version.to_owned(), known)].into(),
-        dist_tags: BTreeMap::new(),
+        ..Package::default()
     };
     let listed = Listed {
         id,

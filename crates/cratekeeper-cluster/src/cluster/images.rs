@@ -2,7 +2,7 @@
 //! final.
 
 use cratekeeper_domain::{
-    ContentDigest, ImageName, ObjectId, StoredBlob, StoredManifest, StoredTag, Tag, Visibility,
+    ContentDigest, ImageName, StoredBlob, StoredManifest, StoredTag, Tag, Visibility,
 };
 
 use super::Cluster;
@@ -165,11 +165,5 @@ impl Cluster {
     pub fn image_blob_bytes(&self) -> Result<u64, ReadError> {
         self.must_have_caught_up()?;
         Ok(image_queries::blob_bytes(&self.node.state().live())?)
-    }
-
-    /// Returns the objects of all images, in order. This looks at all blobs and manifests, so it blocks for a while.
-    pub fn image_objects(&self) -> Result<Vec<ObjectId>, ReadError> {
-        self.must_have_caught_up()?;
-        Ok(image_queries::objects(&self.node.state().live())?)
     }
 }

@@ -6,17 +6,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Account, Format, Mark, Owner, Package, PackageId, PackageVersion, StreamState, Visibility,
+    Account, Format, Mark, ObjectId, Owner, Package, PackageId, PackagePart, PackageVersion,
+    StreamState, Visibility,
 };
 
 use super::Cluster;
 use crate::api::{NewestVersion, ReadError};
-use crate::store::{crate_as_package, package_rows, search};
+use crate::store::{crate_as_package, named_objects, package_search, search};
 
 impl Cluster {
-    /// Returns a package of any format. A crate is put together for each call, with one file for each version.
+    /// Returns a package of any format, which takes as long as it has files. A crate has one file for each version.
     pub fn package(&self, id: &PackageId) -> Result<Option<Arc<Package>>, ReadError> {
-        let folded = self.node.state().folded(&id.stream())?;
+        self.package_parts(id, &[PackagePart::Everything])
+    }
+
+    /// Like [`Cluster::package`], but may leave out all versions and files except these parts.
+    pub fn package_parts(
+        &self,
+        id: &PackageId,
+        parts: &[PackagePart<'_>],
+    ) -> Result<Option<Arc<Package>>, ReadError> {
+        let folded = self.node.state().package(id, parts)?;
         match &*folded.state {
             StreamState::Crate(Some(krate)) => {
                 let live = self.node.state().live();
@@ -28,6 +38,13 @@ impl Cluster {
         }
     }
 
+    /// Returns the objects of images, of the files of versions that are not removed, and of current documentation, in order. `None` while this
+    /// node still adds missing rows. Looks at all of them, so it blocks for a while.
+    pub fn named_objects(&self) -> Result<Option<Vec<ObjectId>>, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(named_objects(&self.node.state().live())?)
+    }
+
     /// Returns what is known about each upload of a package, by sequence. Reads one event for each, so it blocks for a moment.
     pub fn package_facts(&self, package: &Package) -> Result<BTreeMap<u64, Vec<u8>>, ReadError> {
         let live = self.node.state().live();
@@ -36,7 +53,7 @@ impl Cluster {
         let mut facts = BTreeMap::new();
         for file in available.flat_map(|version| version.files.values()) {
             if let Entry::Vacant(new) = facts.entry(file.sequence) {
-                new.insert(package_rows::facts(&live, file.sequence)?);
+                new.insert(package_search::facts(&live, file.sequence)?);
             }
         }
         Ok(facts)
@@ -52,7 +69,7 @@ impl Cluster {
         let mut facts = BTreeMap::new();
         for file in version.files.values().filter(|file| file.build == build) {
             if let Entry::Vacant(new) = facts.entry(file.sequence) {
-                new.insert(package_rows::facts(&live, file.sequence)?);
+                new.insert(package_search::facts(&live, file.sequence)?);
             }
         }
         Ok(facts)
@@ -60,7 +77,7 @@ impl Cluster {
 
     /// Returns the usable version of a file package that was created last.
     pub fn newest_version(&self, id: &PackageId) -> Result<Option<NewestVersion>, ReadError> {
-        self.found(package_rows::newest(&self.node.state().live(), id)?)
+        self.found(package_search::newest(&self.node.state().live(), id)?)
     }
 
     /// Returns all packages of a format that the client can see, in order. `None` while this node still prepares search. Looks at all of them,
@@ -94,7 +111,7 @@ impl Cluster {
             return Ok(None);
         }
         let is_visible = |id: &PackageId| state.can_see_package(visibility, id);
-        Ok(Some(package_rows::packages(&live, prefix, is_visible)?))
+        Ok(Some(package_search::packages(&live, prefix, is_visible)?))
     }
 
     /// Returns the packages of all formats that the account or one of its teams owns, in order. `None` while this node still prepares search. Looks at
@@ -108,7 +125,7 @@ impl Cluster {
         }
         let access = state.access();
         let is_own = |owners: &BTreeSet<Owner>| access.includes(owners, account);
-        Ok(Some(package_rows::owned(&live, is_own)?))
+        Ok(Some(package_search::owned(&live, is_own)?))
     }
 
     /// Returns whether a client can see a package. True if there is no such package.

@@ -14,10 +14,10 @@ use crate::api::Failure;
 use crate::node::Node;
 use crate::node::disk_watch;
 use crate::node::elections;
+use crate::node::missing_rows;
 use crate::node::missing_voters;
 use crate::node::quorum_contact;
 use crate::node::scrub;
-use crate::node::search;
 use crate::node::shared_store;
 use crate::node::version_log;
 
@@ -45,7 +45,10 @@ pub(crate) fn start(node: &Arc<Node>) {
     node.keep_running("compare with others", compare(node.clone()));
     node.keep_running("watch the storage", watch_storage(node.clone()));
     node.keep_running("scrub the disk", scrub::keep_scrubbing(node.clone()));
-    node.keep_running("prepare search", search::keep_prepared(node.clone()));
+    node.keep_running(
+        "add missing rows",
+        missing_rows::keep_complete(node.clone()),
+    );
     node.keep_running(
         "read the version log",
         version_log::keep_current(node.clone()),

@@ -82,6 +82,12 @@ impl Node {
             let image = self.image_view(command, &request.actor);
             seen.view.image = image.map_err(storage)?;
         }
+        if let Command::Package(command) = &request.command {
+            // The same holds for the versions of a file package.
+            let id = &command.package;
+            let package = self.state.package(id, &command.needs()).map_err(storage)?;
+            seen.view.streams.insert(id.stream(), package.state);
+        }
         let search = NeighborSearch::of(&request.command, &request.actor, &seen.view);
         if let Some(search) = search {
             let found = neighbors::find(&self.state, &search).map_err(storage)?;

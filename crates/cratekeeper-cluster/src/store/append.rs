@@ -12,7 +12,8 @@ use prost::Message;
 use super::error::{StorageError, too_new};
 use super::families::{Family, META_FORMAT, META_HEAD, format_of_level, numbered, version_key};
 use super::image_rows::project_image;
-use super::search_rows::follow;
+use super::package_rows::{self, Origin};
+use super::search_rows;
 use super::staged::Staged;
 use super::values::number;
 
@@ -73,8 +74,7 @@ pub(crate) fn append(
             .map_err(|error| StorageError::TooNew(error.to_string()))?;
         let stream = StreamId::parse(&new.stream)
             .map_err(|error| StorageError::Damaged(error.to_string()))?;
-        project(staged, &stream, &event, &place)?;
-        follow(staged, sequence, &stream, &event)?;
+        derive(staged, &stream, &event, &place)?;
     }
     staged.put(Family::Meta, META_HEAD, head.encode_to_vec());
     Ok(Appended::Stored {
@@ -106,8 +106,25 @@ pub(crate) fn refold(
         login: actor.login.as_ref().map_or("", Login::as_str),
         session: actor.session.as_ref().map_or("", SessionId::as_str),
     };
-    project(staged, &recorded.stream, &recorded.event, &place)?;
-    follow(staged, recorded.sequence, &recorded.stream, &recorded.event)
+    derive(staged, &recorded.stream, &recorded.event, &place)
+}
+
+/// Stages all rows that follow from an event.
+fn derive(
+    staged: &mut Staged<'_>,
+    stream: &StreamId,
+    event: &Event,
+    place: &Place<'_>,
+) -> Result<(), StorageError> {
+    project(staged, stream, event, place)?;
+    search_rows::follow(staged, place.sequence, stream, event)?;
+    let origin = Origin {
+        sequence: place.sequence,
+        position: place.position,
+        time_ms: place.time_ms,
+        login: place.login,
+    };
+    package_rows::follow(staged, stream, event, &origin)
 }
 
 /// Returns the position of the newest event in a stream, or 0 if it has none.
@@ -177,7 +194,7 @@ fn project(
             project_session(staged, login, session, event);
             Ok(())
         }
-        // These have no projections. They are folded when they are read.
+        // Packages have rows that may have to catch up. The others are folded when they are read.
         (
             StreamId::Upstream(_)
             | StreamId::Policy

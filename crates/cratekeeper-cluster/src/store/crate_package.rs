@@ -33,7 +33,7 @@ pub(crate) fn crate_as_package(
         ownership: krate.ownership.clone(),
         position,
         versions,
-        dist_tags: BTreeMap::new(),
+        ..Package::default()
     }))
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use cratekeeper_domain::{ContentDigest, ImageName, PackageId, Version};
+use cratekeeper_domain::{ContentDigest, ImageName, PackageId, Version, version_numbers};
 
 /// The newest state format that this release reads. It rises when the layout of the column families changes. It also rose to 2 with feature
 /// level 2, which changed nothing here: release 0.1.0 ignores feature levels, but it refuses a format that it does not know.
@@ -25,8 +25,8 @@ pub(crate) enum Family {
     /// `applied` → `peer.v1.LogId` · `membership` → `peer.v1.StoredMembership` · `head` → `state.v1.Head` · `format` → u32 · `removed` ‖ 0
     /// ‖ node → nothing: the node was a member and will never be one again.
     ///
-    /// This family also contains the rows of search (`search_rows.rs`) and of images (`image_rows.rs`). They have no families of their own,
-    /// because release 0.2.0 cannot open a state with unknown families.
+    /// This family also contains the rows of search (`search_rows.rs`), of images (`image_rows.rs`) and of packages (`package_rows.rs`).
+    /// They have no families of their own, because release 0.2.0 cannot open a state with unknown families.
     ///
     /// `search` → sequence of the newest event that these rows include · `search-categories` → the same for the categories in them, which
     /// release 0.2.0 does not store · `search` ‖ 0 ‖ canonical ID of a package → `SearchRow` ·
@@ -40,6 +40,10 @@ pub(crate) enum Family {
     /// `state.v1.ImageManifestRow` · `image-referrer` ‖ 0 ‖ image ‖ 0 ‖ digest of a subject ‖ 0 ‖ digest of a manifest about it → nothing ·
     /// `image-blob` ‖ 0 ‖ digest ‖ 0 ‖ image → `state.v1.ImageBlobRow` · `image-missing` ‖ 0 ‖ image ‖ 0 ‖ digest of a manifest that indexes
     /// name, and that the image lacks → `state.v1.ImageManifestRow` with only their number.
+    ///
+    /// `package` → sequence of the newest event that these rows include · `package` ‖ 0 ‖ ID → `state.v1.PackageRow`, not for crates ·
+    /// `package-version` ‖ 0 ‖ ID ‖ 0 ‖ numbers that equal versions share ‖ 0 ‖ version → `state.v1.PackageReleaseRow` · `package-file` ‖ 0 ‖
+    /// ID ‖ 0 ‖ version ‖ 0 ‖ name → `state.v1.PackageFileRow` · `package-file-name` ‖ 0 ‖ ID ‖ 0 ‖ name ‖ 0 ‖ version → nothing, not for Maven.
     Meta,
     /// sequence → record, the bytes that are hashed. Never changed, never deleted.
     Events,
@@ -81,7 +85,7 @@ impl Family {
     ///
     /// To add rows to [`Family::Meta`], add their prefix here. If the history can already contain events for them, because older releases
     /// store these events, too, also add the missing rows in the background, as `catch_up` in `search_rows.rs` does.
-    pub(crate) const DERIVED: [(Family, &[u8]); 10] = [
+    pub(crate) const DERIVED: [(Family, &[u8]); 11] = [
         (Family::Chain, b""),
         (Family::Streams, b""),
         (Family::Heads, b""),
@@ -92,6 +96,7 @@ impl Family {
         (Family::TokenIds, b""),
         (Family::Meta, META_SEARCH),
         (Family::Meta, META_IMAGES),
+        (Family::Meta, META_PACKAGES),
     ];
 
     /// Returns whether the row with this key is in [`Family::DERIVED`].
@@ -131,6 +136,14 @@ pub(crate) const META_SEARCH_CATEGORIES: &[u8] = b"search-categories";
 
 /// Prefix of all keys of rows about images.
 pub(crate) const META_IMAGES: &[u8] = b"image";
+
+/// This key is also the prefix of all keys of rows about packages.
+pub(crate) const META_PACKAGES: &[u8] = b"package";
+
+pub(crate) const IMAGE_BLOBS: &str = "image-blob";
+pub(crate) const IMAGE_MANIFESTS: &str = "image-manifest";
+pub(crate) const PACKAGE_VERSIONS: &str = "package-version";
+pub(crate) const PACKAGE_FILES: &str = "package-file";
 
 /// Key in [`Family::Meta`]. With an empty ID, it is the prefix of all these keys.
 pub(crate) fn search_row(canonical: &str) -> Vec<u8> {
@@ -173,7 +186,7 @@ pub(crate) fn image_tagged(
 
 /// Key in [`Family::Meta`]. With an empty `digest`, it is the prefix of all these keys of one image.
 pub(crate) fn image_manifest(image: &ImageName, digest: impl Display) -> Vec<u8> {
-    named("image-manifest", &format!("{image}\0{digest}"))
+    named(IMAGE_MANIFESTS, &format!("{image}\0{digest}"))
 }
 
 /// Key in [`Family::Meta`].
@@ -192,7 +205,48 @@ pub(crate) fn image_referrer(
 
 /// Key in [`Family::Meta`]. With an empty `image`, it is the prefix of all these keys of one digest.
 pub(crate) fn image_blob(digest: &ContentDigest, image: impl Display) -> Vec<u8> {
-    named("image-blob", &format!("{digest}\0{image}"))
+    named(IMAGE_BLOBS, &format!("{digest}\0{image}"))
+}
+
+/// Key in [`Family::Meta`].
+pub(crate) fn package_row(package: &PackageId) -> Vec<u8> {
+    named("package", package.as_str())
+}
+
+/// Key in [`Family::Meta`].
+pub(crate) fn package_version(package: &PackageId, version: &str) -> Vec<u8> {
+    let numbers = version_numbers(package.format(), version).unwrap_or_default();
+    let mut key = package_versions_with(package, &numbers);
+    key.extend_from_slice(version.as_bytes());
+    key
+}
+
+/// Prefix of the keys of all versions of a package.
+pub(crate) fn package_versions(package: &PackageId) -> Vec<u8> {
+    named(PACKAGE_VERSIONS, &format!("{package}\0"))
+}
+
+/// Prefix of the keys of the versions that have these [`version_numbers`].
+pub(crate) fn package_versions_with(package: &PackageId, numbers: &str) -> Vec<u8> {
+    named(PACKAGE_VERSIONS, &format!("{package}\0{numbers}\0"))
+}
+
+/// Key in [`Family::Meta`]. With an empty `name`, it is the prefix of all these keys of one version.
+pub(crate) fn package_file(package: &PackageId, version: &str, name: &str) -> Vec<u8> {
+    named(PACKAGE_FILES, &format!("{package}\0{version}\0{name}"))
+}
+
+/// Prefix of the keys of all files of a package.
+pub(crate) fn package_files(package: &PackageId) -> Vec<u8> {
+    named(PACKAGE_FILES, &format!("{package}\0"))
+}
+
+/// Key in [`Family::Meta`]. With an empty `version`, it is the prefix of all these keys of one name.
+pub(crate) fn package_file_name(package: &PackageId, name: &str, version: &str) -> Vec<u8> {
+    named(
+        "package-file-name",
+        &format!("{package}\0{name}\0{version}"),
+    )
 }
 
 /// Key in [`Family::Meta`].

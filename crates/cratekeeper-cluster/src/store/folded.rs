@@ -6,7 +6,9 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use cratekeeper_domain::{Event, Recorded, StreamId, StreamState, UpstreamCrateId, UpstreamEvent};
+use cratekeeper_domain::{
+    Event, Package, Recorded, StreamId, StreamState, UpstreamCrateId, UpstreamEvent,
+};
 use cratekeeper_wire::decode_record;
 use lru::LruCache;
 use parking_lot::Mutex;
@@ -19,7 +21,7 @@ use crate::blocking::run_in_place;
 
 /// Number of write counters. Streams that share a counter sometimes cause each other an extra read of the database.
 const COUNTERS: usize = 4096;
-/// Maximum number of events that are folded between other tasks. Each takes some 20 µs, and a package can have hundreds of thousands.
+/// Maximum number of events that are folded between other tasks. Each takes some 20 µs, and a stream can have hundreds of thousands.
 const EVENTS_INLINE_MAX: u64 = 500;
 
 /// A stream folded up to `position`.
@@ -29,8 +31,8 @@ pub(crate) struct Folded {
     /// Sequence of the event at `position`.
     pub(crate) sequence: u64,
     pub(crate) state: Arc<StreamState>,
-    /// The stream's write counter, as read before the database.
-    written: u64,
+    /// The stream's write counter, as read before the database. Only the cache sets it.
+    written: Option<u64>,
 }
 
 impl Folded {
@@ -39,7 +41,17 @@ impl Folded {
             position: 0,
             sequence: 0,
             state: Arc::new(StreamState::new(stream)),
-            written: 0,
+            written: None,
+        }
+    }
+
+    /// Returns the stream of a package that was read from its rows. `sequence` is that of its newest event.
+    pub(super) fn of_package(package: Option<Package>, sequence: u64) -> Folded {
+        Folded {
+            position: package.as_ref().map_or(0, |package| package.position),
+            sequence,
+            state: Arc::new(StreamState::Package(package.map(Arc::new))),
+            written: None,
         }
     }
 
@@ -68,6 +80,9 @@ impl Folded {
         key: &str,
         head: u64,
     ) -> Result<(), StorageError> {
+        if self.position < head {
+            metrics::counter!("cratekeeper_events_folded_total").increment(head - self.position);
+        }
         // Usually there is only one event to read. An iterator for it would cost more than everything else.
         for position in self.position + 1..=head {
             let recorded = recorded_at(database, key, position)?;
@@ -153,7 +168,8 @@ pub(super) fn head(database: &Database, key: &str) -> Result<u64, StorageError> 
 }
 
 pub(crate) struct FoldedStreams {
-    cached: Mutex<LruCache<StreamId, Folded>>,
+    /// Each stream has a lock. While one reader adds new events in place, the others wait for it, instead of folding the whole stream.
+    cached: Mutex<LruCache<StreamId, Arc<Mutex<Folded>>>>,
     /// Write counters, by the hash of the stream. A cached state is current as long as its counter does not change.
     written: Box<[AtomicU64]>,
     /// Held while many events are folded.
@@ -203,45 +219,41 @@ impl FoldedStreams {
         stream: &StreamId,
         written: u64,
     ) -> Result<Folded, StorageError> {
-        let known = match self.known(stream) {
-            Some(folded) if folded.written == written => return Ok(folded),
-            known => known.unwrap_or_else(|| Folded::nothing(stream)),
-        };
+        let slot = self.slot(stream);
+        let mut cached = slot.lock();
+        if cached.written == Some(written) {
+            return Ok(cached.clone());
+        }
         let key = stream.to_string();
         let head = head(database, &key)?;
-        let catch_up = |mut folded: Folded| {
-            if folded.position < head {
-                // Remove it from the cache while it catches up, so that it is folded in place instead of copied.
-                self.cached.lock().pop(stream);
-                folded.catch_up(database, &key, head)?;
-            }
-            folded.written = written;
-            self.put(stream, &folded);
-            Ok(folded)
-        };
-        if head.saturating_sub(known.position) <= EVENTS_INLINE_MAX {
-            return catch_up(known);
+        if head.saturating_sub(cached.position) <= EVENTS_INLINE_MAX {
+            cached.catch_up(database, &key, head)?;
+            cached.written = Some(written);
+            return Ok(cached.clone());
         }
-        drop(known);
+        // A long fold works on a copy, because readers that wait for the lock of a stream block other tasks.
+        drop(cached);
         run_in_place(|| {
             let _turn = self.long_fold.lock();
             // Another request may have folded them in the meantime.
-            let known = self.known(stream);
-            catch_up(known.unwrap_or_else(|| Folded::nothing(stream)))
+            let mut copy = self.slot(stream).lock().clone();
+            copy.catch_up(database, &key, head)?;
+            copy.written = Some(written);
+            self.put(stream, &copy);
+            Ok(copy)
         })
     }
 
-    fn known(&self, stream: &StreamId) -> Option<Folded> {
-        self.cached.lock().get(stream).cloned()
+    fn slot(&self, stream: &StreamId) -> Arc<Mutex<Folded>> {
+        let empty = || Arc::new(Mutex::new(Folded::nothing(stream)));
+        Arc::clone(self.cached.lock().get_or_insert_ref(stream, empty))
     }
 
     fn put(&self, stream: &StreamId, folded: &Folded) {
-        let mut cached = self.cached.lock();
-        if cached
-            .peek(stream)
-            .is_none_or(|other| other.position <= folded.position)
-        {
-            cached.put(stream.clone(), folded.clone());
+        let slot = self.slot(stream);
+        let mut cached = slot.lock();
+        if cached.position <= folded.position {
+            cached.clone_from(folded);
         }
     }
 }
@@ -295,6 +307,42 @@ mod tests {
         assert_eq!(positions(&STREAM, Some(99), 1), [5]);
         let unknown = StreamId::parse("crate:nothing").expect("a stream");
         assert!(positions(&unknown, None, 2).is_empty());
+    }
+
+    #[test]
+    fn concurrent_readers_never_fold_a_cached_stream_again() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let database = Database::open(directory.path()).expect("opens");
+        let streams = FoldedStreams::new(1);
+        let admit = |node: u64| {
+            let incarnation = node.to_string();
+            add(
+                &database,
+                InstallationEvent::NodeAdmitted { node, incarnation },
+            );
+            streams.wrote([&STREAM]);
+        };
+        let position = || {
+            let folded = streams.load(&database, &STREAM, streams.written(&STREAM));
+            folded.expect("folds").position
+        };
+        admit(1);
+        assert_eq!(position(), 1);
+        // From now on, a fold from the beginning fails.
+        let mut staged = Staged::new(&database);
+        staged.delete(Family::Events, &1_u64.to_be_bytes());
+        staged.write().expect("writes");
+        std::thread::scope(|scope| {
+            let writer = Arc::new(scope.spawn(|| (2..=300).for_each(admit)));
+            for writer in std::iter::repeat_n(writer, 3) {
+                scope.spawn(move || {
+                    while !writer.is_finished() {
+                        position();
+                    }
+                });
+            }
+        });
+        assert_eq!(position(), 300);
     }
 
     #[test]

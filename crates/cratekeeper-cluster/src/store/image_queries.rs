@@ -14,8 +14,8 @@ use prost::Message;
 use super::database::Database;
 use super::error::{StorageError, missing_event};
 use super::families::{
-    Family, image_blob, image_manifest, image_referrer, image_tag, image_tag_order, image_tagged,
-    prefix,
+    Family, IMAGE_BLOBS, IMAGE_MANIFESTS, image_blob, image_manifest, image_referrer, image_tag,
+    image_tag_order, image_tagged, prefix,
 };
 use super::values::{decode, stored, unless_empty};
 
@@ -287,7 +287,7 @@ pub(crate) fn images(
     limit: usize,
     is_visible: impl Fn(&ImageName) -> Result<bool, StorageError>,
 ) -> Result<Vec<ImageName>, StorageError> {
-    let all = prefix(MANIFESTS);
+    let all = prefix(IMAGE_MANIFESTS);
     let mut start = after.map_or_else(|| all.clone(), end_of_manifests);
     let mut images = Vec::new();
     // An image can have thousands of manifests, so each step looks for the next image.
@@ -322,7 +322,7 @@ pub(crate) fn unused_blobs(
 ) -> Result<Vec<(ImageName, Vec<ContentDigest>)>, StorageError> {
     let mut unused: BTreeMap<ImageName, Vec<ContentDigest>> = BTreeMap::new();
     let mut left = limit;
-    visit(database, BLOBS, |key, row: ImageBlobRow| {
+    visit(database, IMAGE_BLOBS, |key, row: ImageBlobRow| {
         if left > 0 && stored_blob(&row)?.is_unused(now_ms) {
             let [_, digest, image] = fields(key)?;
             let digest = stored(ContentDigest::parse(digest))?;
@@ -338,7 +338,7 @@ pub(crate) fn unused_blobs(
 /// Returns the size of all blobs in the store. Images that share the object of a blob need its space only once. Looks at all blobs.
 pub(crate) fn blob_bytes(database: &Database) -> Result<u64, StorageError> {
     let (mut total, mut digest, mut objects) = (0_u64, String::new(), BTreeSet::new());
-    visit(database, BLOBS, |key, row: ImageBlobRow| {
+    visit(database, IMAGE_BLOBS, |key, row: ImageBlobRow| {
         // Only rows of the same digest, which follow each other, can have the same object.
         let [_, next, _] = fields(key)?;
         if next != digest {
@@ -352,25 +352,6 @@ pub(crate) fn blob_bytes(database: &Database) -> Result<u64, StorageError> {
     })?;
     Ok(total)
 }
-
-/// Returns the objects of all blobs and manifests, in order.
-pub(crate) fn objects(database: &Database) -> Result<Vec<ObjectId>, StorageError> {
-    let mut objects = Vec::new();
-    visit(database, BLOBS, |_, row: ImageBlobRow| {
-        objects.push(object_of(&row.object)?);
-        Ok(())
-    })?;
-    visit(database, MANIFESTS, |_, row: ImageManifestRow| {
-        objects.push(object_of(&row.object)?);
-        Ok(())
-    })?;
-    objects.sort_unstable();
-    objects.dedup();
-    Ok(objects)
-}
-
-const BLOBS: &str = "image-blob";
-const MANIFESTS: &str = "image-manifest";
 
 /// Reads all rows of a kind, without filling the cache of the database.
 fn visit<M: Message + Default>(
@@ -408,7 +389,7 @@ pub(super) fn digest_of(bytes: &[u8]) -> Result<ContentDigest, StorageError> {
     ContentDigest::from_bytes(bytes).ok_or_else(|| StorageError::Damaged("a digest".to_owned()))
 }
 
-fn object_of(bytes: &[u8]) -> Result<ObjectId, StorageError> {
+pub(super) fn object_of(bytes: &[u8]) -> Result<ObjectId, StorageError> {
     match bytes.try_into() {
         Ok(bytes) => Ok(ObjectId(bytes)),
         Err(_) => Err(StorageError::Damaged("the ID of an object".to_owned())),

@@ -370,8 +370,8 @@ proptest! {
 fn assert_lists_match(leader: &Leader, images: &[ImageName; 2], models: &[Model; 2]) {
     let live = leader.state.live();
     let objects: BTreeSet<ObjectId> = models.iter().flat_map(Model::objects).collect();
-    let found = image_queries::objects(&live).expect("reads");
-    assert!(found.into_iter().eq(objects));
+    let found = super::named_objects(&live).expect("reads");
+    assert_eq!(found, Some(Vec::from_iter(objects)));
     // Each blob has one byte, and images can share its object.
     let blobs = models.iter().flat_map(|model| model.blobs.values());
     let blobs: BTreeSet<ObjectId> = blobs.map(|(object, _)| *object).collect();

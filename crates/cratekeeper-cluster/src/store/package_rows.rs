@@ -1,178 +1,261 @@
-//! The rows about versions of file packages. With them, search knows the newest version that can be used.
+//! The rows of file packages and of the owners of images: what a fold of their events results in, split so that readers get only what they need.
+//! They are updated in the same batch that stores an event. `catch_up` adds the events that release 0.3.0 or an earlier one has stored.
 
-use std::collections::BTreeSet;
-
-use cratekeeper_domain::{Event, Mark, Owner, PackageEvent, PackageId};
-use cratekeeper_wire::pb::state::PackageVersionRow;
+use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
+use cratekeeper_domain::{
+    Event, Login, Mark, Package, PackageEvent, PackageId, PackageVersion, StreamId, Upload,
+};
+use cratekeeper_wire::encode_package_file;
+use cratekeeper_wire::pb::state::{PackageFileRow, PackageReleaseRow, PackageRow, SnapshotBuild};
 use prost::Message;
 
 use super::database::Database;
-use super::error::StorageError;
-use super::families::{Family, search_row, search_version};
-use super::queries::event;
-use super::search_rows::{SearchRow, put_created};
+use super::error::{StorageError, missing_event};
+use super::families::{
+    Family, META_PACKAGES, package_file, package_file_name, package_row, package_version,
+};
+use super::package_values::{package_of, row_of, set_mark, version_of};
+use super::queries::records;
 use super::staged::Staged;
-use super::values::{decode, stored};
-use crate::api::NewestVersion;
+use super::values::{number, recorded};
 
-/// Updates the rows after an event in the stream of a package.
-pub(super) fn index_package(
-    staged: &mut Staged<'_>,
-    id: &PackageId,
-    sequence: u64,
-    event: &PackageEvent,
-) -> Result<(), StorageError> {
-    let version = match event {
-        PackageEvent::PackageCreated => return put_created(staged, id.as_str(), id.as_str()),
-        PackageEvent::DistTagSet { .. } => return Ok(()),
-        PackageEvent::FilesPublished { upload } => &upload.version,
-        PackageEvent::VersionMarked { version, .. } => version,
-    };
-    let key = search_version(id, version);
-    let known = staged.get_message::<PackageVersionRow>(Family::Meta, &key)?;
-    let mut row = known.unwrap_or_else(|| PackageVersionRow {
-        sequence,
-        ..Default::default()
-    });
-    match event {
-        PackageEvent::VersionMarked { mark, .. } => row.hidden = *mark != Mark::Usable,
-        // Only some of the files of a version contain a description.
-        PackageEvent::FilesPublished { upload } if !upload.description.is_empty() => {
-            row.description.clone_from(&upload.description);
-        }
-        _ => {}
-    }
-    staged.put(Family::Meta, &key, row.encode_to_vec());
-    put_newest(staged, id, version, row)
+/// Size of the records that `catch_up` reads for one write. Apply waits for that write, so it must take only some milliseconds.
+const BATCH_BYTES: usize = 64 << 10;
+
+/// The place of an event in the history, and who caused it when.
+pub(super) struct Origin<'a> {
+    pub(super) sequence: u64,
+    pub(super) position: u64,
+    pub(super) time_ms: u64,
+    /// Empty if the cluster itself did.
+    pub(super) login: &'a str,
 }
 
-/// Updates the row of the package after a change of this version.
-fn put_newest(
+/// Returns the newest event that the rows include.
+fn newest_included(staged: &Staged<'_>) -> Result<u64, StorageError> {
+    match staged.get(Family::Meta, META_PACKAGES)? {
+        None => Ok(0),
+        Some(sequence) => number(Family::Meta, &sequence),
+    }
+}
+
+/// Adds one event to the rows. Does nothing while an earlier event is missing, because `catch_up` then adds this one, too.
+pub(super) fn follow(
     staged: &mut Staged<'_>,
-    id: &PackageId,
-    version: &str,
-    changed: PackageVersionRow,
+    stream: &StreamId,
+    event: &Event,
+    origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
-    let key = search_row(id.as_str());
-    let Some(stored) = staged.get(Family::Meta, &key)? else {
+    if newest_included(staged)? + 1 != origin.sequence {
         return Ok(());
-    };
-    let row = SearchRow::decode(&stored)?;
-    let newest = match row.version {
-        "" => None,
-        newest => staged
-            .get_message::<PackageVersionRow>(Family::Meta, &search_version(id, newest))?
-            .map(|known| known.sequence),
-    };
-    let newest = if changed.hidden {
-        if row.version != version {
-            return Ok(());
-        }
-        newest_usable(staged, id)?
-    } else if newest <= Some(changed.sequence) {
-        Some((version.to_owned(), changed))
-    } else {
-        return Ok(());
-    };
-    let (version, newest) = newest.unwrap_or_default();
-    let row = SearchRow {
-        version: &version,
-        description: &newest.description,
-        ..row
-    };
-    staged.put(Family::Meta, &key, row.encode());
+    }
+    if let StreamId::Package(id) = stream {
+        project(staged, id, event, origin)?;
+    }
+    let sequence = origin.sequence.to_be_bytes().to_vec();
+    staged.put(Family::Meta, META_PACKAGES, sequence);
     Ok(())
 }
 
-/// Returns the usable version that was created last.
-fn newest_usable(
-    staged: &Staged<'_>,
+/// Adds the next events that were stored without these rows. Returns false if there are none. Nothing else may write at the same time.
+pub(crate) fn catch_up(database: &Database) -> Result<bool, StorageError> {
+    catch_up_by(database, BATCH_BYTES)
+}
+
+pub(super) fn catch_up_by(database: &Database, bytes: usize) -> Result<bool, StorageError> {
+    let newest = database.head()?.sequence;
+    let mut staged = Staged::new(database);
+    let after = newest_included(&staged)?;
+    if newest <= after {
+        return Ok(false);
+    }
+    for record in records(database, after, newest, bytes)? {
+        let next = recorded(&record)?;
+        let origin = Origin {
+            sequence: next.sequence,
+            position: next.position,
+            time_ms: next.time_ms,
+            login: next.actor.login.as_ref().map_or("", Login::as_str),
+        };
+        follow(&mut staged, &next.stream, &next.event, &origin)?;
+    }
+    staged.write()?;
+    Ok(true)
+}
+
+/// Ignores the same events as `StreamState::fold`.
+fn project(
+    staged: &mut Staged<'_>,
     id: &PackageId,
-) -> Result<Option<(String, PackageVersionRow)>, StorageError> {
-    let prefix = search_version(id, "");
-    let mut newest: Option<(String, PackageVersionRow)> = None;
-    for (key, row) in staged.rows(Family::Meta, &prefix)? {
-        let row: PackageVersionRow = decode(Family::Meta, &row)?;
-        let is_newer = newest
-            .as_ref()
-            .is_none_or(|(_, newest)| newest.sequence < row.sequence);
-        if !row.hidden && is_newer {
-            let version = String::from_utf8_lossy(&key[prefix.len()..]).into_owned();
-            newest = Some((version, row));
+    event: &Event,
+    origin: &Origin<'_>,
+) -> Result<(), StorageError> {
+    let key = package_row(id);
+    let mut package = match staged.get_message::<PackageRow>(Family::Meta, &key)? {
+        Some(row) => package_of(row)?,
+        None if matches!(event, Event::Package(PackageEvent::PackageCreated)) => Package {
+            created_at_ms: origin.time_ms,
+            ..Package::default()
+        },
+        None => return Ok(()),
+    };
+    match event {
+        Event::Ownership(change) => package.ownership.fold(change),
+        Event::Package(PackageEvent::PackageCreated) => {}
+        Event::Package(PackageEvent::FilesPublished { upload }) => {
+            publish(staged, id, &mut package, upload, origin)?;
+        }
+        Event::Package(PackageEvent::VersionMarked {
+            version,
+            mark,
+            message,
+        }) => mark_version(staged, id, &mut package, version, *mark, message)?,
+        Event::Package(PackageEvent::DistTagSet { tag, version }) => {
+            package.set_tag(tag, version.as_deref());
+        }
+        _ => return Ok(()),
+    }
+    package.position = origin.position;
+    let row = row_of(package, origin.sequence);
+    staged.put(Family::Meta, &key, row.encode_to_vec());
+    Ok(())
+}
+
+fn publish(
+    staged: &mut Staged<'_>,
+    id: &PackageId,
+    package: &mut Package,
+    upload: &Upload,
+    origin: &Origin<'_>,
+) -> Result<(), StorageError> {
+    let version = &upload.version;
+    let known = take_version(staged, id, package, version)?;
+    let mut row = known.unwrap_or_else(|| {
+        let mut new = PackageReleaseRow::default();
+        set_mark(&mut new, Mark::Usable, "");
+        new
+    });
+    for file in &upload.files {
+        let published = PackageFileRow {
+            file: Some(encode_package_file(file)),
+            published_at_ms: origin.time_ms,
+            published_by: origin.login.to_owned(),
+            sequence: origin.sequence,
+            build: upload.build.clone(),
+        };
+        let key = package_file(id, version, &file.name);
+        staged.put(Family::Meta, &key, published.encode_to_vec());
+        if id.format().has_unique_file_names() {
+            let by_name = package_file_name(id, &file.name, version);
+            staged.put(Family::Meta, &by_name, Vec::new());
         }
     }
-    Ok(newest)
+    if upload.build.is_empty() {
+        row.facts_bytes += upload.facts.len() as u64;
+    } else {
+        add_upload(&mut row.builds, &upload.build, origin.sequence);
+    }
+    if SNAPSHOT_BUILDS_MAX < row.builds.len() {
+        forget_build(staged, id, version, &row.builds.remove(0))?;
+    }
+    put_version(staged, id, package, version, &row)
 }
 
-/// Returns the usable version that was created last, with its description.
-pub(crate) fn newest(
-    database: &Database,
-    id: &PackageId,
-) -> Result<Option<NewestVersion>, StorageError> {
-    let Some(row) = database.get(Family::Meta, &search_row(id.as_str()))? else {
-        return Ok(None);
+/// Adds an upload to its build, which becomes the newest one.
+fn add_upload(builds: &mut Vec<SnapshotBuild>, name: &str, sequence: u64) {
+    let mut build = match builds.iter().position(|build| build.name == name) {
+        Some(index) => builds.remove(index),
+        None => SnapshotBuild {
+            name: name.to_owned(),
+            uploads: Vec::new(),
+        },
     };
-    let row = SearchRow::decode(&row)?;
-    let published_ms = published_ms(database, id, row.version)?;
-    Ok(published_ms.map(|published_ms| NewestVersion {
-        version: row.version.to_owned(),
-        description: row.description.to_owned(),
-        published_ms,
-    }))
+    build.uploads.push(sequence);
+    builds.push(build);
 }
 
-/// Returns when a version was created.
-pub(super) fn published_ms(
-    database: &Database,
+/// Finds the files in the events. A scan of the rows would have to skip those of all builds that were forgotten before.
+fn forget_build(
+    staged: &mut Staged<'_>,
     id: &PackageId,
     version: &str,
-) -> Result<Option<u64>, StorageError> {
-    let key = search_version(id, version);
-    let row: Option<PackageVersionRow> = database.get_message(Family::Meta, &key)?;
-    row.map(|row| Ok(event(database, row.sequence)?.time_ms))
-        .transpose()
-}
-
-/// Returns what the event with this sequence knows about its upload.
-pub(crate) fn facts(database: &Database, sequence: u64) -> Result<Vec<u8>, StorageError> {
-    match event(database, sequence)?.event {
-        Event::Package(PackageEvent::FilesPublished { upload }) => Ok(upload.facts),
-        _ => Err(StorageError::Damaged(format!(
-            "event {sequence} published no files"
-        ))),
-    }
-}
-
-/// Returns the IDs of the packages whose owners fit, in order.
-pub(crate) fn owned(
-    database: &Database,
-    is_own: impl Fn(&BTreeSet<Owner>) -> bool,
-) -> Result<Vec<PackageId>, StorageError> {
-    let all = search_row("");
-    let mut packages = Vec::new();
-    for item in database.scan(Family::Meta, &all, &all)? {
-        let (_, row) = item?;
-        let row = SearchRow::decode(&row)?;
-        if is_own(&row.owners()?) {
-            packages.push(stored(PackageId::parse(row.name))?);
+    build: &SnapshotBuild,
+) -> Result<(), StorageError> {
+    for sequence in &build.uploads {
+        let record = staged
+            .get(Family::Events, &sequence.to_be_bytes())?
+            .ok_or_else(|| missing_event(*sequence))?;
+        let Event::Package(PackageEvent::FilesPublished { upload }) = recorded(&record)?.event
+        else {
+            let what = format!("event {sequence} published no files");
+            return Err(StorageError::Damaged(what));
+        };
+        for file in &upload.files {
+            let key = package_file(id, version, &file.name);
+            let row: Option<PackageFileRow> = staged.get_message(Family::Meta, &key)?;
+            if row.is_some_and(|row| row.build == build.name) {
+                delete_file(staged, id, version, &file.name);
+            }
         }
     }
-    Ok(packages)
+    Ok(())
 }
 
-/// Returns the IDs of the visible packages that begin with `prefix`, in order.
-pub(crate) fn packages(
-    database: &Database,
-    prefix: &str,
-    is_visible: impl Fn(&PackageId) -> Result<bool, StorageError>,
-) -> Result<Vec<PackageId>, StorageError> {
-    let all = search_row(prefix);
-    let mut packages = Vec::new();
-    for item in database.scan(Family::Meta, &all, &all)? {
-        let id = stored(PackageId::parse(SearchRow::decode(&item?.1)?.name))?;
-        if is_visible(&id)? {
-            packages.push(id);
+fn mark_version(
+    staged: &mut Staged<'_>,
+    id: &PackageId,
+    package: &mut Package,
+    version: &str,
+    mark: Mark,
+    message: &str,
+) -> Result<(), StorageError> {
+    let Some(mut row) = take_version(staged, id, package, version)? else {
+        return Ok(());
+    };
+    // A removed snapshot was deployed again. What was removed stays so.
+    if version_of(&row)?.mark == Mark::Removed && mark != Mark::Removed {
+        let files = package_file(id, version, "");
+        for key in staged.rows(Family::Meta, &files)?.into_keys() {
+            let name = String::from_utf8_lossy(&key[files.len()..]);
+            delete_file(staged, id, version, &name);
         }
+        row.builds.clear();
     }
-    Ok(packages)
+    set_mark(&mut row, mark, message);
+    put_version(staged, id, package, version, &row)
+}
+
+fn delete_file(staged: &mut Staged<'_>, id: &PackageId, version: &str, name: &str) {
+    staged.delete(Family::Meta, &package_file(id, version, name));
+    if id.format().has_unique_file_names() {
+        staged.delete(Family::Meta, &package_file_name(id, name, version));
+    }
+}
+
+/// Returns the row of a version, and leaves it out of the totals of the package until `put_version`.
+fn take_version(
+    staged: &Staged<'_>,
+    id: &PackageId,
+    package: &mut Package,
+    version: &str,
+) -> Result<Option<PackageReleaseRow>, StorageError> {
+    let row = staged.get_message(Family::Meta, &package_version(id, version))?;
+    let known: Option<PackageVersion> = row.as_ref().map(version_of).transpose()?;
+    if let Some(known) = known {
+        package.omitted.subtract(&known);
+    }
+    Ok(row)
+}
+
+fn put_version(
+    staged: &mut Staged<'_>,
+    id: &PackageId,
+    package: &mut Package,
+    version: &str,
+    row: &PackageReleaseRow,
+) -> Result<(), StorageError> {
+    package.omitted.add(&version_of(row)?);
+    let key = package_version(id, version);
+    staged.put(Family::Meta, &key, row.encode_to_vec());
+    Ok(())
 }

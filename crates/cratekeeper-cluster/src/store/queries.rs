@@ -229,7 +229,7 @@ pub(crate) fn docs(
     }
 }
 
-fn docs_of(row: &state::VersionRow) -> Result<Option<StoredDocs>, StorageError> {
+pub(super) fn docs_of(row: &state::VersionRow) -> Result<Option<StoredDocs>, StorageError> {
     let docs = row.docs.clone().map(|docs| decode_docs(Some(docs)));
     docs.transpose()
         .map_err(|error| StorageError::Damaged(format!("the documentation of a version: {error}")))

@@ -16,7 +16,7 @@ use super::error::StorageError;
 use super::families::{Family, Rows};
 use super::folded::Folded;
 use super::generation::Generation;
-use super::package_rows;
+use super::package_search;
 use super::staged::Staged;
 
 /// Number of events that are staged for one write.
@@ -127,7 +127,7 @@ impl Replay {
         let others = Format::ALL.into_iter().filter(|it| *it != Format::Crate);
         let counts = others.map(|format| {
             let prefix = format!("{}:", format.as_str());
-            let packages = package_rows::packages(database, &prefix, |_| Ok(true));
+            let packages = package_search::packages(database, &prefix, |_| Ok(true));
             Ok(packages.map_err(ReplayError::Storage)?.len())
         });
         counts.sum()

@@ -15,7 +15,7 @@ use super::error::{StorageError, missing_event};
 use super::families::{
     Family, META_SEARCH, META_SEARCH_CATEGORIES, prefix, search_dependent, search_needs, search_row,
 };
-use super::package_rows::index_package;
+use super::package_search::index_package;
 use super::queries::records;
 use super::staged::Staged;
 use super::tag_order::newest_tag;

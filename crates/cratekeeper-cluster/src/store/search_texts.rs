@@ -15,7 +15,7 @@ use super::error::StorageError;
 use super::families::{Family, search_needs, search_row, version_key};
 use super::generation::Generation;
 use super::image_queries;
-use super::package_rows;
+use super::package_search;
 use super::queries::recorded_crates;
 use super::search_rows::{SearchRow, needed_to_build};
 use super::values::stored;
@@ -245,7 +245,7 @@ impl Texts {
                 let tag = image_queries::tag(database, &image, &tag)?;
                 tag.map(|tag| tag.set_at_ms)
             }
-            (_, None) => package_rows::published_ms(database, &id, version)?,
+            (_, None) => package_search::published_ms(database, &id, version)?,
         };
         let time = time.unwrap_or_default();
         Ok(*known.published_ms.get_or_init(|| time))

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
-    Access, Account, CanonicalName, Login, PackageId, Session, SessionId, StreamId, StreamState,
-    UpstreamCrateId, Visibility,
+    Access, Account, CanonicalName, Login, PackageId, PackagePart, Session, SessionId, StreamId,
+    StreamState, UpstreamCrateId, Visibility,
 };
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -21,6 +21,7 @@ use super::folded::{Folded, FoldedStreams, lines_bytes};
 use super::generation::{Generation, Generations};
 use super::hot_rows::HotRows;
 use super::index_files::IndexFiles;
+use super::package_queries;
 use super::presented_cache::PresentedCache;
 use super::search;
 use super::search_texts::SearchTexts;
@@ -47,7 +48,7 @@ pub(crate) struct State {
     pub(crate) presented: PresentedCache,
     /// By the hashes of identity tokens.
     pub(crate) jobs: PresentedCache,
-    /// Held while a batch is staged and written, by apply or by the node's catch-up of the search rows.
+    /// Held while a batch is staged and written, by apply or by the node's catch-up of missing rows.
     pub(crate) writing: Mutex<()>,
     pub(crate) hot_rows: HotRows,
     folded: FoldedStreams,
@@ -165,6 +166,7 @@ impl State {
         lines_bytes(&self.live(), krate)
     }
 
+    /// Returns the state of a stream. A package that is not a crate may lack its versions; see [`State::package`].
     pub(crate) fn folded(&self, stream: &StreamId) -> Result<Folded, StorageError> {
         let streams = match stream {
             // A mirrored crate is rarely needed, but it can be large. A thousand of them would fill the memory. Uses are small, but there
@@ -174,15 +176,31 @@ impl State {
             | StreamId::Identity(_)
             | StreamId::Image(_) => return Folded::load(&self.live(), stream),
             StreamId::Access => return Ok(self.access.folded()),
+            StreamId::Package(id) => return self.package(id, &[]),
             StreamId::Policy => &self.policy,
             StreamId::Crate(_)
             | StreamId::Account(_)
             | StreamId::Installation
-            | StreamId::Session(..)
-            | StreamId::Package(_) => &self.folded,
+            | StreamId::Session(..) => &self.folded,
         };
         let written = streams.written(stream);
         streams.load(&self.live(), stream, written)
+    }
+
+    /// Returns the stream of a package with at least these parts. Crates are folded, and so are packages whose rows still lack events.
+    pub(crate) fn package(
+        &self,
+        id: &PackageId,
+        parts: &[PackagePart<'_>],
+    ) -> Result<Folded, StorageError> {
+        let stream = id.stream();
+        if !stream.is_folded()
+            && let Some(read) = package_queries::read(&self.live(), id, parts)?
+        {
+            return Ok(read);
+        }
+        let written = self.folded.written(&stream);
+        self.folded.load(&self.live(), &stream, written)
     }
 
     /// Teams, trusted pipelines and reading limits.

@@ -108,6 +108,11 @@ impl Format {
             }
         }
     }
+
+    /// Returns whether a file name belongs to only one version of a package. Maven has a folder for each version.
+    pub fn has_unique_file_names(self) -> bool {
+        self != Format::Maven
+    }
 }
 
 /// Checks the level for a name or pattern of a format.

@@ -128,7 +128,7 @@ impl StreamId {
 
     /// Returns whether decisions read the events of this stream. For all others, they read rows.
     pub fn is_folded(&self) -> bool {
-        !matches!(self, StreamId::Image(_))
+        !matches!(self, StreamId::Package(_) | StreamId::Image(_))
     }
 }
 

@@ -13,7 +13,7 @@ pub struct Ownership {
 }
 
 impl Ownership {
-    pub(crate) fn fold(&mut self, event: &OwnershipEvent) {
+    pub fn fold(&mut self, event: &OwnershipEvent) {
         match event {
             OwnershipEvent::OwnerAdded { owner } => {
                 self.owners.insert(owner.clone());

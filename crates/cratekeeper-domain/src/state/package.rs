@@ -1,5 +1,7 @@
 //! State of a file package or an image, folded from its events. What an image contains is in rows, not here.
 
+mod part;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::event::{PackageEvent, Recorded};
@@ -9,6 +11,9 @@ use crate::package::equal_versions::equal_in;
 use crate::package::{Mark, PackageFile};
 use crate::state::ownership::Ownership;
 
+pub use part::{PackagePart, VersionTotals};
+
+/// A package, or those of its versions and files that a reader has asked for with [`PackagePart`].
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Package {
     pub created_at_ms: u64,
@@ -17,6 +22,8 @@ pub struct Package {
     pub position: u64,
     /// By version, in the spelling that its format prefers.
     pub versions: BTreeMap<String, PackageVersion>,
+    /// The versions that are not in `versions`, because the reader has not asked for them.
+    pub omitted: VersionTotals,
     /// Names of versions: the tags of npm, such as `latest`, and branches of Go modules.
     pub dist_tags: BTreeMap<String, String>,
 }
@@ -65,17 +72,31 @@ impl Package {
         })
     }
 
+    /// Returns the sums over all versions, including the omitted ones.
+    pub fn totals(&self) -> VersionTotals {
+        let mut totals = self.omitted;
+        for version in self.versions.values() {
+            totals.add(version);
+        }
+        totals
+    }
+
     /// Returns the number of versions that no administrator has removed.
     pub fn available_versions(&self) -> usize {
-        let versions = self.versions.values();
-        versions.filter(|it| it.mark != Mark::Removed).count()
+        self.totals().available
     }
 
     /// Returns the size of the facts that lists for clients are rendered from.
     pub(crate) fn facts_bytes(&self) -> usize {
-        let versions = self.versions.values();
-        let available = versions.filter(|version| version.mark != Mark::Removed);
-        available.map(|version| version.facts_bytes).sum()
+        self.totals().facts_bytes
+    }
+
+    /// Lets a tag name a version. `None` removes the tag.
+    pub fn set_tag(&mut self, tag: &str, version: Option<&str>) {
+        match version {
+            Some(version) => self.dist_tags.insert(tag.to_owned(), version.to_owned()),
+            None => self.dist_tags.remove(tag),
+        };
     }
 
     /// Returns the usable version that was published last. That is not always the highest.
@@ -140,12 +161,7 @@ impl Package {
                     known.message.clone_from(message);
                 }
             }
-            PackageEvent::DistTagSet { tag, version } => {
-                match version {
-                    Some(version) => self.dist_tags.insert(tag.clone(), version.clone()),
-                    None => self.dist_tags.remove(tag),
-                };
-            }
+            PackageEvent::DistTagSet { tag, version } => self.set_tag(tag, version.as_deref()),
         }
     }
 }

@@ -31,7 +31,7 @@ pub enum StreamState {
     Identity(Option<Login>),
     /// Shared, because every request in the session reads it.
     Session(Option<Arc<Session>>),
-    /// Shared, because every download reads it.
+    /// Usually read from rows, with only some of its versions.
     Package(Option<Arc<Package>>),
     /// Never folded.
     Image,

@@ -26,6 +26,7 @@ use crate::state::stream::StreamState;
 /// [`ImageCommand::needs`](crate::ImageCommand::needs).
 #[derive(Debug, Clone, Default)]
 pub struct View {
+    /// Of packages that are not crates, these need only the parts that [`PackageCommand::needs`](crate::PackageCommand::needs) names.
     pub streams: BTreeMap<StreamId, Arc<StreamState>>,
     /// Canonical name → published spelling, for the dependencies that exist.
     pub known_crates: BTreeMap<CanonicalName, CrateName>,

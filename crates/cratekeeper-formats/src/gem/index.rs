@@ -149,7 +149,7 @@ mod tests {
                 version("0.9.0-x86_64-linux", 4, Mark::Usable),
                 version("0.8.0", 5, Mark::Yanked),
             ]),
-            dist_tags: BTreeMap::new(),
+            ..Package::default()
         };
         let shown = |package: &Package, render: fn(&Listed<'_>) -> Vec<u8>| {
             let rendered = render(&Listed {

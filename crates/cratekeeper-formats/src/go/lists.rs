@@ -167,7 +167,7 @@ pub(super) mod tests {
             ownership: Ownership::default(),
             position: 1,
             versions: versions.iter().map(version).collect(),
-            dist_tags: BTreeMap::new(),
+            ..Package::default()
         }
     }
 

@@ -206,7 +206,7 @@ mod tests {
                 ownership: Ownership::default(),
                 position: 1,
                 versions: BTreeMap::new(),
-                dist_tags: BTreeMap::new(),
+                ..Package::default()
             };
             let facts = BTreeMap::new();
             Kit { package, facts }

@@ -241,7 +241,7 @@ pub(super) mod tests {
             ownership: Ownership::default(),
             position: 7,
             versions: BTreeMap::new(),
-            dist_tags: BTreeMap::new(),
+            ..Package::default()
         };
         let login = Login::parse("alice").unwrap();
         let team = TeamName::parse("web").unwrap();

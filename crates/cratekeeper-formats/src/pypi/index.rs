@@ -343,7 +343,7 @@ mod tests {
             ownership: Ownership::default(),
             position: 9,
             versions: versions.into(),
-            dist_tags: BTreeMap::new(),
+            ..Package::default()
         };
         let facts = BTreeMap::from([(7, br#"{"requires_python":">=3.9"}"#.to_vec())]);
         render(&Listed {

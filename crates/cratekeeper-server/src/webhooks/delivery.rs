@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{Event, Format, PackageEvent, Recorded, StreamId};
+use cratekeeper_domain::{Event, Format, PackageEvent, PackagePart, Recorded, StreamId};
 use cratekeeper_store::{Shelf, ShelfError, Stamp};
 use tokio::sync::watch;
 use tokio::task::yield_now;
@@ -299,7 +299,8 @@ impl<'a> Delivery<'a> {
         if id.format() != Format::Pypi || self.webhook.format.is_chat() {
             return Ok(None);
         }
-        let package = self.app.cluster.package(id)?;
+        let parts = [PackagePart::Version(&upload.version)];
+        let package = self.app.cluster.package_parts(id, &parts)?;
         let version = package
             .as_ref()
             .and_then(|it| it.versions.get(&upload.version));

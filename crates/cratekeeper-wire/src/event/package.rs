@@ -59,7 +59,7 @@ pub(super) fn dist_tag_set(payload: &[u8]) -> Result<PackageEvent, DecodeError> 
 pub(crate) fn encode_upload(upload: &Upload) -> pb::FilesPublished {
     pb::FilesPublished {
         version: upload.version.clone(),
-        files: upload.files.iter().map(encode_file).collect(),
+        files: upload.files.iter().map(encode_package_file).collect(),
         description: upload.description.clone(),
         facts: Bytes::copy_from_slice(&upload.facts),
         build: upload.build.clone(),
@@ -67,7 +67,7 @@ pub(crate) fn encode_upload(upload: &Upload) -> pb::FilesPublished {
 }
 
 pub(crate) fn decode_upload(upload: pb::FilesPublished) -> Result<Upload, DecodeError> {
-    let files = upload.files.into_iter().map(decode_file);
+    let files = upload.files.into_iter().map(decode_package_file);
     Ok(Upload {
         version: upload.version,
         files: files.collect::<Result<_, _>>()?,
@@ -77,7 +77,7 @@ pub(crate) fn decode_upload(upload: pb::FilesPublished) -> Result<Upload, Decode
     })
 }
 
-fn encode_file(file: &PackageFile) -> pb::PackageFile {
+pub fn encode_package_file(file: &PackageFile) -> pb::PackageFile {
     let hashes = file.hashes.as_deref().map(|hashes| pb::OtherHashes {
         md5: Bytes::copy_from_slice(&hashes.md5),
         sha1: Bytes::copy_from_slice(&hashes.sha1),
@@ -92,7 +92,7 @@ fn encode_file(file: &PackageFile) -> pb::PackageFile {
     }
 }
 
-fn decode_file(file: pb::PackageFile) -> Result<PackageFile, DecodeError> {
+pub fn decode_package_file(file: pb::PackageFile) -> Result<PackageFile, DecodeError> {
     let decode = |hashes: pb::OtherHashes| {
         Ok::<_, DecodeError>(Box::new(OtherHashes {
             md5: bytes(&hashes.md5, "md5")?,

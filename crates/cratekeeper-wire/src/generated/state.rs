@@ -127,3 +127,72 @@ pub struct PackageVersionRow {
     #[prost(string, tag = "3")]
     pub description: ::prost::alloc::string::String,
 }
+/// A package that is not a crate, without its versions.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct PackageRow {
+    #[prost(uint64, tag = "1")]
+    pub created_at_ms: u64,
+    /// Position and sequence of the newest event that the rows of this package include.
+    #[prost(uint64, tag = "2")]
+    pub position: u64,
+    #[prost(uint64, tag = "3")]
+    pub sequence: u64,
+    /// Accounts, and teams such as `team:platform`.
+    #[prost(string, repeated, tag = "4")]
+    pub owners: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(bool, tag = "5")]
+    pub only_jobs_publish: bool,
+    /// In order of name.
+    #[prost(message, repeated, tag = "6")]
+    pub tags: ::prost::alloc::vec::Vec<DistTag>,
+    #[prost(uint64, tag = "7")]
+    pub versions: u64,
+    /// Number of versions that are not removed, and the size of their facts.
+    #[prost(uint64, tag = "8")]
+    pub available_versions: u64,
+    #[prost(uint64, tag = "9")]
+    pub facts_bytes: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DistTag {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub version: ::prost::alloc::string::String,
+}
+/// A version of a file package, without its files.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct PackageReleaseRow {
+    #[prost(enumeration = "super::super::event::v1::VersionMark", tag = "1")]
+    pub mark: i32,
+    #[prost(string, tag = "2")]
+    pub message: ::prost::alloc::string::String,
+    /// Size of the facts about all uploads without a build.
+    #[prost(uint64, tag = "3")]
+    pub facts_bytes: u64,
+    /// The builds of a snapshot that clients can get, in the order of their last uploads.
+    #[prost(message, repeated, tag = "4")]
+    pub builds: ::prost::alloc::vec::Vec<SnapshotBuild>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SnapshotBuild {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// Sequences of its FilesPublished events.
+    #[prost(uint64, repeated, tag = "2")]
+    pub uploads: ::prost::alloc::vec::Vec<u64>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PackageFileRow {
+    #[prost(message, optional, tag = "1")]
+    pub file: ::core::option::Option<super::super::event::v1::PackageFile>,
+    #[prost(uint64, tag = "2")]
+    pub published_at_ms: u64,
+    #[prost(string, tag = "3")]
+    pub published_by: ::prost::alloc::string::String,
+    /// Sequence of its FilesPublished event, which contains the facts.
+    #[prost(uint64, tag = "4")]
+    pub sequence: u64,
+    #[prost(string, tag = "5")]
+    pub build: ::prost::alloc::string::String,
+}

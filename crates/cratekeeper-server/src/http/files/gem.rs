@@ -10,7 +10,8 @@ use axum::response::Response;
 use axum::routing::{delete, get, post};
 use bytes::Bytes;
 use cratekeeper_domain::{
-    Event, Format, Mark, Owner, PackageChange, PackageEvent, PackageId, TokenText, VersionMark,
+    Event, Format, Mark, Owner, PackageChange, PackageEvent, PackageId, PackagePart, TokenText,
+    VersionMark,
 };
 use cratekeeper_formats::gem;
 use cratekeeper_formats::package::Listed;
@@ -25,7 +26,7 @@ use crate::http::error::ApiError;
 use crate::http::limits::GEMS_PER_REQUEST_MAX;
 use crate::http::request::body::read_small;
 use crate::http::request::credential::sent_secret;
-use crate::http::request::lookup::{catch_up, package, packages, read_access};
+use crate::http::request::lookup::{catch_up, package_parts, packages, read_access};
 use crate::http::request::query::parameter;
 use crate::http::response::etag;
 use crate::http::response::protocol::is_list_of_gems;
@@ -217,7 +218,8 @@ async fn specification(
 ) -> Result<Response, ApiError> {
     let stem = name.strip_suffix(".gemspec.rz").ok_or_else(nothing)?;
     let (id, version) = find(&request, stem).await?;
-    let gem = package(&request.app, &request.reader()?, &id)?;
+    let parts = [PackagePart::Version(&version)];
+    let gem = package_parts(&request.app, &request.reader()?, &id, &parts)?;
     let available = gem.available(&version).ok_or_else(nothing)?;
     let file = available.files.values().next().ok_or_else(nothing)?;
     let before = file.sequence.saturating_sub(1);
@@ -304,7 +306,7 @@ async fn yank(request: PackageRequest, body: Body) -> Result<String, ApiError> {
 /// Answers with the owners of a gem, in YAML.
 async fn owners(request: PackageRequest, Path(name): Path<String>) -> Result<Response, ApiError> {
     let id = known(&name)?;
-    let gem = package(&request.app, &request.reader()?, &id)?;
+    let gem = package_parts(&request.app, &request.reader()?, &id, &[])?;
     let owners = gem
         .ownership
         .owners

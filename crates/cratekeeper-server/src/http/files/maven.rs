@@ -9,7 +9,7 @@ use axum::Router;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Format, PackageId, PackagePart};
 use cratekeeper_formats::maven::hash::HashFunction;
 use cratekeeper_formats::maven::path::{self, MavenPath, Part, Repository};
 use cratekeeper_formats::maven::{folder, metadata};
@@ -215,8 +215,13 @@ fn newest_build(
     version: &str,
     name: &str,
 ) -> Result<Option<String>, ApiError> {
-    let whole = lookup::package(&request.app, &request.reader()?, package)?;
-    let known = whole.available(version);
+    // Only snapshots have builds, and clients ask for many files that releases lack.
+    let builds = package
+        .is_snapshot(version)
+        .then_some(PackagePart::Version(version));
+    let artifact =
+        lookup::package_parts(&request.app, &request.reader()?, package, builds.as_slice())?;
+    let known = artifact.available(version);
     Ok(known.and_then(|known| metadata::newest_build(package, version, name, known)))
 }
 

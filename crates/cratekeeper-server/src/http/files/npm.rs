@@ -10,7 +10,7 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 use axum::{Json, Router};
-use cratekeeper_domain::{Format, Package, PackageId, SearchQuery, shown};
+use cratekeeper_domain::{Format, Package, PackageId, PackagePart, SearchQuery, shown};
 use cratekeeper_formats::npm;
 use cratekeeper_formats::npm::document::{ABBREVIATED, Kind, latest, render, render_version, tags};
 use cratekeeper_formats::npm::path::{self, Part};
@@ -27,7 +27,7 @@ use crate::http::api::package::texts;
 use crate::http::error::ApiError;
 use crate::http::limits::{SEARCH_PER_PAGE_MAX, SEARCH_RESULTS_MAX};
 use crate::http::request::look_through::{look_through, not_prepared};
-use crate::http::request::lookup::visible;
+use crate::http::request::lookup::{visible, visible_parts};
 use crate::http::request::query::parameter;
 
 const JSON_TYPE: &str = "application/json";
@@ -122,7 +122,9 @@ fn explain(request: &PackageRequest, id: &PackageId, part: Part<'_>, error: ApiE
         return error;
     }
     let visibility = request.reader().ok();
-    let package = visibility.and_then(|it| visible(&request.app, &it, id).ok().flatten());
+    let versions = matches!(part, Part::Version(..)).then_some(PackagePart::Everything);
+    let find = |it| visible_parts(&request.app, &it, id, versions.as_slice());
+    let package = visibility.and_then(|it| find(it).ok().flatten());
     let Some(package) = package else {
         return not_here(request, id.name());
     };

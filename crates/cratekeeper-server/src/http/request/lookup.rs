@@ -9,14 +9,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Format, Owner, Package, PackageId, StreamId, Visibility};
+use cratekeeper_domain::{Format, Owner, Package, PackageId, PackagePart, StreamId, Visibility};
 use tokio::time::Instant;
 
 use crate::app::{App, ReadAccess};
 use crate::http::error::ApiError;
 use crate::http::request::look_through::{look_through, not_prepared};
 
-/// Returns a package of any format.
+/// Returns a package of any format, which takes as long as it has files.
 pub(crate) fn package(
     app: &App,
     visibility: &Visibility,
@@ -31,8 +31,28 @@ pub(crate) fn visible(
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<Arc<Package>>, ReadError> {
+    visible_parts(app, visibility, id, &[PackagePart::Everything])
+}
+
+/// Like [`package`], but may leave out all versions and files except these parts.
+pub(crate) fn package_parts(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+    parts: &[PackagePart<'_>],
+) -> Result<Arc<Package>, ApiError> {
+    visible_parts(app, visibility, id, parts)?.ok_or_else(|| no_package(id))
+}
+
+/// Like [`visible`], but may leave out all versions and files except these parts.
+pub(crate) fn visible_parts(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+    parts: &[PackagePart<'_>],
+) -> Result<Option<Arc<Package>>, ReadError> {
     if app.cluster.can_see_package(visibility, id)? {
-        app.cluster.package(id)
+        app.cluster.package_parts(id, parts)
     } else {
         Ok(None)
     }
@@ -44,7 +64,7 @@ pub(crate) fn owners(
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<BTreeSet<Owner>>, ReadError> {
-    let package = visible(app, visibility, id)?;
+    let package = visible_parts(app, visibility, id, &[])?;
     Ok(package.map(|it| it.ownership.owners.clone()))
 }
 

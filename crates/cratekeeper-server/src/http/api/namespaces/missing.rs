@@ -59,7 +59,11 @@ fn guessed(lacking: &[PackageId]) -> Vec<MissingNamespace> {
 fn recently_created(app: &App, lacking: &[PackageId]) -> Result<Vec<String>, ApiError> {
     let mut created = Vec::new();
     for id in lacking {
-        created.extend(app.cluster.package(id)?.map(|it| (it.created_at_ms, id)));
+        created.extend(
+            app.cluster
+                .package_parts(id, &[])?
+                .map(|it| (it.created_at_ms, id)),
+        );
     }
     created.sort();
     let (mut earlier, mut recent) = (HashSet::new(), Vec::new());

@@ -19,7 +19,7 @@ use crate::http::error::ApiError;
 use crate::http::limits::HISTORY_READ_MAX;
 use crate::http::request::extractors::KnownReader;
 use crate::http::request::look_through::look_through;
-use crate::http::request::lookup::package;
+use crate::http::request::lookup::package_parts;
 use crate::http::request::owners::manages_package;
 use crate::http::request::query::{ListQuery, limit, number, parameter};
 
@@ -60,7 +60,7 @@ pub(crate) async fn list(
         )));
     }
     let history = look_through(move || {
-        let known = package(&app, &app.visibility(caller.as_ref()), &id)?;
+        let known = package_parts(&app, &app.visibility(caller.as_ref()), &id, &[])?;
         let owners = &known.ownership.owners;
         let sees_tokens = caller.is_some_and(|it| manages_package(&app, &it, &id, owners));
         let is_wanted = |event: &Event| tag.as_ref().is_none_or(|tag| changes_tag(event, tag));

@@ -15,7 +15,7 @@ use crate::http::error::ApiError;
 use crate::http::request::body::read_small;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
-use crate::http::request::lookup::package;
+use crate::http::request::lookup::package_parts;
 use crate::http::request::owners::{owners_in, removal};
 use crate::http::response::owners::{changed, owner_to_api};
 
@@ -37,7 +37,7 @@ pub(crate) async fn list(
     uri: Uri,
 ) -> Result<Json<OwnerList>, ApiError> {
     let id = PackageParameter::read(&uri)?;
-    let package = package(&app, &app.visibility(caller.as_ref()), &id)?;
+    let package = package_parts(&app, &app.visibility(caller.as_ref()), &id, &[])?;
     let owners = package.ownership.owners.iter();
     let users = owners.map(|owner| owner_to_api(&app, owner));
     Ok(Json(OwnerList {

@@ -3,7 +3,9 @@
 use axum::body::Body;
 use axum::extract::Path;
 use axum::response::Response;
-use cratekeeper_domain::{PackageChange, PackageFile, PackageId, Rejection, RejectionKind, Upload};
+use cratekeeper_domain::{
+    PackageChange, PackageFile, PackageId, PackagePart, Rejection, RejectionKind, Upload,
+};
 use cratekeeper_formats::maven::completion::{completing_file, deployed};
 use cratekeeper_formats::maven::hash::HashFunction;
 use cratekeeper_formats::maven::path::{self, MavenPath, Part, Repository};
@@ -20,7 +22,7 @@ use crate::http::files::upload::{admit, publish, receive};
 use crate::http::limits::VERSION_LIST_BYTES_MAX;
 use crate::http::request::body::{read_small, read_up_to};
 use crate::http::request::caller::Caller;
-use crate::http::request::lookup::{catch_up, visible};
+use crate::http::request::lookup::{catch_up, visible_parts};
 
 pub(super) async fn write(
     request: PackageRequest,
@@ -125,7 +127,8 @@ fn missing_completion(
     version: &str,
     build: &str,
 ) -> Result<Option<PackageFile>, ApiError> {
-    let Some(package) = visible(app, &app.visibility(Some(caller)), id)? else {
+    let parts = [PackagePart::Version(version)];
+    let Some(package) = visible_parts(app, &app.visibility(Some(caller)), id, &parts)? else {
         return Ok(None);
     };
     let Some(known) = package.available(version) else {

@@ -17,7 +17,7 @@ use crate::http::error::{ApiError, NPM_NOTICE};
 use crate::http::files::request::PackageRequest;
 use crate::http::files::upload::{admit, publish, receive};
 use crate::http::request::body::{read_json, read_up_to};
-use crate::http::request::lookup::{catch_up, package, visible};
+use crate::http::request::lookup::{catch_up, package, visible_parts};
 
 const PROVENANCE_DROPPED: &str = "The registry has published the package without its provenance statement, because it does not store those. Turn off `provenance`.";
 
@@ -162,7 +162,7 @@ async fn mark(
 ) -> Result<Response, ApiError> {
     let caller = request.caller()?;
     let (app, visibility) = (&request.app, request.app.visibility(Some(caller)));
-    let known = visible(app, &visibility, id)?;
+    let known = visible_parts(app, &visibility, id, &[])?;
     if known.is_none_or(|known| known.position < seen) {
         catch_up(app).await?;
     }

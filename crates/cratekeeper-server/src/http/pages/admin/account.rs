@@ -25,7 +25,7 @@ use crate::http::pages::form::{Form, report_change, unknown_change};
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::{look_through, not_prepared};
 use crate::http::request::lookup::crates::no_crate;
-use crate::http::request::lookup::{as_published, package};
+use crate::http::request::lookup::{as_published, package_parts};
 use crate::http::request::paging::page_number;
 use crate::http::request::query::parameter;
 use crate::random::random_bytes;
@@ -161,7 +161,7 @@ fn owned_by(
 /// Returns what the rights to a package depend on. The name of a crate can have any spelling.
 fn ownership(app: &App, visibility: &Visibility, text: &str) -> Result<PackageOwnership, ApiError> {
     let id = PackageId::parse(text).map_err(|_| no_crate(text))?;
-    let ownership = package(app, visibility, &id)?.ownership.clone();
+    let ownership = package_parts(app, visibility, &id, &[])?.ownership.clone();
     Ok(PackageOwnership {
         id: as_published(app, id)?,
         owners: ownership.owners,

@@ -17,7 +17,7 @@ use crate::http::pages::contents::Inspector;
 use crate::http::pages::list_parts::part_at;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
-use crate::http::request::lookup::visible;
+use crate::http::request::lookup::visible_parts;
 use crate::http::request::query::parameter;
 
 /// Number of dependents on a page. Their descriptions need space.
@@ -51,7 +51,7 @@ pub(super) fn dependencies(
             continue;
         };
         // One that the visitor cannot see looks like one of another registry.
-        if visible(app, visibility, &needed)?.is_some() {
+        if visible_parts(app, visibility, &needed, &[])?.is_some() {
             known.insert(package.name.clone(), needed);
         }
     }
@@ -116,7 +116,7 @@ pub(super) async fn dependents_of(
         let (part, neighbors) = part_of(all, &uri, "dependents", DEPENDENTS_MAX);
         let mut rows = Vec::with_capacity(part.len());
         for other in part {
-            let package = visible(&app, &visibility, &other)?;
+            let package = visible_parts(&app, &visibility, &other, &[])?;
             // It can have changed in the meantime.
             let Some((package, dependent)) = package.zip(dependent(cluster, other, &id)?) else {
                 continue;

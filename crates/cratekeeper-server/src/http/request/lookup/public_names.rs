@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Mark, Package, PackageId, Visibility};
+use cratekeeper_domain::{Mark, Package, PackageId, PackagePart, Visibility};
 
-use super::visible;
+use super::visible_parts;
 use crate::app::App;
 use crate::http::error::ApiError;
 
-/// Like [`visible`], for clients that would get a public package with the same name if there is none here.
+/// Like [`visible_parts`], for clients that would get a public package with the same name if there is none here.
 pub(crate) fn served(
     app: &App,
     visibility: &Visibility,
     id: &PackageId,
+    parts: &[PackagePart<'_>],
 ) -> Result<Option<Arc<Package>>, ReadError> {
-    let package = visible(app, visibility, id)?;
+    let package = visible_parts(app, visibility, id, parts)?;
     let is_empty = package
         .as_ref()
         .is_some_and(|it| it.available_versions() == 0);
@@ -33,7 +34,8 @@ pub(crate) fn must_not_be_removed(
     id: &PackageId,
     version: &str,
 ) -> Result<(), ApiError> {
-    let Some(package) = served(app, visibility, id)? else {
+    let parts = [PackagePart::Tagged(version), PackagePart::Mark(version)];
+    let Some(package) = served(app, visibility, id, &parts)? else {
         return Ok(());
     };
     let named = package.dist_tags.get(version);
@@ -51,7 +53,7 @@ pub(crate) fn must_not_be_removed(
 /// Returns whether clients must get a package from a public registry, because the name is not ours. The package may exist and be hidden, or have no
 /// version that can be used.
 pub(crate) fn is_left_to_public(app: &App, id: &PackageId) -> Result<bool, ReadError> {
-    let known = app.cluster.package(id)?;
+    let known = app.cluster.package_parts(id, &[])?;
     let is_available = known.as_ref().is_some_and(|it| it.available_versions() > 0);
     let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
     Ok(access.leaves_to_public(id, &policy, known.is_some(), is_available))

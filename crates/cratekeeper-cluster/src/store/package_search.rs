@@ -1,0 +1,178 @@
+//! The rows about versions of file packages. With them, search knows the newest version that can be used.
+
+use std::collections::BTreeSet;
+
+use cratekeeper_domain::{Event, Mark, Owner, PackageEvent, PackageId};
+use cratekeeper_wire::pb::state::PackageVersionRow;
+use prost::Message;
+
+use super::database::Database;
+use super::error::StorageError;
+use super::families::{Family, search_row, search_version};
+use super::queries::event;
+use super::search_rows::{SearchRow, put_created};
+use super::staged::Staged;
+use super::values::{decode, stored};
+use crate::api::NewestVersion;
+
+/// Updates the rows after an event in the stream of a package.
+pub(super) fn index_package(
+    staged: &mut Staged<'_>,
+    id: &PackageId,
+    sequence: u64,
+    event: &PackageEvent,
+) -> Result<(), StorageError> {
+    let version = match event {
+        PackageEvent::PackageCreated => return put_created(staged, id.as_str(), id.as_str()),
+        PackageEvent::DistTagSet { .. } => return Ok(()),
+        PackageEvent::FilesPublished { upload } => &upload.version,
+        PackageEvent::VersionMarked { version, .. } => version,
+    };
+    let key = search_version(id, version);
+    let known = staged.get_message::<PackageVersionRow>(Family::Meta, &key)?;
+    let mut row = known.unwrap_or_else(|| PackageVersionRow {
+        sequence,
+        ..Default::default()
+    });
+    match event {
+        PackageEvent::VersionMarked { mark, .. } => row.hidden = *mark != Mark::Usable,
+        // Only some of the files of a version contain a description.
+        PackageEvent::FilesPublished { upload } if !upload.description.is_empty() => {
+            row.description.clone_from(&upload.description);
+        }
+        _ => {}
+    }
+    staged.put(Family::Meta, &key, row.encode_to_vec());
+    put_newest(staged, id, version, row)
+}
+
+/// Updates the row of the package after a change of this version.
+fn put_newest(
+    staged: &mut Staged<'_>,
+    id: &PackageId,
+    version: &str,
+    changed: PackageVersionRow,
+) -> Result<(), StorageError> {
+    let key = search_row(id.as_str());
+    let Some(stored) = staged.get(Family::Meta, &key)? else {
+        return Ok(());
+    };
+    let row = SearchRow::decode(&stored)?;
+    let newest = match row.version {
+        "" => None,
+        newest => staged
+            .get_message::<PackageVersionRow>(Family::Meta, &search_version(id, newest))?
+            .map(|known| known.sequence),
+    };
+    let newest = if changed.hidden {
+        if row.version != version {
+            return Ok(());
+        }
+        newest_usable(staged, id)?
+    } else if newest <= Some(changed.sequence) {
+        Some((version.to_owned(), changed))
+    } else {
+        return Ok(());
+    };
+    let (version, newest) = newest.unwrap_or_default();
+    let row = SearchRow {
+        version: &version,
+        description: &newest.description,
+        ..row
+    };
+    staged.put(Family::Meta, &key, row.encode());
+    Ok(())
+}
+
+/// Returns the usable version that was created last.
+fn newest_usable(
+    staged: &Staged<'_>,
+    id: &PackageId,
+) -> Result<Option<(String, PackageVersionRow)>, StorageError> {
+    let prefix = search_version(id, "");
+    let mut newest: Option<(String, PackageVersionRow)> = None;
+    for (key, row) in staged.rows(Family::Meta, &prefix)? {
+        let row: PackageVersionRow = decode(Family::Meta, &row)?;
+        let is_newer = newest
+            .as_ref()
+            .is_none_or(|(_, newest)| newest.sequence < row.sequence);
+        if !row.hidden && is_newer {
+            let version = String::from_utf8_lossy(&key[prefix.len()..]).into_owned();
+            newest = Some((version, row));
+        }
+    }
+    Ok(newest)
+}
+
+/// Returns the usable version that was created last, with its description.
+pub(crate) fn newest(
+    database: &Database,
+    id: &PackageId,
+) -> Result<Option<NewestVersion>, StorageError> {
+    let Some(row) = database.get(Family::Meta, &search_row(id.as_str()))? else {
+        return Ok(None);
+    };
+    let row = SearchRow::decode(&row)?;
+    let published_ms = published_ms(database, id, row.version)?;
+    Ok(published_ms.map(|published_ms| NewestVersion {
+        version: row.version.to_owned(),
+        description: row.description.to_owned(),
+        published_ms,
+    }))
+}
+
+/// Returns when a version was created.
+pub(super) fn published_ms(
+    database: &Database,
+    id: &PackageId,
+    version: &str,
+) -> Result<Option<u64>, StorageError> {
+    let key = search_version(id, version);
+    let row: Option<PackageVersionRow> = database.get_message(Family::Meta, &key)?;
+    row.map(|row| Ok(event(database, row.sequence)?.time_ms))
+        .transpose()
+}
+
+/// Returns what the event with this sequence knows about its upload.
+pub(crate) fn facts(database: &Database, sequence: u64) -> Result<Vec<u8>, StorageError> {
+    match event(database, sequence)?.event {
+        Event::Package(PackageEvent::FilesPublished { upload }) => Ok(upload.facts),
+        _ => Err(StorageError::Damaged(format!(
+            "event {sequence} published no files"
+        ))),
+    }
+}
+
+/// Returns the IDs of the packages whose owners fit, in order.
+pub(crate) fn owned(
+    database: &Database,
+    is_own: impl Fn(&BTreeSet<Owner>) -> bool,
+) -> Result<Vec<PackageId>, StorageError> {
+    let all = search_row("");
+    let mut packages = Vec::new();
+    for item in database.scan(Family::Meta, &all, &all)? {
+        let (_, row) = item?;
+        let row = SearchRow::decode(&row)?;
+        if is_own(&row.owners()?) {
+            packages.push(stored(PackageId::parse(row.name))?);
+        }
+    }
+    Ok(packages)
+}
+
+/// Returns the IDs of the visible packages that begin with `prefix`, in order.
+pub(crate) fn packages(
+    database: &Database,
+    prefix: &str,
+    is_visible: impl Fn(&PackageId) -> Result<bool, StorageError>,
+) -> Result<Vec<PackageId>, StorageError> {
+    let all = search_row(prefix);
+    let mut packages = Vec::new();
+    for item in database.scan(Family::Meta, &all, &all)? {
+        let id = stored(PackageId::parse(SearchRow::decode(&item?.1)?.name))?;
+        if is_visible(&id)? {
+            packages.push(id);
+        }
+    }
+    Ok(packages)
+}

@@ -1,0 +1,98 @@
+//! Converts between the rows of file packages and what they mean.
+
+use std::collections::BTreeMap;
+
+use cratekeeper_domain::{
+    Login, Mark, Owner, Ownership, Package, PackageVersion, PublishedFile, VersionTotals,
+};
+use cratekeeper_wire::decode_package_file;
+use cratekeeper_wire::pb::event::VersionMark;
+use cratekeeper_wire::pb::state::{DistTag, PackageFileRow, PackageReleaseRow, PackageRow};
+
+use super::error::StorageError;
+use super::values::{stored, unless_empty};
+
+/// Returns the package with all of its versions omitted.
+pub(super) fn package_of(row: PackageRow) -> Result<Package, StorageError> {
+    let owners = row.owners.iter().map(|owner| Owner::parse(owner));
+    let tags = row.tags.into_iter();
+    Ok(Package {
+        created_at_ms: row.created_at_ms,
+        ownership: Ownership {
+            owners: stored(owners.collect())?,
+            only_jobs_publish: row.only_jobs_publish,
+        },
+        position: row.position,
+        versions: BTreeMap::new(),
+        omitted: VersionTotals {
+            versions: size(row.versions)?,
+            available: size(row.available_versions)?,
+            facts_bytes: size(row.facts_bytes)?,
+        },
+        dist_tags: tags.map(|tag| (tag.name, tag.version)).collect(),
+    })
+}
+
+/// `sequence` is that of the newest event of the package.
+pub(super) fn row_of(package: Package, sequence: u64) -> PackageRow {
+    let totals = package.totals();
+    let owners = package.ownership.owners.iter();
+    let tags = package.dist_tags.into_iter();
+    PackageRow {
+        created_at_ms: package.created_at_ms,
+        position: package.position,
+        sequence,
+        owners: owners.map(ToString::to_string).collect(),
+        only_jobs_publish: package.ownership.only_jobs_publish,
+        tags: tags
+            .map(|(name, version)| DistTag { name, version })
+            .collect(),
+        versions: totals.versions as u64,
+        available_versions: totals.available as u64,
+        facts_bytes: totals.facts_bytes as u64,
+    }
+}
+
+/// Returns the version without its files.
+pub(super) fn version_of(row: &PackageReleaseRow) -> Result<PackageVersion, StorageError> {
+    let mark = match VersionMark::try_from(row.mark) {
+        Ok(VersionMark::Usable) => Mark::Usable,
+        Ok(VersionMark::Yanked) => Mark::Yanked,
+        Ok(VersionMark::Removed) => Mark::Removed,
+        Ok(VersionMark::Unspecified) | Err(_) => return Err(corrupt("the mark of a version")),
+    };
+    Ok(PackageVersion {
+        files: BTreeMap::new(),
+        mark,
+        message: row.message.clone(),
+        facts_bytes: size(row.facts_bytes)?,
+    })
+}
+
+pub(super) fn set_mark(row: &mut PackageReleaseRow, mark: Mark, message: &str) {
+    row.set_mark(match mark {
+        Mark::Usable => VersionMark::Usable,
+        Mark::Yanked => VersionMark::Yanked,
+        Mark::Removed => VersionMark::Removed,
+    });
+    message.clone_into(&mut row.message);
+}
+
+pub(super) fn file_of(row: PackageFileRow) -> Result<PublishedFile, StorageError> {
+    let file = row.file.and_then(|file| decode_package_file(file).ok());
+    Ok(PublishedFile {
+        file: file.ok_or_else(|| corrupt("a file"))?,
+        published_at_ms: row.published_at_ms,
+        published_by: unless_empty(&row.published_by, Login::parse)?,
+        sequence: row.sequence,
+        build: row.build,
+    })
+}
+
+fn size(number: u64) -> Result<usize, StorageError> {
+    usize::try_from(number).map_err(|_| corrupt("a size"))
+}
+
+pub(super) fn corrupt(what: &str) -> StorageError {
+    StorageError::Damaged(format!("{what} in the rows of a package"))
+}
