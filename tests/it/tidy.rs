@@ -184,7 +184,7 @@ const SERVER_LAYERS: Layers = Layers {
         "app backup",
         "client problems webhooks",
         "downloads issuers mirror new_versions other_urls sign_in",
-        "checkpoint docs_url exception_command listen running_requests spool",
+        "checkpoint docs_url exception_command existing_objects listen running_requests spool",
         "blocking causes kept random secret_file shell terminal text_file timestamp",
     ],
     // `App` contains their state, and their work needs `App`.

@@ -13,6 +13,7 @@ mod dev;
 mod docs_url;
 mod downloads;
 mod exception_command;
+mod existing_objects;
 mod http;
 mod issuers;
 mod kept;

@@ -100,7 +100,8 @@ impl Store {
         self.copy_object(new_object_id(), uploads).await
     }
 
-    /// Like [`Store::write_object`], for an object that already exists in another store. The caller must write the same bytes.
+    /// Like [`Store::write_object`], for an object of another store, or one that this store has lost. Replaces what is left of it. The
+    /// caller must write the bytes that the object had.
     pub async fn copy_object(
         &self,
         object: ObjectId,
@@ -186,6 +187,18 @@ impl Store {
             }
         };
         self.call("size", Box::pin(size)).await
+    }
+
+    /// Fails with `Absent` or `Corrupt` unless the object exists with this size. That counts like a download that fails, because alerts watch
+    /// those, and a client that learns of the loss starts none.
+    pub async fn check_object(&self, object: &ObjectId, bytes: u64) -> Result<(), StoreError> {
+        let error = match self.object_bytes(object).await? {
+            Some(found) if found == bytes => return Ok(()),
+            Some(_) => StoreError::Corrupt(Item::Object(*object)),
+            None => StoreError::Absent(Item::Object(*object)),
+        };
+        self.count("get", outcome_of(&error));
+        Err(error)
     }
 
     /// Succeeds if the object does not exist.

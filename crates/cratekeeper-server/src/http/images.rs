@@ -6,6 +6,7 @@ pub(crate) mod client;
 pub(crate) mod content;
 mod lists;
 mod manifests;
+mod repair;
 mod token;
 mod uploads;
 

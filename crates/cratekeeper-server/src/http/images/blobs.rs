@@ -8,6 +8,8 @@ use futures::StreamExt;
 use http::header::{ACCEPT_RANGES, CONTENT_TYPE, ETAG};
 use http::{HeaderMap, Method};
 
+use super::content::read;
+use super::repair::lost;
 use super::{CONTENT_DIGEST, ImageRequest, manifests, set};
 use crate::app::App;
 use crate::http::error::{ApiError, accepted, not_modified, temporarily_at};
@@ -16,6 +18,7 @@ use crate::http::request::lookup::images::find_in;
 use crate::http::response::caching::revalidated;
 use crate::http::response::etag;
 use crate::http::response::ranges::{content, no_such_part, wanted_part};
+use crate::http::uploads::missing::is_missing;
 
 pub(super) async fn pull(mut request: ImageRequest, digest: &str) -> Result<Response, ApiError> {
     let reader = request.reader().await?;
@@ -35,6 +38,9 @@ pub(super) async fn pull(mut request: ImageRequest, digest: &str) -> Result<Resp
     let found = found.filter(|blob| !is_head || blob.is_offered(app.cluster.time_ms()));
     let blob = found
         .ok_or_else(|| ApiError::missing(format!("the image `{image}` has no blob {digest}")))?;
+    if is_head && is_missing(app, blob.object, blob.bytes).await? {
+        return Err(lost("blob", &digest));
+    }
     let etag = format!("\"{digest}\"");
     let mut response = if etag::matches(&head.headers, &etag) {
         not_modified()
@@ -95,8 +101,8 @@ async fn send(
     let checksum = digest.checksum().filter(|_| part.is_none());
     let object = blob.object;
     let range = part.clone().unwrap_or(0..bytes);
-    let stream = app.store.read_object(&object, range, checksum);
-    let stream = stream.await?.inspect(move |piece| {
+    let pieces = read(app, object, range, checksum).await?;
+    let stream = pieces.inspect(move |piece| {
         if let Err(error) = piece {
             // The status is already sent. The connection closes before the announced length, and clients try again.
             tracing::error!(%object, %error, "a download broke off");

@@ -1,11 +1,13 @@
-//! Blobs and manifests as objects in the tarball store: writes new ones, and reads small ones.
+//! Blobs and manifests as objects in the tarball store: writes new ones, and reads them.
+
+use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 use cratekeeper_domain::{
-    ContentDigest, ImageChange, ObjectId, Rejection, RejectionKind, StoredBlob,
+    Checksum, ContentDigest, ImageChange, ObjectId, Rejection, RejectionKind, StoredBlob,
 };
 use cratekeeper_formats::image::hash::{ContentHasher, matches};
-use cratekeeper_store::{Item, ObjectWriter, StoreError};
+use cratekeeper_store::{ChunkStream, Item, ObjectWriter, StoreError};
 use futures::TryStreamExt;
 
 use super::Images;
@@ -15,6 +17,7 @@ use crate::http::limits::IMAGE_UPLOAD_MIB;
 use crate::http::request::body::Incoming;
 use crate::http::request::caller::Caller;
 use crate::http::uploads::TakenSpace;
+use crate::http::uploads::missing::forget;
 
 /// A new object, which is hashed while it is written. If this is dropped before the end, nothing is left of it.
 pub(super) struct NewContent {
@@ -22,7 +25,27 @@ pub(super) struct NewContent {
     hasher: ContentHasher,
     pub(super) bytes: u64,
     bytes_max: u64,
+    admitted: TakenSpace,
+}
+
+/// A blob that was just written to an object.
+pub(super) struct NewBlob {
+    pub(super) digest: ContentDigest,
+    pub(super) bytes: u64,
+    pub(super) object: ObjectId,
+    /// Also limits the repairs that follow the upload.
     _admitted: TakenSpace,
+}
+
+impl NewBlob {
+    /// Returns the change that adds the blob to an image.
+    pub(super) fn change(&self) -> ImageChange {
+        ImageChange::AddBlob {
+            digest: self.digest,
+            bytes: self.bytes,
+            object: self.object,
+        }
+    }
 }
 
 impl Images {
@@ -50,7 +73,7 @@ impl Images {
             hasher,
             bytes: 0,
             bytes_max: self.settings.blob_bytes_max,
-            _admitted: admitted,
+            admitted,
         })
     }
 }
@@ -73,9 +96,7 @@ impl NewContent {
 
     /// Adds the bytes of a blob. Does not verify them, because the client has sent the digest of the whole.
     pub(super) async fn copy(&mut self, app: &App, blob: &StoredBlob) -> Result<(), ApiError> {
-        let object = &blob.object;
-        let pieces = app.store.read_object(object, 0..blob.bytes, None);
-        let mut pieces = pieces.await?;
+        let mut pieces = read(app, blob.object, 0..blob.bytes, None).await?;
         while let Some(piece) = pieces.try_next().await? {
             self.write(piece).await?;
         }
@@ -93,12 +114,14 @@ impl NewContent {
         Ok(self.writer.finish(checksum).await?)
     }
 
-    /// Like [`NewContent::finish`]. Returns the change that makes the object a blob of an image.
-    pub(super) async fn finish_blob(self) -> Result<ImageChange, ApiError> {
-        Ok(ImageChange::AddBlob {
-            digest: self.digest(),
+    /// Like [`NewContent::finish`], for a blob.
+    pub(super) async fn finish_blob(self) -> Result<NewBlob, ApiError> {
+        let digest = self.digest();
+        Ok(NewBlob {
+            digest,
             bytes: self.bytes,
-            object: self.finish().await?,
+            object: self.writer.finish(digest.checksum()).await?,
+            _admitted: self.admitted,
         })
     }
 }
@@ -114,6 +137,20 @@ pub(super) fn must_fit(bytes: u64, bytes_max: u64) -> Result<(), ApiError> {
     Err(Rejection::new(RejectionKind::TooLarge, sentence).into())
 }
 
+/// Reads a range of an object. If the store has lost it, the node no longer reports that it exists.
+pub(super) async fn read(
+    app: &App,
+    object: ObjectId,
+    range: Range<u64>,
+    checksum: Option<Checksum>,
+) -> Result<ChunkStream, StoreError> {
+    let opened = app.store.read_object(&object, range, checksum).await;
+    if matches!(opened, Err(StoreError::Absent(_) | StoreError::Corrupt(_))) {
+        forget(app, object);
+    }
+    opened
+}
+
 /// Reads a whole object into memory, and verifies it.
 pub(crate) async fn read_small(
     app: &App,
@@ -121,7 +158,7 @@ pub(crate) async fn read_small(
     bytes: u64,
     digest: &ContentDigest,
 ) -> Result<Bytes, ApiError> {
-    let mut pieces = app.store.read_object(&object, 0..bytes, None).await?;
+    let mut pieces = read(app, object, 0..bytes, None).await?;
     let mut whole = BytesMut::new();
     while let Some(piece) = pieces.try_next().await? {
         whole.extend_from_slice(&piece);

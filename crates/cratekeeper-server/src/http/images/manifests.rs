@@ -20,6 +20,7 @@ use http::{HeaderName, HeaderValue, Method};
 
 use super::client::foresee;
 use super::content::read_small;
+use super::repair::{must_have_parts, must_have_text, repair_manifest};
 use super::{CONTENT_DIGEST, ImageRequest, Images, set};
 use crate::app::App;
 use crate::http::error::{ApiError, accepted, created, not_modified};
@@ -62,6 +63,9 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
     // Also counts questions without an answer: nodes of Kubernetes that have an image only ask whether it still exists, by tag or digest.
     let by_job = reader.caller.as_ref().is_some_and(Caller::is_job);
     app.downloads.count(&image.id(), &digest, by_job);
+    if is_head {
+        must_have_text(app, &known.manifest).await?;
+    }
     let mut response = if etag::matches(&head.headers, &etag) {
         not_modified()
     } else {
@@ -180,13 +184,12 @@ pub(super) async fn push(
         Reference::Tag(tag) => tags.push(tag),
     }
     let mut manifest = request.parse(&text, digest)?;
-    let known = request
-        .app
-        .cluster
-        .image_manifest(&request.image, &digest)?;
+    must_have_parts(app, &request.image, &manifest).await?;
+    let known = app.cluster.image_manifest(&request.image, &digest)?;
     let was_known = known.is_some();
     if let Some(known) = known {
         manifest.object = known.manifest.object;
+        repair_manifest(app, &manifest, text).await?;
     } else {
         // Check first whether the leader would reject the manifest, so that no unused object is stored.
         let push = push_of(&manifest, &tags).of(request.image.clone());

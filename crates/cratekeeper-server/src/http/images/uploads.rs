@@ -5,7 +5,6 @@ mod progress;
 
 use axum::body::{Body, HttpBody};
 use axum::response::Response;
-use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{ContentDigest, ImageChange, ImageName, StoredBlob};
 use cratekeeper_formats::image::hash::ContentHasher;
 use cratekeeper_formats::image::range;
@@ -15,6 +14,7 @@ use tracing::Instrument;
 
 use super::blobs::find;
 use super::content::{NewContent, must_fit};
+use super::repair::{is_missing_now, lacks_blob, repair_blob};
 use super::{CONTENT_DIGEST, ImageRequest, set};
 use crate::http::error::{ApiError, accepted, created, no_content};
 use crate::http::limits::{IMAGE_PART_BYTES_MIN, IMAGE_UPLOAD_TIME_MAX, MOUNTED_FROM_MAX};
@@ -22,6 +22,7 @@ use crate::http::request::body::Incoming;
 use crate::http::request::caller::Caller;
 use crate::http::request::lookup::images::find_now;
 use crate::http::request::query::parameter;
+use crate::http::uploads::missing::is_missing;
 use crate::http::uploads::stopped;
 use progress::Progress;
 
@@ -78,8 +79,7 @@ pub(super) async fn append(
     let content = receive(&request, &caller, &progress, progress.hasher()?, body).await?;
     if content.bytes > 0 {
         let (digest, bytes) = (content.digest(), content.bytes);
-        let change = content.finish_blob().await?;
-        caller.execute(change.of(request.image.clone())).await?;
+        add_blob(&request, &caller, content).await?;
         progress.add(&request, &caller, digest, bytes).await?;
     }
     Ok(continued(accepted(), &request.image, &progress))
@@ -103,8 +103,7 @@ pub(super) async fn finish(
         let last = receive(&request, &caller, &progress, progress.hasher()?, body).await?;
         if last.bytes > 0 {
             let (part, bytes) = (last.digest(), last.bytes);
-            let change = last.finish_blob().await?.of(request.image.clone());
-            caller.execute_another(change).await?;
+            add_another_blob(&request, &caller, last).await?;
             progress.add(&request, &caller, part, bytes).await?;
         }
     }
@@ -123,7 +122,7 @@ async fn join(
 ) -> Result<Response, ApiError> {
     let turns = &request.images.joined;
     let turn = turns.of((request.image.clone(), digest)).lock_owned().await;
-    if is_joined(&request, &caller, &progress, &digest)? {
+    if is_joined(&request, &caller, &progress, &digest).await? {
         return stored(&request.image, &digest);
     }
     let joining = async move {
@@ -140,12 +139,12 @@ async fn join(
 }
 
 /// Returns whether an earlier request has joined these parts.
-fn is_joined(
+async fn is_joined(
     request: &ImageRequest,
     caller: &Caller,
     progress: &Progress,
     digest: &ContentDigest,
-) -> Result<bool, ReadError> {
+) -> Result<bool, ApiError> {
     let (app, image) = (&request.app, &request.image);
     let visibility = app.visibility(Some(caller));
     let known = find_now(app, &visibility, image, |cluster| {
@@ -154,7 +153,10 @@ fn is_joined(
     let is_same = |blob: &StoredBlob| {
         blob.bytes == progress.bytes() && blob.is_offered(app.cluster.time_ms())
     };
-    Ok(known?.as_ref().is_some_and(is_same))
+    match known?.filter(is_same) {
+        Some(blob) => Ok(!is_missing_now(app, blob.object, blob.bytes).await?),
+        None => Ok(false),
+    }
 }
 
 /// Stores a blob that consists only of the body.
@@ -202,12 +204,37 @@ async fn complete(
             format!("the digest of the uploaded bytes is {found}, not {digest}; push again");
         return Err(ApiError::invalid(sentence).or_codes("DIGEST_INVALID", ""));
     }
-    let change = content.finish_blob().await?;
-    caller.execute(change.of(request.image.clone())).await?;
+    add_blob(request, caller, content).await?;
     stored(&request.image, &digest)
 }
 
-/// Takes the blob from another image, if the caller can read one that has it. Returns whether that has worked.
+/// Makes new content a blob of the image. If manifests name the blob already, the image keeps its object, which may need a repair.
+async fn add_blob(
+    request: &ImageRequest,
+    caller: &Caller,
+    content: NewContent,
+) -> Result<(), ApiError> {
+    let blob = content.finish_blob().await?;
+    caller
+        .execute(blob.change().of(request.image.clone()))
+        .await?;
+    repair_blob(request, blob).await
+}
+
+/// Like [`add_blob`], for the further blobs of a request.
+async fn add_another_blob(
+    request: &ImageRequest,
+    caller: &Caller,
+    content: NewContent,
+) -> Result<(), ApiError> {
+    let blob = content.finish_blob().await?;
+    let command = blob.change().of(request.image.clone());
+    caller.execute_another(command).await?;
+    repair_blob(request, blob).await
+}
+
+/// Takes the blob from another image, if the caller can read one that has it. Returns whether that has worked. If an object is missing,
+/// the client must upload the blob, because only that repairs it.
 async fn mount(
     request: &ImageRequest,
     caller: &Caller,
@@ -215,7 +242,7 @@ async fn mount(
     from: Option<&str>,
 ) -> Result<bool, ApiError> {
     let app = &request.app;
-    if caller.may_read().is_err() {
+    if caller.may_read().is_err() || lacks_blob(app, &request.image, &digest).await? {
         return Ok(false);
     }
     let visibility = app.visibility(Some(caller));
@@ -225,8 +252,11 @@ async fn mount(
         let found = find_now(app, &visibility, &from, |cluster| {
             cluster.image_blob(&from, &digest)
         });
-        if !found?.is_some_and(|blob| blob.is_offered(app.cluster.time_ms())) {
+        let Some(blob) = found?.filter(|blob| blob.is_offered(app.cluster.time_ms())) else {
             continue;
+        };
+        if is_missing(app, blob.object, blob.bytes).await? {
+            return Ok(false);
         }
         let change = ImageChange::MountBlob { digest, from };
         return match caller.execute(change.of(request.image.clone())).await {

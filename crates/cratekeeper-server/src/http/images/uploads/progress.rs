@@ -5,7 +5,7 @@ use cratekeeper_formats::image::hash::ContentHasher;
 use cratekeeper_formats::image::upload::{LIST_BYTES_MAX, PartList};
 use uuid::Uuid;
 
-use super::find;
+use super::{add_another_blob, find};
 use crate::http::error::ApiError;
 use crate::http::images::ImageRequest;
 use crate::http::images::content::{NewContent, read_small};
@@ -111,10 +111,7 @@ impl Progress {
         let mut list = images.begin_content(app, hasher, admitted).await?;
         list.write(self.parts.encode().into()).await?;
         self.list = Some(list.digest());
-        let change = list.finish_blob().await?;
-        let change = change.of(request.image.clone());
-        caller.execute_another(change).await?;
-        Ok(())
+        add_another_blob(request, caller, list).await
     }
 
     /// Copies all parts in order.
