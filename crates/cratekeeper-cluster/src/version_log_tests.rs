@@ -10,10 +10,23 @@ use crate::store::Database;
 async fn a_node_reads_the_version_log_after_its_start() {
     let place = Place::for_nodes(1);
     let node = place.start(0).await;
-    for name in ["cogs", "gears"] {
+    // Their rows are in another order. The log of this process gets them from new events.
+    for name in ["sprockets", "gears"] {
+        let state = node.node.state();
+        state
+            .version_log
+            .lock()
+            .catch_up(&state.live())
+            .expect("reads");
         let published = publish(&node, &administrator(), name, &[]).await;
         published.expect("published");
     }
+    let head = {
+        let state = node.node.state();
+        let mut log = state.version_log.lock();
+        log.catch_up(&state.live()).expect("reads");
+        log.head()
+    };
     node.shutdown().await;
     drop(node);
     let state = place.data_dir(0).join("state/gen-000001");
@@ -31,6 +44,10 @@ async fn a_node_reads_the_version_log_after_its_start() {
     let state = node.node.state();
     let mut log = state.version_log.lock();
     let before = std::mem::take(&mut *log);
-    while log.catch_up_by(&state.live(), 1).expect("reads") {}
-    assert_eq!(log.head(), before.head());
+    assert_eq!(before.head(), head);
+    // Each step reads one event. Those that publish no version are never read.
+    for _ in 0..2 {
+        log.catch_up_by(&state.live(), 1).expect("reads");
+    }
+    assert_eq!(log.head(), head);
 }

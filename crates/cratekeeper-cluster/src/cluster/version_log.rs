@@ -29,7 +29,7 @@ impl Cluster {
         log.number_of(entry.sequence)
     }
 
-    /// Finds versions in the version log, except those that the client cannot see. Soon after a start, this reads the rest of the history, so it
+    /// Finds versions in the version log, except those that the client cannot see. Soon after a start, this reads the rest of the versions, so it
     /// can block for a while. Only an answer after [`Cluster::barrier`] continues those of all other nodes.
     pub fn prove_versions(
         &self,
@@ -40,8 +40,9 @@ impl Cluster {
         self.must_have_caught_up()?;
         let history = self.history()?.history;
         let state = self.node.state();
-        let live = state.live();
         let mut log = state.version_log.lock();
+        // After the lock, because a snapshot can replace the database while another thread reads the log.
+        let live = state.live();
         log.catch_up(&live)?;
         let mut proven = Vec::new();
         for (name, version) in versions {

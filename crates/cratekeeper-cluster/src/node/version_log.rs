@@ -1,4 +1,4 @@
-//! Reads the version log into memory after the start, so that no client waits until the node has read the whole history.
+//! Reads the version log into memory after the start, so that no client waits until the node has read all versions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub(crate) async fn keep_current(node: Arc<Node>) {
 impl Node {
     /// Returns false if nothing is left to read.
     fn read_version_log(&self) -> Result<bool, StorageError> {
-        let live = self.state.live();
-        self.state.version_log.lock().catch_up_by(&live, STEP_BYTES)
+        let mut log = self.state.version_log.lock();
+        log.catch_up_by(&self.state.live(), STEP_BYTES)
     }
 }

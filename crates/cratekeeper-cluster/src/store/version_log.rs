@@ -1,6 +1,8 @@
 //! The version log in memory: one entry for each version of a crate, in the order of the history. It depends only on events, so all nodes have
 //! the same one.
 
+use std::cmp::Reverse;
+
 use cratekeeper_domain::{
     Event, InstallationEvent, Job, Login, Recorded, SessionEvent, SessionId, StreamId,
 };
@@ -13,7 +15,7 @@ use super::error::{StorageError, missing_event};
 use super::families::Family;
 use super::folded::sequence_at;
 use super::queries::{event, stream_events};
-use super::values::{number, recorded};
+use super::values::{decode, number, recorded};
 use crate::api::{LogRestore, LogSince, ProvenVersion, SeenLog};
 
 /// Hashes are kept, and entries are read again when a client needs them. A version needs 72 bytes.
@@ -22,12 +24,15 @@ pub(crate) struct VersionLog {
     tree: HashTree,
     /// Sequence of each entry.
     sequences: Vec<u64>,
-    /// Sequence up to which the history was read. It only grows, also when a snapshot replaces the database.
+    /// Sequence up to which all versions are in the tree or in `unread`. It only grows, also when a snapshot replaces the database.
     read_until: u64,
+    /// Sequences of the versions from before the start that are not in the tree yet, newest first.
+    unread: Vec<u64>,
 }
 
 impl VersionLog {
-    /// Adds what was published since the last call. The first call reads the whole history.
+    /// Adds what was published since the last call. The first call reads the event of each version, but no other events. `database`
+    /// must not be older than that of an earlier call.
     pub(crate) fn catch_up(&mut self, database: &Database) -> Result<(), StorageError> {
         self.catch_up_by(database, usize::MAX).map(drop)
     }
@@ -38,6 +43,57 @@ impl VersionLog {
         database: &Database,
         bytes: usize,
     ) -> Result<bool, StorageError> {
+        if self.read_until == 0 {
+            self.find_versions(database)?;
+        }
+        let mut read = 0;
+        while let Some(&sequence) = self.unread.last() {
+            if bytes <= read {
+                return Ok(true);
+            }
+            let stored = database.get(Family::Events, &sequence.to_be_bytes())?;
+            let record = stored.ok_or_else(|| missing_event(sequence))?;
+            read += record.len();
+            self.add(database, sequence, &record)?;
+            self.unread.pop();
+        }
+        self.unread.shrink_to_fit();
+        self.read_new_events(database, bytes.saturating_sub(read))
+    }
+
+    /// Finds the events of all versions so far, including removed ones. Most of a history can be about images, mirrors and other packages.
+    fn find_versions(&mut self, database: &Database) -> Result<(), StorageError> {
+        // A row is written with its event, and never deleted. So the rows include all events up to this one.
+        let newest = database.head()?.sequence;
+        let mut unread = Vec::new();
+        let mut rows = database.rows(Family::Versions, b"")?;
+        while let Some((_, row)) = rows.item() {
+            unread.push(decode::<state::VersionRow>(Family::Versions, row)?.sequence);
+            rows.next();
+        }
+        let status = rows.status();
+        status.inspect_err(|error| database.met().note(error))?;
+        unread.retain(|sequence| *sequence <= newest);
+        unread.sort_unstable_by_key(|sequence| Reverse(*sequence));
+        (self.unread, self.read_until) = (unread, newest);
+        Ok(())
+    }
+
+    /// Adds the entry for an event, if it publishes a version.
+    fn add(
+        &mut self,
+        database: &Database,
+        sequence: u64,
+        record: &[u8],
+    ) -> Result<(), StorageError> {
+        if let Some(entry) = entry(database, &recorded(record)?)? {
+            self.tree.push(entry.to_json().as_bytes());
+            self.sequences.push(sequence);
+        }
+        Ok(())
+    }
+
+    fn read_new_events(&mut self, database: &Database, bytes: usize) -> Result<bool, StorageError> {
         let mut read = 0;
         // Most events are about something else, and some are large. So only those that may publish a version are decoded.
         let publication = memmem::Finder::new(EventKind::VersionPublished.name());
@@ -52,11 +108,8 @@ impl VersionLog {
             if sequence != self.read_until + 1 {
                 return Err(missing_event(self.read_until + 1));
             }
-            if publication.find(record).is_some()
-                && let Some(entry) = entry(database, &recorded(record)?)?
-            {
-                self.tree.push(entry.to_json().as_bytes());
-                self.sequences.push(sequence);
+            if publication.find(record).is_some() {
+                self.add(database, sequence, record)?;
             }
             self.read_until = sequence;
             rows.next();
