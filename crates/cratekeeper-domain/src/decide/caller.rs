@@ -81,6 +81,12 @@ impl<'a> Caller<'a> {
         Ok(())
     }
 
+    /// Returns whether the caller is the author of an earlier change. A balancer repeats a request whose answer was lost. That must succeed even
+    /// if the caller has just stopped being an owner, because the change was made.
+    pub(super) fn has_made(&self, author: Option<&Login>) -> bool {
+        author == Some(&self.account.login)
+    }
+
     /// Returns whether the caller has identified itself with this session of its account.
     pub(super) fn is_in(&self, login: &Login, session: &SessionId) -> bool {
         *login == self.account.login && self.session == Some(session)

@@ -152,6 +152,9 @@ fn publish_next(
             krate.name,
         ));
     }
+    if same && caller.has_made(existing.and_then(|it| it.published_by.as_ref())) {
+        return Ok(true);
+    }
     caller.must_own(&package, &krate.ownership)?;
     caller.must_be_a_job(&package, &krate.ownership)?;
     match existing {

@@ -15,7 +15,7 @@ pub(super) fn yank(
     caller: &Caller<'_>,
     view: &View,
 ) -> Decision<CrateEvent> {
-    let existing = own_version(name, version, caller, view)?;
+    let existing = own_version(name, version, true, caller, view)?;
     Ok(if existing.yanked {
         Vec::new()
     } else {
@@ -30,7 +30,7 @@ pub(super) fn unyank(
     caller: &Caller<'_>,
     view: &View,
 ) -> Decision<CrateEvent> {
-    let existing = own_version(name, version, caller, view)?;
+    let existing = own_version(name, version, false, caller, view)?;
     Ok(if existing.yanked {
         let version = existing.version.clone();
         vec![CrateEvent::VersionUnyanked { version }]
@@ -39,17 +39,24 @@ pub(super) fn unyank(
     })
 }
 
-/// Returns the version if the caller may yank and unyank it.
+/// Returns the version if the caller may give it this mark, or has done so already.
 fn own_version<'a>(
     name: &CrateName,
     version: &Version,
+    yanked: bool,
     caller: &Caller<'_>,
     view: &'a View,
 ) -> Result<&'a PublishedVersion, Rejection> {
     caller.may(Scope::Yank, &name.id())?;
     let krate = published_crate(name, caller, view)?;
-    caller.must_own(&krate.name.id(), &krate.ownership)?;
-    published_version(krate, version)
+    let found = published_version(krate, version);
+    let is_repeated = found
+        .as_ref()
+        .is_ok_and(|known| known.yanked == yanked && caller.has_made(known.marked_by.as_ref()));
+    if !is_repeated {
+        caller.must_own(&krate.name.id(), &krate.ownership)?;
+    }
+    found
 }
 
 pub(super) fn remove(

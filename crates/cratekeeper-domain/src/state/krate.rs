@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::checksum::Checksum;
 use crate::event::{CrateEvent, Recorded};
 use crate::krate::{StoredDocs, Version};
-use crate::name::CrateName;
+use crate::name::{CrateName, Login};
 use crate::state::ownership::Ownership;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,7 +22,10 @@ pub struct Krate {
 pub struct PublishedVersion {
     pub version: Version,
     pub checksum: Checksum,
+    pub published_by: Option<Login>,
     pub yanked: bool,
+    /// Author of the last yank or unyank.
+    pub marked_by: Option<Login>,
     /// Reason, if an administrator removed the version.
     pub removal: Option<String>,
     pub docs: Option<StoredDocs>,
@@ -46,11 +49,11 @@ impl Krate {
                 versions: BTreeMap::new(),
             });
         } else if let Some(krate) = krate {
-            krate.fold_later(event, recorded.sequence);
+            krate.fold_later(event, recorded);
         }
     }
 
-    fn fold_later(&mut self, event: &CrateEvent, sequence: u64) {
+    fn fold_later(&mut self, event: &CrateEvent, recorded: &Recorded) {
         match event {
             // Always the first event, which `fold` handles.
             CrateEvent::CrateCreated { .. } => {}
@@ -65,16 +68,18 @@ impl Krate {
                 let published = PublishedVersion {
                     version: facts.version.clone(),
                     checksum: *checksum,
+                    published_by: recorded.actor.login.clone(),
                     yanked: false,
+                    marked_by: None,
                     removal: None,
                     docs: None,
-                    sequence,
+                    sequence: recorded.sequence,
                 };
                 self.versions
                     .insert(facts.version.without_build(), published);
             }
-            CrateEvent::VersionYanked { version } => self.change(version, |v| v.yanked = true),
-            CrateEvent::VersionUnyanked { version } => self.change(version, |v| v.yanked = false),
+            CrateEvent::VersionYanked { version } => self.mark(version, true, recorded),
+            CrateEvent::VersionUnyanked { version } => self.mark(version, false, recorded),
             CrateEvent::VersionRemoved { version, reason } => {
                 self.change(version, |v| {
                     v.removal = Some(reason.clone());
@@ -86,6 +91,13 @@ impl Krate {
             }
             CrateEvent::DocsRemoved { version } => self.change(version, |v| v.docs = None),
         }
+    }
+
+    fn mark(&mut self, version: &Version, yanked: bool, recorded: &Recorded) {
+        self.change(version, |v| {
+            v.yanked = yanked;
+            v.marked_by.clone_from(&recorded.actor.login);
+        });
     }
 
     fn change(&mut self, version: &Version, change: impl FnOnce(&mut PublishedVersion)) {

@@ -14,6 +14,10 @@ pub(super) struct Krate {
     name: Option<u32>,
     owners: BTreeSet<u32>,
     versions: Versions,
+    /// By version: who has published it.
+    published_by: BTreeMap<u32, u32>,
+    /// By version: who has yanked or unyanked it last.
+    marked_by: BTreeMap<u32, u32>,
 }
 
 #[derive(Debug, Clone)]
@@ -73,6 +77,10 @@ impl Specification for KrateModel {
         let reasons = state.reasons_against(asked);
         let refused = !reasons.is_empty();
         match asked.result {
+            // Older releases refuse this, and so do newer ones if the crate is hidden from the caller.
+            CallResult::Done if reasons == [403] && state.is_repeated(asked) => {
+                (true, state.clone())
+            }
             CallResult::Done if refused => (false, state.clone()),
             CallResult::Done => (true, state.after(asked)),
             CallResult::No(status) => (reasons.contains(&status), state.clone()),
@@ -145,6 +153,21 @@ impl Krate {
         reasons
     }
 
+    /// Returns whether the caller has made this change already.
+    fn is_repeated(&self, asked: &CrateCall) -> bool {
+        match &asked.ask {
+            Ask::Publish { version, .. } => self.published_by.get(version) == Some(&asked.by),
+            Ask::Yank { version, yanked } => {
+                self.marked_by.get(version) == Some(&asked.by)
+                    && self
+                        .versions
+                        .get(version)
+                        .is_some_and(|known| known.1 == *yanked)
+            }
+            Ask::AddOwner { .. } | Ask::RemoveOwner { .. } | Ask::Show { .. } => false,
+        }
+    }
+
     fn after(&self, asked: &CrateCall) -> Krate {
         let mut next = self.clone();
         match &asked.ask {
@@ -158,10 +181,14 @@ impl Krate {
                     next.owners.insert(asked.by);
                 }
                 next.versions.entry(*version).or_insert((*content, false));
+                next.published_by.entry(*version).or_insert(asked.by);
             }
             Ask::Yank { version, yanked } => {
-                if let Some(known) = next.versions.get_mut(version) {
+                if let Some(known) = next.versions.get_mut(version)
+                    && known.1 != *yanked
+                {
                     known.1 = *yanked;
+                    next.marked_by.insert(*version, asked.by);
                 }
             }
             Ask::AddOwner { login } => {

@@ -149,6 +149,26 @@ pub(super) fn together(log: &Log, place: usize) -> (u64, u64) {
     (log.events[first].sequence, log.events[last].sequence)
 }
 
+/// When the actor was the author of what its publish, yank or unyank asks for.
+fn authored(operation: &Operation, krate: Option<&super::krates::KrateLog>) -> Spans {
+    let (Some(actor), Some(krate)) = (&operation.actor, krate) else {
+        return Spans::default();
+    };
+    let spans = match &operation.call {
+        Call::Publish { version, .. } => {
+            let known = krate.versions.get(&unique(version));
+            let own = known.filter(|known| known.published_by == actor.login);
+            own.map(|own| Spans::since(own.published))
+        }
+        Call::Yank { version, .. } | Call::Unyank { version, .. } => {
+            let known = krate.versions.get(&unique(version));
+            known.and_then(|known| known.marked_by.get(&actor.login).cloned())
+        }
+        _ => None,
+    };
+    spans.unwrap_or_default()
+}
+
 impl Log {
     /// The indexes of the events that have the operation's request ID.
     pub(super) fn own(&self, operation: &Operation) -> &[usize] {
@@ -214,10 +234,11 @@ impl Log {
             }
             _ => return Ok(Fit::Open),
         };
-        // Nothing had to change, but the registry acknowledges this only to accounts that are allowed to make the change.
+        // Nothing had to change, but the registry acknowledges this only to accounts that are allowed to make the change, or have
+        // made it.
         let state = match operation.call {
             Call::RemoveOwner { .. } => state,
-            _ => state.and(&self.owned(operation, krate)),
+            _ => state.and(&self.owned(operation, krate).or(&authored(operation, krate))),
         };
         Ok(Fit::When(state.and(&self.with_token(operation))))
     }

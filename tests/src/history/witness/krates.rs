@@ -28,9 +28,27 @@ pub(super) struct VersionLog {
     pub(super) published: u64,
     pub(super) yanked: Spans,
     pub(super) removed: Spans,
+    pub(super) published_by: String,
+    /// By login: when the last yank or unyank was that of this account.
+    pub(super) marked_by: BTreeMap<String, Spans>,
     facts: VersionFacts,
     sum: Checksum,
     time_ms: u64,
+}
+
+impl VersionLog {
+    fn note_mark(&mut self, recorded: &Recorded) {
+        for spans in self.marked_by.values_mut() {
+            spans.end(recorded.sequence);
+        }
+        let own = self.marked_by.entry(author(recorded)).or_default();
+        own.begin(recorded.sequence);
+    }
+}
+
+fn author(recorded: &Recorded) -> String {
+    let login = recorded.actor.login.as_ref();
+    login.map(ToString::to_string).unwrap_or_default()
 }
 
 /// The index file from one event on.
@@ -72,6 +90,7 @@ impl KrateLog {
                     return Err("the version is yanked already".to_owned());
                 }
                 version.yanked.begin(sequence);
+                version.note_mark(recorded);
                 self.file_changed(recorded);
                 Ok(())
             }
@@ -81,6 +100,7 @@ impl KrateLog {
                     return Err("the version is not yanked".to_owned());
                 }
                 version.yanked.end(sequence);
+                version.note_mark(recorded);
                 self.file_changed(recorded);
                 Ok(())
             }
@@ -120,6 +140,8 @@ impl KrateLog {
             published: recorded.sequence,
             yanked: Spans::default(),
             removed: Spans::default(),
+            published_by: author(recorded),
+            marked_by: BTreeMap::new(),
             facts: facts.clone(),
             sum,
             time_ms: recorded.time_ms,
