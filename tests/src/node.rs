@@ -112,7 +112,9 @@ impl Node {
         self.write_config();
         let program = self.program();
         let mut environment = self.environment.clone();
-        environment.extend(self.faults.iter().flat_map(Faults::environment));
+        // Another release does not know the same faults.
+        let faults = self.faults.iter().filter(|_| self.binary.is_none());
+        environment.extend(faults.flat_map(Faults::environment));
         let mut command: Vec<&OsStr> = Vec::new();
         let enter = self.inside.as_ref().map(Namespace::enter);
         command.extend(enter.iter().flatten().map(OsStr::new));
@@ -132,8 +134,8 @@ impl Node {
 
     pub(crate) fn program(&self) -> PathBuf {
         match (&self.faults, &self.binary) {
-            (Some(faults), _) => faults.program(),
-            (None, Some(other)) => other.clone(),
+            (_, Some(other)) => other.clone(),
+            (Some(faults), None) => faults.program(),
             (None, None) => cratekeeper(),
         }
     }

@@ -7,10 +7,12 @@ use cratekeeper_tests::{Cluster, Node, Package, Setup};
 use super::{ends_at, report_points};
 use crate::workload::{Workload, assert_nothing_lost};
 
-pub(super) const GROUPS: &[&[&str]] = &[FOUNDING, RESTORING, REBUILDING];
+pub(super) const GROUPS: &[&[&str]] = &[FOUNDING, STARTING, RESTORING, REBUILDING];
 
 /// Each list is in the order in which a process passes the points.
 const FOUNDING: &[&str] = &["founding-claimed", "founding-initialized", "founding-told"];
+
+const STARTING: &[&str] = &["rows-before-catch-up"];
 
 const RESTORING: &[&str] = &[
     "restore-marked",
@@ -28,7 +30,7 @@ const REBUILDING: &[&str] = &["rebuild-folded", "rebuild-flushed"];
 #[tokio::test(flavor = "multi_thread")]
 async fn founding_rebuild_and_restore_survive_a_crash_at_any_point() {
     let mut cluster = Setup::nodes(1).faulty().not_started("points_of_beginnings");
-    for point in FOUNDING {
+    for point in FOUNDING.iter().chain(STARTING) {
         cluster.nodes[0].abort_at(point).await;
         cluster.nodes[0].start();
         ends_at(&mut cluster.nodes[0], point).await;

@@ -5,6 +5,7 @@ use futures::FutureExt;
 
 use super::{Detector, Stage};
 use crate::packages::all_formats::{no_one_finds_hidden_packages, publish, serving_all_formats};
+use crate::packages::rows::{before_a_rollback, files_keep_their_content_after_a_rollback};
 use crate::packages::{
     a_lost_file_is_named, a_lost_machine_gets_its_packages_back,
     a_node_without_a_majority_does_not_redirect, outdated_documents_change_nothing,
@@ -21,6 +22,11 @@ pub(super) const DETECTORS: &[Detector] = &[
             ("package-file-replaced", "other content"),
             ("file-names-compared-exactly", "under a new name"),
         ],
+    },
+    Detector {
+        name: "a file that an older release has stored",
+        scenario: |stage| incomplete_rows(stage).boxed_local(),
+        wounds: &[("decision-from-incomplete-rows", "other content")],
     },
     Detector {
         name: "old and incomplete documents of npm",
@@ -59,6 +65,11 @@ async fn two_wheels(stage: Stage) {
     let cluster = stage.start(serving_python(1)).await;
     let kit = Wheel::new("Acme.Kit", "1.0");
     wheels_keep_their_name_and_content(&cluster.admin(), &kit).await;
+}
+
+async fn incomplete_rows(stage: Stage) {
+    let mut cluster = stage.start(before_a_rollback()).await;
+    files_keep_their_content_after_a_rollback(&mut cluster).await;
 }
 
 async fn old_documents(stage: Stage) {
