@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_faults::WOUNDS;
 use cratekeeper_tests::{Scratch, amount, figure, prove_time, seed, simulate};
 use serde_json::Value;
@@ -9,9 +10,9 @@ use serde_json::Value;
 /// Simulated hours for each seed, and for all seeds together in `scripts/test`.
 const HOURS: &str = "0.25";
 const HOURS_ENOUGH: &str = "1";
-/// The same for seeds with images.
-const IMAGE_HOURS: &str = "0.05";
-const IMAGE_HOURS_ENOUGH: &str = "0.1";
+/// The same for seeds with packages of all formats.
+const PACKAGE_HOURS: &str = "0.05";
+const PACKAGE_HOURS_ENOUGH: &str = "0.1";
 /// A slow machine simulates fewer hours, so that the test does not take too long.
 const MINUTES_MAX: u64 = 8;
 
@@ -90,13 +91,24 @@ fn simulated_clusters_break_no_promise() {
 /// Weeks pass, with jumps of all clocks. So the leader cleans and sweeps, and at the end a backup is restored.
 #[test]
 fn cleaning_under_pushes_loses_nothing_named() {
-    let arguments = ["--images", "--hours", IMAGE_HOURS];
-    let all = many("images", 1, IMAGE_HOURS_ENOUGH, &arguments);
+    let arguments = ["--packages", "--hours", PACKAGE_HOURS];
+    let all = many("images", 1, PACKAGE_HOURS_ENOUGH, &arguments);
     let hours = all["simulated_seconds"].as_f64().unwrap_or(0.0) / 3600.0;
     figure("simulated hours", format!("{hours:.2}"));
     for what in [
         "manifests pushed",
         "images pulled",
+        "Npm releases",
+        "Python releases",
+        "Maven releases",
+        "Snapshot releases",
+        "Go releases",
+        "Gem releases",
+        "Docs releases",
+        "releases replaced by newer ones",
+        "versions removed",
+        "files of packages downloaded",
+        "files of packages deleted",
         "jumps of all clocks",
         "objects deleted",
         "uploads in parts",
@@ -106,5 +118,34 @@ fn cleaning_under_pushes_loses_nothing_named() {
         figure(&format!("{what} in simulation"), count);
         // In a short run, all backups may be too old.
         assert!(count > 0 || what == "restored backups", "{what}: {all}");
+    }
+}
+
+/// `scripts/bench space` does the same with 50 modules and a week.
+#[test]
+fn snapshot_builds_need_constant_space() {
+    let (modules, builds, restorable_days) = (amount(1, 5), 32, amount(1, 3));
+    let mut simulating = Command::new(simulate());
+    simulating.args(["--child", "space"]);
+    for (flag, number) in [
+        ("--modules", modules),
+        ("--builds", builds),
+        ("--restorable-days", restorable_days),
+        ("--days", restorable_days + 4),
+    ] {
+        simulating.args([flag, &number.to_string()]);
+    }
+    let output = simulating.output().expect("it can be started");
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{said}");
+    let outcome: Value = serde_json::from_str(&said).expect("it prints JSON");
+    let days = outcome["days"].as_array().expect("it measures each day");
+    assert_eq!(days.len(), restorable_days + 4, "{said}");
+    // The builds that clients can get, those that were replaced today, and those that a backup may name.
+    let most = modules * (SNAPSHOT_BUILDS_MAX + builds + restorable_days * builds);
+    for (day, used) in (1..).zip(days) {
+        let objects = most.min(day * modules * builds);
+        assert_eq!(used["objects"], objects, "day {day}: {said}");
+        assert_eq!(used["object_bytes"], objects * 500, "day {day}: {said}");
     }
 }

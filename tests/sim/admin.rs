@@ -14,6 +14,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::board::Board;
 use crate::images::{Named, pull_everywhere};
+use crate::packages::{DOCUMENTED, Download, NAMESPACES, download_everywhere};
+use crate::space::{self, Load};
 use crate::traffic::Traffic;
 use crate::wire::{ask, call};
 
@@ -32,6 +34,10 @@ pub(crate) enum Errand {
     Prove(Vec<String>),
     /// Pull all that these images contain from each of these nodes.
     Pull(Vec<String>, BTreeMap<String, Named>),
+    /// Download these files from each of these nodes.
+    Download(Vec<String>, BTreeSet<Download>),
+    /// Deploy the snapshot builds of this day.
+    Deploy(Load, u64),
     /// Collect the final state: the history, and every index file of each of these nodes.
     Collect(Vec<String>),
 }
@@ -60,13 +66,14 @@ pub(crate) async fn serve(
         return Ok(());
     }
     let account = json!({"login": "prover", "role": "publisher"});
-    admin.insist("/api/v1/accounts", &account).await;
+    admin.insist("POST", "/api/v1/accounts", &account).await;
     let wish = json!({"name": "proof", "scopes": ["publish-new", "publish-update"]});
     let prover = admin.issue(&wish).await;
     if let Some(images) = &traffic.images {
         let scopes = ["publish-new", "publish-update", "yank", "read"];
         let wish = json!({"name": "images", "scopes": scopes, "crates": ["image:*"]});
         *images.token.lock() = admin.issue(&wish).await;
+        admin.allow_packages().await;
     }
     traffic.prover.lock().clone_from(&prover);
     admin.board.say("the registry is set up");
@@ -87,6 +94,10 @@ pub(crate) async fn serve(
             Errand::Pull(hosts, images) => {
                 pull_everywhere(&admin.board, &hosts, &images).await;
             }
+            Errand::Download(hosts, files) => {
+                download_everywhere(&admin.board, &hosts, &files).await;
+            }
+            Errand::Deploy(load, day) => space::deploy(&admin.board, &traffic, load, day).await,
             Errand::Reach(hosts) => {
                 for host in hosts {
                     let (admin, prover) = (admin.clone(), prover.clone());
@@ -100,17 +111,34 @@ pub(crate) async fn serve(
 }
 
 impl Admin {
+    /// Claims the names of file packages, and gives their clients tokens.
+    async fn allow_packages(&self) {
+        let claim = json!({"owner": "company"});
+        for namespace in NAMESPACES {
+            let path = format!("/api/v1/namespaces/{namespace}");
+            self.insist("PUT", &path, &claim).await;
+        }
+        let patterns = ["npm:*", "pypi:*", "maven:*", "go:*", "gem:*", DOCUMENTED];
+        let scopes = ["publish-new", "publish-update"];
+        let wish = json!({"name": "packages", "scopes": scopes, "crates": patterns});
+        let (token, packages) = (self.issue(&wish).await, &self.traffic.packages);
+        *packages.token.lock() = token;
+        packages.admin_token.lock().clone_from(&self.token);
+    }
+
     /// Issues a token of the account `prover`.
     async fn issue(&self, wish: &Value) -> String {
-        let issued = self.insist("/api/v1/accounts/prover/tokens", wish).await;
+        let issued = self
+            .insist("POST", "/api/v1/accounts/prover/tokens", wish)
+            .await;
         let issued: Value = serde_json::from_slice(&issued.body).unwrap_or_default();
         issued["token"].as_str().unwrap_or_default().to_owned()
     }
 
     /// Repeats a request until it succeeds, or until the registry answers that nothing has to change.
-    async fn insist(&self, path: &str, body: &Value) -> HttpAnswer {
+    async fn insist(&self, method: &'static str, path: &str, body: &Value) -> HttpAnswer {
         for host in self.traffic.hosts.iter().cycle() {
-            let request = call("POST", path, &self.token, Some(body));
+            let request = call(method, path, &self.token, Some(body));
             if let Some(answer) = self.said(host, request).await
                 && (answer.status < 300 || answer.status == 409)
             {

@@ -38,6 +38,11 @@ pub(crate) fn pass(time: Duration) {
     PASSED_SECONDS.fetch_add(time.as_secs(), Ordering::Relaxed);
 }
 
+/// Gives the nodes these clocks.
+pub(crate) fn install() {
+    shift_clocks(shift_ms);
+}
+
 /// By how many milliseconds the clock of the calling host is ahead.
 fn shift_ms() -> i64 {
     let passed = i64::try_from(passed().as_millis()).unwrap_or(i64::MAX);
@@ -46,7 +51,7 @@ fn shift_ms() -> i64 {
     passed + wrong.map_or(0, |(_, wrong_ms)| wrong_ms)
 }
 
-/// Lets the clocks jump while clients push images.
+/// Lets the clocks jump while clients publish packages.
 pub(crate) struct Clocks {
     dice: Dice,
     next: Duration,
@@ -55,7 +60,7 @@ pub(crate) struct Clocks {
 
 impl Clocks {
     pub(crate) fn new(seed: u64) -> Clocks {
-        shift_clocks(shift_ms);
+        install();
         Clocks {
             dice: Dice::new(seed, "clocks"),
             next: Duration::ZERO,

@@ -19,7 +19,7 @@ pub(crate) use named::Named;
 pub(crate) use pull::pull_everywhere;
 
 use crate::admin::Errand;
-use crate::run::{history_of, sound};
+use crate::run::{history_now, sound};
 use crate::stage::Stage;
 use crate::traffic::Traffic;
 use pusher::Pusher;
@@ -66,9 +66,6 @@ pub(crate) async fn push(traffic: Arc<Traffic>, seed: u64) -> turmoil::Result {
 
 /// Checks that the history contains what clients know, and that each node returns all that it names.
 pub(crate) fn judge(stage: &mut Stage) {
-    if !sound(stage) {
-        return;
-    }
     let Some(named) = named_now(stage) else {
         return;
     };
@@ -93,25 +90,12 @@ pub(crate) fn judge_again(stage: &mut Stage) {
 }
 
 fn named_now(stage: &Stage) -> Option<BTreeMap<String, Named>> {
-    let events = stage.running().first().map(|one| history_of(stage, *one));
-    match events? {
-        Ok(events) => Some(Named::in_history(&events)),
-        Err(error) => {
-            stage.board.violation(format!("the history: {error}"));
-            None
-        }
-    }
+    history_now(stage).map(|events| Named::in_history(&events))
 }
 
 fn pull(stage: &mut Stage, named: BTreeMap<String, Named>) {
-    let before = stage.board.counts().get(PULLED).copied();
-    let _ = stage
-        .errands
-        .send(Errand::Pull(stage.running_names(), named));
-    let pulled = stage.step_until(PULL_WITHIN, |stage| {
-        stage.board.counts().get(PULLED).copied() != before
-    });
-    if !pulled && sound(stage) {
+    let errand = Errand::Pull(stage.running_names(), named);
+    if !stage.run_errand(errand, PULLED, PULL_WITHIN) && sound(stage) {
         stage.board.violation(format!(
             "liveness: not all images were pulled {PULL_WITHIN:?} after everything healed"
         ));

@@ -10,13 +10,16 @@ mod home;
 mod images;
 mod invariants;
 mod many;
+mod names;
 mod nemesis;
 mod nodes;
 mod observer;
 mod outcome;
+mod packages;
 mod power_cut;
 mod restore;
 mod run;
+mod space;
 mod stage;
 mod store;
 mod swarm;
@@ -28,7 +31,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::Parser;
+use clap::{Parser, Subcommand};
 use mad_turmoil::time::SimClocksGuard;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -60,9 +63,9 @@ struct Arguments {
     /// Inject only faults with this name. Repeat it for more than one; by default the seed decides.
     #[arg(long = "fault", value_parser = swarm::Fault::named)]
     faults: Vec<swarm::Fault>,
-    /// Let clients push images, and hours pass; by default the seed decides.
+    /// Let clients publish images, file packages and documentation, and hours pass; by default the seed decides.
     #[arg(long)]
-    images: bool,
+    packages: bool,
     /// Write everything that happens to this file; the same seed writes the same trace.
     #[arg(long)]
     trace: Option<PathBuf>,
@@ -78,6 +81,14 @@ struct Arguments {
     /// Make the last line of output machine-readable for a parent process.
     #[arg(long, hide = true)]
     child: bool,
+    #[command(subcommand)]
+    measurement: Option<Measurement>,
+}
+
+#[derive(Debug, Clone, Copy, Subcommand)]
+enum Measurement {
+    /// Deploy snapshot builds of Maven without faults, and print the space in the store for each day.
+    Space(space::Load),
 }
 
 /// Stack size. Futures are large in builds without optimization.
@@ -107,9 +118,9 @@ fn simulate(arguments: &Arguments) -> anyhow::Result<bool> {
     if let Some(wound) = &arguments.wound {
         cratekeeper_faults::inflict(wound).map_err(anyhow::Error::msg)?;
     }
-    match &arguments.seeds {
-        Some(seeds) => many::run(arguments, seeds.clone()),
-        None => one(arguments),
+    match (&arguments.seeds, arguments.measurement) {
+        (Some(seeds), None) => many::run(arguments, seeds.clone()),
+        _ => one(arguments),
     }
 }
 
@@ -122,7 +133,8 @@ fn one(arguments: &Arguments) -> anyhow::Result<bool> {
         simulated: Duration::from_secs_f64(arguments.hours * 3600.0),
         nodes: arguments.nodes,
         faults: arguments.faults.clone(),
-        images: arguments.images,
+        packages: arguments.packages,
+        space: arguments.measurement.map(|Measurement::Space(load)| load),
         trace: arguments.trace.clone(),
         loud: arguments.loud,
         home: home.0.clone(),
@@ -144,6 +156,7 @@ fn one(arguments: &Arguments) -> anyhow::Result<bool> {
     } else {
         let swarm = run::swarm_of(&wish);
         print(&format!("seed {}: {}", arguments.seed, swarm.describe()));
+        print(&space::table(&outcome.days));
         print(&outcome.violations.join("\n"));
         print(&outcome.summary(many::real_time() - began));
     }

@@ -90,8 +90,8 @@ fn start(arguments: &Arguments, seed: u64) -> anyhow::Result<Running> {
     for fault in &arguments.faults {
         command.args(["--fault", fault.name()]);
     }
-    if arguments.images {
-        command.arg("--images");
+    if arguments.packages {
+        command.arg("--packages");
     }
     if let Some(wound) = &arguments.wound {
         command.args(["--wound", wound]);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::run::Wish;
+use crate::space::Day;
 use crate::stage::Stage;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -20,6 +21,8 @@ pub(crate) struct Outcome {
     /// Number of faults by kind, and other counts.
     pub(crate) counts: BTreeMap<String, u64>,
     pub(crate) violations: Vec<String>,
+    /// Only if the space in the store was measured.
+    pub(crate) days: Vec<Day>,
 }
 
 impl Outcome {
@@ -38,10 +41,10 @@ impl Outcome {
                 .iter()
                 .map(|fault| format!(" --fault \"{}\"", fault.name()))
                 .collect::<String>(),
-            if wish.images { " --images" } else { "" },
+            if wish.packages { " --packages" } else { "" },
         );
         let mut violations = stage.board.violations();
-        if !violations.is_empty() {
+        if !violations.is_empty() && wish.space.is_none() {
             violations.push(again);
         }
         Outcome {
@@ -53,6 +56,7 @@ impl Outcome {
             looks: stage.ledger.looks,
             counts,
             violations,
+            days: Vec::new(),
         }
     }
 

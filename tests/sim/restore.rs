@@ -1,5 +1,5 @@
 //! Backups that are made while hours pass. At the end, all nodes are lost, and one of these is restored with the old tarball store. If it is
-//! young enough, all its images are complete.
+//! young enough, all its images, file packages and documentation are complete.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use crate::clocks::{self, DAY};
 use crate::dice::Dice;
 use crate::images;
 use crate::invariants::Ledger;
+use crate::packages;
 use crate::run::{is_complete, sound};
 use crate::stage::Stage;
 
@@ -16,8 +17,6 @@ const BACKUPS_EVERY: Duration = Duration::from_secs(60);
 const RESTORE_WITHIN: Duration = Duration::from_secs(120);
 /// More than the time between two sweeps.
 const BETWEEN_SWEEPS: Duration = Duration::from_secs(25 * 60 * 60);
-/// Simulated time in which the leader notices that a sweep is due, and does it.
-const SWEEP_TAKES: Duration = Duration::from_secs(3);
 
 /// The backups so far, each with its time.
 pub(crate) struct Backups {
@@ -65,7 +64,7 @@ pub(crate) fn judge(stage: &mut Stage) {
     if !sound(stage) {
         return;
     }
-    let days = u32::try_from(stage.swarm.image_days.unwrap_or_default()).unwrap_or(u32::MAX);
+    let days = u32::try_from(stage.swarm.restorable_days.unwrap_or_default()).unwrap_or(u32::MAX);
     let restorable = DAY * days.max(1);
     let now = time(stage);
     let mut backups = std::mem::take(&mut stage.backups).into_iter();
@@ -79,6 +78,7 @@ pub(crate) fn judge(stage: &mut Stage) {
     let looks = stage.ledger.looks;
     stage.ledger = Ledger::default();
     stage.ledger.looks = looks;
+    stage.named_files.restore(events);
     for number in 0..stage.nodes.len() {
         stage.start_over(number, &backup);
     }
@@ -91,9 +91,11 @@ pub(crate) fn judge(stage: &mut Stage) {
     }
     // Sweeps delete what the restored history does not name.
     for _ in 0..days + 3 {
-        clocks::pass(BETWEEN_SWEEPS);
-        stage.step_until(SWEEP_TAKES, |_| false);
+        if stage.await_sweep_after(BETWEEN_SWEEPS) {
+            stage.board.count("sweeps after a restore");
+        }
     }
     images::judge_again(stage);
+    packages::judge(stage);
     stage.board.count("restored backups");
 }

@@ -15,7 +15,9 @@ use crate::images;
 use crate::invariants::registry;
 use crate::nemesis::Nemesis;
 use crate::outcome::Outcome;
+use crate::packages;
 use crate::restore::{self, Backups};
+use crate::space::{self, Load};
 use crate::stage::Stage;
 use crate::store::BUCKET;
 use crate::swarm::{Fault, Swarm};
@@ -36,8 +38,10 @@ pub(crate) struct Wish {
     pub(crate) nodes: Option<usize>,
     /// The only faults to inject. If this is empty, the seed decides.
     pub(crate) faults: Vec<Fault>,
-    /// Clients push images, whatever the seed decides.
-    pub(crate) images: bool,
+    /// Clients publish packages of all formats, whatever the seed decides.
+    pub(crate) packages: bool,
+    /// Measure the space for this load instead.
+    pub(crate) space: Option<Load>,
     pub(crate) trace: Option<PathBuf>,
     pub(crate) loud: bool,
     /// The directory for volumes. The caller removes it.
@@ -45,7 +49,10 @@ pub(crate) struct Wish {
 }
 
 pub(crate) fn swarm_of(wish: &Wish) -> Swarm {
-    Swarm::draw(wish.seed, wish.nodes, &wish.faults, wish.images)
+    match wish.space {
+        Some(load) => Swarm::undisturbed(load.restorable_days),
+        None => Swarm::draw(wish.seed, wish.nodes, &wish.faults, wish.packages),
+    }
 }
 
 pub(crate) fn run(wish: &Wish) -> anyhow::Result<Outcome> {
@@ -54,20 +61,35 @@ pub(crate) fn run(wish: &Wish) -> anyhow::Result<Outcome> {
     let swarm = swarm_of(wish);
     board.say(&format!("seed {}: {}", wish.seed, swarm.describe()));
     let mut stage = Stage::build(wish.seed, swarm, &wish.home, board.clone());
-    found(&mut stage);
-    storm(&mut stage, wish);
-    calm(&mut stage);
-    judge_clients(&mut stage, wish.trace.as_deref());
-    let has_images = stage.swarm.image_days.is_some();
-    if has_images {
-        images::judge(&mut stage);
-    }
-    judge(&mut stage);
-    if has_images {
-        restore::judge(&mut stage);
+    let mut days = Vec::new();
+    if let Some(load) = wish.space {
+        found(&mut stage);
+        days = space::measure(&mut stage, load);
+    } else {
+        endure(&mut stage, wish);
     }
     board.close();
-    Ok(Outcome::of(wish, &stage))
+    Ok(Outcome {
+        days,
+        ..Outcome::of(wish, &stage)
+    })
+}
+
+fn endure(stage: &mut Stage, wish: &Wish) {
+    stage.add_clients(wish.seed);
+    found(stage);
+    storm(stage, wish);
+    calm(stage);
+    judge_clients(stage, wish.trace.as_deref());
+    let has_packages = stage.swarm.has_packages();
+    if has_packages {
+        images::judge(stage);
+        packages::judge(stage);
+    }
+    judge(stage);
+    if has_packages {
+        restore::judge(stage);
+    }
 }
 
 pub(crate) fn sound(stage: &Stage) -> bool {
@@ -96,8 +118,8 @@ fn found(stage: &mut Stage) {
 fn storm(stage: &mut Stage, wish: &Wish) {
     stage.store.trouble(stage.swarm.store_trouble);
     let mut nemesis = Nemesis::new(wish.seed);
-    let has_images = stage.swarm.image_days.is_some();
-    let mut days = has_images.then(|| (Clocks::new(wish.seed), Backups::new(wish.seed)));
+    let has_packages = stage.swarm.has_packages();
+    let mut days = has_packages.then(|| (Clocks::new(wish.seed), Backups::new(wish.seed)));
     let end = stage.now() + wish.simulated;
     while stage.now() < end && sound(stage) {
         nemesis.act(stage);
@@ -261,7 +283,14 @@ fn judge(stage: &mut Stage) {
     }
 }
 
-pub(crate) fn history_of(stage: &Stage, one: usize) -> anyhow::Result<Vec<Recorded>> {
+/// Returns the history of a running node, unless there was a violation.
+pub(crate) fn history_now(stage: &Stage) -> Option<Vec<Recorded>> {
+    let one = *stage.running().first().filter(|_| sound(stage))?;
+    let report = |error| stage.board.violation(format!("the history: {error}"));
+    history_of(stage, one).map_err(report).ok()
+}
+
+fn history_of(stage: &Stage, one: usize) -> anyhow::Result<Vec<Recorded>> {
     let peephole = stage.nodes[one].lock().peephole.clone();
     let cluster = peephole.and_then(|peephole| peephole.cluster());
     let cluster = cluster.ok_or_else(|| anyhow::anyhow!("it does not run"))?;

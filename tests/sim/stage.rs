@@ -15,11 +15,13 @@ use turmoil::{Builder, Sim};
 
 use crate::admin::{self, Admin, Errand};
 use crate::board::Board;
+use crate::clocks;
 use crate::dice::Dice;
 use crate::images;
-use crate::invariants::{Ledger, Look, ObservedNode};
+use crate::invariants::{Ledger, Look, NamedFiles, ObservedNode};
 use crate::nodes::{self, Node, Power, Settings, Slot};
 use crate::observer::{self, Observer};
+use crate::packages;
 use crate::store::{self, Store};
 use crate::swarm::Swarm;
 use crate::traffic::{self, Traffic};
@@ -31,6 +33,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 const RESTART_AFTER: Duration = Duration::from_secs(2);
 /// Time limit for a node to recognize a young copy of its volume, or to catch up with it.
 pub(crate) const YOUNG_COPY_TIMEOUT: Duration = Duration::from_secs(20);
+/// Time limit for the leader to notice that a sweep is due, and to do it.
+const SWEEP_WITHIN: Duration = Duration::from_secs(60);
 /// Number of additional hosts, for nodes that join later.
 const SPARE: usize = 2;
 /// The start of virtual time, since 1970. Nothing depends on the exact day.
@@ -49,6 +53,7 @@ pub(crate) struct Stage {
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) swarm: Swarm,
     pub(crate) ledger: Ledger,
+    pub(crate) named_files: NamedFiles,
     /// Number of operations that were checked at the end.
     pub(crate) operations: u64,
     pub(crate) unknown: u64,
@@ -91,26 +96,6 @@ impl Stage {
         let copies = copies::add_hosts(&mut sim, home, &settings);
         let hosts = names[..swarm.nodes].to_vec();
         let traffic = Traffic::new(seed, board.clone(), &swarm, hosts);
-        for share in 0..traffic::CLIENT_HOSTS {
-            let traffic = traffic.clone();
-            sim.host(format!("clients-{share}"), move || {
-                traffic::clients(traffic.clone(), share)
-            });
-        }
-        let observer = (board.clone(), traffic.clone(), nodes.clone());
-        sim.host("observer", move || {
-            let (board, traffic, nodes) = observer.clone();
-            observer::observe(Observer {
-                board,
-                traffic,
-                nodes,
-                dice: Dice::new(seed, "observer"),
-            })
-        });
-        if swarm.image_days.is_some() {
-            let traffic = traffic.clone();
-            sim.host("images", move || images::push(traffic.clone(), seed));
-        }
         let (errands, queue) = mpsc::unbounded_channel();
         let admin = Admin {
             board: board.clone(),
@@ -127,6 +112,7 @@ impl Stage {
             traffic,
             swarm,
             ledger: Ledger::default(),
+            named_files: NamedFiles::default(),
             operations: 0,
             unknown: 0,
             events: 0,
@@ -135,6 +121,41 @@ impl Stage {
             cuts: Dice::new(seed, "cuts"),
             restarts: BTreeMap::new(),
             looked: Duration::ZERO,
+        }
+    }
+
+    /// Adds the hosts of all clients except the administrator.
+    pub(crate) fn add_clients(&mut self, seed: u64) {
+        let Stage {
+            sim,
+            nodes,
+            board,
+            traffic,
+            swarm,
+            ..
+        } = self;
+        for share in 0..traffic::CLIENT_HOSTS {
+            let traffic = traffic.clone();
+            sim.host(format!("clients-{share}"), move || {
+                traffic::clients(traffic.clone(), share)
+            });
+        }
+        let observer = (board.clone(), traffic.clone(), nodes.clone());
+        sim.host("observer", move || {
+            let (board, traffic, nodes) = observer.clone();
+            observer::observe(Observer {
+                board,
+                traffic,
+                nodes,
+                dice: Dice::new(seed, "observer"),
+            })
+        });
+        if swarm.has_packages() {
+            let (pushes, publishes) = (traffic.clone(), traffic.clone());
+            sim.host("images", move || images::push(pushes.clone(), seed));
+            sim.host("packages", move || {
+                packages::publish(publishes.clone(), seed)
+            });
         }
     }
 
@@ -176,6 +197,21 @@ impl Stage {
         done(self)
     }
 
+    /// Advances until the administrator has done an errand, which increases the count `done`. Returns whether this has happened in time.
+    pub(crate) fn run_errand(&mut self, errand: Errand, done: &str, within: Duration) -> bool {
+        let count = |stage: &Stage| stage.board.counts().get(done).copied();
+        let before = count(self);
+        let _ = self.errands.send(errand);
+        self.step_until(within, |stage| count(stage) != before)
+    }
+
+    /// Lets all clocks jump ahead, and advances until a sweep has ended. Returns whether this has happened in time.
+    pub(crate) fn await_sweep_after(&mut self, jump: Duration) -> bool {
+        let before = self.store.sweeps();
+        clocks::pass(jump);
+        self.step_until(SWEEP_WITHIN, |stage| stage.store.sweeps() != before)
+    }
+
     /// Checks the invariants against the current state of all nodes.
     pub(crate) fn look(&mut self) {
         self.looked = self.now();
@@ -210,6 +246,11 @@ impl Stage {
         }
         for violation in self.ledger.judge(&look) {
             self.board.violation(violation);
+        }
+        if self.swarm.has_packages() {
+            let bucket = self.bucket();
+            self.named_files
+                .judge(&look, &self.store, bucket, &self.board);
         }
     }
 

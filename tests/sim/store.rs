@@ -15,10 +15,11 @@ use hyper::service::service_fn;
 use hyper::{Method, Request, Response};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use turmoil::net::{TcpListener, TcpStream};
 
 use crate::dice::Dice;
-use requests::{Content, Object, error, handle};
+use requests::{Content, DELETED, Object, error, handle};
 
 pub(crate) const HOST: &str = "store";
 /// The bucket of the registry, and the one to which an operator moves it.
@@ -69,6 +70,15 @@ impl Trouble {
 pub(crate) struct Store {
     content: Mutex<Content>,
     mood: Mutex<Mood>,
+}
+
+/// The space that a bucket needs.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Used {
+    pub(crate) objects: usize,
+    pub(crate) object_bytes: usize,
+    /// Of records, and of files by checksum.
+    pub(crate) other_bytes: usize,
 }
 
 struct Mood {
@@ -123,11 +133,43 @@ impl Store {
         objects.extend(copies);
     }
 
-    /// Number of injected faults by kind, and of requests that only images need.
+    /// Number of injected faults by kind, and of requests that only objects need.
     pub(crate) fn counts(&self) -> BTreeMap<&'static str, u64> {
         let mut counts = self.mood.lock().injected.clone();
         counts.extend(&self.content.lock().counts);
         counts
+    }
+
+    /// Number of objects that were deleted so far.
+    pub(crate) fn deletions(&self) -> u64 {
+        let counts = &self.content.lock().counts;
+        counts.get(DELETED).copied().unwrap_or_default()
+    }
+
+    /// Number of sweeps that have examined all folders.
+    pub(crate) fn sweeps(&self) -> u64 {
+        // A sweep ends by looking for unfinished uploads, and nothing else does that.
+        self.content.lock().upload_lists
+    }
+
+    pub(crate) fn contains(&self, bucket: &str, key: &str) -> bool {
+        let objects = &self.content.lock().objects;
+        objects.contains_key(&format!("/{bucket}/{key}"))
+    }
+
+    pub(crate) fn used(&self, bucket: &str) -> Used {
+        let (bucket, mut used) = (format!("/{bucket}/"), Used::default());
+        for (key, stored) in &self.content.lock().objects {
+            match key.strip_prefix(&bucket) {
+                Some(name) if name.starts_with("images/") => {
+                    used.objects += 1;
+                    used.object_bytes += stored.bytes.len();
+                }
+                Some(_) => used.other_bytes += stored.bytes.len(),
+                None => {}
+            }
+        }
+        used
     }
 
     /// The bytes of the object in this bucket whose key ends like this, as a scrub would read them.

@@ -25,8 +25,8 @@ pub(crate) struct Swarm {
     pub(crate) faults: Vec<Fault>,
     /// Probability that a request to the tarball store is affected by each kind of fault, while the store is available.
     pub(crate) store_trouble: f64,
-    /// If clients also push images: for how many days the registry keeps those that are removed.
-    pub(crate) image_days: Option<u64>,
+    /// If clients also publish images, file packages and documentation: for how many days the registry keeps those that are removed.
+    pub(crate) restorable_days: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -142,8 +142,26 @@ impl Swarm {
         self.store_trouble == 0.0 && !self.faults.contains(&Fault::StoreAway)
     }
 
-    /// `only`: the faults to inject, unless it is empty. `images`: whether clients push images in any case.
-    pub(crate) fn draw(seed: u64, nodes: Option<usize>, only: &[Fault], images: bool) -> Swarm {
+    pub(crate) fn has_packages(&self) -> bool {
+        self.restorable_days.is_some()
+    }
+
+    /// One node with packages of all formats, and no faults.
+    pub(crate) fn undisturbed(restorable_days: u64) -> Swarm {
+        Swarm {
+            restorable_days: Some(restorable_days),
+            faults: Vec::new(),
+            store_trouble: 0.0,
+            snapshot_entries: 10_000,
+            keep_entries: 1_000,
+            latency: (Duration::ZERO, Duration::ZERO),
+            sync_takes: (Duration::ZERO, Duration::ZERO),
+            ..Swarm::draw(0, Some(1), &[], true)
+        }
+    }
+
+    /// `only`: the faults to inject, unless it is empty. `packages`: whether clients publish all formats in any case.
+    pub(crate) fn draw(seed: u64, nodes: Option<usize>, only: &[Fault], packages: bool) -> Swarm {
         let dice = &mut Dice::new(seed, "swarm");
         let drawn = *dice.pick(&[3, 3, 3, 5]);
         let heartbeat = *dice.pick(&[150, 250, 400, 600]);
@@ -161,11 +179,11 @@ impl Swarm {
         if !only.is_empty() {
             faults = only.to_vec();
         }
-        let of_images = &mut Dice::new(seed, "images");
-        let has_images = of_images.chance(0.25) || images;
-        let days = *of_images.pick(&[0, 1, 3, 7]);
+        let of_packages = &mut Dice::new(seed, "images");
+        let has_packages = of_packages.chance(0.25) || packages;
+        let days = *of_packages.pick(&[0, 1, 3, 7]);
         Swarm {
-            image_days: has_images.then_some(days),
+            restorable_days: has_packages.then_some(days),
             nodes: nodes.unwrap_or(drawn),
             writers: *dice.pick(&[2, 3, 4, 6]),
             readers: *dice.pick(&[1, 2, 3]),
@@ -203,9 +221,10 @@ impl Swarm {
             self.sync_takes.1,
             self.calm,
             self.store_trouble,
-            self.image_days.map_or_else(String::new, |days| format!(
-                "images, restorable for {days} days, "
-            )),
+            self.restorable_days
+                .map_or_else(String::new, |days| format!(
+                    "all formats, restorable for {days} days, "
+                )),
             if faults.is_empty() {
                 "none".to_owned()
             } else {

@@ -11,6 +11,7 @@ use tokio::time::sleep;
 
 use crate::board::Board;
 use crate::images::Pushes;
+use crate::packages::Publishes;
 use crate::swarm::Swarm;
 use crate::wire::ask;
 
@@ -32,6 +33,8 @@ pub(crate) struct Traffic {
     pub(crate) finished: AtomicUsize,
     /// What people have pushed, if there are images.
     pub(crate) images: Option<Pushes>,
+    /// What people have published in other formats. Unused if there are no images.
+    pub(crate) packages: Publishes,
     /// The final state that the administrator collected.
     pub(crate) last: Mutex<Option<Final>>,
 }
@@ -62,14 +65,15 @@ impl Traffic {
             ready: AtomicBool::new(false),
             prover: Mutex::default(),
             finished: AtomicUsize::new(0),
-            images: swarm.image_days.map(|_| Pushes::default()),
+            images: swarm.has_packages().then(Pushes::default),
+            packages: Publishes::default(),
             last: Mutex::default(),
         })
     }
 
-    /// Number of hosts that must have received all their answers at the end: those of the plan, the observer, and the one that pushes images.
+    /// Number of hosts that must have received all their answers at the end: those of the plan, the observer, and those for images and file packages.
     pub(crate) fn asking_hosts(&self) -> usize {
-        CLIENT_HOSTS + 1 + usize::from(self.images.is_some())
+        CLIENT_HOSTS + 1 + 2 * usize::from(self.images.is_some())
     }
 }
 

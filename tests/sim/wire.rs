@@ -69,6 +69,11 @@ async fn exchange(
     Ok(Response::from_parts(head, body))
 }
 
+/// Returns whether the leader has refused an object because of its age.
+pub(crate) fn is_too_late(refusal: &Bytes) -> bool {
+    String::from_utf8_lossy(refusal).contains("the upload began too long ago")
+}
+
 /// A request with this token, and with a JSON body if there is one.
 pub(crate) fn call(
     method: &'static str,

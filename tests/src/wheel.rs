@@ -78,6 +78,11 @@ impl Wheel {
         zip(&files.chain([(&*record, &*list)]).collect::<Vec<_>>())
     }
 
+    /// The content type of all forms.
+    pub fn form_type() -> String {
+        format!("multipart/form-data; boundary={BOUNDARY}")
+    }
+
     /// The body of the request that uploads the wheel.
     pub fn form(&self) -> Vec<u8> {
         let fields = [
@@ -129,7 +134,7 @@ impl Client {
     }
 
     pub async fn publish_python_form(&self, form: Vec<u8>) -> Answer {
-        let content_type = format!("multipart/form-data; boundary={BOUNDARY}");
+        let content_type = Wheel::form_type();
         let headers = [("content-type", content_type.as_str())];
         let sent = self.try_send(Method::POST, "/pypi/", Some(Bytes::from(form)), &headers);
         sent.await.expect("an answer")

@@ -14,7 +14,7 @@ use super::{IMAGES, Named, contents};
 use crate::clocks;
 use crate::dice::Dice;
 use crate::traffic::Traffic;
-use crate::wire::{call, send};
+use crate::wire::{call, is_too_late, send};
 
 const TAGS: [&str; 3] = ["latest", "1.0.0", "test"];
 const PAUSE: Duration = Duration::from_secs(2);
@@ -334,11 +334,6 @@ impl Pusher {
         self.traffic.board.count("images pulled");
         Ok(())
     }
-}
-
-/// Returns whether the leader has refused an object because of its age.
-fn is_too_late(refusal: &Bytes) -> bool {
-    String::from_utf8_lossy(refusal).contains("the upload began too long ago")
 }
 
 fn address_in(answer: &Response<Bytes>) -> Option<String> {

@@ -1,5 +1,5 @@
 //! The invariants, one file per property. Raft's invariants are checked while the simulation runs, from the internal state of the
-//! nodes. Those of the registry are checked at the end, from the history.
+//! nodes, and so are the files in the store. The other invariants of the registry are checked at the end, from the history.
 
 mod applied_is_one_history;
 mod committed_is_durable;
@@ -8,12 +8,15 @@ mod election_safety;
 mod leader_completeness;
 mod log_matching;
 mod monotone;
+mod named_files_are_there;
 mod order_of_positions;
 pub(crate) mod registry;
 
 use std::collections::BTreeMap;
 
 use cratekeeper_cluster::simulation::{EntryId, Peephole, View};
+
+pub(crate) use named_files_are_there::NamedFiles;
 
 /// A snapshot of all nodes between two ticks.
 pub(crate) struct Look {

@@ -148,6 +148,16 @@ impl Stage {
         self.power_on_soon(number);
     }
 
+    /// The bucket of the registry. While only one node is configured with another one, that does not count.
+    pub(super) fn bucket(&self) -> &'static str {
+        let mut nodes = self.nodes.iter();
+        if nodes.all(|node| node.lock().bucket == OTHER_BUCKET) {
+            OTHER_BUCKET
+        } else {
+            BUCKET
+        }
+    }
+
     pub(crate) fn has_moved_store(&self) -> bool {
         let mut nodes = self.nodes.iter();
         nodes.any(|node| node.lock().bucket != BUCKET)

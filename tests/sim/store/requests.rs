@@ -20,6 +20,7 @@ use super::{Body, full_body};
 
 const CHECKSUM: &str = "x-amz-checksum-sha256";
 const LISTED_MAX: usize = 1000;
+pub(super) const DELETED: &str = "objects deleted";
 
 /// Everything in all buckets. Keys begin with the bucket.
 #[derive(Default)]
@@ -29,6 +30,8 @@ pub(super) struct Content {
     uploads: BTreeMap<String, Upload>,
     /// Number of uploads so far.
     begun: u64,
+    /// Number of requests for the list of these uploads.
+    pub(super) upload_lists: u64,
     pub(super) counts: BTreeMap<&'static str, u64>,
 }
 
@@ -87,7 +90,7 @@ pub(super) fn handle(
         Method::DELETE if upload.is_some() => content.abort(&asked),
         Method::DELETE => {
             if content.objects.remove(&asked.key).is_some() {
-                content.count("objects deleted");
+                content.count(DELETED);
             }
             filled(Response::builder().status(204), Bytes::new())
         }
@@ -247,7 +250,8 @@ impl Content {
         }
     }
 
-    fn list_uploads(&self, asked: &Asked<'_>) -> Response<Body> {
+    fn list_uploads(&mut self, asked: &Asked<'_>) -> Response<Body> {
+        self.upload_lists += 1;
         let bucket = format!("{}/", asked.key.trim_end_matches('/'));
         let prefix = format!("{bucket}{}", asked.query("prefix").unwrap_or_default());
         let mut listed = String::new();
