@@ -3,6 +3,7 @@
 
 mod client;
 mod distance;
+mod downloads;
 mod etcd;
 mod full_size;
 mod garage;
@@ -58,6 +59,8 @@ enum Part {
     Images,
     /// Documents about packages of other languages.
     Packages,
+    /// Downloads of file packages during publishes, and of many packages.
+    Downloads,
     /// A mirror of a registry that is far away.
     Mirror,
     /// A registry of the public one's size.
@@ -122,6 +125,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Transfers => transfers::measure(effort).await,
         Part::Images => images::measure(effort).await,
         Part::Packages => packages::measure(effort).await,
+        Part::Downloads => downloads::measure(effort).await,
         Part::Mirror => mirror::measure(effort).await,
         Part::FullSize => full_size::measure(effort).await,
         Part::Search => search::measure(effort).await,

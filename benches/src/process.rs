@@ -10,6 +10,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// The unit of times in `/proc`.
+const CLOCK_TICK: Duration = Duration::from_millis(10);
 
 #[derive(Debug)]
 pub(crate) struct Process {
@@ -51,6 +53,15 @@ impl Process {
             Ok(kib * 1024.0)
         };
         Ok((field("VmRSS:")?, field("VmHWM:")?))
+    }
+
+    /// The processor time of all threads so far, including that in the kernel.
+    pub(crate) fn processor_time(&self) -> anyhow::Result<Duration> {
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id()))?;
+        // The name of the program can contain spaces.
+        let (_, fields) = stat.rsplit_once(") ").context("a process has a name")?;
+        let times = fields.split(' ').skip(11).take(2).map(str::parse::<u32>);
+        Ok(CLOCK_TICK * times.sum::<Result<u32, _>>()?)
     }
 }
 

@@ -2,6 +2,8 @@
 //! versions, some have thousands, and their publications are interleaved. The history is written as a backup, with which a node
 //! founds its cluster.
 
+mod artifacts;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -90,7 +92,7 @@ impl Synthetic {
             order.extend(std::iter::repeat_n(u32::try_from(number)?, versions));
         }
         rng.shuffle(&mut order);
-        let mut history = History::new(directory)?;
+        let mut history = History::new(directory, NEWEST_LEVEL)?;
         history.found()?;
         let mut published = vec![0_u32; crates];
         for number in &order {
@@ -108,11 +110,12 @@ struct History {
     segment: SegmentBuilder,
     positions: BTreeMap<String, u64>,
     actor: Actor,
+    level: u32,
     index_bytes: u64,
 }
 
 impl History {
-    fn new(directory: &Path) -> anyhow::Result<History> {
+    fn new(directory: &Path, level: u32) -> anyhow::Result<History> {
         std::fs::create_dir_all(directory.join("segments"))?;
         Ok(History {
             directory: directory.to_owned(),
@@ -120,6 +123,7 @@ impl History {
             segment: SegmentBuilder::new(0, CHAIN_START),
             positions: BTreeMap::new(),
             actor: Actor::default(),
+            level,
             index_bytes: 0,
         })
     }
@@ -131,9 +135,7 @@ impl History {
             cluster: CLUSTER.to_owned(),
             history: "synthetic".to_owned(),
         };
-        let raised = InstallationEvent::FeatureLevelRaised {
-            level: NEWEST_LEVEL,
-        };
+        let raised = InstallationEvent::FeatureLevelRaised { level: self.level };
         let created = AccountEvent::AccountCreated {
             login: admin.clone(),
             name: None,
@@ -201,7 +203,7 @@ impl History {
             time_ms: BEGIN_MS + self.segment.last() * 60_000,
             actor: self.actor.clone(),
             request: RequestId::default(),
-            feature_level: NEWEST_LEVEL,
+            feature_level: self.level,
         });
         let append = decode_append(append)?;
         for event in &append.events {
