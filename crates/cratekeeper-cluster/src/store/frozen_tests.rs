@@ -1,10 +1,11 @@
 //! The rows of the state store keep their bytes from release to release. A row that an older release wrote must read the same.
 
-use cratekeeper_wire::pb::event::{StoredArchive, StoredDocs};
+use cratekeeper_wire::pb::event::{PackageFile, StoredArchive, StoredDocs};
 use cratekeeper_wire::pb::peer::{LogId, SnapshotFile, SnapshotManifest, StoredMembership};
 use cratekeeper_wire::pb::state::{
-    CrateRow, Head, ImageBlobRow, ImageManifestRow, ImageTagOrderRow, ImageTagRow,
-    PackageVersionRow, TokenRow, VersionRow,
+    CrateRow, DistTag, Head, ImageBlobRow, ImageManifestRow, ImageTagOrderRow, ImageTagRow,
+    PackageFileRow, PackageReleaseRow, PackageRow, PackageVersionRow, SnapshotBuild, TokenRow,
+    VersionRow,
 };
 use prost::Message;
 
@@ -144,6 +145,52 @@ fn the_encoding_of_rows_about_images_never_changes() {
         unused_since_ms: 1_795_262_400_000,
     };
     check("image-blob", &blob);
+}
+
+#[test]
+fn the_encoding_of_rows_of_packages_never_changes() {
+    let latest = DistTag {
+        name: "latest".to_owned(),
+        version: "1.0.0".to_owned(),
+    };
+    let package = PackageRow {
+        created_at_ms: 1_795_262_400_000,
+        position: 7,
+        sequence: 300,
+        owners: vec!["alice".to_owned(), "team:platform".to_owned()],
+        only_jobs_publish: true,
+        tags: vec![latest],
+        versions: 3,
+        available_versions: 2,
+        facts_bytes: 4096,
+    };
+    check("package", &package);
+    let build = "20261121.120000-1";
+    let release = PackageReleaseRow {
+        mark: 2,
+        message: "leaks sockets".to_owned(),
+        facts_bytes: 512,
+        builds: vec![SnapshotBuild {
+            name: build.to_owned(),
+            uploads: vec![300, 301],
+        }],
+    };
+    check("package-release", &release);
+    let jar = PackageFile {
+        name: "kit-1.0.jar".to_owned(),
+        checksum: vec![1; 32].into(),
+        bytes: 10_240,
+        hashes: None,
+        object: vec![2; 16].into(),
+    };
+    let file = PackageFileRow {
+        file: Some(jar),
+        published_at_ms: 1_795_262_400_000,
+        published_by: "alice".to_owned(),
+        sequence: 300,
+        build: build.to_owned(),
+    };
+    check("package-file", &file);
 }
 
 #[test]

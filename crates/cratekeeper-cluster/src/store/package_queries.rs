@@ -18,9 +18,6 @@ use super::package_values::{corrupt, file_of, package_of, version_of};
 use super::values::decode;
 use crate::blocking::run_in_place;
 
-/// Maximum number of versions that are read between other tasks.
-const VERSIONS_INLINE_MAX: usize = 100;
-
 /// Returns the stream of a package with these parts. `None` if its rows lack events.
 pub(super) fn read(
     database: &Database,
@@ -63,7 +60,8 @@ impl<'a> Reader<'a> {
     fn add(&mut self, part: PackagePart<'_>) -> Result<(), StorageError> {
         let totals = self.package.totals();
         match part {
-            PackagePart::Everything if totals.versions <= VERSIONS_INLINE_MAX => self.everything(),
+            PackagePart::Everything if totals.versions == 0 => Ok(()),
+            // Even a single snapshot can have thousands of files.
             PackagePart::Everything => run_in_place(|| self.everything()),
             PackagePart::Version(text) => {
                 self.candidates(text)?;

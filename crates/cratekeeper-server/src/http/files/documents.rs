@@ -62,8 +62,8 @@ struct Rendered {
     forms: Arc<[OnceLock<Bytes>; 2]>,
 }
 
-/// Documents in memory, by package, kind and position.
-pub(super) struct Documents(Mutex<Kept<(PackageId, String, u64), Rendered>>);
+/// Documents in memory, by package, kind and position. `None` if the package has no such document.
+pub(super) struct Documents(Mutex<Kept<(PackageId, String, u64), Option<Rendered>>>);
 
 impl Default for Documents {
     fn default() -> Documents {
@@ -173,12 +173,12 @@ where
     // Documents can contain the URL.
     let mut key = (id.clone(), format!("{kind} {url}"), position);
     if let Some(known) = documents.lock().get(&key) {
-        return Ok(Some(known));
+        return Ok(known);
     }
     let turn = RENDERING.acquire().await;
     // Another request may have rendered it in the meantime.
     if let Some(known) = documents.lock().get(&key) {
-        return Ok(Some(known));
+        return Ok(known);
     }
     let (app, id) = (Arc::clone(&request.app), id.clone());
     let rendering = spawn_blocking(move || {
@@ -201,12 +201,11 @@ where
     let (rendered_position, rendered) = rendering
         .await
         .map_err(|fault| ApiError::broken("cannot render the document", fault))??;
-    if let Some(rendered) = &rendered {
-        // Compressed forms need about a quarter of this in addition.
-        let bytes = rendered.document.bytes.len() / 4 * 5;
-        key.2 = rendered_position;
-        documents.lock().insert(key, rendered.clone(), bytes);
-    }
+    // Compressed forms need about a quarter of this in addition. The key contains a text of the client.
+    let document_bytes = rendered.as_ref().map_or(0, |it| it.document.bytes.len());
+    let bytes = document_bytes / 4 * 5 + key.1.len();
+    key.2 = rendered_position;
+    documents.lock().insert(key, rendered.clone(), bytes);
     Ok(rendered)
 }
 
@@ -274,14 +273,17 @@ pub(crate) async fn file(
     content_type: &'static str,
 ) -> Result<Response, ApiError> {
     let (version, file) = find_file(request, id, version, name).await?;
+    let downloads = &request.app.downloads;
     if request.method == Method::GET {
-        let downloads = &request.app.downloads;
         downloads.count(id, &version, request.is_from_job());
+    } else {
+        // The client checks its cached copy.
+        downloads.note_use(id, &version);
     }
     send(request, id, &file, content_type).await
 }
 
-/// Like [`file`], but counts nothing. For files that clients only read to choose a version.
+/// Like [`file`], but counts no download. For files that clients only read to choose a version. Builds fail without them, so the version is in use.
 pub(crate) async fn small_file(
     request: &PackageRequest,
     id: &PackageId,
@@ -289,7 +291,8 @@ pub(crate) async fn small_file(
     name: &str,
     content_type: &'static str,
 ) -> Result<Response, ApiError> {
-    let (_, file) = find_file(request, id, version, name).await?;
+    let (used, file) = find_file(request, id, version, name).await?;
+    request.app.downloads.note_use(id, &used);
     send(request, id, &file, content_type).await
 }
 

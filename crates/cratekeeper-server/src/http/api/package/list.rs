@@ -11,12 +11,12 @@ use http::Uri;
 use crate::app::App;
 use crate::http::api::package::attachments::newest_tag;
 use crate::http::api::package::texts;
-use crate::http::api::package::versions::newest_version;
+use crate::http::api::package::versions::{newest_version, parts_for_newest};
 use crate::http::cargo::crates::max_version;
 use crate::http::error::ApiError;
 use crate::http::request::extractors::KnownReader;
 use crate::http::request::look_through::{look_through, not_prepared};
-use crate::http::request::lookup::{crates, visible};
+use crate::http::request::lookup::{crates, visible_parts};
 use crate::http::request::paging::{PageParameters, window};
 use crate::http::request::query::parameter;
 use crate::http::time::rfc3339;
@@ -71,7 +71,8 @@ fn summary(
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<PackageSummary>, ApiError> {
-    let Some(package) = visible(app, visibility, id)? else {
+    let parts = parts_for_newest(id.format());
+    let Some(package) = visible_parts(app, visibility, id, parts)? else {
         return Ok(None);
     };
     let (newest, description) = match (id.format(), id.image()) {

@@ -9,7 +9,7 @@ use axum::extract::State;
 use cratekeeper_api::{self as api, Done, Removal, VersionSettings};
 use cratekeeper_cluster::{Cluster, NewestVersion, ReadError};
 use cratekeeper_domain::{
-    Command, CrateCommand, CrateName, Format, Mark, Package, PackageChange, PackageId,
+    Command, CrateCommand, CrateName, Format, Mark, Package, PackageChange, PackageId, PackagePart,
     PackageVersion, Scope, Version, VersionMark,
 };
 use cratekeeper_formats::go::version::names_commit;
@@ -258,6 +258,14 @@ pub(crate) fn recommended<'a>(
         _ => None,
     };
     Ok(better.or(newest))
+}
+
+/// Returns what [`newest_version`] needs of a package. Most formats recommend the newest version, which search knows.
+pub(crate) fn parts_for_newest(format: Format) -> &'static [PackagePart<'static>] {
+    match format {
+        Format::Go | Format::Maven => &[PackagePart::Everything],
+        Format::Crate | Format::Image | Format::Npm | Format::Pypi | Format::Gem => &[],
+    }
 }
 
 /// Like [`Cluster::newest_version`], but describes the [`recommended`] one.

@@ -3,7 +3,7 @@
 
 use axum::body::Body;
 use axum::response::Response;
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Format, PackageId, PackagePart};
 use cratekeeper_formats::maven::completion::is_completion;
 use futures::TryStreamExt;
 use http::header::{CONTENT_TYPE, VARY};
@@ -14,7 +14,7 @@ use crate::http::limits::README_ARCHIVE_BYTES_MAX;
 use crate::http::pages::contents::send_file;
 use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
-use crate::http::request::lookup::{package, read_access};
+use crate::http::request::lookup::{package_parts, read_access};
 use crate::http::request::query::parameter;
 use crate::http::response::caching::revalidated;
 use crate::http::response::tarball::tarball_response;
@@ -27,8 +27,9 @@ pub(super) async fn file(
     headers: &HeaderMap,
 ) -> Result<Response, ApiError> {
     let app = &visit.app;
-    let known = package(app, &app.visibility(visit.signed_in()), id)?;
     let number = parameter(uri.query(), "version").unwrap_or_default();
+    let parts = [PackagePart::Version(&number)];
+    let known = package_parts(app, &app.visibility(visit.signed_in()), id, &parts)?;
     let version = known.available(&number);
     let first_file = version.and_then(|version| version.files.values().next());
     // The archives of other formats cannot be read piece by piece.
@@ -50,8 +51,12 @@ pub(super) async fn download(
     name: &str,
 ) -> Result<Response, ApiError> {
     let (app, visitor) = (&visit.app, visit.signed_in());
-    let known = package(app, &app.visibility(visitor), id)?;
     let version = parameter(uri.query(), "version").unwrap_or_default();
+    let parts = [PackagePart::File {
+        version: &version,
+        name,
+    }];
+    let known = package_parts(app, &app.visibility(visitor), id, &parts)?;
     let files = known.available(&version).map(|version| &version.files);
     let named = files.and_then(|files| files.get(name));
     let file = named.filter(|_| !is_completion(name)).ok_or_else(|| {

@@ -8,12 +8,12 @@ use cratekeeper_pages::{ListedPackage, Matches};
 
 use crate::app::App;
 use crate::http::api::package::attachments::newest_tag;
-use crate::http::api::package::versions::newest_version;
+use crate::http::api::package::versions::{newest_version, parts_for_newest};
 use crate::http::error::ApiError;
 use crate::http::pages::downloads::recent_of_package;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::{look_through, not_prepared};
-use crate::http::request::lookup::visible;
+use crate::http::request::lookup::visible_parts;
 
 /// Number of packages without a usable version that a page lists.
 const UNUSABLE_MAX: usize = 20;
@@ -72,7 +72,8 @@ pub(super) fn list(
     visibility: &Visibility,
     id: PackageId,
 ) -> Result<Option<ListedPackage>, ApiError> {
-    let Some(package) = visible(app, visibility, &id)? else {
+    let parts = parts_for_newest(id.format());
+    let Some(package) = visible_parts(app, visibility, &id, parts)? else {
         return Ok(None);
     };
     let (newest, description) = match id.image() {
