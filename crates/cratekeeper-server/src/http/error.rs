@@ -300,13 +300,13 @@ impl From<MembershipError> for ApiError {
 impl From<StoreError> for ApiError {
     fn from(error: StoreError) -> ApiError {
         match &error {
-            // An event refers to this tarball, so the store has lost it. The answer must not be "no such version".
+            // An event refers to this file, so the store has lost it. The answer must not be "no such version".
             StoreError::Absent(Item::Object(_)) => ApiError::broken(
-                "a part of this image is missing from the registry's store; contact the registry's administrator",
+                "this file is missing from the registry's store; contact the registry's administrator",
                 error,
             ),
             StoreError::Corrupt(Item::Object(_)) => ApiError::broken(
-                "a part of this image is corrupt in the registry's store; contact the registry's administrator",
+                "this file is corrupt in the registry's store; contact the registry's administrator",
                 error,
             ),
             StoreError::Absent(_) => ApiError::broken(

@@ -71,6 +71,8 @@ pub(crate) const IMAGE_MANIFESTS_KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
 pub(crate) const MOUNTED_FROM_MAX: usize = 100;
 /// Maximum number of images in which an upload looks for lost copies of its blob.
 pub(crate) const REPAIRED_IMAGES_MAX: usize = 1000;
+/// Maximum number of images in which an upload looks for a loss if its own image has none.
+pub(crate) const SAMPLED_IMAGES_MAX: usize = 8;
 /// Maximum number of objects about which one request asks the store at the same time.
 pub(crate) const OBJECT_CHECKS_MAX: usize = 16;
 /// How long `HEAD` for a manifest waits for the store.

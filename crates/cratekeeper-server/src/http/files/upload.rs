@@ -77,14 +77,17 @@ pub(crate) async fn admit<'a>(
         tag: None,
     };
     match foresee(request, caller, change.of(id.clone())).await {
-        Err(refusal) if !may_repeat(request, caller, id)? => Err(refusal),
-        Ok(()) | Err(_) => Ok(caller),
+        Err(refusal) if refusal.outcome() == "forbidden" && may_repeat(request, caller, id)? => {
+            Ok(caller)
+        }
+        foreseen => foreseen.map(|()| caller),
     }
 }
 
 /// Returns whether the caller has published a file of the package. It may send that again, whoever owns the package now.
 fn may_repeat(request: &PackageRequest, caller: &Caller, id: &PackageId) -> Result<bool, ApiError> {
-    if caller.require(Scope::PublishUpdate, Some(id)).is_err() {
+    let may = |scope| caller.require(scope, Some(id)).is_ok();
+    if !may(Scope::PublishUpdate) && !may(Scope::PublishNew) {
         return Ok(false);
     }
     let known = visible(&request.app, &request.app.visibility(Some(caller)), id)?;

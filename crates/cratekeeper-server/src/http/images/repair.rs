@@ -17,7 +17,9 @@ use super::ImageRequest;
 use super::content::{NewBlob, read};
 use crate::app::App;
 use crate::http::error::ApiError;
-use crate::http::limits::{MANIFEST_CHECK_TIME_MAX, OBJECT_CHECKS_MAX, REPAIRED_IMAGES_MAX};
+use crate::http::limits::{
+    MANIFEST_CHECK_TIME_MAX, OBJECT_CHECKS_MAX, REPAIRED_IMAGES_MAX, SAMPLED_IMAGES_MAX,
+};
 use crate::http::uploads::missing::{forget, is_missing};
 use crate::http::uploads::stopped;
 
@@ -131,14 +133,16 @@ pub(super) async fn repair_blob(request: &ImageRequest, blob: NewBlob) -> Result
         .map(|known| known.object)
         .filter(|own| *own != blob.object);
     let repairing = async move {
+        let mut was_missing = false;
         if let Some(own) = own
             && is_missing_now(&app, own, blob.bytes).await?
         {
             copy(&app, &blob, own).await?;
+            was_missing = true;
         }
         // Other images can be hidden. So neither the answer nor its time may depend on them.
         let others = async move {
-            if let Err(error) = repair_other_images(&app, &blob).await {
+            if let Err(error) = repair_other_images(&app, &blob, was_missing).await {
                 tracing::warn!(digest = %blob.digest, error = error.described(), "cannot check or repair a blob in other images");
             }
         };
@@ -150,27 +154,52 @@ pub(super) async fn repair_blob(request: &ImageRequest, blob: NewBlob) -> Result
     repaired.map_err(|error| stopped("repairing a layer", error))?
 }
 
-async fn repair_other_images(app: &App, blob: &NewBlob) -> Result<(), ApiError> {
+/// Looks at all images only after a loss, because thousands of them can have a small blob such as `{}`, each in an object of its own.
+async fn repair_other_images(app: &App, blob: &NewBlob, was_missing: bool) -> Result<(), ApiError> {
+    let some = other_objects(app, blob, SAMPLED_IMAGES_MAX).await?;
+    if !was_missing && missing_among(app, some, blob.bytes).await?.is_empty() {
+        return Ok(());
+    }
+    let all = other_objects(app, blob, REPAIRED_IMAGES_MAX).await?;
+    // They may have been lost together with the first one.
+    for object in &all {
+        forget(app, *object);
+    }
+    // The upload has space for one object at a time.
+    for object in missing_among(app, all, blob.bytes).await? {
+        copy(app, blob, object).await?;
+    }
+    Ok(())
+}
+
+/// Returns the objects in which some images have the content of this blob.
+async fn other_objects(
+    app: &App,
+    blob: &NewBlob,
+    images_max: usize,
+) -> Result<BTreeSet<ObjectId>, ApiError> {
     let mut objects = BTreeSet::new();
-    for image in app
-        .cluster
-        .images_with_blob(&blob.digest, REPAIRED_IMAGES_MAX)?
-    {
+    for image in app.cluster.images_with_blob(&blob.digest, images_max)? {
+        yield_now().await;
         let known = app.cluster.image_blob(&image, &blob.digest)?;
         objects.extend(known.map(|known| known.object));
     }
     objects.remove(&blob.object);
+    Ok(objects)
+}
+
+async fn missing_among(
+    app: &App,
+    objects: BTreeSet<ObjectId>,
+    bytes: u64,
+) -> Result<Vec<ObjectId>, ApiError> {
     let check = |object| async move {
-        let is_lost = is_missing(app, object, blob.bytes).await;
+        let is_lost = is_missing(app, object, bytes).await;
         is_lost.map(|is_lost| is_lost.then_some(object))
     };
     let checks = stream::iter(objects).map(check).buffered(OBJECT_CHECKS_MAX);
     let missing: Vec<Option<ObjectId>> = checks.try_collect().await?;
-    // The upload has space for one object at a time.
-    for object in missing.into_iter().flatten() {
-        copy(app, blob, object).await?;
-    }
-    Ok(())
+    Ok(missing.into_iter().flatten().collect())
 }
 
 /// Writes the content of a blob to an object, and verifies it before the object exists.
