@@ -6,8 +6,9 @@ use std::path::Path;
 
 use bytes::Bytes;
 use cratekeeper_domain::{
-    Actor, Checksum, Condition, CrateEvent, DependencyKind, Effect, Event, Job, OwnershipEvent,
-    Pattern, PolicyEvent, Recorded, RequestId, Rule, SessionId, StreamId, TrustId,
+    Actor, Checksum, Condition, CrateEvent, DependencyKind, Effect, Event, Job, ObjectId,
+    OwnershipEvent, PackageEvent, Pattern, PolicyEvent, Recorded, RequestId, Rule, SessionId,
+    StreamId, TrustId, Version,
 };
 use cratekeeper_wire::{
     Append, CHAIN_START, DecodeError, EventKind, LogEntry, chain_hash, decode_append, decode_event,
@@ -163,6 +164,33 @@ fn log_entries_never_change() {
         ..recorded(None)
     };
     assert_eq!(LogEntry::new(&other, None), None);
+}
+
+#[test]
+fn the_encoding_of_files_in_objects_never_changes() {
+    let object = Some(ObjectId([7; 16]));
+    let mut upload = Box::new(samples::package::upload());
+    upload.files.remove(0);
+    upload.files[0].object = object;
+    let mut docs = samples::docs();
+    docs.pages.object = object;
+    let version = Version::parse("1.0.0").expect("a version");
+    let events: [(&str, Event); 2] = [
+        (
+            "files_published_as_objects",
+            PackageEvent::FilesPublished { upload }.into(),
+        ),
+        (
+            "docs_stored_as_object",
+            CrateEvent::DocsStored { version, docs }.into(),
+        ),
+    ];
+    for (name, event) in events {
+        let encoded = encode_event(&event);
+        must_be_frozen(name, &encoded.payload);
+        let decoded = decode_event(encoded.kind, encoded.schema, &encoded.payload);
+        assert_eq!(decoded.expect("decodes"), event);
+    }
 }
 
 #[test]
