@@ -145,7 +145,7 @@ impl History {
             token: token_id.clone(),
             name: "founding".to_owned(),
             hash: token().hash(),
-            scopes: Scope::ALL.to_vec(),
+            scopes: Scope::OF_ADMINISTRATORS.to_vec(),
             crates: Vec::new(),
             expires_at_ms: None,
         };
