@@ -180,6 +180,9 @@ impl Feature {
 
     /// Files of packages and documentation are objects. An older node would look for them under their checksum, and delete the objects.
     pub const FILE_OBJECTS: Feature = Feature::at(13, "files that can be deleted need");
+
+    /// Old prereleases can be pruned. An older node does not record all their uses, and removes a version even if its package has changed.
+    pub const PRUNED_VERSIONS: Feature = Feature::at(13, "pruning packages of this format needs");
 }
 
 impl Feature {

@@ -15,6 +15,7 @@ mod package;
 mod record;
 mod sums;
 mod totals;
+mod uses;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,6 +39,7 @@ pub(crate) use record::Count;
 use record::{Content, Counts, Shared};
 use sums::Sums;
 use totals::Totals;
+pub(crate) use uses::uses_recorded_since;
 
 const SHARE_INTERVAL: Duration = Duration::from_secs(60);
 /// Time between two checks whether this node may begin.

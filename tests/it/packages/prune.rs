@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use cratekeeper_tests::lab::FakeClock;
 use cratekeeper_tests::{Cluster, Outcome, Setup, cratekeeper, previous_release, wait_until};
+use reqwest::Method;
 use serde_json::{Value, json};
 use time::{Date, OffsetDateTime};
 
@@ -18,6 +19,7 @@ use crate::images::small_image;
 
 const IMAGE: &str = "image:platform/api";
 const OLD_IMAGES: &str = "image:* --unpulled 2d";
+const NEEDS_LEVEL: &str = "needs feature level 13";
 /// The time to which the clocks jump. No test runs until the end of this day.
 static LATER: LazyLock<OffsetDateTime> = LazyLock::new(|| {
     let midnight = OffsetDateTime::now_utc().date().midnight();
@@ -33,17 +35,17 @@ struct Registry {
 impl Registry {
     /// Returns `None` without libfaketime.
     async fn start(nodes: usize, test: &str) -> Option<Registry> {
-        Registry::start_with(nodes, None, test).await
+        Registry::start_with(Setup::nodes(nodes), None, test).await
     }
 
     /// Also returns `None` without the previous release.
     async fn of_previous_release(nodes: usize, test: &str) -> Option<Registry> {
-        Registry::start_with(nodes, Some(previous_release()?), test).await
+        Registry::start_with(Setup::nodes(nodes), Some(previous_release()?), test).await
     }
 
-    async fn start_with(nodes: usize, binary: Option<&Path>, test: &str) -> Option<Registry> {
+    async fn start_with(nodes: Setup, binary: Option<&Path>, test: &str) -> Option<Registry> {
         let formats = [&FORMATS[..], &["image"]].concat();
-        let setup = Setup::nodes(nodes).set("packages.formats", formats);
+        let setup = nodes.set("packages.formats", formats);
         let mut clocks = Vec::new();
         let starting = setup.start_with(test, |cluster| {
             for node in &mut cluster.nodes {
@@ -56,7 +58,7 @@ impl Registry {
         for (tag, content) in [("v1", 10), ("v2", 20)] {
             image.push(tag, &small_image(content)).await;
         }
-        (clocks.len() == nodes).then_some(Registry { cluster, clocks })
+        (clocks.len() == cluster.nodes.len()).then_some(Registry { cluster, clocks })
     }
 
     fn record_of(&self, day: Date) -> PathBuf {
@@ -78,8 +80,12 @@ impl Registry {
             let record = zstd::encode_all(text.as_bytes(), 1).expect("it is compressed");
             fs::write(self.record_of(day), record).expect("it is writable");
         }
+        self.jump_to(*LATER);
+    }
+
+    fn jump_to(&self, time: OffsetDateTime) {
         for clock in &self.clocks {
-            clock.jump((*LATER - OffsetDateTime::now_utc()).whole_seconds() + 1);
+            clock.jump((time - OffsetDateTime::now_utc()).whole_seconds() + 1);
         }
     }
 
@@ -96,6 +102,10 @@ impl Registry {
     async fn days_later(&mut self, lines: &str) {
         self.pass_days(lines);
         self.start_again().await;
+        self.wait_for_records().await;
+    }
+
+    async fn wait_for_records(&self) {
         for place in 0..self.cluster.nodes.len() {
             let what = format!("node {place} knows all downloads");
             wait_until(&what, Duration::from_secs(90), async || {
@@ -244,6 +254,92 @@ async fn prune_spares_final_and_used_versions() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
+    let Some(mut registry) = Registry::start(1, "checked_versions").await else {
+        return;
+    };
+    let admin = registry.cluster.admin();
+    let [maven, pypi, gem] = ["maven", "pypi", "gem"].map(|format| id(format, "kit"));
+    let snapshots = [1, 2, 3, 4].map(|number| prerelease("maven", number));
+    for version in &snapshots {
+        published(&admin, &maven, version).await;
+    }
+    for version in ["1.0", "2.0rc1", "2.0rc2"] {
+        published(&admin, &pypi, version).await;
+    }
+    for version in ["1.0", "2.0.rc1", "2.0.rc2", "2.0.rc3"] {
+        published(&admin, &gem, version).await;
+    }
+    for version in ["1.0", "2.0.rc3"] {
+        let path = format!("/api/v1/package/version?id={gem}&version={version}");
+        let yanked = Some(json!({"yanked": true}).to_string().into());
+        admin
+            .send(Method::PATCH, &path, yanked)
+            .await
+            .expect_ok("a yank");
+    }
+    registry.days_later("").await;
+
+    let [listed, checked, hashed, _] = &snapshots;
+    for (method, path) in [
+        (
+            Method::GET,
+            format!("/maven/com/acme/kit/{listed}/maven-metadata.xml"),
+        ),
+        (Method::HEAD, address("maven", checked)),
+        (Method::GET, address("maven", hashed) + ".sha1"),
+        (Method::GET, address("pypi", "2.0rc1") + ".metadata"),
+    ] {
+        admin.send(method, &path, None).await.expect_ok(&path);
+    }
+    registry.prune("maven:* --keep 0 --unpulled 2d").await;
+    assert_eq!(registry.versions(&maven).await, snapshots[..3]);
+    assert_eq!(
+        registry.package(0, &maven).await["downloads"]["days"],
+        json!([])
+    );
+    registry.prune("pypi:* --unpulled 2d").await;
+    assert_eq!(registry.versions(&pypi).await, ["1.0", "2.0rc1"]);
+
+    registry.prune("gem:* --unpulled 2d").await;
+    assert_eq!(registry.versions(&gem).await, ["1.0", "2.0.rc2", "2.0.rc3"]);
+    registry.prune("gem:* --keep 0 --unpulled 2d").await;
+    assert_eq!(registry.versions(&gem).await, ["1.0"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn prune_trusts_only_the_days_after_an_upgrade() {
+    let setup = Setup::nodes(1).set("cluster.feature_level_max", 12);
+    let Some(mut registry) = Registry::start_with(setup, None, "pruned_after_upgrade").await else {
+        return;
+    };
+    let (admin, kit) = (registry.cluster.admin(), id("maven", "kit"));
+    published(&admin, &kit, "1-SNAPSHOT").await;
+    registry.assert_fails("maven:* --keep 0", NEEDS_LEVEL).await;
+    let planned = registry.prune("maven:* --keep 0 --dry-run").await;
+    assert!(planned.stderr.contains(NEEDS_LEVEL), "{}", planned.stderr);
+
+    registry.cluster.nodes[0].unset("cluster.feature_level_max");
+    registry.days_later("").await;
+    wait_until("the level rises", Duration::from_secs(90), async || {
+        admin.cluster().await["feature_level"].as_u64() >= Some(13)
+    })
+    .await;
+    let rule = "maven:* --keep 0 --unpulled 2d";
+    registry.prune(rule).await;
+    assert_eq!(registry.versions(&kit).await, ["1-SNAPSHOT"]);
+
+    let next_day = *LATER + time::Duration::DAY;
+    registry.cluster.nodes[0].kill();
+    registry.jump_to(next_day);
+    registry.start_again().await;
+    registry.wait_for_records().await;
+    let planned_later = registry.prune(rule).await.stdout;
+    let reason = format!("stays: downloads before {} are not known", next_day.date());
+    assert!(planned_later.contains(&reason), "{planned_later}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_administrators_prune_versions_that_have_not_changed() {
     let Some(registry) = Registry::start(1, "who_prunes").await else {
         return;
@@ -264,7 +360,7 @@ async fn only_administrators_prune_versions_that_have_not_changed() {
     published(&alice, &kit, "1-SNAPSHOT").await;
     let path = format!("/api/v1/package/version?id={kit}&version=1-SNAPSHOT&position={seen}");
     let reason = Some(json!({"reason": "old"}).to_string().into());
-    let removal = admin.send(reqwest::Method::DELETE, &path, reason).await;
+    let removal = admin.send(Method::DELETE, &path, reason).await;
     assert_eq!(removal.status, 412, "{}", removal.text());
     assert_eq!(registry.versions(&kit).await, ["1-SNAPSHOT"]);
 }
@@ -287,7 +383,7 @@ async fn prune_spares_what_another_node_has_just_served() {
     assert_eq!(registry.tags().await, ["v1"]);
     let file = address("gem", "1.0.rc1");
     other.get(&file).await.expect_ok("a download");
-    registry.prune("gem:* --unpulled 2d").await;
+    registry.prune("gem:* --keep 0 --unpulled 2d").await;
     assert_eq!(registry.versions(&kit).await, ["1.0.rc1"]);
 }
 
@@ -321,6 +417,7 @@ async fn prune_names_a_node_of_the_previous_release() {
     registry.days_later("").await;
     let line = format!("{OLD_IMAGES} --wait 0");
     registry.assert_fails(&line, "(older than 0.4.0)").await;
+    registry.assert_fails("gem:* --keep 0", NEEDS_LEVEL).await;
     assert_eq!(registry.tags().await, ["v1", "v2"]);
 }
 

@@ -8,6 +8,7 @@ use cratekeeper_cluster::{Cluster, LastDownloads, ReadError, Unanswered};
 use cratekeeper_domain::PackageId;
 use futures::FutureExt;
 use time::{Date, OffsetDateTime};
+use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::Downloads;
@@ -16,6 +17,13 @@ use super::record::Counts;
 use crate::blocking::spawn_blocking;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum number of questions that a node asks the others at the same time. More have to wait.
+const QUESTIONS_MAX: usize = 4;
+/// Maximum number of answers that a node works on at the same time. Each unpacks parts of records.
+const ANSWERS_MAX: usize = 2;
+
+static QUESTIONS: Semaphore = Semaphore::const_new(QUESTIONS_MAX);
+static ANSWERS: Semaphore = Semaphore::const_new(ANSWERS_MAX);
 
 /// What the nodes have answered.
 #[derive(Default)]
@@ -38,8 +46,16 @@ impl Downloads {
         let shared = Arc::clone(self);
         cluster.answer_last_downloads(Arc::new(move |package: PackageId| {
             let downloads = Arc::clone(&shared);
-            let answer = move || downloads.last_of(&package, OffsetDateTime::now_utc());
-            async move { spawn_blocking(answer).await.ok()? }.boxed()
+            let answering = async move {
+                let turn = ANSWERS.acquire().await;
+                let answer = move || {
+                    // Held until this is done, even if no one waits for it anymore.
+                    let _turn = turn;
+                    downloads.last_of(&package, OffsetDateTime::now_utc())
+                };
+                spawn_blocking(answer).await.ok()?
+            };
+            answering.boxed()
         }));
     }
 
@@ -49,6 +65,7 @@ impl Downloads {
         cluster: &Cluster,
         package: &PackageId,
     ) -> Result<Collected, ReadError> {
+        let _turn = QUESTIONS.acquire().await;
         // This comes first, so that the answer of this node includes everything up to these times.
         let shared = self.known.lock().last_shared();
         let answers = cluster.last_downloads(package, Instant::now() + ANSWER_TIMEOUT);

@@ -77,6 +77,13 @@ impl PackageDownloads {
         }
     }
 
+    /// Treats the records before this day as incomplete, or all of them if there is no such day.
+    pub(crate) fn not_complete_before(&mut self, first: Option<Date>) {
+        let both = self.complete_since.zip(first);
+        let later = both.map(|(one, other)| one.max(other));
+        self.complete_since = later.filter(|day| *day <= self.today);
+    }
+
     /// Returns the downloads of all versions in the last 90 days.
     pub(crate) fn recent(&self) -> Count {
         sum(self.versions.values().flat_map(BTreeMap::values))

@@ -99,10 +99,7 @@ async fn read(request: &PackageRequest, id: &PackageId, part: Part) -> Result<Re
         }
         Part::Mod(version) => {
             let name = format!("{version}.mod");
-            let response = small_file(request, id, Some(&version), &name, TEXT).await?;
-            // Builds fail without this file, even if they choose a later version.
-            request.app.downloads.note_use(id, &version);
-            Ok(response)
+            small_file(request, id, Some(&version), &name, TEXT).await
         }
         Part::Zip(version) => {
             let name = format!("{version}.zip");

@@ -100,7 +100,10 @@ async fn part_of_package(
             let render = move |package: &Listed<'_>| {
                 metadata::snapshot(package, &snapshot).map(String::into_bytes)
             };
-            document(request, &package, version, hash, render).await
+            let response = document(request, &package, version, hash, render).await?;
+            // A client that has the newest build in its cache may ask for nothing else.
+            request.app.downloads.note_use(&package, version);
+            Ok(response)
         }
     }
 }
@@ -192,6 +195,7 @@ async fn file(
         Err(error) => return Err(error),
     };
     if let Some(function) = hash {
+        request.app.downloads.note_use(package, version);
         let hash = function.of_file(&known.file);
         let missing = || ApiError::missing(format!("there is no such hash of `{name}`"));
         return Ok(hash.ok_or_else(missing)?.into_response());

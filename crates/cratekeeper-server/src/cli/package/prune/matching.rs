@@ -57,7 +57,7 @@ async fn file_packages(format: Format, api: &Api) -> anyhow::Result<Vec<PackageI
     Ok(parsed.collect::<Result<_, _>>()?)
 }
 
-/// Returns a package with all its manifests or versions. Each page can come from another node, which may know less about downloads.
+/// Returns a package with all its manifests or versions. Each page can come from another node, which may know less.
 pub(super) async fn read_all(id: &PackageId, api: &Api) -> anyhow::Result<Package> {
     let query = [("id", id.to_string()), ("limit", "1000".to_owned())];
     let merge = |all: &mut Value, page: &Value| {
@@ -67,6 +67,9 @@ pub(super) async fn read_all(id: &PackageId, api: &Api) -> anyhow::Result<Packag
         };
         let later = since(all).zip(since(page));
         all["downloads"]["complete_since"] = later.map(|(one, other)| one.max(other)).into();
+        // What was read is only as new as its oldest page.
+        let oldest = all["position"].as_u64().min(page["position"].as_u64());
+        all["position"] = oldest.into();
     };
     let field = id.image().map_or("versions", |_| "manifests");
     let all = api.all_merged(&["package"], &query, field, merge);

@@ -38,7 +38,11 @@ pub(super) fn plan(rule: &Rule, package: &Package) -> anyhow::Result<Vec<Planned
         }
     }
     let mut reasons = BTreeMap::new();
-    let mut to_keep = rule.keep.unwrap_or_default();
+    let has_usable_final = versions.iter().any(|(it, _)| {
+        it.state == Mark::Usable.as_str() && Prerelease::of(&id, &it.version).is_none()
+    });
+    // Only `--keep 0` can leave a package without a usable version.
+    let mut to_keep = rule.keep.unwrap_or(usize::from(!has_usable_final));
     let mut planned = Vec::new();
     for (version, updated_at) in versions {
         let prerelease = Prerelease::of(&id, &version.version);
@@ -202,7 +206,7 @@ mod tests {
             version("1-SNAPSHOT", "usable", 30, None),
             version("2-SNAPSHOT", "usable", 29, Some("2026-11-29")),
         ];
-        let rule = "maven:com.acme:kit --unpulled 31d";
+        let rule = "maven:com.acme:kit --keep 0 --unpulled 31d";
         for (complete_since, stays) in [
             (Some("2026-11-30"), "-"),
             (

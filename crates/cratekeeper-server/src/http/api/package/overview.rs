@@ -12,7 +12,7 @@ use http::{HeaderMap, Uri};
 use time::Date;
 
 use crate::app::App;
-use crate::downloads::{Count, PackageDownloads};
+use crate::downloads::{Count, PackageDownloads, uses_recorded_since};
 use crate::http::api::package::manifests::{ManifestParameters, ManifestQuery, read_page};
 use crate::http::api::package::{PackageParameter, texts, versions};
 use crate::http::error::ApiError;
@@ -48,7 +48,7 @@ pub(crate) async fn show(
     let found = look_through(move || {
         let known = package(&app, &visibility, &wanted)?;
         let id = as_published(&app, wanted)?;
-        let downloads = app.downloads.of(&id);
+        let mut downloads = app.downloads.of(&id);
         let (mut manifests, mut versions) = (Vec::new(), Vec::new());
         let next;
         if let Some(image) = id.image() {
@@ -57,13 +57,16 @@ pub(crate) async fn show(
         } else {
             (versions, next) = versions::read_page(&id, &known, uri.query(), &downloads)?;
         }
-        let has_position = !matches!(id.format(), Format::Crate | Format::Image);
+        let is_file_package = !matches!(id.format(), Format::Crate | Format::Image);
+        if is_file_package {
+            downloads.not_complete_before(uses_recorded_since(&app.cluster)?);
+        }
         Ok(api::Package {
             id: id.to_string(),
             owners: texts(&known.ownership.owners),
             trustpub_only: known.ownership.only_jobs_publish,
             created_at: rfc3339(known.created_at_ms),
-            position: has_position.then_some(known.position),
+            position: is_file_package.then_some(known.position),
             manifests,
             versions,
             dist_tags: known.dist_tags.clone(),
