@@ -78,7 +78,7 @@ pub const FEATURE_LEVELS: [FeatureLevel; 13] = [
     FeatureLevel {
         level: 13,
         since: "0.4.0",
-        allows: "files of packages and documentation that free their space when they are no longer needed",
+        allows: "files of packages and documentation that free their space when they are no longer needed; pruning of prereleases",
     },
 ];
 
