@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 /// Age after which a temporary file is left over from a crash. No write takes this long.
 pub(crate) const LEFTOVER_AGE: Duration = Duration::from_secs(24 * 60 * 60);
@@ -30,8 +30,7 @@ pub(crate) fn remove_leftovers(
         // Another process may finish and rename its file at this moment. A file whose age cannot be read is therefore not treated as
         // left over.
         let modified = entry.metadata().and_then(|metadata| metadata.modified());
-        let age = modified.ok().and_then(|time| time.elapsed().ok());
-        if age.is_some_and(|age| age > older_than)
+        if modified.is_ok_and(|time| is_older(directory, time, older_than))
             && let Err(error) = fs::remove_file(entry.path())
             // Another process may delete it at this moment.
             && error.kind() != ErrorKind::NotFound
@@ -40,4 +39,16 @@ pub(crate) fn remove_leftovers(
         }
     }
     Ok(())
+}
+
+/// Asks both our clock and that of the file system, which has set the time of the file. If ours alone were ahead, uploads that are in progress
+/// would look old.
+fn is_older(directory: &Path, modified: SystemTime, limit: Duration) -> bool {
+    let is_old_at = |now: SystemTime| now.duration_since(modified).is_ok_and(|age| age > limit);
+    // A full disk may refuse a new file, and needs the space most.
+    is_old_at(SystemTime::now()) && time_of_new_file(directory).map_or(true, is_old_at)
+}
+
+fn time_of_new_file(directory: &Path) -> io::Result<SystemTime> {
+    tempfile::tempfile_in(directory)?.metadata()?.modified()
 }

@@ -142,7 +142,11 @@ async fn a_publish_during_the_sweep_loses_nothing() {
     }
     remove(admin, "maven", "old").await;
     let unused = registry.objects();
+    // The clock of the node is ahead of that of the file system.
+    let arriving = registry.store().join("incoming/upload");
+    std::fs::write(&arriving, "").expect("the store is writable");
     registry.sweep_after(26 * HOUR).await;
+    assert!(arriving.exists(), "an upload in progress was ended");
 
     registry.jump(52 * HOUR);
     let is_swept = AtomicBool::new(false);
