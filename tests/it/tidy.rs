@@ -337,7 +337,7 @@ fn words_to_avoid_only_become_fewer() {
 }
 
 /// How often a variable gets a second meaning in the next statement. Lower this number whenever you remove some.
-const SECOND_MEANINGS_LEFT: usize = 1201;
+const SECOND_MEANINGS_LEFT: usize = 1188;
 
 #[test]
 fn second_meanings_of_variables_only_become_fewer() {
