@@ -31,7 +31,7 @@ use crate::node::gauges::Gauges;
 use crate::node::removal_notice::RemovalNotice;
 use crate::node::{Node, storage};
 use crate::peer::Change;
-use crate::store::{self, queries, search};
+use crate::store::{self, Generation, queries, search};
 
 /// One node of a cluster. Cheap to clone.
 ///
@@ -285,6 +285,13 @@ impl Cluster {
         Ok(store::newest_crates(&state.live(), limit, is_visible)?)
     }
 
+    /// Returns the database for a query that reads the rows of search. `None` while this node still prepares them.
+    fn searchable(&self) -> Result<Option<Arc<Generation>>, ReadError> {
+        self.must_have_caught_up()?;
+        let live = self.node.state().live();
+        Ok(search::is_prepared(&live)?.then_some(live))
+    }
+
     /// Finds packages that the client can see, in the order of the query. Skips the first `skip`. This looks at all packages of the format,
     /// so it blocks for a while. `None` while this node still prepares search, which it does once after an upgrade.
     pub fn search(
@@ -294,12 +301,10 @@ impl Cluster {
         limit: usize,
         visibility: &Visibility,
     ) -> Result<Option<FoundCrates>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let live = state.live();
-        if !search::is_prepared(&live)? {
+        let Some(live) = self.searchable()? else {
             return Ok(None);
-        }
+        };
+        let state = self.node.state();
         let texts = state.search_texts.current(&live)?;
         let found = search::find(&live, &texts, query, skip, limit, limited(visibility))?;
         Ok(Some(found))
@@ -313,12 +318,10 @@ impl Cluster {
         limit: Option<usize>,
         visibility: &Visibility,
     ) -> Result<Option<Vec<Dependent>>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let live = state.live();
-        if !search::is_prepared(&live)? {
+        let Some(live) = self.searchable()? else {
             return Ok(None);
-        }
+        };
+        let state = self.node.state();
         let texts = state.search_texts.current(&live)?;
         let (limit, limited) = (limit.unwrap_or(usize::MAX), limited(visibility));
         let found = search::dependents(&live, &texts, name, limit, limited)?;
@@ -331,12 +334,10 @@ impl Cluster {
         name: &CanonicalName,
         visibility: &Visibility,
     ) -> Result<Option<usize>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let live = state.live();
-        if !search::is_prepared(&live)? {
+        let Some(live) = self.searchable()? else {
             return Ok(None);
-        }
+        };
+        let state = self.node.state();
         let texts = state.search_texts.current(&live)?;
         let count = search::count_dependents(&live, &texts, name, limited(visibility))?;
         Ok(Some(count))

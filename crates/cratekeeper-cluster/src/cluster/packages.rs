@@ -12,7 +12,7 @@ use cratekeeper_domain::{
 
 use super::Cluster;
 use crate::api::{NewestVersion, ReadError};
-use crate::store::{crate_as_package, named_objects, package_search, search};
+use crate::store::{crate_as_package, named_objects, package_search};
 
 impl Cluster {
     /// Returns a package of any format, which takes as long as it has files. A crate has one file for each version.
@@ -104,12 +104,10 @@ impl Cluster {
         prefix: &str,
         visibility: &Visibility,
     ) -> Result<Option<Vec<PackageId>>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let live = state.live();
-        if !search::is_prepared(&live)? {
+        let Some(live) = self.searchable()? else {
             return Ok(None);
-        }
+        };
+        let state = self.node.state();
         let is_visible = |id: &PackageId| state.can_see_package(visibility, id);
         Ok(Some(package_search::packages(&live, prefix, is_visible)?))
     }
@@ -117,12 +115,10 @@ impl Cluster {
     /// Returns the packages of all formats that the account or one of its teams owns, in order. `None` while this node still prepares search. Looks at
     /// all packages, so it blocks for a while.
     pub fn packages_of(&self, account: &Account) -> Result<Option<Vec<PackageId>>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let live = state.live();
-        if !search::is_prepared(&live)? {
+        let Some(live) = self.searchable()? else {
             return Ok(None);
-        }
+        };
+        let state = self.node.state();
         let access = state.access();
         let is_own = |owners: &BTreeSet<Owner>| access.includes(owners, account);
         Ok(Some(package_search::owned(&live, is_own)?))

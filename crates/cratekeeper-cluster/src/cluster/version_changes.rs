@@ -4,7 +4,7 @@ use cratekeeper_domain::{Owner, PackageId, Recorded, StreamId, Visibility};
 
 use super::Cluster;
 use crate::api::ReadError;
-use crate::store::{search, version_changes};
+use crate::store::version_changes;
 
 impl Cluster {
     /// Returns the last changes of versions that the client can see, except those of images, newest first. `None` if they are not at the end of the
@@ -15,12 +15,10 @@ impl Cluster {
         limit: usize,
         is_news: impl Fn(&Recorded) -> Result<bool, ReadError>,
     ) -> Result<Option<Vec<Recorded>>, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let live = state.live();
-        if !search::is_prepared(&live)? {
+        let Some(live) = self.searchable()? else {
             return Ok(None);
-        }
+        };
+        let state = self.node.state();
         let is_visible = |id: &PackageId| state.can_see_package(visibility, id);
         version_changes::recent(&live, limit, is_visible, is_news)
     }
@@ -61,11 +59,9 @@ impl Cluster {
         owner: Option<&Owner>,
         visibility: &Visibility,
     ) -> Result<Option<Vec<StreamId>>, ReadError> {
-        self.must_have_caught_up()?;
-        let live = self.node.state().live();
-        if !search::is_prepared(&live)? {
+        let Some(live) = self.searchable()? else {
             return Ok(None);
-        }
+        };
         Ok(Some(version_changes::streams(&live, owner, visibility)?))
     }
 

@@ -17,7 +17,7 @@ use super::families::{
 use super::package_values::{package_of, row_of, set_mark, version_of};
 use super::queries::records;
 use super::staged::Staged;
-use super::values::{number, recorded};
+use super::values::recorded;
 
 /// Size of the records that `catch_up` reads for one write. Apply waits for that write, so it must take only some milliseconds.
 const BATCH_BYTES: usize = 64 << 10;
@@ -31,14 +31,6 @@ pub(super) struct Origin<'a> {
     pub(super) login: &'a str,
 }
 
-/// Returns the newest event that the rows include.
-fn newest_included(staged: &Staged<'_>) -> Result<u64, StorageError> {
-    match staged.get(Family::Meta, META_PACKAGES)? {
-        None => Ok(0),
-        Some(sequence) => number(Family::Meta, &sequence),
-    }
-}
-
 /// Adds one event to the rows. Does nothing while an earlier event is missing, because `catch_up` then adds this one, too.
 pub(super) fn follow(
     staged: &mut Staged<'_>,
@@ -46,7 +38,7 @@ pub(super) fn follow(
     event: &Event,
     origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
-    if newest_included(staged)? + 1 != origin.sequence {
+    if staged.sequence(META_PACKAGES)? + 1 != origin.sequence {
         return Ok(());
     }
     if let StreamId::Package(id) = stream {
@@ -65,7 +57,7 @@ pub(crate) fn catch_up(database: &Database) -> Result<bool, StorageError> {
 pub(super) fn catch_up_by(database: &Database, bytes: usize) -> Result<bool, StorageError> {
     let newest = database.head()?.sequence;
     let mut staged = Staged::new(database);
-    let after = newest_included(&staged)?;
+    let after = staged.sequence(META_PACKAGES)?;
     if newest <= after {
         return Ok(false);
     }

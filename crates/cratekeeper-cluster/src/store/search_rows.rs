@@ -19,7 +19,7 @@ use super::package_search::index_package;
 use super::queries::records;
 use super::staged::Staged;
 use super::tag_order::newest_tag;
-use super::values::{decode, number, recorded, stored};
+use super::values::{decode, recorded, stored};
 
 /// Size of the records that `catch_up` reads for one write. Apply waits for that write, so it must take only some milliseconds.
 const BATCH_BYTES: usize = 256 << 10;
@@ -116,14 +116,7 @@ fn damaged() -> StorageError {
 
 /// Returns the newest event that the rows include.
 pub(crate) fn newest_indexed(staged: &Staged<'_>) -> Result<u64, StorageError> {
-    sequence_at(staged, META_SEARCH)
-}
-
-fn sequence_at(staged: &Staged<'_>, key: &[u8]) -> Result<u64, StorageError> {
-    match staged.get(Family::Meta, key)? {
-        None => Ok(0),
-        Some(sequence) => number(Family::Meta, &sequence),
-    }
+    staged.sequence(META_SEARCH)
 }
 
 /// Adds one event to the rows, after everything else was folded from it. Does nothing while an earlier event is missing. In that case
@@ -154,7 +147,7 @@ pub(super) fn follow(
         ) => put_newest_tag(staged, image)?,
         _ => {}
     }
-    let has_categories = sequence_at(staged, META_SEARCH_CATEGORIES)? + 1 == sequence;
+    let has_categories = staged.sequence(META_SEARCH_CATEGORIES)? + 1 == sequence;
     let sequence = sequence.to_be_bytes().to_vec();
     if has_categories {
         staged.put(Family::Meta, META_SEARCH_CATEGORIES, sequence.clone());
@@ -193,7 +186,7 @@ pub(super) fn catch_up_by(database: &Database, bytes: usize) -> Result<bool, Sto
 /// Adds the categories of the next crates that release 0.2.0 has changed. Returns false if there are none. Searches work without them.
 fn add_categories(database: &Database, newest: u64, bytes: usize) -> Result<bool, StorageError> {
     let mut staged = Staged::new(database);
-    let mut last = sequence_at(&staged, META_SEARCH_CATEGORIES)?;
+    let mut last = staged.sequence(META_SEARCH_CATEGORIES)?;
     if newest <= last {
         return Ok(false);
     }

@@ -9,7 +9,7 @@ use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, Rows};
 use super::hot_rows::HotRows;
-use super::values::decode;
+use super::values::{decode, number};
 
 pub(crate) struct Staged<'a> {
     database: &'a Database,
@@ -92,6 +92,12 @@ impl<'a> Staged<'a> {
         self.get(family, key)?
             .map(|bytes| decode(family, &bytes))
             .transpose()
+    }
+
+    /// Returns the sequence at this key of [`Family::Meta`], or 0 if there is none.
+    pub(crate) fn sequence(&self, key: &[u8]) -> Result<u64, StorageError> {
+        let row = self.get(Family::Meta, key)?;
+        row.map_or(Ok(0), |row| number(Family::Meta, &row))
     }
 
     pub(crate) fn put(&mut self, family: Family, key: &[u8], value: Vec<u8>) {
