@@ -156,9 +156,11 @@ pub(super) async fn repair_blob(request: &ImageRequest, blob: NewBlob) -> Result
 
 /// Looks at all images only after a loss, because thousands of them can have a small blob such as `{}`, each in an object of its own.
 async fn repair_other_images(app: &App, blob: &NewBlob, was_missing: bool) -> Result<(), ApiError> {
-    let some = other_objects(app, blob, SAMPLED_IMAGES_MAX).await?;
-    if !was_missing && missing_among(app, some, blob.bytes).await?.is_empty() {
-        return Ok(());
+    if !was_missing {
+        let some = other_objects(app, blob, SAMPLED_IMAGES_MAX).await?;
+        if missing_among(app, some, blob.bytes).await?.is_empty() {
+            return Ok(());
+        }
     }
     let all = other_objects(app, blob, REPAIRED_IMAGES_MAX).await?;
     // They may have been lost together with the first one.

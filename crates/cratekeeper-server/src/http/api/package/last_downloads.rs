@@ -13,7 +13,7 @@ use crate::http::api::package::PackageParameter;
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
 use crate::http::request::look_through::look_through;
-use crate::http::request::lookup::{as_published, package};
+use crate::http::request::lookup::{as_published, package_parts};
 use crate::http::time::rfc3339;
 use crate::timestamp::now_ms;
 
@@ -41,7 +41,7 @@ pub(crate) async fn show(
     let wanted = PackageParameter::read(&uri)?;
     let (here, visibility) = (Arc::clone(&app), app.visibility(Some(&caller)));
     let finding = look_through(move || {
-        package(&here, &visibility, &wanted)?;
+        package_parts(&here, &visibility, &wanted, &[])?;
         Ok(as_published(&here, wanted)?)
     });
     let id = finding.await?;
