@@ -11,7 +11,6 @@ use cratekeeper_domain::{
 };
 use cratekeeper_formats::docs::pack;
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::Instant;
 
 use crate::app::App;
 use crate::http::cargo::documentation::{must_be_shown, page};
@@ -59,7 +58,7 @@ pub(crate) async fn store(
 ) -> Result<Json<Stored>, ApiError> {
     let krate = CrateName::parse(&name)?;
     let parsed = Version::parse(&version)?;
-    admit(&app, &caller, &krate, &parsed).await?;
+    admit(&caller, &krate, &parsed).await?;
     must_be_shown(&app, &krate)?;
 
     let (parts, body) = request.into_parts();
@@ -109,12 +108,7 @@ pub(crate) async fn remove(
 }
 
 /// Fails if the leader would reject the documentation, so that no client sends a large file without effect.
-async fn admit(
-    app: &App,
-    caller: &Caller,
-    krate: &CrateName,
-    version: &Version,
-) -> Result<(), ApiError> {
+async fn admit(caller: &Caller, krate: &CrateName, version: &Version) -> Result<(), ApiError> {
     let nothing = StoredArchive {
         checksum: Checksum::of(b""),
         bytes: 0,
@@ -129,9 +123,7 @@ async fn admit(
             static_files: None,
         },
     };
-    let deadline = Instant::now() + app.settings.publish_deadline;
-    let asked = caller.request(command).await?;
-    app.cluster.foresee(&asked, deadline).await?;
+    caller.foresee(command).await?;
     Ok(())
 }
 

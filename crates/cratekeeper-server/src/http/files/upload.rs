@@ -7,15 +7,14 @@ use std::io::{self, Read, Seek};
 use axum::body::Body;
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
 use cratekeeper_domain::{
-    Checksum, Command, Mark, OtherHashes, Package, PackageChange, PackageFile, PackageId,
-    PackagePart, Rejection, RejectionKind, Scope, Upload,
+    Checksum, Mark, OtherHashes, Package, PackageChange, PackageFile, PackageId, PackagePart,
+    Rejection, RejectionKind, Scope, Upload,
 };
 use cratekeeper_formats::package::ValidatedFile;
 use md5::Md5;
 use sha1::Sha1;
 use sha2::{Digest, Sha256, Sha512};
 use tempfile::NamedTempFile;
-use tokio::time::Instant;
 
 use super::request::PackageRequest;
 use crate::http::error::ApiError;
@@ -76,11 +75,11 @@ pub(crate) async fn admit<'a>(
         upload: Box::new(nothing),
         tag: None,
     };
-    match foresee(request, caller, change.of(id.clone())).await {
+    match caller.foresee(change.of(id.clone())).await {
         Err(refusal) if refusal.outcome() == "forbidden" && may_repeat(request, caller, id)? => {
             Ok(caller)
         }
-        foreseen => foreseen.map(|()| caller),
+        foreseen => foreseen.map(|_| caller),
     }
 }
 
@@ -293,18 +292,6 @@ fn one_line(text: &str) -> String {
         .collect();
     let line = words.join(" ");
     line.chars().take(DESCRIPTION_CHARS_MAX).collect()
-}
-
-/// Fails if the leader would reject the command.
-async fn foresee(
-    request: &PackageRequest,
-    caller: &Caller,
-    command: impl Into<Command>,
-) -> Result<(), ApiError> {
-    let deadline = Instant::now() + request.app.settings.publish_deadline;
-    let asked = caller.request(command).await?;
-    request.app.cluster.foresee(&asked, deadline).await?;
-    Ok(())
 }
 
 fn in_mib(bytes: u64) -> u32 {

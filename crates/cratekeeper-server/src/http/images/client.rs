@@ -3,12 +3,9 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use cratekeeper_domain::{
-    ContentDigest, Feature, ImageChange, ImageCommand, ImageName, Scope, Visibility,
-};
+use cratekeeper_domain::{ContentDigest, Feature, ImageChange, ImageName, Scope, Visibility};
 use cratekeeper_store::new_object_id;
 use http::request::Parts;
-use tokio::time::Instant;
 
 use super::ImageRequest;
 use crate::app::{App, ReadAccess};
@@ -74,18 +71,7 @@ pub(crate) async fn may_push(
         bytes: 0,
         object: new_object_id(),
     };
-    foresee(app, caller, any_blob.of(image.clone())).await
-}
-
-/// Fails if the leader would reject this command.
-pub(super) async fn foresee(
-    app: &App,
-    caller: &Caller,
-    command: ImageCommand,
-) -> Result<(), ApiError> {
-    let deadline = Instant::now() + app.settings.publish_deadline;
-    let request = caller.request(command).await?;
-    app.cluster.foresee(&request, deadline).await?;
+    caller.foresee(any_blob.of(image.clone())).await?;
     Ok(())
 }
 

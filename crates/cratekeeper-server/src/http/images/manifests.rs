@@ -18,7 +18,6 @@ use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method};
 
-use super::client::foresee;
 use super::content::read_small;
 use super::repair::{must_have_parts, must_have_text, repair_manifest};
 use super::{CONTENT_DIGEST, ImageRequest, Images, set};
@@ -193,7 +192,7 @@ pub(super) async fn push(
     } else {
         // Check first whether the leader would reject the manifest, so that no unused object is stored.
         let push = push_of(&manifest, &tags).of(request.image.clone());
-        foresee(app, &caller, push).await?;
+        caller.foresee(push).await?;
         let mut content = images.begin_content(app, hasher, admitted).await?;
         content.write(text).await?;
         manifest.object = content.finish().await?;

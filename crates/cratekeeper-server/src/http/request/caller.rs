@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use axum::extract::FromRequestParts;
-use cratekeeper_cluster::{Executed, Request};
+use cratekeeper_cluster::{Executed, Foreseen, Request};
 use cratekeeper_domain::{
     Access, Account, Actor, Command, Credential, Grant, PackageId, RequestId, Scope, Token,
     TokenId, TokenText, Visibility,
@@ -160,6 +160,13 @@ impl Caller {
     ) -> Result<Executed, ApiError> {
         let request = Request::new(self.author().await?, command);
         self.execute_within(request).await
+    }
+
+    /// Fails if the leader would reject `command`, so that nothing is received or stored for it. Otherwise, returns the expected events.
+    pub(crate) async fn foresee(&self, command: impl Into<Command>) -> Result<Foreseen, ApiError> {
+        let deadline = Instant::now() + self.app.settings.publish_deadline;
+        let request = self.request(command).await?;
+        Ok(self.app.cluster.foresee(&request, deadline).await?)
     }
 
     async fn execute_within(&self, request: Request) -> Result<Executed, ApiError> {

@@ -12,7 +12,6 @@ use cratekeeper_domain::{
 };
 use cratekeeper_store::{OpenSource, StoredFile, new_object_id};
 use sha2::{Digest, Sha256};
-use tokio::time::Instant;
 use tracing::Instrument;
 
 use super::{Uploads, no_disk_access, stopped};
@@ -75,9 +74,7 @@ async fn publish(
         permanent.append(&mut deletable);
     }
     // Check first whether the leader would reject this, so that no unused file is stored.
-    let deadline = Instant::now() + app.settings.publish_deadline;
-    let asked = caller.request(command.clone()).await?;
-    let foreseen = app.cluster.foresee(&asked, deadline).await?;
+    let foreseen = caller.foresee(command.clone()).await?;
     let is_repeated = foreseen.is_some_and(|events| !events.iter().any(adds_files));
 
     // Store the files first. A file without an event only wastes space, but an event without its file would be a broken version.
