@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 13] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 14] = [
     FeatureLevel {
         level: 1,
         since: "0.1.0",
@@ -79,6 +79,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 13] = [
         level: 13,
         since: "0.4.0",
         allows: "files of packages and documentation that free their space when they are no longer needed; pruning of prereleases",
+    },
+    FeatureLevel {
+        level: 14,
+        since: "0.4.0",
+        allows: "public npm packages, and rules about them",
     },
 ];
 
@@ -183,6 +188,9 @@ impl Feature {
 
     /// Old prereleases can be pruned. An older node does not record all their uses, and removes a version even if its package has changed.
     pub const PRUNED_VERSIONS: Feature = Feature::at(13, "pruning packages of this format needs");
+
+    /// Events of public packages, and conditions about them. An older node would stop at them.
+    pub const PUBLIC_PACKAGES: Feature = Feature::at(14, "public packages of this format need");
 }
 
 impl Feature {

@@ -53,8 +53,8 @@ pub use mirror::{
 };
 pub use name::{
     CanonicalName, CrateName, Format, IdentityHash, ImageName, Login, ObjectId, Owner, PackageId,
-    Pattern, RequestId, SessionId, StreamId, Tag, TeamName, TokenId, TrustId, UpstreamCrateId,
-    UpstreamName, index_path, name_at_index_path, typed_name,
+    Pattern, PublicId, RequestId, SessionId, StreamId, Tag, TeamName, TokenId, TrustId,
+    UpstreamCrateId, UpstreamName, index_path, name_at_index_path, typed_name,
 };
 pub use package::{
     Mark, NeededPackage, OtherHashes, PackageFile, PackageNeeds, PythonVersion, UNNAMED_BUILD,

@@ -1,0 +1,108 @@
+//! IDs of public packages: file packages that come from an upstream, such as `npm/react`. Crates have [`UpstreamCrateId`](crate::UpstreamCrateId).
+
+use crate::name::format::Format;
+use crate::name::package_id::PackageId;
+use crate::name::upstream_name::UpstreamName;
+use crate::rejection::{Rejection, invalid, shown};
+
+/// A package of an upstream. People write it without the format, because each upstream has only one.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct PublicId {
+    upstream: UpstreamName,
+    name: String,
+    package: PackageId,
+}
+
+impl PublicId {
+    /// Old names of npm packages have capital letters, and `JSONStream` is not `jsonstream`. So these keep their spelling.
+    pub fn new(upstream: UpstreamName, format: Format, name: &str) -> Result<PublicId, Rejection> {
+        if format != Format::Npm {
+            return invalid(format!(
+                "the upstream `{upstream}` cannot have public packages of the format `{}`",
+                format.word()
+            ));
+        }
+        let package = PackageId::new(format, &name.to_ascii_lowercase())?;
+        Ok(PublicId {
+            upstream,
+            name: name.to_owned(),
+            package,
+        })
+    }
+
+    /// Parses what [`PublicId::stored`] returns.
+    pub fn parse_stored(text: &str) -> Result<PublicId, Rejection> {
+        let Some((upstream, id)) = text.split_once('/') else {
+            return invalid(format!(
+                "invalid public package `{}`: expected something like `npm/npm:react`",
+                shown(text),
+            ));
+        };
+        let (format, name) = Format::split(id)?;
+        PublicId::new(UpstreamName::parse(upstream)?, format, name)
+    }
+
+    /// Returns the form for events and streams, such as `npm/npm:react`. It has the format, because the history must not depend on the configuration.
+    pub fn stored(&self) -> String {
+        let format = self.format().as_str();
+        format!("{}/{format}:{}", self.upstream, self.name)
+    }
+
+    pub fn upstream(&self) -> &UpstreamName {
+        &self.upstream
+    }
+
+    pub fn format(&self) -> Format {
+        self.package.format()
+    }
+
+    /// Returns the name as the upstream spells it.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns the ID with which namespaces, patterns and own packages are compared. It has no capital letters.
+    pub fn package(&self) -> &PackageId {
+        &self.package
+    }
+}
+
+impl std::fmt::Display for PublicId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}/{}", self.upstream, self.name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn npm(name: &str) -> Result<PublicId, Rejection> {
+        PublicId::new(UpstreamName::parse("public")?, Format::Npm, name)
+    }
+
+    #[test]
+    fn capital_letters_make_another_public_package_with_the_same_owner() {
+        let (old, new) = (npm("JSONStream").unwrap(), npm("jsonstream").unwrap());
+        assert_ne!(old, new);
+        assert_eq!(old.package(), new.package());
+        assert_eq!(old.to_string(), "public/JSONStream");
+    }
+
+    #[test]
+    fn the_stored_form_has_the_format() {
+        let id = npm("@types/node").unwrap();
+        assert_eq!(id.stored(), "public/npm:@types/node");
+        assert_eq!(PublicId::parse_stored(&id.stored()), Ok(id));
+        assert!(PublicId::parse_stored("public/react").is_err());
+    }
+
+    #[test]
+    fn no_name_leads_to_another_path() {
+        for name in [
+            "", "..", "a/b", "@a/..", "@a/b/c", "a%00", "a?b", "a b", "-",
+        ] {
+            assert!(npm(name).is_err(), "{name}");
+        }
+    }
+}
