@@ -57,6 +57,7 @@ mod pages;
 mod past_index;
 mod plain_cargo;
 mod power_loss;
+mod public;
 mod rate_limits;
 mod readers;
 mod reading_limits;

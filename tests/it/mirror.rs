@@ -76,14 +76,14 @@ fn cargo_with_mirror(cluster: &Cluster, who: &str, url: &str) -> Cargo {
 }
 
 /// A time in the past, as index files contain it.
-fn ago(time: Duration) -> String {
+pub(crate) fn ago(time: Duration) -> String {
     let time = OffsetDateTime::now_utc() - time;
     let time = time.replace_nanosecond(0).expect("a whole second");
     time.format(&Rfc3339).expect("a time of these days")
 }
 
 /// Replaces the rules with those of a policy file. Returns what the command line says.
-async fn apply(cluster: &Cluster, policy: &str, options: &[&str]) -> String {
+pub(crate) async fn apply(cluster: &Cluster, policy: &str, options: &[&str]) -> String {
     let file = cluster.scratch.path().join("policy.toml");
     fs::write(&file, policy).expect("the test's directory is writable");
     let file = file.display().to_string();

@@ -5,7 +5,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::stream::repeat_with;
+use futures::StreamExt;
+use futures::stream::{iter, once, repeat_with};
 use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::body::{Frame, Incoming};
 use hyper::server::conn::http1;
@@ -39,6 +40,8 @@ pub struct Reply {
 #[derive(Debug, Clone)]
 enum Content {
     Bytes(Bytes),
+    /// The connection is closed after these bytes.
+    Broken(Bytes),
     /// The body never ends.
     Endless,
     /// The connection stays open, but nothing is sent.
@@ -123,6 +126,14 @@ impl Reply {
         }
     }
 
+    /// A response that announces the whole body, and breaks off in the middle.
+    pub fn half_of(body: Bytes) -> Reply {
+        Reply {
+            content: Content::Broken(body.slice(..body.len() / 2)),
+            ..Reply::status(200).header("content-length", &body.len().to_string())
+        }
+    }
+
     /// A response with spaces that never ends.
     pub fn endless() -> Reply {
         Reply {
@@ -162,6 +173,14 @@ impl Reply {
             Content::Bytes(bytes) => Full::new(bytes)
                 .map_err(|never| match never {})
                 .boxed_unsync(),
+            Content::Broken(bytes) => {
+                let failure = once(async {
+                    // The server sends what it has while the body waits.
+                    tokio::task::yield_now().await;
+                    Err(std::io::ErrorKind::BrokenPipe.into())
+                });
+                StreamBody::new(iter([Ok(Frame::data(bytes))]).chain(failure)).boxed_unsync()
+            }
             Content::Endless => {
                 let spaces = Bytes::from(vec![b' '; 1 << 16]);
                 let frame = move || Ok::<_, std::io::Error>(Frame::data(spaces.clone()));

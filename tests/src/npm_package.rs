@@ -47,8 +47,19 @@ impl NpmPackage {
         self
     }
 
+    pub(crate) fn manifest(&self) -> Value {
+        Value::Object(self.fields.clone())
+    }
+
+    /// Where registries have its tarball, such as `/@types/node/-/node-1.0.0.tgz`.
+    pub fn tarball_path(&self) -> String {
+        let (name, version) = (&self.name, &self.version);
+        let without_scope = name.rsplit('/').next().unwrap_or(name);
+        format!("/{name}/-/{without_scope}-{version}.tgz")
+    }
+
     pub fn tarball(&self) -> Vec<u8> {
-        let manifest = Value::Object(self.fields.clone()).to_string();
+        let manifest = self.manifest().to_string();
         let mut tar = Tar::new()
             .file("package/package.json", manifest.as_bytes())
             .file("package/index.js", b"module.exports = 42\n");

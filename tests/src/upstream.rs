@@ -281,7 +281,7 @@ impl Shared {
         drop(replies);
         let is_index = path.starts_with("/index/");
         match self.file(&path.replace("%2B", "+")) {
-            Some(file) if is_index => index_file(&file, &request.headers),
+            Some(file) if is_index => like_a_cdn(&file, &request.headers),
             Some(tarball) => Reply::body(tarball),
             None if is_index => Reply::status(404),
             // As in the store of the public registry.
@@ -290,8 +290,8 @@ impl Shared {
     }
 }
 
-/// Returns an index file like a CDN: with an ETag, and compressed for clients that accept it.
-fn index_file(file: &Bytes, headers: &HeaderMap) -> Reply {
+/// Returns a file with an ETag, and compressed for clients that accept it.
+pub(crate) fn like_a_cdn(file: &Bytes, headers: &HeaderMap) -> Reply {
     let etag = format!("\"{}\"", Checksum::of(file));
     if headers
         .get(IF_NONE_MATCH)

@@ -5,7 +5,7 @@ mod requests;
 
 use cratekeeper_domain::limits::MARKS_PER_REQUEST_MAX;
 use cratekeeper_tests::{
-    Client, ClientNetwork, Cluster, NpmPackage, NpmRegistry, PUBLISHER_SCOPES, PackageUser, Setup,
+    Client, ClientNetwork, Cluster, NpmPackage, NpmUpstream, PUBLISHER_SCOPES, PackageUser, Setup,
     pages,
 };
 use futures::{StreamExt, stream};
@@ -76,11 +76,11 @@ async fn npm_clients_publish_and_install() {
     let cluster = serving_npm(1).start("npm_clients").await;
     let network = ClientNetwork::new(&cluster.scratch, "npm", &["npm"]).await;
     let Some(network) = network else { return };
-    let public = NpmPackage::new("is-odd", "3.0.1");
-    let public = public
+    let is_odd = NpmPackage::new("is-odd", "3.0.1")
         .field("main", "odd.js")
         .file("odd.js", "module.exports = number => number % 2 == 1");
-    let public = NpmRegistry::start([public]).await;
+    let public = NpmUpstream::start().await;
+    public.add(&is_odd);
     let network = network.with(&cluster.public_url).with(&public.url());
     let registry = format!("{}/npm/", cluster.public_url);
     let alice = publisher(&cluster, "alice").await;

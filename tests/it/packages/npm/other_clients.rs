@@ -1,7 +1,7 @@
 //! The other package managers: each publishes a package, and installs those of all others.
 
 use cratekeeper_tests::{
-    ClientNetwork, IdentityProvider, NpmPackage, NpmRegistry, PackageUser, workspace,
+    ClientNetwork, IdentityProvider, NpmPackage, NpmUpstream, PackageUser, workspace,
 };
 use serde_json::json;
 
@@ -122,7 +122,8 @@ async fn jobs_install_with_the_settings_of_the_npm_guide() {
     let names = PROGRAMS.map(|program| program.name);
     let network = ClientNetwork::new(&cluster.scratch, "pnpm and Yarn in jobs", &names).await;
     let Some(network) = network else { return };
-    let public = NpmRegistry::start([NpmPackage::new("is-odd", "3.0.1")]).await;
+    let public = NpmUpstream::start().await;
+    public.add(&NpmPackage::new("is-odd", "3.0.1"));
     let network = network.with(&cluster.public_url).with(&public.url());
     let alice = publisher(&cluster, "alice").await;
     let package = NpmPackage::new("@acme/ui", "1.0.0");

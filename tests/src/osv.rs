@@ -1,0 +1,175 @@
+//! A database of advisories with the layout of OSV, for tests. Nodes can read it from a URL or from a directory.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::future::ready;
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hyper::Request;
+use hyper::body::Incoming;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use time::OffsetDateTime;
+use time::macros::format_description;
+
+use crate::http_server::{HttpServer, Reply};
+use crate::upstream::like_a_cdn;
+use crate::wheel::zip;
+
+const ARCHIVE: &str = "/npm/all.zip";
+
+/// An advisory about an npm package.
+#[derive(Debug, Clone)]
+pub struct OsvReport(Value);
+
+impl OsvReport {
+    /// Reports these versions as malware, or all versions if there are none. Real IDs look like `MAL-2026-1`.
+    pub fn malware(id: &str, name: &str, versions: &[&str]) -> OsvReport {
+        let mut report = OsvReport::about(id, name, &format!("Malicious code in {name} (npm)"));
+        let affected = &mut report.0["affected"][0];
+        if versions.is_empty() {
+            affected["ranges"] = json!([{"type": "SEMVER", "events": [{"introduced": "0"}]}]);
+        } else {
+            affected["versions"] = json!(versions);
+        }
+        report
+    }
+
+    /// Reports a vulnerability in all versions before `fixed`. The severity is `LOW`, `MODERATE`, `HIGH` or `CRITICAL`.
+    pub fn vulnerability(id: &str, name: &str, fixed: &str, severity: &str) -> OsvReport {
+        let mut report = OsvReport::about(id, name, &format!("A flaw in {name}"));
+        let events = json!([{"introduced": "0"}, {"fixed": fixed}]);
+        report.0["affected"][0]["ranges"] = json!([{"type": "SEMVER", "events": events}]);
+        report.field("database_specific", json!({"severity": severity}))
+    }
+
+    fn about(id: &str, name: &str, summary: &str) -> OsvReport {
+        OsvReport(json!({
+            "schema_version": "1.6.0",
+            "id": id,
+            "published": "2020-01-01T00:00:00Z",
+            "summary": summary,
+            "details": "Written for a test.",
+            "affected": [{"package": {"ecosystem": "npm", "name": name}}],
+            "references": [{"type": "ADVISORY", "url": format!("https://osv.example.net/{id}")}],
+        }))
+    }
+
+    /// Sets a field, such as `aliases` or `withdrawn`.
+    #[must_use]
+    pub fn field(mut self, name: &str, value: impl Into<Value>) -> OsvReport {
+        self.0[name] = value.into();
+        self
+    }
+}
+
+/// Dropping it closes all connections.
+#[derive(Debug)]
+pub struct OsvDatabase {
+    server: HttpServer,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The one that has changed last comes first.
+    reports: Vec<Value>,
+    /// By path.
+    files: BTreeMap<String, Bytes>,
+    /// Replaces every answer.
+    reply: Option<Reply>,
+    requests: Vec<String>,
+}
+
+impl OsvDatabase {
+    /// Starts a database with one report, about a package that no test uses.
+    pub async fn start() -> OsvDatabase {
+        let state = Arc::new(Mutex::new(State::default()));
+        let answering = Arc::clone(&state);
+        let answer = move |request| ready(answering.lock().answer(&request));
+        let server = HttpServer::start(0, answer).await;
+        let database = OsvDatabase { server, state };
+        database.add(OsvReport::malware("MAL-2020-1", "never-used", &[]));
+        database
+    }
+
+    /// The value for `policy.osv`.
+    pub fn url(&self) -> String {
+        format!("{}/", self.server.url())
+    }
+
+    /// Adds a report, or replaces the one with its ID.
+    pub fn add(&self, report: OsvReport) {
+        let format = format_description!(
+            "[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:6]Z"
+        );
+        let now = OffsetDateTime::now_utc().format(&format);
+        let OsvReport(changed) = report.field("modified", now.expect("a time of these days"));
+        let mut state = self.state.lock();
+        state.reports.retain(|known| known["id"] != changed["id"]);
+        state.reports.insert(0, changed);
+        state.files = files(&state.reports);
+    }
+
+    /// Writes the archive as it is now, to `npm/all.zip` in this directory. Returns the value for `policy.osv`.
+    pub fn copy_to(&self, directory: &Path) -> String {
+        let folder = directory.join("npm");
+        fs::create_dir_all(&folder).expect("the test's directory is writable");
+        let new = directory.join("incomplete");
+        fs::write(&new, &self.state.lock().files[ARCHIVE]).expect("it is writable");
+        fs::rename(new, folder.join("all.zip")).expect("it is writable");
+        directory.display().to_string()
+    }
+
+    /// Returns this reply for all requests, until the database recovers.
+    pub fn reply(&self, reply: Reply) {
+        self.state.lock().reply = Some(reply);
+    }
+
+    pub fn recover(&self) {
+        self.state.lock().reply = None;
+    }
+
+    /// The paths of all requests so far.
+    pub fn requests(&self) -> Vec<String> {
+        self.state.lock().requests.clone()
+    }
+}
+
+impl State {
+    fn answer(&mut self, request: &Request<Incoming>) -> Reply {
+        let path = request.uri().path();
+        self.requests.push(path.to_owned());
+        match (&self.reply, self.files.get(path)) {
+            (Some(reply), _) => reply.clone(),
+            (None, Some(archive)) if path == ARCHIVE => Reply::body(archive.clone()),
+            (None, Some(file)) => like_a_cdn(file, request.headers()),
+            (None, None) => Reply::status(404),
+        }
+    }
+}
+
+/// Returns a file for each report, the archive of them, and the list of changes.
+fn files(reports: &[Value]) -> BTreeMap<String, Bytes> {
+    let mut changes = String::new();
+    let mut texts = Vec::new();
+    for report in reports {
+        let [id, modified] = ["id", "modified"].map(|key| report[key].as_str().expect("a text"));
+        changes += &format!("{modified},{id}\n");
+        texts.push((format!("{id}.json"), report.to_string()));
+    }
+    let entries: Vec<(&str, &str)> = texts
+        .iter()
+        .map(|(file, text)| (file.as_str(), text.as_str()))
+        .collect();
+    let mut files = BTreeMap::from([
+        (ARCHIVE.to_owned(), Bytes::from(zip(&entries))),
+        ("/npm/modified_id.csv".to_owned(), Bytes::from(changes)),
+    ]);
+    for (file, text) in texts {
+        files.insert(format!("/npm/{file}"), text.into());
+    }
+    files
+}
