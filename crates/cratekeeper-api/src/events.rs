@@ -22,7 +22,7 @@ pub struct Event {
     pub sequence: u64,
     /// Subject of the event: `crate:NAME`, `account:LOGIN`, `installation`, `upstream:NAME/CRATE`, `policy`, `use:NAME/CRATE/LOGIN`,
     /// `access` (teams, trusted pipelines and reading limits), `identity:HASH`, `session:LOGIN/ID`, `package:FORMAT:NAME` (a
-    /// package; for an image, only its owners) or `image:NAME` (the content of an image).
+    /// package; for an image, only its owners), `image:NAME` (the content of an image) or `public:UPSTREAM/FORMAT:NAME` (a public package).
     pub stream: String,
     /// Position in the stream. Starts at 1, without gaps.
     pub position: u64,
@@ -379,6 +379,44 @@ pub enum EventContent {
     },
     /// From now on, only administrators can create packages whose names no namespace contains, if clients would prefer them to public ones.
     NamespacesRequired {},
+    /// A client downloaded a file of a public package for the first time.
+    PublicFileUsed {
+        file: FetchedFile,
+    },
+    /// The file of a public package is in another object, or in none because no client has needed it for a long time.
+    PublicFileStored {
+        file: FetchedFile,
+    },
+    /// An administrator accepted other content for the file of a public package.
+    PublicFileAccepted {
+        /// Name of the file.
+        file: String,
+        /// SHA-256, in hex.
+        checksum: String,
+    },
+    /// The upstream no longer lists the version of a public package.
+    PublicVersionRemoved {
+        version: String,
+    },
+    /// The upstream lists the version of a public package again.
+    PublicVersionRestored {
+        version: String,
+    },
+}
+
+/// A file of a public package.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"name": "left-pad-1.3.0.tgz", "version": "1.3.0", "checksum": "9f64a747e1b97f131fabb6b447296c9b6f0201e79fb3c5356e6c77e89b6a806a", "bytes": 12345, "license": "MIT", "object": "019a9f8c2e00700080000000000000ff"}))]
+pub struct FetchedFile {
+    pub name: String,
+    pub version: String,
+    /// SHA-256, in hex.
+    pub checksum: String,
+    pub bytes: u64,
+    /// Empty if the upstream declares none.
+    pub license: String,
+    /// Name of its copy in the tarball store. Null if there is none.
+    pub object: Option<String>,
 }
 
 /// Archive with documentation in the tarball store.

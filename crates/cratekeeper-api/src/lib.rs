@@ -11,6 +11,7 @@ mod cluster;
 mod crates;
 mod dependencies;
 mod done;
+mod downloaders;
 mod downloads;
 mod errors;
 mod events;
@@ -40,12 +41,14 @@ pub use crates::{
 };
 pub use dependencies::{Dependencies, DependentVersion, ReverseDependencies, ReverseDependency};
 pub use done::Done;
+pub use downloaders::{RecordGap, UsedPublicPackage, VersionUser, VersionUsers};
 pub use downloads::{
     CrateDownloads, ExtraDownloads, OtherDownloads, VersionDownloadList, VersionDownloads,
 };
 pub use errors::{ErrorDetail, Errors};
 pub use events::{
-    Actor, CrateEvent, CrateHistory, DocsArchive, Event, EventContent, EventList, Job, PackageFile,
+    Actor, CrateEvent, CrateHistory, DocsArchive, Event, EventContent, EventList, FetchedFile, Job,
+    PackageFile,
 };
 pub use index::{IndexConfig, MirrorConfig};
 pub use limits::{LimitList, Readers, ReadingLimit};

@@ -9,8 +9,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_domain::{
     Account, Actor, Checksum, Closeness, Command, CrateName, Credential, Event, Format, Login,
-    Owner, PackageId, Rejection, RequestId, SessionId, Settings, StoredDocs, StreamId, TokenHash,
-    TokenId, Verdict, Version,
+    Owner, PackageId, PublicPackage, Rejection, RequestId, SessionId, Settings, StoredDocs,
+    StreamId, TokenHash, TokenId, Verdict, Version,
 };
 use cratekeeper_wire::TreeHead;
 use futures::future::BoxFuture;
@@ -371,6 +371,14 @@ pub struct FirstUse {
     /// `None` for clients without a token.
     pub login: Option<Login>,
     pub time_ms: u64,
+}
+
+/// What the history knows about a public package.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct RecordedPublicPackage {
+    pub package: PublicPackage,
+    /// Sequence of its newest event. 0 if it has none.
+    pub sequence: u64,
 }
 
 /// The sender of a request, found by the hash of a secret. It is not validated yet; see `Credential::authenticate`.

@@ -4,6 +4,7 @@ mod access;
 mod downloads;
 mod images;
 mod packages;
+mod public;
 mod version_changes;
 mod version_log;
 
@@ -150,6 +151,12 @@ impl Cluster {
     pub fn policy(&self) -> Result<Arc<Policy>, ReadError> {
         self.must_have_caught_up()?;
         Ok(self.node.state().policy()?.policy)
+    }
+
+    /// Returns the sequence of the newest event about the policy, as applied on this node.
+    pub fn policy_sequence(&self) -> Result<u64, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(self.node.state().policy()?.sequence)
     }
 
     /// Whether this node may answer from its own data. If not, call `wait_current` first.

@@ -31,6 +31,10 @@ mod package_values;
 mod past_files;
 mod presented;
 mod presented_cache;
+pub(crate) mod public_queries;
+mod public_rows;
+#[cfg(test)]
+mod public_tests;
 pub(crate) mod queries;
 mod rebuild;
 mod replay;

@@ -4,6 +4,7 @@ mod image;
 mod neighbor_search;
 mod objects;
 mod package;
+mod public;
 mod reads;
 
 use std::collections::BTreeSet;
@@ -23,6 +24,7 @@ use crate::rejection::Rejection;
 pub use image::{ImageChange, ImageCommand};
 pub use neighbor_search::NeighborSearch;
 pub use package::{PackageChange, PackageCommand, VersionMark};
+pub use public::PublicCommand;
 
 /// A version to publish: its validated facts, and the checksum of its tarball, which is already stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,6 +54,7 @@ pub enum Command {
     Image(ImageCommand),
     /// Changes a file package.
     Package(PackageCommand),
+    Public(PublicCommand),
 }
 
 /// Changes one crate.
@@ -408,6 +411,10 @@ impl Command {
         if self.scopes().contains(&Scope::Docs) {
             Feature::DOCS.check(level)?;
         }
+        if matches!(self, Command::Policy(command) if command.has_rule(Rule::is_only_for_public_packages))
+        {
+            Feature::PUBLIC_PACKAGES.check(level)?;
+        }
         if self.needs_namespaces() {
             Feature::NAMESPACES.check(level)?;
         }
@@ -432,7 +439,7 @@ impl Command {
                 package.check_level(level)
             }
             Command::Ownership(_, change) => change.check_level(level),
-            Command::Policy(command) if command.has_named_overrides() => {
+            Command::Policy(command) if command.has_rule(|rule| !rule.overrides.is_empty()) => {
                 Feature::NAMED_OVERRIDES.check(level)
             }
             Command::Upstream(_) | Command::Policy(_) | Command::Use(_) => {
@@ -459,6 +466,7 @@ impl Command {
             Command::Crate(CrateCommand::Publish(publish)) if publish.imported.is_some() => {
                 Feature::IMPORTS.check(level)
             }
+            Command::Public(_) => Feature::PUBLIC_PACKAGES.check(level),
             Command::PublishAll(_) => Feature::JOINT_PUBLISHES.check(level),
             Command::Crate(CrateCommand::StoreDocs { .. } | CrateCommand::RemoveDocs { .. }) => {
                 Feature::DOCS.check(level)
@@ -575,14 +583,13 @@ impl AccountCommand {
 }
 
 impl PolicyCommand {
-    /// Returns whether a rule of the command overrides only what it names.
-    fn has_named_overrides(&self) -> bool {
-        let names = |rule: &Rule| !rule.overrides.is_empty();
+    /// Returns whether the command sets such a rule.
+    fn has_rule(&self, is_such: impl Fn(&Rule) -> bool) -> bool {
         match self {
-            PolicyCommand::SetRules { rules, .. } => rules.iter().any(names),
+            PolicyCommand::SetRules { rules, .. } => rules.iter().any(is_such),
             PolicyCommand::Import { events } => events
                 .iter()
-                .any(|event| matches!(event, PolicyEvent::RuleSet { rule } if names(rule))),
+                .any(|event| matches!(event, PolicyEvent::RuleSet { rule } if is_such(rule))),
             PolicyCommand::RecordAdvisories { .. } => false,
         }
     }

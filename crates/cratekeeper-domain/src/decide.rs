@@ -11,6 +11,7 @@ mod objects;
 mod ownership;
 mod packages;
 mod policy;
+mod public;
 mod publish;
 mod reading_limits;
 mod sessions;
@@ -133,6 +134,7 @@ pub fn decide(
             Ok(events.map(PolicyEvent::in_stream).collect())
         }
         Command::Use(command) => Ok(uses::record(command, actor, view)),
+        Command::Public(command) => public::decide(command, actor, view, settings, now_ms),
     }
 }
 

@@ -6,10 +6,10 @@ use crate::access::{Claims, Job, NameOwner, Role, Scope, TokenHash, TrustedPipel
 use crate::checksum::Checksum;
 use crate::image::{ContentDigest, ImageManifest};
 use crate::krate::{StoredDocs, Version, VersionFacts};
-use crate::mirror::{Advisory, FirstSeen, PackedLines, Rule};
+use crate::mirror::{Advisory, FetchedFile, FirstSeen, PackedLines, Rule};
 use crate::name::{
-    CrateName, IdentityHash, ImageName, Login, ObjectId, Owner, PackageId, Pattern, RequestId,
-    SessionId, StreamId, Tag, TeamName, TokenId, TrustId, UpstreamCrateId,
+    CrateName, IdentityHash, ImageName, Login, ObjectId, Owner, PackageId, Pattern, PublicId,
+    RequestId, SessionId, StreamId, Tag, TeamName, TokenId, TrustId, UpstreamCrateId,
 };
 use crate::package::{Mark, PackageFile};
 
@@ -31,6 +31,7 @@ pub enum Event {
     Ownership(OwnershipEvent),
     Package(PackageEvent),
     Image(ImageEvent),
+    Public(PublicEvent),
 }
 
 /// An event in the stream of a crate.
@@ -370,6 +371,22 @@ pub enum UseEvent {
     },
 }
 
+/// An event in the stream of a public package. Requires feature level 14.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PublicEvent {
+    /// A client has downloaded the file for the first time. From here on, its version is in use, and clients get no other content.
+    PublicFileUsed { file: FetchedFile },
+    /// The file is in another object, or in none after it was cleaned. The event repeats everything about the file, because backups read only new
+    /// events.
+    PublicFileStored { file: FetchedFile },
+    /// An administrator has accepted other content for the file. It has no object until a node fetches it again.
+    PublicFileAccepted { file: String, checksum: Checksum },
+    /// The upstream no longer lists the version.
+    PublicVersionRemoved { version: String },
+    /// The upstream lists the version again.
+    PublicVersionRestored { version: String },
+}
+
 impl Event {
     /// Returns whether this event replaces everything before it in its stream, so that a fold can start here.
     pub fn replaces_earlier(&self) -> bool {
@@ -452,6 +469,12 @@ impl From<ImageEvent> for Event {
     }
 }
 
+impl From<PublicEvent> for Event {
+    fn from(event: PublicEvent) -> Event {
+        Event::Public(event)
+    }
+}
+
 // Only the functions `in_stream` combine an event with its stream, so that it is always in one of the right kind.
 
 impl CrateEvent {
@@ -476,6 +499,12 @@ impl PackageEvent {
 impl ImageEvent {
     pub fn in_stream(self, image: &ImageName) -> (StreamId, Event) {
         (StreamId::Image(image.clone()), self.into())
+    }
+}
+
+impl PublicEvent {
+    pub fn in_stream(self, package: &PublicId) -> (StreamId, Event) {
+        (StreamId::Public(package.clone()), self.into())
     }
 }
 

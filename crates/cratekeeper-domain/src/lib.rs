@@ -29,14 +29,14 @@ pub use checksum::Checksum;
 pub use command::{
     AccessCommand, AccountCommand, BeginJob, Command, CrateCommand, Found, ImageChange,
     ImageCommand, InstallationCommand, IssueToken, NeighborSearch, OwnershipCommand, PackageChange,
-    PackageCommand, PolicyCommand, Publish, RecordUses, SessionCommand, SignIn, UpstreamCommand,
-    VersionMark,
+    PackageCommand, PolicyCommand, PublicCommand, Publish, RecordUses, SessionCommand, SignIn,
+    UpstreamCommand, VersionMark,
 };
 pub use decide::{Settings, continue_restored_history, decide, issue_after_restore};
 pub use event::{
     AccessEvent, AccountEvent, Actor, CrateEvent, Event, IdentityEvent, ImageEvent,
-    InstallationEvent, OwnershipEvent, PackageEvent, PolicyEvent, Recorded, SessionEvent, Upload,
-    UpstreamEvent, UseEvent, VersionChange,
+    InstallationEvent, OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent, Recorded,
+    SessionEvent, Upload, UpstreamEvent, UseEvent, VersionChange,
 };
 pub use feature_level::{FEATURE_LEVELS, FIRST_LEVEL, Feature, FeatureLevel, NEWEST_LEVEL};
 pub use image::{ArtifactKind, CONTAINER_TYPES, ContentDigest, ImageManifest, ManifestType};
@@ -47,9 +47,12 @@ pub use krate::{
     validate_mirrored_tarball, validate_packed, validate_upload,
 };
 pub use mirror::{
-    Advisory, AdvisoryChanges, AdvisoryKind, AdvisoryList, AdvisoryPattern, Condition, CratePolicy,
-    Effect, FirstSeen, Listing, MirroredFacts, Need, PRIVATE_NAMES, PackedLines, Retractions, Rule,
-    UpstreamLine, UsedVersion, Verdict, parse_upstream_file, validate_policy, yank_lines,
+    Advisory, AdvisoryChanges, AdvisoryKind, AdvisoryList, AdvisoryPattern, AdvisoryTimes,
+    AdvisoryUpdate, AffectedRange, ChangedReport, Condition, CratePolicy, Effect, FetchedFile,
+    FirstSeen, Listing, MirroredFacts, Need, OSV_ECOSYSTEM, PRIVATE_NAMES, PackagePolicy,
+    PackedLines, PublicAdvisories, PublicAdvisory, PublicFacts, PublicPolicy, Retractions, Rule,
+    Severity, UnusedFile, UpdatedAdvisories, UpstreamLine, UsedFile, UsedVersion, Verdict,
+    parse_upstream_file, validate_policy, yank_lines,
 };
 pub use name::{
     CanonicalName, CrateName, Format, IdentityHash, ImageName, Login, ObjectId, Owner, PackageId,
@@ -67,10 +70,10 @@ pub use search::{
 pub use state::{
     Access, Account, AdmittedNode, Choices, CrateVerdicts, Credential, Fault, FaultyCrate,
     FaultyDependency, FixParts, ImageNeeds, ImageView, Installation, Krate, Neighbors, OwnVersion,
-    Ownership, Package, PackagePart, PackageVersion, Policy, Problem, PublishedFile,
-    PublishedVersion, ReadingLimit, Session, StoredBlob, StoredManifest, StoredTag, StreamState,
-    Team, Token, TrustedJobs, UpstreamChanges, UpstreamCrate, UpstreamVersion, UsedVersions,
-    VersionTotals, VersionVerdict, View, Visibility, license_fault,
+    Ownership, Package, PackagePart, PackageVersion, Policy, Problem, PublicFile, PublicPackage,
+    PublishedFile, PublishedVersion, ReadingLimit, Session, StoredBlob, StoredManifest, StoredTag,
+    StreamState, Team, Token, TrustedJobs, UpstreamChanges, UpstreamCrate, UpstreamVersion,
+    UsedVersions, VersionTotals, VersionVerdict, View, Visibility, license_fault,
 };
 pub use text_file::{decode_text, is_binary, tidy_pem};
 pub use timestamp::utc_seconds;

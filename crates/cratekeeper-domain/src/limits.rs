@@ -135,6 +135,15 @@ pub const UPSTREAM_PACKED_BYTES_MAX: usize = 4 * 1024 * 1024;
 pub const UPSTREAM_NOTES_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub const UPSTREAM_LINE_BYTES_MAX: usize = 1024 * 1024;
 pub const UPSTREAM_VERSIONS_MAX: usize = 50_000;
+/// Maximum size of the document of a public package, unpacked and compressed. Most have less than 1 MiB.
+pub const PUBLIC_DOCUMENT_BYTES_MAX: usize = 128 * 1024 * 1024;
+pub const PUBLIC_PACKED_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Maximum number of fields of one object in such a document. Its list of times also contains versions that were removed.
+pub const PUBLIC_FIELDS_MAX: usize = 4 * UPSTREAM_VERSIONS_MAX;
+/// Maximum number of tags of a public package. Some have one for each pull request. More are ignored.
+pub const PUBLIC_TAGS_MAX: usize = 10_000;
+/// Maximum length of the URL of a public file. Those of all versions stay in memory.
+pub const PUBLIC_URL_BYTES_MAX: usize = 2_000;
 /// Longer ETags are not stored. The next request then has no condition.
 pub const UPSTREAM_ETAG_BYTES_MAX: usize = 256;
 /// Every 64th event of a mirrored crate contains the whole index file, so that a fold reads only the events after it.
@@ -159,6 +168,8 @@ pub const PRIVATE_NAMES_MAX: usize = 200;
 pub const LICENSES_PER_RULE_MAX: usize = 200;
 /// Maximum number of first uses in one command. The leader reads a stream for each of them.
 pub const USES_PER_COMMAND_MAX: usize = 200;
+/// Maximum number of removed and restored versions of a public package in one command. The events must fit into a message between nodes.
+pub const PUBLIC_REMOVALS_PER_COMMAND_MAX: usize = 1_000;
 /// cargo shows 512 characters of a refusal. It contains the name of the rule and the contact.
 pub const RULE_NAME_CHARS_MAX: usize = 50;
 /// The name of an exception can contain an upstream, a crate, a version and a rule. Refusals never contain it.
@@ -168,6 +179,8 @@ pub const CONTACT_CHARS_MAX: usize = 120;
 pub const RULE_REASON_CHARS_MAX: usize = 200;
 /// While a rule holds back a young version, yanks do not count if they are at most this much older.
 pub const LURE_LEAD_MS: u64 = 60 * 60 * 1000;
+/// Time within which all public packages of one release appear.
+pub const RELEASE_SPREAD_MS: u64 = 60 * 60 * 1000;
 /// Maximum time between the publications of two crates that belong to the same release of a project.
 pub const RELEASE_LASTS_MS: u64 = 60 * 60 * 1000;
 /// The crates of a security fix count as one project if they were published together at least this long before.
@@ -185,6 +198,26 @@ pub const ADVISORY_FILE_BYTES_MAX: u64 = 1024 * 1024;
 pub const ADVISORY_ARCHIVE_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 /// Maximum number of advisories in one event, which must fit into a message between nodes.
 pub const ADVISORIES_PER_EVENT_MAX: usize = 1_000;
+/// Maximum size of a report of the OSV database. Those that list thousands of versions have some hundred KiB.
+pub const OSV_REPORT_BYTES_MAX: u64 = 4 * 1024 * 1024;
+/// Maximum number of packages in such a report, and of ranges for one of them. Single versions do not count.
+pub const OSV_PACKAGES_MAX: usize = 5_000;
+pub const OSV_RANGES_MAX: usize = 500;
+/// Number of aliases and of weaknesses that are kept, and length of the summary.
+pub const OSV_IDS_MAX: usize = 10;
+pub const OSV_SUMMARY_CHARS_MAX: usize = 200;
+/// Maximum size of the compressed list of these reports, which each node has in memory. It is enough for two million.
+pub const OSV_LIST_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Maximum size of an npm audit, also unpacked, and of the number of its values. A tree with 10,000 packages has 2 MiB and 50,000 values.
+pub const AUDIT_BYTES_MAX: usize = 8 * 1024 * 1024;
+pub const AUDIT_VALUES_MAX: usize = 200_000;
+/// Maximum depth of such a tree. Each level reads what is below it once more.
+pub const AUDIT_DEPTH_MAX: usize = 100;
+/// Maximum number of versions of one package in an audit. Each is compared with all advisories about it.
+pub const AUDIT_PACKAGE_VERSIONS_MAX: usize = 200;
+/// Maximum number of findings in the answer, and length of the path that leads to one.
+pub const AUDIT_FINDINGS_MAX: usize = 10_000;
+pub const AUDIT_PATH_CHARS_MAX: usize = 1_000;
 /// IDs of histories are UUIDs.
 pub const HISTORY_CHARS_MAX: usize = 64;
 

@@ -1,10 +1,12 @@
 //! Crates that are mirrored from other registries: their index lines, and the rules that decide which versions people can use.
 
 mod advisory;
+mod fetched_file;
 mod first_seen;
 mod listing;
 mod mirrored_facts;
 mod packed_lines;
+mod public_advisory;
 mod retractions;
 mod rule;
 mod upstream_line;
@@ -12,12 +14,17 @@ mod used_version;
 mod verdict;
 
 pub use advisory::{Advisory, AdvisoryChanges, AdvisoryKind, AdvisoryList, AdvisoryPattern};
+pub use fetched_file::{FetchedFile, UnusedFile, UsedFile};
 pub use first_seen::FirstSeen;
 pub use listing::Listing;
-pub use mirrored_facts::MirroredFacts;
+pub use mirrored_facts::{MirroredFacts, PublicFacts};
 pub use packed_lines::PackedLines;
+pub use public_advisory::{
+    AdvisoryTimes, AdvisoryUpdate, AffectedRange, ChangedReport, OSV_ECOSYSTEM, PublicAdvisories,
+    PublicAdvisory, Severity, UpdatedAdvisories,
+};
 pub use retractions::Retractions;
 pub use rule::{Condition, Effect, PRIVATE_NAMES, Rule, validate_policy};
 pub use upstream_line::{Need, UpstreamLine, parse_upstream_file, yank_lines};
 pub use used_version::UsedVersion;
-pub use verdict::{CratePolicy, Verdict};
+pub use verdict::{CratePolicy, PackagePolicy, PublicPolicy, Verdict};

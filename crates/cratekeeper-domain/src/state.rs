@@ -26,6 +26,7 @@ pub use krate::{Krate, PublishedVersion};
 pub use mirror::crate_verdicts::{CrateVerdicts, VersionVerdict};
 pub use mirror::fix_parts::FixParts;
 pub use mirror::policy::Policy;
+pub use mirror::public_package::{PublicFile, PublicPackage};
 pub use mirror::upstream::{UpstreamChanges, UpstreamCrate, UpstreamVersion};
 pub use mirror::uses::UsedVersions;
 pub use neighbors::Neighbors;

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use crate::{
     AccessEvent, AccountEvent, Actor, Checksum, Command, Condition, ContentDigest, CrateCommand,
-    CrateEvent, CrateName, Dependency, DependencyKind, Effect, Event, IdentityEvent, ImageEvent,
-    Login, NEWEST_LEVEL, NeighborSearch, Neighbors, PackageEvent, Pattern, PolicyEvent, Publish,
-    Recorded, RequestId, Role, Rule, Scope, SessionEvent, SessionId, Settings, SignInRules,
-    StreamId, StreamState, TeamName, TokenHash, TokenId, UpstreamEvent, UpstreamLine, UseEvent,
-    Version, VersionFacts, View, decide,
+    CrateEvent, CrateName, Dependency, DependencyKind, Effect, Event, FetchedFile, IdentityEvent,
+    ImageEvent, Login, NEWEST_LEVEL, NeighborSearch, Neighbors, PackageEvent, Pattern, PolicyEvent,
+    PublicEvent, Publish, Recorded, RequestId, Role, Rule, Scope, SessionEvent, SessionId,
+    Settings, SignInRules, StreamId, StreamState, TeamName, TokenHash, TokenId, UpstreamEvent,
+    UpstreamLine, UseEvent, Version, VersionFacts, View, decide,
 };
 use images::Images;
 
@@ -251,6 +251,7 @@ fn in_words((stream, event): &(StreamId, Event)) -> String {
         }
         Event::Session(event) => format!("{stream} {event:?}"),
         Event::Ownership(event) => format!("{stream} {event:?}"),
+        Event::Public(event) => format!("{stream} {}", public_in_words(event)),
         Event::Package(PackageEvent::FilesPublished { upload }) => {
             let files: Vec<&str> = upload.files.iter().map(|file| file.name.as_str()).collect();
             format!(
@@ -300,6 +301,19 @@ fn policy_in_words(event: &PolicyEvent) -> String {
             after,
             until,
         } => format!("BundleImported {history} after {after} until {until}"),
+    }
+}
+
+fn public_in_words(event: &PublicEvent) -> String {
+    let place = |file: &FetchedFile| match file.object {
+        Some(object) => format!("{} in object {}", file.name, object.0[15]),
+        None => format!("{} without an object", file.name),
+    };
+    match event {
+        PublicEvent::PublicFileUsed { file } => format!("PublicFileUsed {}", place(file)),
+        PublicEvent::PublicFileStored { file } => format!("PublicFileStored {}", place(file)),
+        PublicEvent::PublicFileAccepted { file, .. } => format!("PublicFileAccepted {file}"),
+        other => format!("{other:?}"),
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod access;
 mod packages;
+mod public;
 
 use cratekeeper_domain::{
     AccountEvent, CrateEvent, CrateName, Event, IdentityEvent, ImageEvent, InstallationEvent,
@@ -13,6 +14,7 @@ use maud::{Markup, html};
 use crate::addresses::{account, mirrored, package};
 use access::{of_access, of_session};
 use packages::{of_image, of_ownership, of_package};
+use public::of_public;
 
 /// Names that an event does not contain, as far as they are known.
 #[derive(Debug, Clone, Copy, Default)]
@@ -83,6 +85,10 @@ pub(crate) fn event_sentence(recorded: &Recorded, names: Names<'_>) -> Markup {
             (login.to_string(), account(login.as_str()))
         }
         StreamId::Upstream(krate) | StreamId::Use(krate, _) => (krate.to_string(), mirrored(krate)),
+        StreamId::Public(id) => (
+            id.to_string(),
+            html! { a href={ "/upstream/" (id) } { (id) } },
+        ),
         StreamId::Installation | StreamId::Policy | StreamId::Access | StreamId::Identity(_) => {
             (String::new(), Markup::default())
         }
@@ -109,6 +115,7 @@ pub(crate) fn event_sentence(recorded: &Recorded, names: Names<'_>) -> Markup {
         Event::Ownership(event) => of_ownership(event, author, &subject),
         Event::Package(event) => of_package(event, author, &subject),
         Event::Image(event) => of_image(event, author, &subject),
+        Event::Public(event) => of_public(event, author, &subject),
     }
 }
 

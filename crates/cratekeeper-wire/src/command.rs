@@ -3,6 +3,7 @@
 mod access;
 mod image;
 mod package;
+mod public;
 mod session;
 
 use bytes::Bytes;
@@ -51,6 +52,7 @@ fn to_oneof(command: &Command) -> Oneof {
         Command::Ownership(package, change) => ownership_oneof(package.to_string(), change),
         Command::Image(command) => image::to_oneof(command),
         Command::Package(command) => package::to_oneof(command),
+        Command::Public(command) => public::to_oneof(command),
     }
 }
 
@@ -260,11 +262,7 @@ fn from_oneof(command: Oneof) -> Result<Command, DecodeError> {
             AccountCommand::EnableAccount { login }.into()
         }
         Oneof::IssueToken(issue) => AccountCommand::IssueToken(issue_token(issue)?).into(),
-        Oneof::RevokeToken(revoke) => AccountCommand::RevokeToken {
-            login: Login::parse(&revoke.login)?,
-            token: TokenId::parse(&revoke.token)?,
-        }
-        .into(),
+        Oneof::RevokeToken(revoke) => revoke_token(&revoke)?.into(),
         Oneof::Found(found) => InstallationCommand::Found(found_cluster(found)?).into(),
         Oneof::AdmitNode(incarnation) => InstallationCommand::AdmitNode { incarnation }.into(),
         Oneof::RaiseFeatureLevel(level) => InstallationCommand::RaiseFeatureLevel { level }.into(),
@@ -313,6 +311,10 @@ fn from_oneof(command: Oneof) -> Result<Command, DecodeError> {
         Oneof::SetDistTag(set) => package::set_dist_tag(set)?.into(),
         Oneof::StoreDocs(store) => store_docs(store)?.into(),
         Oneof::RemoveDocs(of) => remove_docs(&of)?.into(),
+        Oneof::RecordPublicFiles(record) => public::record_files(record)?.into(),
+        Oneof::RecordPublicRemovals(record) => public::record_removals(record)?.into(),
+        Oneof::AcceptPublicFile(accept) => public::accept_file(accept)?.into(),
+        Oneof::CleanPublicFiles(clean) => public::clean_files(clean)?.into(),
     })
 }
 
@@ -453,6 +455,13 @@ fn issue_token(issue: pb::IssueToken) -> Result<IssueToken, DecodeError> {
         scopes: decode_scopes(&issue.scopes)?,
         crates: decode_patterns(&issue.crates)?,
         expires_at_ms: issue.expires_at_ms,
+    })
+}
+
+fn revoke_token(revoke: &pb::RevokeToken) -> Result<AccountCommand, DecodeError> {
+    Ok(AccountCommand::RevokeToken {
+        login: Login::parse(&revoke.login)?,
+        token: TokenId::parse(&revoke.token)?,
     })
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod image;
 mod ownership;
 pub(crate) mod package;
 pub(crate) mod policy;
+pub(crate) mod public;
 mod session;
 pub(crate) mod upstream;
 mod uses;
@@ -50,6 +51,7 @@ pub fn encode_event(event: &Event) -> EncodedEvent {
         Event::Ownership(event) => ownership::encode(event),
         Event::Package(event) => package::encode(event),
         Event::Image(event) => image::encode(event),
+        Event::Public(event) => public::encode(event),
     };
     EncodedEvent {
         kind: EventKind::of(event).name(),
@@ -200,14 +202,8 @@ fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError>
         EventKind::OwnerAdded => ownership::owner_added(payload)?.into(),
         EventKind::OwnerRemoved => ownership::owner_removed(payload)?.into(),
         EventKind::AccountCreated => account_created(payload)?.into(),
-        EventKind::AccountDisabled => {
-            pb::AccountDisabled::decode(payload)?;
-            AccountEvent::AccountDisabled.into()
-        }
-        EventKind::AccountEnabled => {
-            pb::AccountEnabled::decode(payload)?;
-            AccountEvent::AccountEnabled.into()
-        }
+        EventKind::AccountDisabled => account_disabled(payload)?.into(),
+        EventKind::AccountEnabled => account_enabled(payload)?.into(),
         EventKind::TokenIssued => token_issued(payload)?.into(),
         EventKind::TokenRevoked => {
             let token = TokenId::parse(&pb::TokenRevoked::decode(payload)?.token)?;
@@ -268,6 +264,11 @@ fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError>
         EventKind::DistTagSet => package::dist_tag_set(payload)?.into(),
         EventKind::DocsStored => docs::docs_stored(payload)?.into(),
         EventKind::DocsRemoved => docs::docs_removed(payload)?.into(),
+        EventKind::PublicFileUsed => public::file_used(payload)?.into(),
+        EventKind::PublicFileStored => public::file_stored(payload)?.into(),
+        EventKind::PublicFileAccepted => public::file_accepted(payload)?.into(),
+        EventKind::PublicVersionRemoved => public::version_removed(payload)?.into(),
+        EventKind::PublicVersionRestored => public::version_restored(payload)?.into(),
     })
 }
 
@@ -309,6 +310,16 @@ fn account_created(payload: &[u8]) -> Result<AccountEvent, DecodeError> {
         name: payload.name,
         role: decode_role(payload.role)?,
     })
+}
+
+fn account_disabled(payload: &[u8]) -> Result<AccountEvent, DecodeError> {
+    pb::AccountDisabled::decode(payload)?;
+    Ok(AccountEvent::AccountDisabled)
+}
+
+fn account_enabled(payload: &[u8]) -> Result<AccountEvent, DecodeError> {
+    pb::AccountEnabled::decode(payload)?;
+    Ok(AccountEvent::AccountEnabled)
 }
 
 fn token_issued(payload: &[u8]) -> Result<AccountEvent, DecodeError> {

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, CrateEvent, Event, IdentityEvent, ImageEvent, InstallationEvent,
-    OwnershipEvent, PackageEvent, PolicyEvent, SessionEvent, UpstreamEvent, UseEvent,
+    OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent, SessionEvent, UpstreamEvent, UseEvent,
 };
 
 /// Defines [`EventKind`]. The compiler rejects a list that lacks an event.
@@ -138,5 +138,12 @@ event_kinds! {
         NamespaceClaimed = "namespace_claimed",
         NamespaceReleased = "namespace_released",
         NamespacesRequired = "namespaces_required",
+    }
+    Public(PublicEvent) {
+        PublicFileUsed = "public_file_used",
+        PublicFileStored = "public_file_stored",
+        PublicFileAccepted = "public_file_accepted",
+        PublicVersionRemoved = "public_version_removed",
+        PublicVersionRestored = "public_version_restored",
     }
 }

@@ -8,9 +8,10 @@ use cratekeeper_domain::{
     AccessCommand, AccountCommand, BeginJob, Checksum, Command, ContentDigest, CrateCommand,
     CrateEvent, Dependency, DependencyKind, Event, Found, IdentityHash, ImageChange, ImageManifest,
     ImageName, ImportedVersion, InstallationCommand, IssueToken, ManifestType, Mark, NameOwner,
-    Owner, OwnershipCommand, PackageChange, PackageId, PackedLines, Pattern, PolicyCommand,
-    PolicyEvent, Publish, RecordUses, Rejection, RejectionKind, Role, Scope, SessionCommand,
-    SessionId, SignIn, TokenHash, UpstreamCommand, UpstreamCrateId, UsedVersion, VersionFacts,
+    ObjectId, Owner, OwnershipCommand, PackageChange, PackageId, PackedLines, Pattern,
+    PolicyCommand, PolicyEvent, PublicCommand, PublicId, Publish, RecordUses, Rejection,
+    RejectionKind, Role, Scope, SessionCommand, SessionId, SignIn, TokenHash, UnusedFile,
+    UpstreamCommand, UpstreamCrateId, UsedFile, UsedVersion, VersionFacts,
 };
 use cratekeeper_wire::{
     EventKind, decode_command, decode_event, decode_image_manifest, decode_rejection,
@@ -22,6 +23,7 @@ use proptest::prelude::*;
 use samples::access::{owners, team, trust};
 use samples::image::{manifest, object, tag};
 use samples::package::{marked, upload};
+use samples::public::fetched;
 use samples::{krate, login, token, version};
 
 fn texts() -> impl Strategy<Value = Vec<String>> {
@@ -411,6 +413,35 @@ fn every_command_about_access_survives_encoding() {
             patterns: vec![crates()],
         },
         AccessCommand::RequireNamespaces,
+    ] {
+        survives(command);
+    }
+}
+
+#[test]
+fn every_command_about_a_public_package_survives_encoding() {
+    let package = || PublicId::parse_stored("npm/npm:JSONStream").expect("an ID");
+    let object = ObjectId([3; 16]);
+    for command in [
+        PublicCommand::RecordPublicFiles(vec![UsedFile {
+            package: package(),
+            file: fetched(),
+        }]),
+        PublicCommand::RecordPublicRemovals {
+            package: package(),
+            removed: ["1.0.0".to_owned()].into(),
+            restored: ["2.0.0".to_owned()].into(),
+        },
+        PublicCommand::AcceptPublicFile {
+            package: package(),
+            file: fetched().name,
+            checksum: Checksum([2; 32]),
+        },
+        PublicCommand::CleanPublicFiles(vec![UnusedFile {
+            package: package(),
+            name: fetched().name,
+            object,
+        }]),
     ] {
         survives(command);
     }

@@ -141,6 +141,10 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         (EventKind::BlobAdded as u8, fixture!("blob_added")),
         (EventKind::ManifestPushed as u8, fixture!("manifest_pushed")),
         (EventKind::TagSet as u8, fixture!("tag_set")),
+        (
+            EventKind::PublicFileUsed as u8,
+            fixture!("public_file_used"),
+        ),
     ];
     let stored = stored.map(|(choice, text)| {
         let bytes = hex::decode(text.trim()).expect("a fixture is hex");

@@ -5,11 +5,12 @@ use std::error::Error;
 use cratekeeper_api::{self as api, EventContent};
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Checksum, ContentDigest, CrateEvent, CrateName, Dependency,
-    DependencyKind, Effect, Event, IdentityEvent, IdentityHash, ImageEvent, ImageManifest,
-    InstallationEvent, Job, Login, ManifestType, Mark, NameOwner, ObjectId, Owner, OwnershipEvent,
-    PackageEvent, PackageFile, PackedLines, Pattern, PolicyEvent, Rejection, Role, Rule, Scope,
-    SessionEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash, TokenId, TrustId,
-    TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
+    DependencyKind, Effect, Event, FetchedFile, IdentityEvent, IdentityHash, ImageEvent,
+    ImageManifest, InstallationEvent, Job, Login, ManifestType, Mark, NameOwner, ObjectId, Owner,
+    OwnershipEvent, PackageEvent, PackageFile, PackedLines, Pattern, PolicyEvent, PublicEvent,
+    Rejection, Role, Rule, Scope, SessionEvent, StoredArchive, StoredDocs, Tag, TeamName,
+    TokenHash, TokenId, TrustId, TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version,
+    VersionFacts,
 };
 
 use super::events::time_ms;
@@ -305,6 +306,25 @@ pub(super) fn event_content(content: EventContent) -> Result<Event, Box<dyn Erro
             message,
         }
         .into(),
+        EventContent::PublicFileUsed { file } => PublicEvent::PublicFileUsed {
+            file: fetched_file(file)?,
+        }
+        .into(),
+        EventContent::PublicFileStored { file } => PublicEvent::PublicFileStored {
+            file: fetched_file(file)?,
+        }
+        .into(),
+        EventContent::PublicFileAccepted { file, checksum } => PublicEvent::PublicFileAccepted {
+            file,
+            checksum: Checksum::parse(&checksum)?,
+        }
+        .into(),
+        EventContent::PublicVersionRemoved { version } => {
+            PublicEvent::PublicVersionRemoved { version }.into()
+        }
+        EventContent::PublicVersionRestored { version } => {
+            PublicEvent::PublicVersionRestored { version }.into()
+        }
         EventContent::DistTagSet { tag, version } => {
             PackageEvent::DistTagSet { tag, version }.into()
         }
@@ -389,6 +409,17 @@ fn package_file(file: api::PackageFile) -> Result<PackageFile, Rejection> {
         bytes: file.bytes,
         hashes: None,
         object: None,
+    })
+}
+
+fn fetched_file(file: api::FetchedFile) -> Result<FetchedFile, Rejection> {
+    Ok(FetchedFile {
+        name: file.name,
+        version: file.version,
+        checksum: Checksum::parse(&file.checksum)?,
+        bytes: file.bytes,
+        license: file.license,
+        object: file.object.as_deref().map(ObjectId::parse).transpose()?,
     })
 }
 

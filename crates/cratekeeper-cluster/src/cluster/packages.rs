@@ -38,8 +38,8 @@ impl Cluster {
         }
     }
 
-    /// Returns the objects of images, of the files of versions that are not removed, and of current documentation, in order. `None` while this
-    /// node still adds missing rows. Looks at all of them, so it blocks for a while.
+    /// Returns the objects of images, of the files of versions that are not removed, of current documentation, and of public files, in order. `None`
+    /// while this node still adds missing rows. Looks at all of them, so it blocks for a while.
     pub fn named_objects(&self) -> Result<Option<Vec<ObjectId>>, ReadError> {
         self.must_have_caught_up()?;
         Ok(named_objects(&self.node.state().live())?)
@@ -110,6 +110,16 @@ impl Cluster {
         let state = self.node.state();
         let is_visible = |id: &PackageId| state.can_see_package(visibility, id);
         Ok(Some(package_search::packages(&live, prefix, is_visible)?))
+    }
+
+    /// Returns whether `is_meant` accepts a package whose ID begins with `prefix`, even a hidden one. Stops at the first.
+    pub fn has_package_below(
+        &self,
+        prefix: &str,
+        is_meant: impl Fn(&PackageId) -> Result<bool, ReadError>,
+    ) -> Result<bool, ReadError> {
+        let live = self.searchable()?.ok_or(ReadError::NotReady)?;
+        package_search::any_package(&live, prefix, is_meant)
     }
 
     /// Returns the packages of all formats that the account or one of its teams owns, in order. `None` while this node still prepares search. Looks at

@@ -13,6 +13,7 @@ use super::error::{StorageError, too_new};
 use super::families::{Family, META_FORMAT, META_HEAD, format_of_level, numbered, version_key};
 use super::image_rows::project_image;
 use super::package_rows::{self, Origin};
+use super::public_rows::project_public;
 use super::search_rows;
 use super::staged::Staged;
 use super::values::number;
@@ -185,6 +186,9 @@ fn project(
             Ok(())
         }
         (StreamId::Image(image), Event::Image(event)) => project_image(staged, image, event, place),
+        (StreamId::Public(id), Event::Public(event)) => {
+            project_public(staged, id, event, place.time_ms)
+        }
         (StreamId::Account(login), Event::Account(event)) => {
             project_account(staged, login, event);
             Ok(())
@@ -210,7 +214,8 @@ fn project(
             | StreamId::Account(_)
             | StreamId::Installation
             | StreamId::Session(..)
-            | StreamId::Image(_),
+            | StreamId::Image(_)
+            | StreamId::Public(_),
             _,
         ) => Ok(()),
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use cratekeeper_domain::{ContentDigest, ImageName, PackageId, Version, version_numbers};
+use cratekeeper_domain::{ContentDigest, ImageName, PackageId, PublicId, Version, version_numbers};
 
 /// The newest state format that this release reads. It rises when the layout of the column families changes. It also rose to 2 with feature
 /// level 2, which changed nothing here: release 0.1.0 ignores feature levels, but it refuses a format that it does not know.
@@ -44,6 +44,9 @@ pub(crate) enum Family {
     /// `package` → sequence of the newest event that these rows include · `package` ‖ 0 ‖ ID → `state.v1.PackageRow`, not for crates ·
     /// `package-version` ‖ 0 ‖ ID ‖ 0 ‖ numbers that equal versions share ‖ 0 ‖ version → `state.v1.PackageReleaseRow` · `package-file` ‖ 0 ‖
     /// ID ‖ 0 ‖ version ‖ 0 ‖ name → `state.v1.PackageFileRow` · `package-file-name` ‖ 0 ‖ ID ‖ 0 ‖ name ‖ 0 ‖ version → nothing, not for Maven.
+    ///
+    /// `public-file` ‖ 0 ‖ stored ID of a public package ‖ 0 ‖ name → `state.v1.PublicFileRow` · `public-removed` ‖ 0 ‖ stored ID ‖ 0 ‖ version →
+    /// nothing. See `public_rows.rs`.
     Meta,
     /// sequence → record, the bytes that are hashed. Never changed, never deleted.
     Events,
@@ -85,7 +88,7 @@ impl Family {
     ///
     /// To add rows to [`Family::Meta`], add their prefix here. If the history can already contain events for them, because older releases
     /// store these events, too, also add the missing rows in the background, as `catch_up` in `search_rows.rs` does.
-    pub(crate) const DERIVED: [(Family, &[u8]); 11] = [
+    pub(crate) const DERIVED: [(Family, &[u8]); 12] = [
         (Family::Chain, b""),
         (Family::Streams, b""),
         (Family::Heads, b""),
@@ -97,6 +100,7 @@ impl Family {
         (Family::Meta, META_SEARCH),
         (Family::Meta, META_IMAGES),
         (Family::Meta, META_PACKAGES),
+        (Family::Meta, META_PUBLIC),
     ];
 
     /// Returns whether the row with this key is in [`Family::DERIVED`].
@@ -140,10 +144,14 @@ pub(crate) const META_IMAGES: &[u8] = b"image";
 /// This key is also the prefix of all keys of rows about packages.
 pub(crate) const META_PACKAGES: &[u8] = b"package";
 
+/// Prefix of all keys of rows about public packages.
+pub(crate) const META_PUBLIC: &[u8] = b"public";
+
 pub(crate) const IMAGE_BLOBS: &str = "image-blob";
 pub(crate) const IMAGE_MANIFESTS: &str = "image-manifest";
 pub(crate) const PACKAGE_VERSIONS: &str = "package-version";
 pub(crate) const PACKAGE_FILES: &str = "package-file";
+pub(crate) const PUBLIC_FILES: &str = "public-file";
 
 /// Key in [`Family::Meta`]. With an empty ID, it is the prefix of all these keys.
 pub(crate) fn search_row(canonical: &str) -> Vec<u8> {
@@ -246,6 +254,19 @@ pub(crate) fn package_file_name(package: &PackageId, name: &str, version: &str) 
     named(
         "package-file-name",
         &format!("{package}\0{name}\0{version}"),
+    )
+}
+
+/// Key in [`Family::Meta`]. With an empty `name`, it is the prefix of all these keys of one package.
+pub(crate) fn public_file(package: &PublicId, name: &str) -> Vec<u8> {
+    named(PUBLIC_FILES, &format!("{}\0{name}", package.stored()))
+}
+
+/// Key in [`Family::Meta`]. With an empty `version`, it is the prefix of all these keys of one package.
+pub(crate) fn public_removed(package: &PublicId, version: &str) -> Vec<u8> {
+    named(
+        "public-removed",
+        &format!("{}\0{version}", package.stored()),
     )
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
-    Event, Package, Recorded, StreamId, StreamState, UpstreamCrateId, UpstreamEvent,
+    Event, Package, PublicPackage, Recorded, StreamId, StreamState, UpstreamCrateId, UpstreamEvent,
 };
 use cratekeeper_wire::decode_record;
 use lru::LruCache;
@@ -51,6 +51,16 @@ impl Folded {
             position: package.as_ref().map_or(0, |package| package.position),
             sequence,
             state: Arc::new(StreamState::Package(package.map(Arc::new))),
+            written: None,
+        }
+    }
+
+    /// Returns the stream of a public package that was read from its rows.
+    pub(super) fn of_public(package: PublicPackage, position: u64, sequence: u64) -> Folded {
+        Folded {
+            position,
+            sequence,
+            state: Arc::new(StreamState::Public(package)),
             written: None,
         }
     }

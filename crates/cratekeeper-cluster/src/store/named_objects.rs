@@ -9,11 +9,12 @@ use super::database::Database;
 use super::error::StorageError;
 use super::families::{
     Family, IMAGE_BLOBS, IMAGE_MANIFESTS, META_HEAD, META_PACKAGES, PACKAGE_FILES,
-    PACKAGE_VERSIONS, prefix,
+    PACKAGE_VERSIONS, PUBLIC_FILES, prefix,
 };
 use super::image_queries::object_of;
 use super::moment::Moment;
 use super::package_values::{corrupt, file_of, version_of};
+use super::public_rows::public_file_of;
 use super::queries::docs_of;
 use super::values::decode;
 
@@ -28,6 +29,7 @@ pub(crate) fn named_objects(database: &Database) -> Result<Option<Vec<ObjectId>>
     add_images(&moment, &mut objects)?;
     add_files(&moment, &mut objects)?;
     add_docs(&moment, &mut objects)?;
+    add_public_files(&moment, &mut objects)?;
     objects.sort_unstable();
     objects.dedup();
     Ok(Some(objects))
@@ -71,6 +73,14 @@ fn add_docs(moment: &Moment<'_>, objects: &mut Vec<ObjectId>) -> Result<(), Stor
             objects.extend(docs.pages.object);
             objects.extend(docs.static_files.and_then(|archive| archive.object));
         }
+        Ok(())
+    })
+}
+
+/// The files of removed and refused versions stay, too, because an exception can allow them again.
+fn add_public_files(moment: &Moment<'_>, objects: &mut Vec<ObjectId>) -> Result<(), StorageError> {
+    moment.visit_uncached(Family::Meta, &prefix(PUBLIC_FILES), |_, row| {
+        objects.extend(public_file_of(row)?.object);
         Ok(())
     })
 }

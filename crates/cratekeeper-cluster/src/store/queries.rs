@@ -288,7 +288,7 @@ pub(super) fn recorded_crates(database: &Database) -> Result<Vec<UpstreamCrateId
 }
 
 /// Returns the streams whose names begin with `prefix`, in order and from `start` on.
-fn streams<'a>(
+pub(super) fn streams<'a>(
     database: &'a Database,
     prefix: &'a str,
     start: &'a str,

@@ -139,7 +139,8 @@ impl Texts {
                 | StreamId::Use(..)
                 | StreamId::Access
                 | StreamId::Identity(_)
-                | StreamId::Session(..) => {}
+                | StreamId::Session(..)
+                | StreamId::Public(_) => {}
             }
         }
         Ok(())

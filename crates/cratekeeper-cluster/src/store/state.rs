@@ -23,6 +23,7 @@ use super::hot_rows::HotRows;
 use super::index_files::IndexFiles;
 use super::package_queries;
 use super::presented_cache::PresentedCache;
+use super::public_queries;
 use super::search;
 use super::search_texts::SearchTexts;
 use super::upstream_files::UpstreamFiles;
@@ -177,6 +178,7 @@ impl State {
             | StreamId::Image(_) => return Folded::load(&self.live(), stream),
             StreamId::Access => return Ok(self.access.folded()),
             StreamId::Package(id) => return self.package(id, &[]),
+            StreamId::Public(id) => return public_queries::package(&self.live(), id),
             StreamId::Policy => &self.policy,
             StreamId::Crate(_)
             | StreamId::Account(_)
@@ -301,7 +303,8 @@ impl State {
             | StreamId::Identity(_)
             | StreamId::Session(..)
             | StreamId::Package(_)
-            | StreamId::Image(_) => None,
+            | StreamId::Image(_)
+            | StreamId::Public(_) => None,
         });
         self.search_texts.forget(streams);
         self.index_files.forget(crates.map(CanonicalName::as_str));
@@ -324,7 +327,8 @@ impl State {
                 | StreamId::Identity(_)
                 | StreamId::Session(..)
                 | StreamId::Package(_)
-                | StreamId::Image(_) => None,
+                | StreamId::Image(_)
+                | StreamId::Public(_) => None,
             })
             .collect();
         if !mirrored.is_empty() {

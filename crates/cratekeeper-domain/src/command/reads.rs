@@ -54,6 +54,7 @@ impl Command {
                 streams.extend(command.reads());
             }
             Command::Session(command) => streams.extend(command.reads()),
+            Command::Public(command) => streams.extend(command.reads()),
             Command::Installation(command) => {
                 streams.insert(StreamId::Installation);
                 if let InstallationCommand::Found(found) = command {

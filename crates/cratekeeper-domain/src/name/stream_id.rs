@@ -6,6 +6,7 @@ use crate::name::identity_hash::IdentityHash;
 use crate::name::image_name::ImageName;
 use crate::name::login::Login;
 use crate::name::package_id::PackageId;
+use crate::name::public_id::PublicId;
 use crate::name::session_id::SessionId;
 use crate::name::upstream_name::UpstreamCrateId;
 use crate::rejection::{Rejection, invalid, shown};
@@ -33,12 +34,14 @@ pub enum StreamId {
     Package(PackageId),
     /// Blobs, manifests and tags of an image. A busy one has thousands of events a month, so decisions read rows instead of them.
     Image(ImageName),
+    /// The files of a public package that builds have used, and the versions that its upstream has removed.
+    Public(PublicId),
 }
 
 impl std::fmt::Display for StreamId {
     /// Stored form: `crate:serde_json`, `account:alice`, `installation`, `upstream:crates-io/serde-json`, `policy`,
     /// `use:crates-io/serde-json/alice`, `use:crates-io/serde-json/`, `access`, `identity:` and 64 hex digits,
-    /// `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`.
+    /// `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`, `public:npm/npm:react`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             StreamId::Crate(name) => write!(f, "crate:{name}"),
@@ -55,6 +58,7 @@ impl std::fmt::Display for StreamId {
             StreamId::Session(login, session) => write!(f, "session:{login}/{session}"),
             StreamId::Package(id) => write!(f, "package:{id}"),
             StreamId::Image(name) => write!(f, "image:{name}"),
+            StreamId::Public(id) => write!(f, "public:{}", id.stored()),
         }
     }
 }
@@ -98,12 +102,15 @@ impl StreamId {
         if let Some(name) = text.strip_prefix("image:") {
             return Ok(StreamId::Image(ImageName::parse(name)?));
         }
+        if let Some(id) = text.strip_prefix("public:") {
+            return Ok(StreamId::Public(PublicId::parse_stored(id)?));
+        }
         match text {
             "installation" => Ok(StreamId::Installation),
             "policy" => Ok(StreamId::Policy),
             "access" => Ok(StreamId::Access),
             _ => invalid(format!(
-                "`{}` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `identity:hash`, `session:login/id`, `package:format:name` or `image:name`",
+                "`{}` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name` or `public:upstream/format:name`",
                 shown(text),
             )),
         }
@@ -116,7 +123,8 @@ impl StreamId {
             | StreamId::Upstream(_)
             | StreamId::Use(..)
             | StreamId::Package(_)
-            | StreamId::Image(_) => true,
+            | StreamId::Image(_)
+            | StreamId::Public(_) => true,
             StreamId::Account(_)
             | StreamId::Installation
             | StreamId::Policy
@@ -128,7 +136,10 @@ impl StreamId {
 
     /// Returns whether decisions read the events of this stream. For all others, they read rows.
     pub fn is_folded(&self) -> bool {
-        !matches!(self, StreamId::Package(_) | StreamId::Image(_))
+        !matches!(
+            self,
+            StreamId::Package(_) | StreamId::Image(_) | StreamId::Public(_)
+        )
     }
 }
 
@@ -168,6 +179,8 @@ mod tests {
             "package:image:platform/api",
             "package:npm:@acme/ui",
             "image:platform/api",
+            "public:npm/npm:@types/node",
+            "public:npm/npm:JSONStream",
         ] {
             assert_eq!(StreamId::parse(text).unwrap().to_string(), text);
         }
@@ -187,10 +200,11 @@ mod tests {
             "package:npm:Left-Pad",
             "package:nuget:kit",
             "image:Api",
+            "public:npm/react",
             "",
         ] {
             assert!(StreamId::parse(bad).is_err(), "{bad}");
         }
-        insta::assert_snapshot!(StreamId::parse("team:x").unwrap_err(), @"`team:x` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `identity:hash`, `session:login/id`, `package:format:name` or `image:name`");
+        insta::assert_snapshot!(StreamId::parse("team:x").unwrap_err(), @"`team:x` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name` or `public:upstream/format:name`");
     }
 }

@@ -9,6 +9,7 @@ use crate::state::account::Account;
 use crate::state::installation::Installation;
 use crate::state::krate::Krate;
 use crate::state::mirror::policy::Policy;
+use crate::state::mirror::public_package::PublicPackage;
 use crate::state::mirror::upstream::UpstreamCrate;
 use crate::state::mirror::uses::UsedVersions;
 use crate::state::package::Package;
@@ -35,6 +36,8 @@ pub enum StreamState {
     Package(Option<Arc<Package>>),
     /// Never folded.
     Image,
+    /// Read from rows.
+    Public(PublicPackage),
 }
 
 impl StreamState {
@@ -52,6 +55,7 @@ impl StreamState {
             StreamId::Session(..) => StreamState::Session(None),
             StreamId::Package(_) => StreamState::Package(None),
             StreamId::Image(_) => StreamState::Image,
+            StreamId::Public(_) => StreamState::Public(PublicPackage::default()),
         }
     }
 
@@ -101,6 +105,9 @@ impl StreamState {
                 Session::fold(&mut own, event, recorded);
                 *session = own.map(Arc::new);
             }
+            (StreamState::Public(package), Event::Public(event)) => {
+                package.fold(event, recorded.time_ms)
+            }
             (
                 StreamState::Crate(_)
                 | StreamState::Account(_)
@@ -112,7 +119,8 @@ impl StreamState {
                 | StreamState::Identity(_)
                 | StreamState::Session(_)
                 | StreamState::Package(_)
-                | StreamState::Image,
+                | StreamState::Image
+                | StreamState::Public(_),
                 _,
             ) => {}
         }
@@ -125,12 +133,13 @@ mod tests {
     use crate::test_registry::{krate, login};
     use crate::{
         AccessEvent, AccountEvent, Actor, Checksum, CrateEvent, IdentityHash, InstallationEvent,
-        PackageEvent, PackageId, PackedLines, PolicyEvent, RequestId, SessionEvent, SessionId,
-        TeamName, TokenHash, UpstreamCrateId, UpstreamEvent, UseEvent, Version,
+        PackageEvent, PackageId, PackedLines, PolicyEvent, PublicEvent, PublicId, RequestId,
+        SessionEvent, SessionId, TeamName, TokenHash, UpstreamCrateId, UpstreamEvent, UseEvent,
+        Version,
     };
 
-    #[test]
-    fn events_of_other_kinds_of_streams_are_ignored() {
+    /// Returns the first event of each kind of stream.
+    fn first_events() -> Vec<(StreamId, Event)> {
         let (krate, login) = (krate("foo"), login("alice"));
         let created = CrateEvent::CrateCreated {
             name: krate.clone(),
@@ -173,7 +182,11 @@ mod tests {
         };
         let session = SessionId::begun_at(0, [1; 4]);
         let package = PackageId::parse("image:platform/api").unwrap();
-        let first_events = [
+        let public = PublicId::parse_stored("npm/npm:react").unwrap();
+        let removed = PublicEvent::PublicVersionRemoved {
+            version: "1.0.0".to_owned(),
+        };
+        vec![
             created.in_stream(&krate),
             account.in_stream(&login),
             founded.in_stream(),
@@ -184,7 +197,13 @@ mod tests {
             linked.in_stream(&identity),
             begun.in_stream(&login, &session),
             PackageEvent::PackageCreated.in_stream(&package),
-        ];
+            removed.in_stream(&public),
+        ]
+    }
+
+    #[test]
+    fn events_of_other_kinds_of_streams_are_ignored() {
+        let first_events = first_events();
         for (stream, _) in &first_events {
             for (own, event) in &first_events {
                 let mut state = StreamState::new(stream);

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use crate::access::NameOwner;
 use crate::name::{
-    CanonicalName, CrateName, IdentityHash, Login, PackageId, Pattern, SessionId, StreamId,
-    UpstreamCrateId,
+    CanonicalName, CrateName, IdentityHash, Login, PackageId, Pattern, PublicId, SessionId,
+    StreamId, UpstreamCrateId,
 };
 use crate::state::access::Access;
 use crate::state::account::Account;
@@ -14,6 +14,7 @@ use crate::state::image::ImageView;
 use crate::state::installation::Installation;
 use crate::state::krate::Krate;
 use crate::state::mirror::policy::Policy;
+use crate::state::mirror::public_package::PublicPackage;
 use crate::state::mirror::upstream::UpstreamCrate;
 use crate::state::mirror::uses::UsedVersions;
 use crate::state::neighbors::Neighbors;
@@ -73,6 +74,12 @@ impl View {
             .as_ref()
         {
             StreamState::Upstream(krate) => krate.as_ref(),
+            _ => None,
+        }
+    }
+    pub fn public(&self, id: &PublicId) -> Option<&PublicPackage> {
+        match self.streams.get(&StreamId::Public(id.clone()))?.as_ref() {
+            StreamState::Public(package) => Some(package),
             _ => None,
         }
     }

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, CrateEvent, Event, ImageEvent, InstallationEvent, PackageEvent,
-    Pattern, PolicyEvent, Recorded, SessionEvent, UpstreamEvent, UseEvent,
+    Pattern, PolicyEvent, PublicEvent, Recorded, SessionEvent, UpstreamEvent, UseEvent,
 };
 
 use crate::moment::exact;
@@ -52,8 +52,32 @@ pub(super) fn details(recorded: &Recorded) -> Vec<(&'static str, String)> {
         Event::Ownership(_) => {}
         Event::Package(event) => details.extend(of_package(event)),
         Event::Image(event) => details.extend(of_image(event)),
+        Event::Public(event) => {
+            details.push(("Stream", recorded.stream.to_string()));
+            details.extend(of_public(event));
+        }
     }
     details
+}
+
+fn of_public(event: &PublicEvent) -> Vec<(&'static str, String)> {
+    match event {
+        PublicEvent::PublicFileUsed { file } | PublicEvent::PublicFileStored { file } => {
+            let mut details = vec![
+                ("File", file.name.clone()),
+                ("Size", size(file.bytes)),
+                ("SHA-256", file.checksum.to_string()),
+            ];
+            if !file.license.is_empty() {
+                details.push(("License", file.license.clone()));
+            }
+            details
+        }
+        PublicEvent::PublicFileAccepted { checksum, .. } => vec![("SHA-256", checksum.to_string())],
+        PublicEvent::PublicVersionRemoved { .. } | PublicEvent::PublicVersionRestored { .. } => {
+            Vec::new()
+        }
+    }
 }
 
 fn of_crate(event: &CrateEvent) -> Vec<(&'static str, String)> {

@@ -94,7 +94,7 @@ pub(crate) fn decode_blob(
 }
 
 /// For files that can also be stored under their checksum. They have no bytes here.
-pub(super) fn encode_object(object: Option<ObjectId>) -> Bytes {
+pub(crate) fn encode_object(object: Option<ObjectId>) -> Bytes {
     object.map_or_else(Bytes::new, |it| Bytes::copy_from_slice(&it.0))
 }
 

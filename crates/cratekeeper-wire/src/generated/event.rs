@@ -6,7 +6,8 @@ pub struct Record {
     #[prost(uint64, tag = "1")]
     pub sequence: u64,
     /// `crate:serde_json`, `account:alice`, `installation`, `upstream:crates-io/serde-json`, `policy`, `use:crates-io/serde-json/alice`,
-    /// `access`, `identity:` and 64 hex digits, `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, or `image:platform/api`.
+    /// `access`, `identity:` and 64 hex digits, `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`, or
+    /// `public:npm/npm:react`.
     #[prost(string, tag = "2")]
     pub stream: ::prost::alloc::string::String,
     /// Position in its stream, from 1 without gaps.
@@ -582,6 +583,58 @@ pub struct DistTagSet {
     #[prost(string, optional, tag = "2")]
     pub version: ::core::option::Option<::prost::alloc::string::String>,
 }
+/// A client has downloaded a file of a public package for the first time. Written from feature level 14 on, like the next four.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PublicFileUsed {
+    #[prost(message, optional, tag = "1")]
+    pub file: ::core::option::Option<FetchedFile>,
+}
+/// The file is in another object, or in none after it was cleaned.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PublicFileStored {
+    #[prost(message, optional, tag = "1")]
+    pub file: ::core::option::Option<FetchedFile>,
+}
+/// An administrator has accepted other content for the file. It has no object until it is stored again.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PublicFileAccepted {
+    #[prost(string, tag = "1")]
+    pub file: ::prost::alloc::string::String,
+    /// SHA-256, 32 bytes.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub checksum: ::prost::bytes::Bytes,
+}
+/// The upstream no longer lists the version.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PublicVersionRemoved {
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+}
+/// The upstream lists the version again.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PublicVersionRestored {
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+}
+/// A file of a public package.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FetchedFile {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub version: ::prost::alloc::string::String,
+    /// SHA-256, 32 bytes.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub checksum: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "4")]
+    pub bytes: u64,
+    /// Empty: the upstream declares none.
+    #[prost(string, tag = "5")]
+    pub license: ::prost::alloc::string::String,
+    /// The object that contains it, 16 bytes. Empty: the store has no copy.
+    #[prost(bytes = "bytes", tag = "6")]
+    pub object: ::prost::bytes::Bytes,
+}
 /// What the line of a version does not contain. Times are since the Unix epoch, by the clock of the leader.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FirstSeen {
@@ -621,7 +674,10 @@ pub struct Rule {
 /// A release that does not know a condition must not ignore it, because the rule would match more. It finds none here, and stops.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Condition {
-    #[prost(oneof = "condition::Condition", tags = "1, 2, 3, 4, 5, 6, 7")]
+    #[prost(
+        oneof = "condition::Condition",
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13"
+    )]
     pub condition: ::core::option::Option<condition::Condition>,
 }
 /// Nested message and enum types in `Condition`.
@@ -649,10 +705,32 @@ pub mod condition {
         /// The license of the version needs others than these.
         #[prost(message, tag = "7")]
         LicenseOutside(super::Licenses),
+        /// The ID of a public package, or a prefix with `*`. This and the following conditions need feature level 14.
+        #[prost(string, tag = "8")]
+        Package(::prost::alloc::string::String),
+        /// The text of a version that no requirement can name.
+        #[prost(string, tag = "9")]
+        ExactVersion(::prost::alloc::string::String),
+        /// Time since the first version of the package was published.
+        #[prost(uint64, tag = "10")]
+        NewPackageMs(u64),
+        /// An installation runs code of the package.
+        #[prost(message, tag = "11")]
+        InstallScripts(super::InstallScripts),
+        /// The version has no attestation, but an earlier one has.
+        #[prost(message, tag = "12")]
+        ProvenanceDropped(super::ProvenanceDropped),
+        /// The lowest severity of a vulnerability, as in a policy file.
+        #[prost(string, tag = "13")]
+        Severity(::prost::alloc::string::String),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RemovedUpstream {}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct InstallScripts {}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ProvenanceDropped {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Licenses {
     /// SPDX identifiers.

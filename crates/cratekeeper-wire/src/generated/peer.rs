@@ -3,12 +3,58 @@
 pub struct Command {
     #[prost(
         oneof = "command::Command",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61"
     )]
     pub command: ::core::option::Option<command::Command>,
 }
 /// Nested message and enum types in `Command`.
 pub mod command {
+    #[derive(Clone, PartialEq, ::prost::Message)]
+    pub struct RecordPublicFiles {
+        #[prost(message, repeated, tag = "1")]
+        pub files: ::prost::alloc::vec::Vec<UsedFile>,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct UsedFile {
+        /// ID of a public package, such as `npm/npm:react`, like the next three.
+        #[prost(string, tag = "1")]
+        pub package: ::prost::alloc::string::String,
+        #[prost(message, optional, tag = "2")]
+        pub file: ::core::option::Option<super::super::super::event::v1::FetchedFile>,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct RecordPublicRemovals {
+        #[prost(string, tag = "1")]
+        pub package: ::prost::alloc::string::String,
+        #[prost(string, repeated, tag = "2")]
+        pub removed: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+        #[prost(string, repeated, tag = "3")]
+        pub restored: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct AcceptPublicFile {
+        #[prost(string, tag = "1")]
+        pub package: ::prost::alloc::string::String,
+        #[prost(string, tag = "2")]
+        pub file: ::prost::alloc::string::String,
+        #[prost(bytes = "bytes", tag = "3")]
+        pub checksum: ::prost::bytes::Bytes,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct UnusedFile {
+        #[prost(string, tag = "1")]
+        pub package: ::prost::alloc::string::String,
+        #[prost(string, tag = "2")]
+        pub name: ::prost::alloc::string::String,
+        /// The file stays if it has another object.
+        #[prost(bytes = "bytes", tag = "3")]
+        pub object: ::prost::bytes::Bytes,
+    }
+    #[derive(Clone, PartialEq, ::prost::Message)]
+    pub struct CleanPublicFiles {
+        #[prost(message, repeated, tag = "1")]
+        pub files: ::prost::alloc::vec::Vec<UnusedFile>,
+    }
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
     pub struct ClaimNamespace {
         #[prost(string, repeated, tag = "1")]
@@ -507,6 +553,15 @@ pub mod command {
         ReleaseNamespace(ReleaseNamespace),
         #[prost(message, tag = "57")]
         RequireNamespaces(RequireNamespaces),
+        /// Sent from feature level 14 on, like all that follow.
+        #[prost(message, tag = "58")]
+        RecordPublicFiles(RecordPublicFiles),
+        #[prost(message, tag = "59")]
+        RecordPublicRemovals(RecordPublicRemovals),
+        #[prost(message, tag = "60")]
+        AcceptPublicFile(AcceptPublicFile),
+        #[prost(message, tag = "61")]
+        CleanPublicFiles(CleanPublicFiles),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -196,3 +196,14 @@ pub struct PackageFileRow {
     #[prost(string, tag = "5")]
     pub build: ::prost::alloc::string::String,
 }
+/// A file of a public package that a client has downloaded.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PublicFileRow {
+    #[prost(message, optional, tag = "1")]
+    pub file: ::core::option::Option<super::super::event::v1::FetchedFile>,
+    #[prost(uint64, tag = "2")]
+    pub first_used_ms: u64,
+    /// Time of the newest event about the file.
+    #[prost(uint64, tag = "3")]
+    pub changed_ms: u64,
+}

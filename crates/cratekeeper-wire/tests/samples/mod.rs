@@ -3,6 +3,7 @@
 pub(crate) mod access;
 pub(crate) mod image;
 pub(crate) mod package;
+pub(crate) mod public;
 
 use std::collections::BTreeMap;
 
@@ -347,5 +348,6 @@ pub(crate) fn events() -> Vec<(&'static str, Event)> {
     events.push(("docs_stored", stored.into()));
     events.push(("docs_removed", CrateEvent::DocsRemoved { version }.into()));
     events.extend(access::of_namespaces());
+    events.extend(public::events());
     events
 }

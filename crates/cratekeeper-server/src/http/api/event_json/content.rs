@@ -2,9 +2,9 @@
 
 use cratekeeper_api::{self as api, EventContent};
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, CrateEvent, Event, IdentityEvent, ImageEvent, InstallationEvent,
-    Job, OwnershipEvent, PackageEvent, PackageFile, Pattern, PolicyEvent, SessionEvent,
-    StoredArchive, UpstreamEvent, UseEvent,
+    AccessEvent, AccountEvent, CrateEvent, Event, FetchedFile, IdentityEvent, ImageEvent,
+    InstallationEvent, Job, OwnershipEvent, PackageEvent, PackageFile, Pattern, PolicyEvent,
+    PublicEvent, SessionEvent, StoredArchive, UpstreamEvent, UseEvent,
 };
 
 use crate::http::api::policy_file::rule_to_api;
@@ -30,6 +30,39 @@ pub(super) fn event_content(event: &Event) -> EventContent {
         Event::Ownership(event) => ownership_event(event),
         Event::Package(event) => package_event(event),
         Event::Image(event) => image_event(event),
+        Event::Public(event) => public_event(event),
+    }
+}
+
+fn public_event(event: &PublicEvent) -> EventContent {
+    match event {
+        PublicEvent::PublicFileUsed { file } => EventContent::PublicFileUsed {
+            file: fetched_to_api(file),
+        },
+        PublicEvent::PublicFileStored { file } => EventContent::PublicFileStored {
+            file: fetched_to_api(file),
+        },
+        PublicEvent::PublicFileAccepted { file, checksum } => EventContent::PublicFileAccepted {
+            file: file.clone(),
+            checksum: checksum.to_string(),
+        },
+        PublicEvent::PublicVersionRemoved { version } => EventContent::PublicVersionRemoved {
+            version: version.clone(),
+        },
+        PublicEvent::PublicVersionRestored { version } => EventContent::PublicVersionRestored {
+            version: version.clone(),
+        },
+    }
+}
+
+fn fetched_to_api(file: &FetchedFile) -> api::FetchedFile {
+    api::FetchedFile {
+        name: file.name.clone(),
+        version: file.version.clone(),
+        checksum: file.checksum.to_string(),
+        bytes: file.bytes,
+        license: file.license.clone(),
+        object: file.object.as_ref().map(ToString::to_string),
     }
 }
 

@@ -79,7 +79,8 @@ fn load_event(app: &App, recorded: Recorded) -> Result<ListedEvent, ApiError> {
         | StreamId::Identity(_)
         | StreamId::Session(..)
         | StreamId::Package(_)
-        | StreamId::Image(_) => None,
+        | StreamId::Image(_)
+        | StreamId::Public(_) => None,
     };
     Ok(ListedEvent {
         krate,

@@ -1,0 +1,62 @@
+//! Commands about public packages.
+
+use std::collections::BTreeSet;
+
+use super::Command;
+use crate::checksum::Checksum;
+use crate::mirror::{UnusedFile, UsedFile};
+use crate::name::{PublicId, StreamId};
+
+/// Changes what is recorded about public packages. An administrator accepts files, and only the cluster itself issues the other commands.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PublicCommand {
+    /// Records first uses, and gives recorded files the objects that they lack. A file that cannot be recorded is left out, so that it does not
+    /// stop the others.
+    RecordPublicFiles(Vec<UsedFile>),
+    /// Records which versions the upstream has omitted for long enough, and which ones it lists again.
+    RecordPublicRemovals {
+        package: PublicId,
+        removed: BTreeSet<String>,
+        restored: BTreeSet<String>,
+    },
+    /// Accepts other content for a recorded file.
+    AcceptPublicFile {
+        package: PublicId,
+        file: String,
+        checksum: Checksum,
+    },
+    /// Takes the objects from these files, so that the sweep deletes them.
+    CleanPublicFiles(Vec<UnusedFile>),
+}
+
+impl From<PublicCommand> for Command {
+    fn from(command: PublicCommand) -> Command {
+        Command::Public(command)
+    }
+}
+
+impl PublicCommand {
+    pub(super) fn reads(&self) -> Vec<StreamId> {
+        let own = |id: &PublicId| StreamId::Public(id.clone());
+        // No public package may get a private name, even if that is published or claimed at the same time.
+        let with_owner = |id: &PublicId| {
+            [
+                own(id),
+                id.package().stream(),
+                StreamId::Access,
+                StreamId::Policy,
+            ]
+        };
+        match self {
+            PublicCommand::RecordPublicFiles(files) => files
+                .iter()
+                .flat_map(|it| with_owner(&it.package))
+                .collect(),
+            PublicCommand::RecordPublicRemovals { package, .. } => with_owner(package).into(),
+            PublicCommand::AcceptPublicFile { package, .. } => vec![own(package)],
+            PublicCommand::CleanPublicFiles(files) => {
+                files.iter().map(|it| own(&it.package)).collect()
+            }
+        }
+    }
+}
