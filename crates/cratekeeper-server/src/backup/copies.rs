@@ -53,7 +53,7 @@ pub(super) struct Copies {
 pub(super) struct Copied {
     pub(super) packages: u64,
     pub(super) bytes: u64,
-    /// What the origin does not have, or only with other bytes.
+    /// What the origin does not have, or only with other bytes. Public files are left out.
     pub(super) lacking: Vec<Lacking>,
 }
 
@@ -119,7 +119,7 @@ impl Copies {
         }
         let lost = lacking.into_iter().filter_map(|(needed, _)| {
             let found = *failed.get(&needed.place)?;
-            Some((needed, found))
+            (!needed.is_public).then_some((needed, found))
         });
         all.lacking = lost.collect();
         Ok(all)

@@ -136,7 +136,12 @@ impl PackageArchive {
         all.checked += once.len() as u64;
         for (lost, found) in lacking(store, once.clone()).await? {
             places.remove(&lost.place);
-            all.missing.push(lost.missing(found));
+            // The registry may have lost a public file before the backup.
+            if lost.is_public && found.is_none() {
+                all.checked -= 1;
+            } else {
+                all.missing.push(lost.missing(found));
+            }
         }
         if quick {
             return Ok(());
@@ -255,7 +260,8 @@ pub(crate) async fn restore_packages(
     let (began, mut logged_at) = (Instant::now(), Instant::now());
     let mut restored = RestoredPackages::default();
     for segment in archive.segments_until(until) {
-        let needed = removals.lasting(&archive.records_until(segment, until).await?)?;
+        let mut needed = removals.lasting(&archive.records_until(segment, until).await?)?;
+        needed.retain(|it| copies.is_some() || !it.is_public);
         for some in needed.chunks(LOOKED_FOR_MAX) {
             match &copies {
                 Some(copies) => {

@@ -1,5 +1,5 @@
-//! What a history needs in the tarball store: the files of its versions and of their documentation, and the parts of its images. Checks that a
-//! store has all of it.
+//! What a history needs in the tarball store: the files of its versions and of their documentation, the parts of its images, and the public
+//! files that builds have used. Checks that a store has all of it.
 
 use std::collections::HashMap;
 
@@ -9,9 +9,9 @@ use clap::ValueEnum;
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{
-    CanonicalName, Checksum, ContentDigest, CrateEvent, Event, ImageEvent, ImageName, Mark,
-    ObjectId, PackageEvent, PackageFile, PackageId, PackagePart, Recorded, StoredArchive,
-    StoredDocs, StreamId, Upload, Version,
+    CanonicalName, Checksum, ContentDigest, CrateEvent, Event, FetchedFile, ImageEvent, ImageName,
+    Mark, ObjectId, PackageEvent, PackageFile, PackageId, PackagePart, PublicEvent, PublicId,
+    Recorded, StoredArchive, StoredDocs, StreamId, Upload, Version,
 };
 use cratekeeper_formats::maven::completion::is_completion;
 use cratekeeper_store::{Store, StoreError};
@@ -45,6 +45,8 @@ pub(super) struct Needed {
     file: Option<String>,
     pub(super) place: Place,
     pub(super) bytes: u64,
+    /// A file of a public package. Backups contain it, because the upstream can remove it. But its loss is no error: nodes fetch it again.
+    pub(super) is_public: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -73,6 +75,7 @@ impl Needed {
             file: None,
             place: Place::Tarball(Checksum::of(bytes)),
             bytes: bytes.len() as u64,
+            is_public: false,
         }
     }
 
@@ -117,6 +120,8 @@ enum Part {
     Build(String, String),
     /// The file of a snapshot that has this name, which contains no build.
     File(String, String),
+    /// The file of a public package that has this name.
+    PublicFile(String),
     Manifest(ContentDigest),
     Blob(ContentDigest),
 }
@@ -130,6 +135,7 @@ impl Part {
             Part::Files(version) => format!("{stream} files {version}"),
             Part::Build(version, build) => format!("{stream} build {version} {build}"),
             Part::File(version, name) => format!("{stream} file {version} {name}"),
+            Part::PublicFile(name) => format!("{stream} file {name}"),
             Part::Manifest(digest) => format!("{stream} manifest {digest}"),
             Part::Blob(digest) => format!("{stream} blob {digest}"),
         };
@@ -211,6 +217,7 @@ fn needed(recorded: &Recorded) -> Vec<(Vec<Part>, Needed)> {
                 file: None,
                 place: Place::Tarball(*checksum),
                 bytes: *tarball_bytes,
+                is_public: false,
             };
             vec![(vec![Part::Version(version)], needed)]
         }
@@ -227,6 +234,12 @@ fn needed(recorded: &Recorded) -> Vec<(Vec<Part>, Needed)> {
             let files = files.map(|file| needed_file(id, upload, file));
             files.collect()
         }
+        (
+            StreamId::Public(id),
+            Event::Public(
+                PublicEvent::PublicFileUsed { file } | PublicEvent::PublicFileStored { file },
+            ),
+        ) => needed_public(id, file).into_iter().collect(),
         _ => Vec::new(),
     }
 }
@@ -243,6 +256,7 @@ fn needed_docs(
         file: Some("documentation".to_owned()),
         place: Place::of(archive.checksum, archive.object),
         bytes: archive.bytes,
+        is_public: false,
     };
     let archives = [&docs.pages].into_iter().chain(&docs.static_files);
     let parts = archives.map(|it| (vec![Part::Docs(version.clone())], needed(it)));
@@ -257,6 +271,7 @@ fn needed_file(id: &PackageId, upload: &Upload, file: &PackageFile) -> (Vec<Part
         file: Some(file.name.clone()),
         place: Place::of(file.checksum, file.object),
         bytes: file.bytes,
+        is_public: false,
     };
     let within = if upload.build.is_empty() {
         Part::File(version(), file.name.clone())
@@ -264,6 +279,18 @@ fn needed_file(id: &PackageId, upload: &Upload, file: &PackageFile) -> (Vec<Part
         Part::Build(version(), upload.build.clone())
     };
     (vec![Part::Files(version()), within], needed)
+}
+
+fn needed_public(id: &PublicId, file: &FetchedFile) -> Option<(Vec<Part>, Needed)> {
+    let needed = Needed {
+        name: id.to_string(),
+        version: file.version.clone(),
+        file: Some(file.name.clone()),
+        place: Place::of(file.checksum, Some(file.object?)),
+        bytes: file.bytes,
+        is_public: true,
+    };
+    Some((vec![Part::PublicFile(file.name.clone())], needed))
 }
 
 fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Vec<Part>, Needed)> {
@@ -292,6 +319,7 @@ fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Vec<Part>, 
         file: None,
         place: Place::Object(*object, *digest),
         bytes: *bytes,
+        is_public: false,
     };
     Some((vec![part], needed))
 }
@@ -321,6 +349,12 @@ fn removed(recorded: &Recorded) -> Vec<Part> {
             mark: Mark::Removed,
             ..
         }) => vec![Part::Files(version.clone())],
+        Event::Public(PublicEvent::PublicFileStored { file }) => {
+            vec![Part::PublicFile(file.name.clone())]
+        }
+        Event::Public(PublicEvent::PublicFileAccepted { file, .. }) => {
+            vec![Part::PublicFile(file.clone())]
+        }
         // Only a snapshot can get another file with the same name.
         Event::Package(PackageEvent::FilesPublished { upload })
             if upload.build.is_empty()
@@ -362,7 +396,7 @@ pub(crate) async fn check_events(
     Ok(checked)
 }
 
-/// Returns whether the version, or the part of an image, was not removed since.
+/// Returns whether the version, or the part of an image, was not removed since. A store may lack any public file.
 fn is_still_needed(
     cluster: &Cluster,
     recorded: &Recorded,
@@ -401,12 +435,13 @@ fn is_still_needed(
     })
 }
 
-/// Looks for these in the store, and adds the result to `all`.
+/// Looks for these in the store, except for public files, and adds the result to `all`.
 pub(super) async fn check(
     store: &Store,
-    needed: Vec<Needed>,
+    mut needed: Vec<Needed>,
     all: &mut CheckedTarballs,
 ) -> anyhow::Result<()> {
+    needed.retain(|it| !it.is_public);
     all.checked += needed.len() as u64;
     for (lost, found) in lacking(store, needed).await? {
         all.missing.push(lost.missing(found));
@@ -662,6 +697,41 @@ mod tests {
         ];
         let left = needed_after_each(events.map(|event| event.in_stream(&krate)));
         assert_eq!(left, [2, 1, 0, 2, 0]);
+    }
+
+    #[test]
+    fn a_public_file_is_needed_until_it_is_cleaned_or_replaced() {
+        let id = PublicId::parse_stored("npm/npm:left-pad").expect("an ID");
+        let fetched = |name: &str, object: Option<u8>| FetchedFile {
+            name: name.to_owned(),
+            version: "1.0.0".to_owned(),
+            checksum: Checksum([1; 32]),
+            bytes: 1,
+            license: String::new(),
+            object: object.map(|byte| ObjectId([byte; 16])),
+        };
+        let used = |name, object| PublicEvent::PublicFileUsed {
+            file: fetched(name, object),
+        };
+        let stored = |name, object| PublicEvent::PublicFileStored {
+            file: fetched(name, object),
+        };
+        let events = [
+            used("a", Some(1)),
+            used("b", None),
+            stored("b", Some(2)),
+            PublicEvent::PublicVersionRemoved {
+                version: "1.0.0".to_owned(),
+            },
+            stored("a", None),
+            stored("a", Some(3)),
+            PublicEvent::PublicFileAccepted {
+                file: "b".to_owned(),
+                checksum: Checksum([2; 32]),
+            },
+        ];
+        let left = needed_after_each(events.map(|event| event.in_stream(&id)));
+        assert_eq!(left, [1, 1, 2, 2, 1, 2, 1]);
     }
 
     #[test]
