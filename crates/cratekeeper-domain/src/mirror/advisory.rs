@@ -84,13 +84,6 @@ impl AdvisoryPattern {
             shown(text),
         ))
     }
-
-    pub(crate) fn matches(&self, advisory: &Advisory) -> bool {
-        match self {
-            AdvisoryPattern::Kind(kind) => advisory.kind == *kind,
-            AdvisoryPattern::Id(id) => advisory.id == *id,
-        }
-    }
 }
 
 impl std::fmt::Display for AdvisoryPattern {
@@ -103,7 +96,7 @@ impl std::fmt::Display for AdvisoryPattern {
 }
 
 /// IDs start with a capital letter, so they differ from all kinds.
-fn is_id(text: &str) -> bool {
+pub(super) fn is_id(text: &str) -> bool {
     let allowed = |letter: char| letter.is_ascii_alphanumeric() || letter == '-';
     text.len() <= ADVISORY_ID_CHARS_MAX
         && text.starts_with(|first: char| first.is_ascii_uppercase())

@@ -1,0 +1,117 @@
+//! Advisories about public packages: what rules and audits need from the reports of the OSV database.
+
+mod list;
+mod range;
+mod report;
+mod update;
+
+pub use list::{AdvisoryTimes, PublicAdvisories};
+pub use range::AffectedRange;
+pub use report::{ChangedReport, OSV_ECOSYSTEM};
+pub use update::{AdvisoryUpdate, UpdatedAdvisories};
+
+use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
+use crate::rejection::{Rejection, invalid, shown};
+pub(crate) use range::loose_version;
+
+/// What a report says about one package.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PublicAdvisory {
+    /// Such as `MAL-2025-46969` or `GHSA-pjwm-rvh2-c87w`.
+    pub id: String,
+    /// IDs of the same problem in other databases, such as `CVE-2021-4229`.
+    pub aliases: Vec<String>,
+    /// `Malicious` or `Vulnerable`.
+    pub kind: AdvisoryKind,
+    /// Malware is always critical. `None` if the report has no rating.
+    pub severity: Option<Severity>,
+    /// One line. It can be empty.
+    pub summary: String,
+    /// Kinds of weaknesses, such as `CWE-79`.
+    pub weaknesses: Vec<String>,
+    pub ranges: Vec<AffectedRange>,
+}
+
+/// How severe a vulnerability is. The greatest is `Critical`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    Low,
+    Moderate,
+    High,
+    Critical,
+}
+
+impl Severity {
+    pub const ALL: [Severity; 4] = [
+        Severity::Low,
+        Severity::Moderate,
+        Severity::High,
+        Severity::Critical,
+    ];
+
+    /// Also accepts `medium`, which other databases write for `moderate`.
+    pub fn parse(text: &str) -> Result<Severity, Rejection> {
+        let word = if text == "medium" { "moderate" } else { text };
+        match Severity::ALL.into_iter().find(|it| it.as_str() == word) {
+            Some(severity) => Ok(severity),
+            None => invalid(format!(
+                "invalid severity `{}`: expected low, moderate, high or critical",
+                shown(text),
+            )),
+        }
+    }
+
+    /// `low`, `moderate`, `high`, `critical`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Severity::Low => "low",
+            Severity::Moderate => "moderate",
+            Severity::High => "high",
+            Severity::Critical => "critical",
+        }
+    }
+}
+
+impl std::fmt::Display for Severity {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl PublicAdvisory {
+    pub fn affects(&self, version: &str) -> bool {
+        self.range_of(version).is_some()
+    }
+
+    /// Returns the range that contains a version. A text that is no version is affected only if all versions are.
+    pub fn range_of(&self, version: &str) -> Option<&AffectedRange> {
+        let parsed = loose_version(version);
+        self.ranges.iter().find(|range| match &parsed {
+            Some(parsed) => range.contains(parsed),
+            None => range.is_everything(),
+        })
+    }
+
+    /// Returns whether this is the first version with a fix. Later ones do not count: most of them have nothing to do with the problem.
+    pub fn is_fixed_by(&self, version: &str) -> bool {
+        let is_named = loose_version(version)
+            .is_some_and(|parsed| self.ranges.iter().any(|it| it.fix() == Some(&parsed)));
+        is_named && !self.affects(version)
+    }
+
+    /// Returns whether a rule means this advisory. A rule can also name one of its aliases.
+    pub fn is_named_by(&self, pattern: &AdvisoryPattern) -> bool {
+        match pattern {
+            AdvisoryPattern::Kind(kind) => self.kind == *kind,
+            AdvisoryPattern::Id(id) => self.id == *id || self.aliases.contains(id),
+        }
+    }
+
+    /// Returns the address of the full report.
+    pub fn url(&self) -> String {
+        format!("https://osv.dev/vulnerability/{}", self.id)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,213 @@
+//! Tests of reports, ranges and the list. The reports have the shapes of real ones.
+
+use insta::assert_snapshot;
+use serde_json::{Value, json};
+
+use super::*;
+
+const EARLY: &str = "2026-08-01T10:00:00Z";
+const LATE: &str = "2026-08-02T10:00:00.123456Z";
+
+fn report(id: &str, modified: &str, name: &str, mut affected: Value) -> Value {
+    affected["package"] = json!({"ecosystem": "npm", "name": name});
+    json!({"id": id, "modified": modified, "affected": [affected]})
+}
+
+fn malware(id: &str, modified: &str, name: &str) -> Value {
+    report(id, modified, name, events(json!([{"introduced": "0"}])))
+}
+
+fn events(events: Value) -> Value {
+    json!({"ranges": [{"type": "SEMVER", "events": events}]})
+}
+
+fn updated(known: &PublicAdvisories, reports: &[Value]) -> UpdatedAdvisories {
+    let mut update = AdvisoryUpdate::new(known.clone());
+    for report in reports {
+        update.add("file", report.to_string().as_bytes()).unwrap();
+    }
+    update.finish().unwrap()
+}
+
+fn list(reports: &[Value]) -> PublicAdvisories {
+    updated(&PublicAdvisories::default(), reports).list
+}
+
+fn advisory(affected: Value) -> PublicAdvisory {
+    let known = list(&[report("GHSA-1", EARLY, "pad", affected)]);
+    known.about("pad").remove(0)
+}
+
+fn ranges(affected: Value) -> String {
+    let found = advisory(affected).ranges;
+    let texts: Vec<String> = found.iter().map(AffectedRange::to_string).collect();
+    texts.join(" || ")
+}
+
+#[test]
+fn events_in_any_order_become_ranges() {
+    let unsorted = json!([
+        {"fixed": "2.0.5"}, {"introduced": "3.0.0"}, {"introduced": "0"}, {"last_affected": "1.4.0"}, {"introduced": "2.0.0"},
+    ]);
+    assert_snapshot!(ranges(events(unsorted)), @"<=1.4.0 || >=2.0.0 <2.0.5 || >=3.0.0");
+    let single = json!([{"last_affected": "1.0.0"}, {"introduced": "1.0.0"}]);
+    assert_snapshot!(ranges(events(single)), @"=1.0.0");
+    let invalid = json!([{"introduced": "first"}, {"fixed": "soon"}]);
+    assert_snapshot!(ranges(events(invalid)), @"*");
+}
+
+#[test]
+fn listed_versions_count_in_addition_to_ranges() {
+    let mut affected = events(json!([{"introduced": "0.7.29"}, {"fixed": "0.7.30"}]));
+    affected["versions"] = json!(["0.7.29", "1.0.0", "v1.0.0", "2.0.0-rc.01"]);
+    assert_snapshot!(ranges(affected), @">=0.7.29 <0.7.30 || =1.0.0 || =2.0.0-rc.1");
+}
+
+#[test]
+fn the_last_known_version_ends_only_an_open_range_and_is_no_fix() {
+    let bounded = |list: Value, bound: &str| {
+        let mut affected = events(list);
+        affected["database_specific"] = json!({"last_known_affected_version_range": bound});
+        affected
+    };
+    let open = bounded(json!([{"introduced": "0"}]), "< 0.19.3");
+    assert!(!advisory(open.clone()).is_fixed_by("0.19.3"));
+    assert_snapshot!(ranges(open), @"<0.19.3");
+    let fixed = bounded(json!([{"introduced": "0"}, {"fixed": "2.0.0"}]), "<= 1.5.0");
+    assert_snapshot!(ranges(fixed), @"<2.0.0");
+}
+
+#[test]
+fn no_spelling_of_a_version_escapes_an_advisory() {
+    let listed = advisory(json!({"versions": ["1.2.3", "2.0.0-beta"]}));
+    for version in ["1.2.3", "v1.2.3", "1.02.3", "1.2.3+linux", "2.0.0beta"] {
+        assert!(listed.affects(version), "{version}");
+    }
+    for version in ["1.2.4", "1.2.3-rc.1", "2.0.0", "", "latest"] {
+        assert!(!listed.affects(version), "{version}");
+    }
+    let all = advisory(events(json!([{"introduced": "0"}])));
+    assert!(all.affects("0.0.0-0") && all.affects("no version"));
+}
+
+#[test]
+fn only_the_first_version_with_a_fix_is_a_fix() {
+    let fixed = advisory(events(
+        json!([{"introduced": "1.0.0"}, {"fixed": "1.10.0"}]),
+    ));
+    assert!(fixed.affects("1.9.0") && fixed.affects("1.10.0-rc.1"));
+    assert!(!fixed.affects("0.9.0") && !fixed.affects("1.10.0"));
+    assert!(fixed.is_fixed_by("1.10.0") && !fixed.is_fixed_by("1.10.1"));
+    let again = json!([{"introduced": "0"}, {"introduced": "2.0.0"}, {"fixed": "2.0.0"}]);
+    assert!(!advisory(events(again)).is_fixed_by("2.0.0"));
+}
+
+#[test]
+fn malware_is_known_by_its_id_or_its_weakness() {
+    let read = |id: &str, specific: Value| {
+        let mut json = malware(id, EARLY, "pad");
+        json["database_specific"] = specific;
+        json["aliases"] = Value::Null;
+        let found = list(&[json]).about("pad").remove(0);
+        (found.kind.as_str(), found.severity.map(Severity::as_str))
+    };
+    let origins = json!({"malicious-packages-origins": null});
+    assert_eq!(read("MAL-2026-1", origins), ("malicious", Some("critical")));
+    let embedded = json!({"cwe_ids": ["CWE-912", "CWE-506"], "severity": "HIGH"});
+    assert_eq!(read("GHSA-1", embedded), ("malicious", Some("critical")));
+    let flaw = json!({"cwe_ids": ["CWE-79"], "severity": "MODERATE"});
+    assert_eq!(read("GHSA-1", flaw), ("vulnerable", Some("moderate")));
+    assert_eq!(read("A-1", json!({"severity": 7.5})), ("vulnerable", None));
+}
+
+#[test]
+fn no_text_of_a_report_adds_a_line_to_the_list() {
+    let mut json = malware("MAL-1", EARLY, "pad");
+    json["summary"] = "one\nreact\tMAL-2\t1\tmalicious\t\t*\t\t\t".into();
+    json["aliases"] = json!(["CVE-2026-1", "a\tb"]);
+    let known = list(&[json, malware("MAL-3", EARLY, "a\nreact")]);
+    assert_eq!((known.len(), known.about("react").len()), (1, 0));
+    let found = known.about("pad").remove(0);
+    assert_eq!(found.aliases, ["CVE-2026-1"]);
+    assert!(found.is_named_by(&AdvisoryPattern::parse("CVE-2026-1").unwrap()));
+}
+
+#[test]
+fn older_incomplete_and_missing_reports_change_nothing() {
+    let known = list(&[
+        malware("MAL-1", LATE, "pad"),
+        malware("MAL-2", LATE, "other"),
+    ]);
+    let older = json!({"id": "MAL-1", "modified": EARLY, "withdrawn": EARLY});
+    let narrower = report("MAL-1", EARLY, "pad", json!({"versions": ["1.0.0"]}));
+    let empty = json!({"id": "MAL-1", "modified": LATE, "affected": []});
+    let without_versions = report("MAL-1", LATE, "pad", json!({}));
+    let same = malware("MAL-1", LATE, "pad");
+    for json in [
+        older,
+        narrower,
+        empty,
+        without_versions,
+        same,
+        json!("<html>"),
+    ] {
+        let result = updated(&known, std::slice::from_ref(&json));
+        assert_eq!((result.changed, &result.list), (0, &known), "{json}");
+    }
+}
+
+#[test]
+fn a_withdrawn_report_does_not_return_with_an_older_source() {
+    let first = malware("MAL-1", EARLY, "pad");
+    let withdrawn = json!({"id": "MAL-1", "modified": LATE, "withdrawn": LATE});
+    let known = updated(&list(std::slice::from_ref(&first)), &[withdrawn]).list;
+    assert!(known.is_empty() && known.about("").is_empty());
+    assert_eq!(updated(&known, &[first]).list, known);
+}
+
+#[test]
+fn a_later_report_replaces_all_of_its_packages() {
+    let mut both = malware("MAL-1", EARLY, "a");
+    let second = malware("MAL-1", EARLY, "b")["affected"][0].clone();
+    both["affected"].as_array_mut().unwrap().push(second);
+    let known = updated(&list(&[malware("MAL-1", EARLY, "a")]), &[both]).list;
+    assert_eq!(known.len(), 2);
+    let later = updated(&known, &[malware("MAL-1", LATE, "b")]).list;
+    assert_eq!((later.about("a").len(), later.about("b").len()), (0, 1));
+}
+
+#[test]
+fn a_stored_list_finds_each_package_in_any_block() {
+    let name = |number: usize| match number % 2 {
+        0 => "pad".to_owned(),
+        _ => format!("pad{}{number}", ["-", "", "_"][number % 3]),
+    };
+    let reports: Vec<Value> = (0..2_000)
+        .map(|number| malware(&format!("MAL-{number}"), EARLY, &name(number)))
+        .collect();
+    let mut known = updated(&list(&reports[1_000..]), &reports[..1_000]).list;
+    known.revision = 7;
+    let bytes = known.encode();
+    let read = PublicAdvisories::decode(&bytes).unwrap();
+    assert_eq!(read, known);
+    assert_eq!(read.about("pad").len(), 1_000);
+    for number in (1..2_000).step_by(14) {
+        assert_eq!(read.about(&name(number)).len(), 1, "{number}");
+    }
+    for other in ["Pad", "pa", "pad-", "a", "z"] {
+        assert_eq!(read.about(other), [], "{other}");
+    }
+    for end in [0, 10, bytes.len() / 2, bytes.len() - 1] {
+        assert!(PublicAdvisories::decode(&bytes[..end]).is_err(), "{end}");
+    }
+}
+
+#[test]
+fn a_list_lacks_new_and_later_reports() {
+    let times = list(&[malware("MAL-1", EARLY, "a"), malware("MAL-2", LATE, "b")]).times();
+    let lacks = |time, id| times.lacks(&ChangedReport::parse(&format!("{time},{id}\r\n")).unwrap());
+    assert!(lacks(LATE, "MAL-1") && lacks(EARLY, "MAL-3"));
+    assert!(!lacks(EARLY, "MAL-1") && !lacks(EARLY, "MAL-2"));
+    assert!(!lacks("2026-08-02T10:00:00.123456789Z", "MAL-2"));
+    assert_eq!(ChangedReport::parse(&format!("{LATE},../secret")), None);
+}
