@@ -5,8 +5,8 @@ use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cratekeeper_domain::AdvisoryList;
 use cratekeeper_domain::limits::{ADVISORIES_MAX, ADVISORY_FILE_BYTES_MAX};
+use cratekeeper_domain::{AdvisoryList, Format};
 use reqwest::StatusCode;
 use reqwest::header::HeaderMap;
 use tokio::time::timeout;
@@ -26,32 +26,30 @@ const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(120);
 pub struct AdvisorySource(Place);
 
 #[derive(Clone)]
-enum Place {
-    /// A directory or an archive.
+pub(crate) enum Place {
     Path(PathBuf),
-    /// An archive. The client sends requests only to its host, and to public hosts to which that one redirects.
+    /// The client sends requests only to its host, and to public hosts to which that one redirects.
     Url(Url, Upstream),
 }
 
-impl AdvisorySource {
-    /// Validates what the operator wrote. `contact` says how the operator of another host can reach ours.
-    pub fn new(text: &str, contact: &str) -> Result<AdvisorySource, InvalidOption> {
+impl Place {
+    /// `expected` describes valid texts for the error message.
+    pub(crate) fn new(text: &str, contact: &str, expected: &str) -> Result<Place, InvalidOption> {
         let text = text.trim();
         let path = Path::new(text);
         if path.is_absolute() {
-            return Ok(AdvisorySource(Place::Path(path.to_owned())));
+            return Ok(Place::Path(path.to_owned()));
         }
         let url = Url::parse(text).ok().filter(|url| {
             let has_credentials = !url.username().is_empty() || url.password().is_some();
             matches!(url.scheme(), "http" | "https") && !has_credentials
         });
         let url = url.ok_or_else(|| {
-            let problem = format!(
-                "invalid source of advisories {text:?}: expected an absolute path, or the URL of a .tar.gz archive without a password"
-            );
+            let problem = format!("invalid source of advisories {text:?}: expected {expected}");
             InvalidOption::new("advisories", problem)
         })?;
         let host = Upstream::new(&Options {
+            format: Format::Crate,
             index: format!("sparse+{}/", url.origin().ascii_serialization()),
             token_file: None,
             hosts: Vec::new(),
@@ -60,9 +58,18 @@ impl AdvisorySource {
             ca_file: None,
             tarball_bytes_max: 0,
             stored_bytes_max: 0,
+            unused_days: 0,
             offline: false,
         })?;
-        Ok(AdvisorySource(Place::Url(url, host)))
+        Ok(Place::Url(url, host))
+    }
+}
+
+impl AdvisorySource {
+    /// Validates what the operator wrote. `contact` says how the operator of another host can reach ours.
+    pub fn new(text: &str, contact: &str) -> Result<AdvisorySource, InvalidOption> {
+        let expected = "an absolute path, or the URL of a .tar.gz archive without a password";
+        Place::new(text, contact, expected).map(AdvisorySource)
     }
 
     /// Reads all advisories. Fails if there are none, because then the source is probably wrong.
@@ -102,7 +109,7 @@ fn not_read(place: &str, error: &io::Error) -> Fault {
 }
 
 /// Returns the URL without its query, which can contain a secret.
-fn shown(url: &Url) -> String {
+pub(crate) fn shown(url: &Url) -> String {
     let mut url = url.clone();
     url.set_query(None);
     url.into()

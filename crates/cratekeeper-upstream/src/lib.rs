@@ -1,28 +1,35 @@
-//! Requests to other cargo registries, the upstreams of the mirror, and for advisories about their crates. No other crate sends such
-//! requests. This crate does not decide what cargo sees: it returns the bytes of an upstream, or a [`Fault`].
+//! Requests to other registries, the upstreams of the mirror, and for advisories about their packages. No other crate sends such
+//! requests. This crate does not decide what clients see: it returns the bytes of an upstream, or a [`Fault`].
 
 mod addresses;
 mod advisories;
+mod body;
 mod catalog;
 mod client;
 mod config_json;
 mod connections;
+mod documents;
 mod downloads;
 mod fault;
 mod health;
 mod hosts;
 mod index;
 mod options;
+mod osv;
+mod public_files;
 mod slots;
 mod tarball;
 #[cfg(test)]
 mod test_upstream;
 
 pub use advisories::AdvisorySource;
+pub use body::DocumentBody;
 pub use catalog::FoundCrates;
 pub use client::Upstream;
+pub use documents::DocumentAnswer;
 pub use fault::{Fault, Postponed};
 pub use health::{Health, retry_after};
 pub use index::{IndexAnswer, unpack_index_file};
 pub use options::{InvalidOption, Options};
+pub use osv::{OsvReading, OsvSource, OsvStamp};
 pub use tarball::{TarballStream, Transfer};

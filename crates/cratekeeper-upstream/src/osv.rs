@@ -1,0 +1,121 @@
+//! Reads the reports of the OSV database about npm packages, from a URL or from a directory: `npm/all.zip` has all of them.
+
+mod archive;
+mod changes;
+mod host;
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use cratekeeper_domain::{OSV_ECOSYSTEM, PublicAdvisories, UpdatedAdvisories};
+
+use crate::advisories::Place;
+use crate::fault::Fault;
+use crate::options::InvalidOption;
+use host::Host;
+
+const ARCHIVE: &str = "all.zip";
+
+/// Where reports come from. Cheap to clone.
+#[derive(Clone)]
+pub struct OsvSource(Origin);
+
+#[derive(Clone)]
+enum Origin {
+    /// The path of the archive.
+    Archive(PathBuf),
+    Host(Host),
+}
+
+/// Identifies the content of a file, so that it is not read again. The default matches no file.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OsvStamp(Option<String>);
+
+/// What the source has added to a list.
+#[derive(Debug)]
+pub struct OsvReading {
+    pub updated: UpdatedAdvisories,
+    /// For the next call, after the list was stored.
+    pub stamp: OsvStamp,
+    /// False if the list still lacks changes that the source has announced.
+    pub is_complete: bool,
+}
+
+impl OsvSource {
+    /// Validates what the operator wrote. `contact` says how the operator of another host can reach ours.
+    pub fn new(text: &str, contact: &str) -> Result<OsvSource, InvalidOption> {
+        let expected = "the absolute path of a directory, or a URL without a password";
+        Ok(OsvSource(match Place::new(text, contact, expected)? {
+            Place::Path(path) => Origin::Archive(path.join(OSV_ECOSYSTEM).join(ARCHIVE)),
+            Place::Url(url, client) => Origin::Host(Host::new(url, client)),
+        }))
+    }
+
+    /// Checks that the archive exists, without reading its reports.
+    pub async fn check(&self) -> Result<(), Fault> {
+        match &self.0 {
+            Origin::Archive(path) => {
+                let (file, _) = open(path).await?;
+                in_background(move || archive::check(file)).await
+            }
+            Origin::Host(host) => host.check(ARCHIVE).await,
+        }
+    }
+
+    /// Adds all reports to a list. Returns `None` if the archive still has this stamp. A download needs space in `spool_dir`.
+    pub async fn read_archive(
+        &self,
+        known: PublicAdvisories,
+        seen: &OsvStamp,
+        spool_dir: &Path,
+    ) -> Result<Option<OsvReading>, Fault> {
+        let changed = match &self.0 {
+            Origin::Archive(path) => Some(open(path).await?).filter(|(_, stamp)| stamp != seen),
+            Origin::Host(host) => host.download(ARCHIVE, seen, spool_dir).await?,
+        };
+        let Some((file, stamp)) = changed else {
+            return Ok(None);
+        };
+        Ok(Some(OsvReading {
+            updated: in_background(move || archive::read(file, known)).await?,
+            stamp,
+            is_complete: true,
+        }))
+    }
+
+    /// Adds the reports that a list lacks, one by one. Returns `None` if the list of changes still has this stamp, and [`Fault::Missing`] if the
+    /// source has only the archive.
+    pub async fn read_changes(
+        &self,
+        known: PublicAdvisories,
+        seen: &OsvStamp,
+        spool_dir: &Path,
+    ) -> Result<Option<OsvReading>, Fault> {
+        match &self.0 {
+            Origin::Archive(_) => Err(Fault::Missing),
+            Origin::Host(host) => changes::read(host, known, seen, spool_dir).await,
+        }
+    }
+}
+
+async fn open(path: &Path) -> Result<(File, OsvStamp), Fault> {
+    let not_read = |error| Fault::Unusable(format!("cannot read {}: {error}", path.display()));
+    let file = tokio::fs::File::open(path).await.map_err(not_read)?;
+    let facts = file.metadata().await.map_err(not_read)?;
+    let stamp = format!("{} {:?}", facts.len(), facts.modified().ok());
+    Ok((file.into_std().await, OsvStamp(Some(stamp))))
+}
+
+async fn in_background<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Fault> + Send + 'static,
+) -> Result<T, Fault> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(unusable)?
+}
+
+fn unusable(reason: impl ToString) -> Fault {
+    Fault::Unusable(reason.to_string())
+}
+
+#[cfg(test)]
+mod tests;
