@@ -1227,6 +1227,43 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname="CratekeeperAdvisoriesTooOld", alertstate="firing"})
         eval_time: 50m
         exp_samples: []
+  - name: "CratekeeperOsvTooOld fires: the source was last read more than a day before the test begins"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_osv_read_timestamp_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '-90000x100'
+      - series: 'cratekeeper_osv_newest_timestamp_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '-90000x100'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperOsvTooOld", alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - labels: '{alertname="CratekeeperOsvTooOld"}'
+            value: 1
+  - name: "CratekeeperOsvTooOld fires: the source is read, but no one updates it"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_osv_read_timestamp_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0+60x100'
+      - series: 'cratekeeper_osv_newest_timestamp_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '-700000x100'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperOsvTooOld", alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - labels: '{alertname="CratekeeperOsvTooOld"}'
+            value: 1
+  - name: "CratekeeperOsvTooOld stays quiet: a weekend has brought no report"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_osv_read_timestamp_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '0+60x100'
+      - series: 'cratekeeper_osv_newest_timestamp_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '-200000x100'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperOsvTooOld", alertstate="firing"})
+        eval_time: 50m
+        exp_samples: []
   - name: "CratekeeperIssuerUnreachable fires: one node has never read the keys, and the other one reads them"
     interval: 1m
     input_series:

@@ -12,7 +12,7 @@ use hyper::body::Incoming;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
-use time::macros::format_description;
+use time::format_description::well_known::Rfc3339;
 
 use crate::http_server::{HttpServer, Reply};
 use crate::upstream::like_a_cdn;
@@ -76,6 +76,8 @@ pub struct OsvDatabase {
 struct State {
     /// The one that has changed last comes first.
     reports: Vec<Value>,
+    /// The time of the last change.
+    changed_seconds: i64,
     /// By path.
     files: BTreeMap<String, Bytes>,
     /// Replaces every answer.
@@ -102,14 +104,22 @@ impl OsvDatabase {
 
     /// Adds a report, or replaces the one with its ID.
     pub fn add(&self, report: OsvReport) {
-        let format = format_description!(
-            "[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:6]Z"
-        );
-        let now = OffsetDateTime::now_utc().format(&format);
-        let OsvReport(changed) = report.field("modified", now.expect("a time of these days"));
         let mut state = self.state.lock();
+        // Nodes compare these times in whole seconds.
+        let now = OffsetDateTime::now_utc().unix_timestamp();
+        state.changed_seconds = now.max(state.changed_seconds + 1);
+        let time = OffsetDateTime::from_unix_timestamp(state.changed_seconds);
+        let text = time.ok().and_then(|time| time.format(&Rfc3339).ok());
+        let OsvReport(changed) = report.field("modified", text.expect("a time of these days"));
         state.reports.retain(|known| known["id"] != changed["id"]);
         state.reports.insert(0, changed);
+        state.files = files(&state.reports);
+    }
+
+    /// Loses a report without withdrawing it.
+    pub fn forget(&self, id: &str) {
+        let mut state = self.state.lock();
+        state.reports.retain(|known| known["id"] != id);
         state.files = files(&state.reports);
     }
 

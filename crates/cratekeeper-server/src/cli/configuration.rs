@@ -6,6 +6,7 @@ use anyhow::{Context, anyhow, bail};
 use clap::{Args, Subcommand};
 use cratekeeper_cluster::certificates::CertificateFacts;
 use cratekeeper_cluster::check_peer_certificate;
+use cratekeeper_domain::Format;
 use serde::Serialize;
 use time::OffsetDateTime;
 
@@ -88,6 +89,7 @@ async fn check(arguments: CheckArguments, output: Output) -> anyhow::Result<()> 
     if arguments.online {
         upstreams(&settings, &mut report).await;
         advisories(&settings, &mut report).await;
+        osv(&settings, &mut report).await;
         identities(&settings, &mut report).await;
     }
     report.valid = report.problems.is_empty();
@@ -125,11 +127,19 @@ fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
         warnings.push("backup.to is inside of node.data_dir, so backups would be lost together with the data. Use another machine or a bucket".to_owned());
     }
     // An offline mirror imports its advisories together with the crates.
-    let mut upstreams = settings.upstreams.values();
-    if settings.advisories.is_none() && upstreams.any(|upstream| !upstream.is_offline()) {
+    let of_format = |format| {
+        settings
+            .upstreams
+            .values()
+            .filter(move |it| it.format() == format)
+    };
+    if settings.advisories.is_none() && of_format(Format::Crate).any(|it| !it.is_offline()) {
         warnings.push(
             "policy.advisories is not set, so the mirror cannot recognize known malware".to_owned(),
         );
+    }
+    if settings.osv.is_none() && of_format(Format::Npm).next().is_some() {
+        warnings.push("policy.osv is not set, so the mirror cannot recognize known malware in npm packages, and `npm audit` fails".to_owned());
     }
     warnings
 }
@@ -190,6 +200,13 @@ async fn advisories(settings: &Settings, report: &mut Report) {
             let problem = format!("policy.advisories: {}", with_causes(&fault));
             report.problems.push(problem);
         }
+    }
+}
+
+async fn osv(settings: &Settings, report: &mut Report) {
+    if let Some(source) = &settings.osv {
+        let checked = Box::pin(source.check()).await;
+        report.add("policy.osv", checked.map_err(|fault| with_causes(&fault)));
     }
 }
 

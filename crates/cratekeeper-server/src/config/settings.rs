@@ -10,7 +10,7 @@ use cratekeeper_cluster::{NodeRole, PeerTls, RaftOptions};
 use cratekeeper_domain::{Login, TokenText, UpstreamName};
 use cratekeeper_identity::Issuer;
 use cratekeeper_store::S3Options;
-use cratekeeper_upstream::{AdvisorySource, Upstream};
+use cratekeeper_upstream::{AdvisorySource, OsvSource, Upstream};
 
 use crate::app::HttpSettings;
 use crate::backup::{BackupSettings, PlaceSettings, Until};
@@ -45,6 +45,8 @@ pub(crate) struct Settings {
     pub(crate) upstreams: BTreeMap<UpstreamName, Upstream>,
     /// Where the leader reads advisories. `None` means that there are none.
     pub(crate) advisories: Option<AdvisorySource>,
+    /// The same for advisories about public packages.
+    pub(crate) osv: Option<OsvSource>,
     /// `None` means that people sign in only with tokens.
     pub(crate) sign_in: Option<SignInSettings>,
     /// By name: who identifies jobs.

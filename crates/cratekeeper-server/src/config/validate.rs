@@ -68,6 +68,7 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
         listen: http::listen(&config.http)?,
         upstreams: upstream::upstreams(config, &http.public_url)?,
         advisories: upstream::advisories(config, &http.public_url)?,
+        osv: upstream::osv(config, &http.public_url)?,
         sign_in: sign_in::settings(config, &http.public_url)?,
         issuers: issuer::issuers(config)?,
         webhooks: webhook::webhooks(config)?,

@@ -22,7 +22,7 @@ const FIRST_RETRY_INTERVAL: Duration = Duration::from_secs(15);
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const RECORD_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time after the start of a node in which requests wait for the first advisories. cargo gives up after 30 seconds.
-const FIRST_TIMEOUT: Duration = Duration::from_secs(20);
+pub(super) const FIRST_TIMEOUT: Duration = Duration::from_secs(20);
 /// How often a waiting request looks for them.
 const FIRST_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 

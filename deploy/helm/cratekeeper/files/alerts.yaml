@@ -400,6 +400,17 @@ groups:
           summary: The advisories about crates are out of date
           description: "{{ $labels.job }} {{ $labels.namespace }} has not read its advisories for {{ $value | humanizeDuration }}. Rules do not recognize malware that was reported since then."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-advisories-too-old.md
+      - alert: CratekeeperOsvTooOld
+        expr: |
+          time() - cratekeeper_osv_read_timestamp_seconds > 86400
+          or time() - cratekeeper_osv_newest_timestamp_seconds > 7 * 86400
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The advisories about public packages are out of date
+          description: "{{ $labels.instance }} has had no new OSV advisories for {{ $value | humanizeDuration }}. Rules and audits do not recognize malware that was reported since then."
+          runbook_url: https://cratekeeper.example/runbooks/cratekeeper-osv-too-old.md
       - alert: CratekeeperIssuerUnreachable
         expr: |
           sum by (namespace, job, instance, pod, issuer) (

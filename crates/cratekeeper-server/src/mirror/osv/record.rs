@@ -1,0 +1,78 @@
+//! The two records about advisories: their list, and a status, which is small enough that all nodes can read it often.
+
+use cratekeeper_domain::PublicAdvisories;
+use cratekeeper_store::{Shelf, ShelfError, Stamp};
+use serde::{Deserialize, Serialize};
+
+use crate::blocking::spawn_blocking;
+
+const LIST: &str = "advisories";
+const STATUS: &str = "advisories.json";
+
+pub(super) struct Record(Shelf);
+
+/// It is written after the list.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Status {
+    pub(super) revision: u64,
+    /// When the list last had everything from the source.
+    pub(super) read_ms: u64,
+    /// When the whole archive was last compared with it.
+    pub(super) archive_ms: u64,
+}
+
+#[derive(Default)]
+pub(super) struct StoredList {
+    /// `None` if it is missing or corrupt.
+    pub(super) list: Option<PublicAdvisories>,
+    pub(super) stamp: Option<Stamp>,
+}
+
+impl Record {
+    pub(super) fn new(shelf: Shelf) -> Record {
+        Record(shelf)
+    }
+
+    /// Returns the default if the status is missing or corrupt.
+    pub(super) async fn status(&self) -> Result<Status, ShelfError> {
+        let entry = self.0.get(STATUS).await?;
+        let status = entry.and_then(|it| serde_json::from_slice(&it.bytes).ok());
+        Ok(status.unwrap_or_default())
+    }
+
+    pub(super) async fn announce(&self, status: &Status) -> Result<(), ShelfError> {
+        let json = serde_json::json!(status).to_string();
+        self.0.put(STATUS, json.into()).await
+    }
+
+    pub(super) async fn list(&self) -> Result<StoredList, ShelfError> {
+        let Some(entry) = self.0.get(LIST).await? else {
+            return Ok(StoredList::default());
+        };
+        let decoded = spawn_blocking(move || PublicAdvisories::decode(&entry.bytes)).await;
+        if let Ok(Err(error)) = &decoded {
+            let place = self.0.describe();
+            tracing::warn!(%error, place, "ignoring a list of OSV advisories; it will be replaced");
+        }
+        Ok(StoredList {
+            list: decoded.ok().and_then(Result::ok),
+            stamp: Some(entry.stamp),
+        })
+    }
+
+    /// Fails if another node has written a list since the one with this stamp.
+    pub(super) async fn replace(
+        &self,
+        list: &PublicAdvisories,
+        seen: Option<&Stamp>,
+    ) -> Result<Stamp, ShelfError> {
+        self.0.replace(LIST, list.encode().into(), seen).await
+    }
+
+    /// Writes the list of a shelf that only this node uses.
+    pub(super) async fn put(&self, list: &PublicAdvisories) -> Result<(), ShelfError> {
+        self.0.tidy("").await?;
+        self.0.put(LIST, list.encode().into()).await
+    }
+}
