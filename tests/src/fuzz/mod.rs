@@ -3,6 +3,7 @@
 
 mod advisories;
 mod archive_plan;
+mod audits;
 #[path = "../../../crates/cratekeeper-server/src/http/request/authorization.rs"]
 mod authorization;
 mod backups;
@@ -20,6 +21,7 @@ mod maven;
 mod names;
 mod npm;
 mod peers;
+mod public_documents;
 mod python;
 mod readmes;
 mod tar_readers;
@@ -39,7 +41,7 @@ pub struct Target {
 
 const MIB: u64 = 1 << 20;
 
-pub const TARGETS: [Target; 22] = [
+pub const TARGETS: [Target; 24] = [
     Target {
         name: "publish_frame",
         run: frames::publish_frame,
@@ -113,10 +115,22 @@ pub const TARGETS: [Target; 22] = [
         memory_bytes_max: 4 * MIB,
     },
     Target {
+        name: "public_document",
+        run: public_documents::answer,
+        seeds: public_documents::seeds,
+        memory_bytes_max: 16 * MIB,
+    },
+    Target {
         name: "advisory",
         run: advisories::file,
         seeds: advisories::seeds,
         memory_bytes_max: 4 * MIB,
+    },
+    Target {
+        name: "audit",
+        run: audits::file,
+        seeds: audits::seeds,
+        memory_bytes_max: 32 * MIB,
     },
     Target {
         name: "bundle",

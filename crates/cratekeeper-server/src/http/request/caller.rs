@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use axum::extract::FromRequestParts;
 use cratekeeper_cluster::{Executed, Foreseen, Request};
 use cratekeeper_domain::{
-    Access, Account, Actor, Command, Credential, Grant, PackageId, RequestId, Scope, Token,
+    Access, Account, Actor, Command, Credential, Grant, Job, PackageId, RequestId, Scope, Token,
     TokenId, TokenText, Visibility,
 };
 use cratekeeper_identity::VerifiedToken;
@@ -25,6 +25,7 @@ use crate::http::request::credential::{
     Known, NotKnown, find, find_issued, find_reader, is_signed_in, secret_of_session,
 };
 use crate::http::request::job;
+use crate::http::request::reading::only_reads;
 use crate::http::time::now_ms;
 
 /// For a token that may publish but not read: cargo shows this when it asks for `config.json`.
@@ -110,6 +111,20 @@ impl Caller {
     /// Returns whether the caller is a job of a pipeline.
     pub(crate) fn is_job(&self) -> bool {
         self.authenticate().is_ok_and(|grant| grant.is_job())
+    }
+
+    /// Returns the name of the issuer of a job, and its repository, project or service account.
+    pub(super) fn project(&self) -> Option<(&str, &str)> {
+        let (url, source) = match (&self.job, &self.credential) {
+            (Some(token), _) => (&token.issuer, Job::source_in(&token.claims)?),
+            (None, Credential::Session(session)) => {
+                let job = session.job.as_ref()?;
+                let trusted = self.access.trusts.get(&job.trust)?;
+                (&trusted.trust.issuer, job.source.as_deref()?)
+            }
+            (None, _) => return None,
+        };
+        Some((self.app.settings.domain.issuers.get(url)?, source))
     }
 
     /// Returns whether the caller is a job that has exchanged its identity token without a session.
@@ -210,7 +225,7 @@ impl Caller {
     pub(super) async fn identify(parts: &Parts, app: &Arc<App>) -> Result<Caller, ApiError> {
         // Commands need no check here, because the leader validates the credential. All other calls do: see `confirmed.rs`. The check must come
         // first, because the data about the credential may change during the wait.
-        if parts.method.is_safe()
+        if only_reads(&parts.method, &parts.uri)
             && parts.headers.contains_key(AUTHORIZATION)
             && !tokens_are_known(app).await
         {

@@ -6,6 +6,7 @@ use axum::response::{IntoResponse, Response};
 
 use crate::app::App;
 use crate::http::error::ApiError;
+use crate::http::request::reading::only_reads;
 
 /// Everything below this path is about the nodes. It must work on a node that has a problem.
 const CLUSTER_API: &str = "/api/v1/cluster";
@@ -18,7 +19,7 @@ pub(crate) async fn confirmed_first(
     if !app.cluster.is_current()
         && !request.uri().path().starts_with(CLUSTER_API)
         && let Err(behind) = app.cluster.wait_current().await
-        && request.method().is_safe()
+        && only_reads(request.method(), request.uri())
     {
         return ApiError::from(behind).into_response();
     }

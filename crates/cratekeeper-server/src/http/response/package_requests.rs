@@ -6,11 +6,13 @@ use axum::response::Response;
 use http::Method;
 
 use crate::http::error::{ApiError, outcome_of};
+use crate::http::request::reading::only_reads;
 
 /// Answers a request for packages of a format, and counts it.
 pub(crate) async fn answer(format: &'static str, request: Request, next: Next) -> Response {
     let operation = match *request.method() {
         Method::GET | Method::HEAD => "pull",
+        Method::POST if only_reads(request.method(), request.uri()) => "list",
         Method::DELETE => "remove",
         _ => "push",
     };
