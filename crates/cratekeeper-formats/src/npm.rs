@@ -1,12 +1,14 @@
 //! What npm, pnpm and Yarn send and expect: paths, the document of a package, and publishes that contain the tarball.
 
 mod about;
+pub mod audit;
 pub mod body;
 pub mod document;
 mod manifest;
 mod needs;
 mod object;
 pub mod path;
+pub mod public;
 pub mod publication;
 pub mod request;
 pub mod search;
@@ -25,7 +27,11 @@ pub fn id(name: &str) -> Result<PackageId, Rejection> {
 
 /// Returns the name of a version's only file. Clients that do not read it in the document expect this one.
 pub(crate) fn file_name(id: &PackageId, version: &str) -> String {
-    let base = id.name().rsplit('/').next().unwrap_or_default();
+    tarball_name(id.name(), version)
+}
+
+fn tarball_name(name: &str, version: &str) -> String {
+    let base = name.rsplit('/').next().unwrap_or_default();
     format!("{base}-{version}.tgz")
 }
 

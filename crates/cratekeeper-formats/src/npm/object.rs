@@ -28,6 +28,13 @@ impl Object {
         self.0.push('}');
     }
 
+    /// Adds fields whose values are JSON.
+    pub(super) fn fields<'a>(&mut self, fields: impl IntoIterator<Item = (&'a str, &'a str)>) {
+        for (field, value) in fields {
+            self.json(field, value);
+        }
+    }
+
     /// Adds all fields of another object.
     pub(super) fn all_of(&mut self, object: &RawValue) {
         let fields = object.get().strip_prefix('{');
@@ -57,6 +64,11 @@ impl Object {
     }
 
     fn quote(&mut self, text: &str) {
-        self.0.push_str(&serde_json::Value::from(text).to_string());
+        let needs_escape = |byte: u8| byte < b' ' || byte == b'"' || byte == b'\\';
+        if text.bytes().any(needs_escape) {
+            self.0.push_str(&serde_json::Value::from(text).to_string());
+        } else {
+            self.0.extend(["\"", text, "\""]);
+        }
     }
 }
