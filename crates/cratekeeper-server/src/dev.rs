@@ -37,9 +37,10 @@ pub(crate) struct DevArguments {
     /// URL for clients, if it is not that of the first node (such as a load balancer in front of several nodes).
     #[arg(long, value_name = "URL")]
     public_url: Option<String>,
-    /// Mirror another registry; may be repeated. URL is `crates.io` or the `sparse+` URL of an index.
-    #[arg(long, value_name = "NAME=URL", value_parser = upstream_index)]
-    upstream: Vec<String>,
+    /// Mirror another registry; may be repeated. URL is `crates.io` or the `sparse+` URL of an index. For npm, write `npm=` and the URL that
+    /// `npm config get registry` prints.
+    #[arg(long, value_name = "NAME=URL", value_parser = upstream_keys)]
+    upstream: Vec<Assignments>,
     /// Set a key of every node's configuration; may be repeated.
     #[arg(long, value_name = "SECTION.KEY=VALUE")]
     set: Vec<String>,
@@ -48,11 +49,21 @@ pub(crate) struct DevArguments {
     verbose: bool,
 }
 
+/// Keys of the configuration, each as `SECTION.KEY=VALUE`.
+#[derive(Debug, Clone)]
+struct Assignments(Vec<String>);
+
+impl DevArguments {
+    fn assignments(&self) -> impl Iterator<Item = &String> {
+        let upstreams = self.upstream.iter().flat_map(|keys| &keys.0);
+        upstreams.chain(&self.set)
+    }
+}
+
 pub(crate) async fn run(arguments: DevArguments) -> anyhow::Result<()> {
     // Later, errors would name a file that the user has not written.
-    let set = arguments.upstream.iter().chain(&arguments.set);
     load(&Sources {
-        set: set.cloned().collect(),
+        set: arguments.assignments().cloned().collect(),
         ..Sources::default()
     })?;
     let directory = Directory::open(&arguments.data_dir)?;
@@ -95,13 +106,17 @@ fn has_certificate(set: &[String]) -> bool {
     keys.any(|(key, _)| key.trim() == "http.tls_certificate")
 }
 
-/// Converts `NAME=URL` to an assignment for the configuration.
-fn upstream_index(text: &str) -> Result<String, String> {
+/// Converts `NAME=URL` to keys of the configuration. An index of crates never begins with `http`.
+fn upstream_keys(text: &str) -> Result<Assignments, String> {
     let (name, url) = text
         .split_once('=')
         .ok_or("expected something like `crates-io=crates.io`")?;
     let name = UpstreamName::parse(name).map_err(|rejection| rejection.sentence)?;
-    Ok(format!("upstream.{name}.index={url}"))
+    let mut keys = vec![format!("upstream.{name}.index={url}")];
+    if name.as_str() == "npm" && url.starts_with("http") {
+        keys.push("upstream.npm.format=npm".to_owned());
+    }
+    Ok(Assignments(keys))
 }
 
 fn count(arguments: &DevArguments, kept: usize) -> anyhow::Result<u32> {

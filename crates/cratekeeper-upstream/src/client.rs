@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{CRATES_IO, decode_text};
+use cratekeeper_domain::{CRATES_IO, Format, decode_text};
 use hyper_util::client::proxy::matcher::Matcher;
 use parking_lot::Mutex;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue, LOCATION, RETRY_AFTER};
-use reqwest::{ClientBuilder, Proxy, Response, StatusCode};
+use reqwest::{ClientBuilder, Method, Proxy, Response, StatusCode};
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 use url::{Host, Url};
@@ -35,11 +35,13 @@ pub struct Upstream {
 }
 
 pub(crate) struct Shared {
+    format: Format,
     pub(crate) index: Url,
     pub(crate) hosts: Hosts,
     pub(crate) token_file: Option<PathBuf>,
     pub(crate) tarball_bytes_max: u64,
     stored_bytes_max: u64,
+    unused_days: u32,
     is_offline: bool,
     /// From the last `config.json`.
     pub(crate) downloads: KnownDownloads,
@@ -83,11 +85,13 @@ impl Upstream {
         let (configured, proxies) = with_proxy(builder(), options.proxy_url()?, &index)?;
         let public = builder().no_proxy().dns_resolver(PublicResolver);
         let shared = Shared {
+            format: options.format,
             hosts: Hosts::new(origins, proxies),
             index,
             token_file: options.token_file.clone(),
             tarball_bytes_max: options.tarball_bytes_max,
             stored_bytes_max: options.stored_bytes_max,
+            unused_days: options.unused_days,
             is_offline: options.offline,
             downloads: KnownDownloads::default(),
             configured: build(configured)?,
@@ -100,6 +104,10 @@ impl Upstream {
         Ok(Upstream {
             shared: Arc::new(shared),
         })
+    }
+
+    pub fn format(&self) -> Format {
+        self.shared.format
     }
 
     /// Returns what this node knows about the upstream. Sends no requests.
@@ -121,8 +129,16 @@ impl Upstream {
         self.shared.stored_bytes_max
     }
 
-    /// Returns the `source` that packages of this registry have in a `Cargo.lock`.
+    /// See [`Options::unused_days`].
+    pub fn unused_days(&self) -> u32 {
+        self.shared.unused_days
+    }
+
+    /// Returns the `source` that packages of this registry have in a `Cargo.lock`. For other formats, it is the URL of the registry.
     pub fn lock_source(&self) -> String {
+        if self.format() != Format::Crate {
+            return self.shared.index.to_string();
+        }
         let index = format!("sparse+{}", self.shared.index);
         if index == crates_index::sparse::URL {
             format!("registry+{CRATES_IO}")
@@ -139,11 +155,22 @@ impl Upstream {
         url: Url,
         headers: HeaderMap,
     ) -> Result<Answer, Fault> {
+        self.send(Method::GET, slots, url, headers).await
+    }
+
+    /// The same with another method.
+    pub(crate) async fn send(
+        &self,
+        method: Method,
+        slots: &Slots,
+        url: Url,
+        headers: HeaderMap,
+    ) -> Result<Answer, Fault> {
         let slot = self.slot(slots).await?;
         let is_withheld =
             self.shared.token_file.is_some() && !self.shared.hosts.is_configured(&url);
         let withheld_from = is_withheld.then(|| url.origin().ascii_serialization());
-        let (response, with_token) = timeout(HEAD_TIMEOUT, self.follow(url, &headers))
+        let (response, with_token) = timeout(HEAD_TIMEOUT, self.follow(&method, url, &headers))
             .await
             .map_err(|_| self.note_failure(format!("no response within {HEAD_TIMEOUT:?}")))??;
         let status = response.status();
@@ -188,7 +215,12 @@ impl Upstream {
     }
 
     /// Returns the first response that is not a redirect, and whether it answers a request with the token.
-    async fn follow(&self, mut url: Url, headers: &HeaderMap) -> Result<(Response, bool), Fault> {
+    async fn follow(
+        &self,
+        method: &Method,
+        mut url: Url,
+        headers: &HeaderMap,
+    ) -> Result<(Response, bool), Fault> {
         let named = url.origin();
         let mut token = self.token(&url).await?;
         for _ in 0..=REDIRECTS_MAX {
@@ -197,7 +229,9 @@ impl Upstream {
                 Some(Route::Public) => &self.shared.public,
                 None => return Err(Fault::forbidden(&url)),
             };
-            let mut request = client.get(url.clone()).headers(headers.clone());
+            let mut request = client
+                .request(method.clone(), url.clone())
+                .headers(headers.clone());
             // Only the first request carries the token. The target of a redirect never gets it.
             let sent = token.take();
             let with_token = sent.is_some();
@@ -233,9 +267,13 @@ impl Upstream {
             Fault::Unusable(format!("cannot read the token file {file_name}: {error}"))
         })?;
         let text = decode_text(&text).unwrap_or_default();
-        let token = HeaderValue::from_str(text.trim())
+        let line = text.trim();
+        // cargo sends a token as it is. npm adds a scheme, and people copy the token without it.
+        let needs_scheme = self.format() != Format::Crate && !line.contains(' ');
+        let scheme = if needs_scheme { "Bearer " } else { "" };
+        let token = HeaderValue::from_str(&format!("{scheme}{line}"))
             .ok()
-            .filter(|token| !token.is_empty());
+            .filter(|_| !line.is_empty());
         let mut token = token.ok_or_else(|| {
             Fault::Unusable(format!("{file_name} contains no token on a single line"))
         })?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::Checksum;
+use cratekeeper_domain::{Checksum, Format};
 use tokio::time::Instant;
 
 use crate::client::Upstream;
@@ -16,7 +16,11 @@ const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 
 impl Upstream {
     /// Reads `config.json` and checks that the node may send requests to the download host. For operators who check a configuration.
+    /// An npm registry has no such file, and gets the request of `npm ping`.
     pub async fn check(&self) -> Result<(), Fault> {
+        if self.format() != Format::Crate {
+            return self.small_json("-/ping").await.map(drop);
+        }
         let downloads = self.read_downloads().await?;
         let url = downloads.url("example", "1.0.0", &Checksum([0; 32]))?;
         match self.shared.hosts.route(&url, &url.origin()) {
@@ -27,7 +31,7 @@ impl Upstream {
 
     /// Reads `config.json` unless it is known, and so opens a connection. Then the first index file and the first tarball arrive sooner.
     pub async fn prepare(&self) {
-        if !self.is_offline() {
+        if !self.is_offline() && self.format() == Format::Crate {
             // A failure is recorded, and the next download tries again.
             drop(self.downloads().await);
         }

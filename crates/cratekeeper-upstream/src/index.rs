@@ -1,26 +1,23 @@
-//! Reads files of an upstream's index: conditional requests, and bodies with limits.
+//! Reads files of an upstream's index with conditional requests.
 
-use std::io::Read;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flate2::bufread::MultiGzDecoder;
 use reqwest::Response;
-use reqwest::header::{
-    ACCEPT_ENCODING, CONTENT_ENCODING, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH,
-};
-use tokio::time::timeout;
+use reqwest::header::{ACCEPT_ENCODING, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH};
 
+use crate::body::{BodyLimits, DocumentBody};
 use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
 
-/// Maximum size of an unpacked index file.
-const FILE_BYTES_MAX: usize = 32 << 20;
-/// Maximum size of a compressed index file.
-const PACKED_BYTES_MAX: usize = 4 << 20;
+const INDEX_FILE: BodyLimits = BodyLimits {
+    noun: "index file",
+    bytes_max: 32 << 20,
+    packed_bytes_max: 4 << 20,
+    timeout: Duration::from_secs(15),
+};
 /// Smaller files, as most are, are unpacked immediately. That takes less time than to hand them to another thread.
 const THREAD_BYTES_MIN: usize = 8 << 10;
-const BODY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What an upstream returned for an index file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,12 +42,7 @@ impl Upstream {
             404 | 410 | 451 => return Ok(IndexAnswer::Missing),
             _ => return Err(answer.refused()),
         }
-        let etag = answer
-            .response
-            .headers()
-            .get(ETAG)
-            .and_then(|etag| etag.to_str().ok())
-            .map(str::to_owned);
+        let etag = etag_of(&answer);
         let bytes = self.body(answer).await?;
         Ok(IndexAnswer::File { bytes, etag })
     }
@@ -65,54 +57,46 @@ impl Upstream {
         if let Ok(mut segments) = url.path_segments_mut() {
             segments.pop_if_empty().extend(path.split('/'));
         }
-        let mut headers = HeaderMap::new();
-        headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip"));
-        if let Some(etag) = etag {
-            headers.insert(IF_NONE_MATCH, etag.clone());
-        }
-        self.get(&self.shared.index_files, url, headers).await
+        self.get(&self.shared.index_files, url, conditional(etag))
+            .await
     }
 
     /// Receives and unpacks a file of the index.
-    pub(crate) async fn body(&self, mut answer: Answer) -> Result<Bytes, Fault> {
-        let encoding = answer
-            .response
-            .headers()
-            .get(CONTENT_ENCODING)
-            .map_or("identity", |value| value.to_str().unwrap_or("?"));
-        let packed = match encoding.to_ascii_lowercase().as_str() {
-            "identity" => false,
-            "gzip" | "x-gzip" => true,
-            _ => {
-                let problem = "the upstream compresses its index in an unknown way";
-                return Err(Fault::Unusable(problem.to_owned()));
-            }
-        };
-        let bytes_max = if packed {
-            PACKED_BYTES_MAX
-        } else {
-            FILE_BYTES_MAX
-        };
-        let body = timeout(BODY_TIMEOUT, receive(&mut answer.response, bytes_max))
-            .await
-            .map_err(|_| self.note_failure(format!("no complete file within {BODY_TIMEOUT:?}")))?
-            .map_err(|error| self.note_failure(error.without_url()))?
-            .ok_or_else(too_large)?;
-        self.note_answer();
-        if !packed {
-            return Ok(body.into());
+    pub(crate) async fn body(&self, answer: Answer) -> Result<Bytes, Fault> {
+        let body = self.receive_body(answer, &INDEX_FILE).await?;
+        if !body.is_gzip {
+            return Ok(body.bytes);
         }
-        unpack_index_file(body.into()).await
+        unpack_index_file(body.bytes).await
     }
+}
+
+/// Returns the headers that request a compressed file, unless it still has this ETag.
+pub(crate) fn conditional(etag: Option<&HeaderValue>) -> HeaderMap {
+    let mut headers = HeaderMap::new();
+    headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip"));
+    if let Some(etag) = etag {
+        headers.insert(IF_NONE_MATCH, etag.clone());
+    }
+    headers
+}
+
+pub(crate) fn etag_of(answer: &Answer) -> Option<String> {
+    let etag = answer.response.headers().get(ETAG)?;
+    etag.to_str().ok().map(str::to_owned)
 }
 
 /// Unpacks an index file that is compressed with gzip.
 pub async fn unpack_index_file(packed: Bytes) -> Result<Bytes, Fault> {
-    if packed.len() < THREAD_BYTES_MIN {
-        return unpack(&packed);
+    let body = DocumentBody {
+        bytes: packed,
+        is_gzip: true,
+    };
+    if body.bytes.len() < THREAD_BYTES_MIN {
+        return body.unpack_within(&INDEX_FILE);
     }
-    let unpacked = tokio::task::spawn_blocking(move || unpack(&packed)).await;
-    unpacked.unwrap_or_else(|error| Err(not_unpacked(&error)))
+    let unpacked = tokio::task::spawn_blocking(move || body.unpack_within(&INDEX_FILE)).await;
+    unpacked.unwrap_or_else(|error| Err(INDEX_FILE.not_unpacked(&error)))
 }
 
 /// Returns `None` if the body has more than `bytes_max` bytes.
@@ -128,26 +112,6 @@ pub(crate) async fn receive(
         body.extend_from_slice(&chunk);
     }
     Ok(Some(body))
-}
-
-fn unpack(packed: &[u8]) -> Result<Bytes, Fault> {
-    let mut bytes = Vec::new();
-    // One byte more than allowed shows that the file is too large.
-    let mut unpacked = MultiGzDecoder::new(packed).take(FILE_BYTES_MAX as u64 + 1);
-    let result = unpacked.read_to_end(&mut bytes);
-    result.map_err(|error| not_unpacked(&error))?;
-    if bytes.len() > FILE_BYTES_MAX {
-        return Err(too_large());
-    }
-    Ok(bytes.into())
-}
-
-fn too_large() -> Fault {
-    Fault::Unusable("the upstream returned an index file that is too large".to_owned())
-}
-
-fn not_unpacked(error: &dyn std::error::Error) -> Fault {
-    Fault::Unusable(format!("cannot unpack the upstream's index file: {error}"))
 }
 
 #[cfg(test)]
@@ -263,7 +227,11 @@ mod tests {
             };
             let upstream = TestUpstream::start(reply).await;
             let fault = upstream.client().index("foo", None).await.unwrap_err();
-            assert_eq!(fault.to_string(), too_large().to_string(), "{encoding}");
+            assert_eq!(
+                fault.to_string(),
+                INDEX_FILE.too_large().to_string(),
+                "{encoding}"
+            );
         }
     }
 

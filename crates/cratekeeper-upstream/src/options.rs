@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use cratekeeper_domain::tidy_pem;
+use cratekeeper_domain::{Format, tidy_pem};
 use reqwest::Certificate;
 use reqwest::header::HeaderValue;
 use url::{Origin, Url};
@@ -10,7 +10,8 @@ use url::{Origin, Url};
 /// Configuration of one upstream, as the operator wrote it.
 #[derive(Clone)]
 pub struct Options {
-    /// `crates.io`, or `sparse+` and the URL of a sparse index.
+    pub format: Format,
+    /// For crates, `crates.io`, or `sparse+` and the URL of a sparse index. For other formats, the URL that their clients use.
     pub index: String,
     /// File with the token for the index and [`Options::hosts`]. Read for every request, so it can change at any time.
     pub token_file: Option<PathBuf>,
@@ -26,6 +27,8 @@ pub struct Options {
     pub tarball_bytes_max: u64,
     /// Maximum size of all tarballs that the mirror stores. This crate does not use it.
     pub stored_bytes_max: u64,
+    /// Days without a download after which the mirror deletes a public file. 0 keeps all files. This crate does not use it.
+    pub unused_days: u32,
     /// Send no requests.
     pub offline: bool,
 }
@@ -52,16 +55,15 @@ impl Options {
     /// Returns the URL of the index, with a slash at its end.
     pub(crate) fn index_url(&self) -> Result<Url, InvalidOption> {
         let text = self.index.trim();
-        let sparse = if text.eq_ignore_ascii_case("crates.io") {
-            crates_index::sparse::URL
-        } else {
-            text
+        let (url, expected) = match self.format {
+            Format::Crate => (sparse_url(text), "\"crates.io\" or \"sparse+https://…/\""),
+            _ => (
+                web_url(text),
+                "the URL that `npm config get registry` prints",
+            ),
         };
-        let url = sparse.strip_prefix("sparse+").and_then(web_url);
         let mut url = url.ok_or_else(|| {
-            let problem = format!(
-                "invalid upstream index {text:?}: expected \"crates.io\" or \"sparse+https://…/\""
-            );
+            let problem = format!("invalid upstream index {text:?}: expected {expected}");
             InvalidOption::new("index", problem)
         })?;
         if has_credentials(&url) {
@@ -147,6 +149,15 @@ impl Options {
     }
 }
 
+fn sparse_url(text: &str) -> Option<Url> {
+    let sparse = if text.eq_ignore_ascii_case("crates.io") {
+        crates_index::sparse::URL
+    } else {
+        text
+    };
+    sparse.strip_prefix("sparse+").and_then(web_url)
+}
+
 /// Parses a URL that requests can be sent to. Queries have no meaning here, so they are mistakes.
 fn web_url(text: &str) -> Option<Url> {
     let url = Url::parse(text).ok()?;
@@ -168,6 +179,7 @@ mod tests {
 
     fn options(index: &str) -> Options {
         Options {
+            format: Format::Crate,
             index: index.to_owned(),
             token_file: None,
             hosts: Vec::new(),
@@ -176,6 +188,7 @@ mod tests {
             ca_file: None,
             tarball_bytes_max: 1,
             stored_bytes_max: 1,
+            unused_days: 0,
             offline: false,
         }
     }

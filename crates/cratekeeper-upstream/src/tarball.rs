@@ -65,6 +65,11 @@ impl Upstream {
             }
             _ => return Err(answer.refused()),
         }
+        self.transfer(answer)
+    }
+
+    /// Starts to receive the body of a 200.
+    pub(crate) fn transfer(&self, answer: Answer) -> Result<Transfer, Fault> {
         self.note_answer();
         let allowed = self.shared.tarball_bytes_max;
         let bytes = answer.response.content_length();

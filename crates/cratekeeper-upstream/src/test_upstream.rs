@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_domain::Format;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -74,6 +75,7 @@ impl TestUpstream {
 
     pub(crate) fn options(&self) -> Options {
         Options {
+            format: Format::Crate,
             index: format!("sparse+{}/index/", self.url()),
             token_file: None,
             hosts: Vec::new(),
@@ -82,12 +84,25 @@ impl TestUpstream {
             ca_file: None,
             tarball_bytes_max: 1 << 20,
             stored_bytes_max: 1 << 20,
+            unused_days: 0,
             offline: false,
         }
     }
 
     pub(crate) fn client(&self) -> Upstream {
         Upstream::new(&self.options()).unwrap()
+    }
+
+    pub(crate) fn npm_options(&self) -> Options {
+        Options {
+            format: Format::Npm,
+            index: format!("{}/npm", self.url()),
+            ..self.options()
+        }
+    }
+
+    pub(crate) fn npm_client(&self) -> Upstream {
+        Upstream::new(&self.npm_options()).unwrap()
     }
 
     /// Returns the first lines and headers of all requests so far.

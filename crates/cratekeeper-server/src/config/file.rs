@@ -377,6 +377,9 @@ pub(super) struct Registry {
     /// a revocation. After that time, it answers reads with a token with 503. If `read_access` is `authenticated`, it also
     /// reports not ready. Changes are not affected, because they always need the majority.
     pub(super) token_trust_seconds: u64,
+    /// Whether to record which people have downloaded which version. With `false`, only the jobs of trusted pipelines are recorded with a name.
+    /// What is already recorded stays.
+    pub(super) record_people: bool,
     /// Other index URLs of this registry, such as that of a registry whose crates you have imported. Published manifests may contain them, and
     /// the nodes also serve the index there.
     #[serde(deserialize_with = "list")]
@@ -411,6 +414,7 @@ impl Default for Registry {
             name: "crates".to_owned(),
             read_access: "public".to_owned(),
             token_trust_seconds: 5,
+            record_people: true,
             own_index_aliases: Vec::new(),
             allowed_registries: None,
             unpacked_bytes_max: 512 * MIB,
@@ -496,11 +500,15 @@ impl Default for Images {
 }
 
 /// Another registry that this one mirrors. Use one section for each, and replace NAME with a short name of `a-z`, `0-9` and `-`, such as
-/// `crates-io`. In environment variables, write `CRATES_IO`. cargo finds the mirror at `<http.public_url>/upstream/NAME/index/`.
+/// `crates-io`. In environment variables, write `CRATES_IO`. cargo finds a mirror of crates at `<http.public_url>/upstream/NAME/index/`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Upstream {
-    /// `crates.io`, or `sparse+` and the URL of another sparse index. Every mirror needs this key.
+    /// What the upstream contains: `crate` or `npm`. Only one upstream can have `npm`. It adds `npm` to `packages.formats`, and clients get its
+    /// packages together with yours at `<http.public_url>/npm/`.
+    pub(super) format: String,
+    /// For crates, `crates.io`, or `sparse+` and the URL of another sparse index. For npm, the URL that `npm config get registry` prints. Every
+    /// mirror needs this key.
     pub(super) index: Option<String>,
     /// File that contains the token for the upstream. It is only sent to the host of `index` and to `hosts`, and is read again for
     /// each request.
@@ -520,13 +528,18 @@ pub(super) struct Upstream {
     /// Maximum size of all tarballs that the mirror stores, in bytes. When it is reached, clients still get other versions, but the mirror
     /// does not keep them.
     pub(super) stored_bytes_max: u64,
-    /// Whether the mirror is offline: it sends no requests, and `cratekeeper upstream import` provides its crates.
+    /// Days without a download after which the mirror deletes its copy of an npm tarball, if the upstream still has it. At most 90. With 0, it
+    /// keeps all copies, as it always does for crates.
+    pub(super) unused_days: u32,
+    /// Whether the mirror is offline: it sends no requests. `cratekeeper upstream import` provides its crates. For npm, it serves only what it
+    /// already has.
     pub(super) offline: bool,
 }
 
 impl Default for Upstream {
     fn default() -> Upstream {
         Upstream {
+            format: "crate".to_owned(),
             index: None,
             token_file: None,
             hosts: Vec::new(),
@@ -535,6 +548,7 @@ impl Default for Upstream {
             ca_file: None,
             tarball_bytes_max: 512 * MIB,
             stored_bytes_max: 1024 * 1024 * MIB,
+            unused_days: 90,
             offline: false,
         }
     }
@@ -548,6 +562,10 @@ pub(super) struct Policy {
     /// URL of an archive. The leader reads them every hour. Until they were read once, no one can use mirrored crates. Without them, no
     /// rule can recognize malware.
     pub(super) advisories: Option<String>,
+    /// Advisories about public npm packages, for rules and `npm audit`: the URL of the OSV database, or a directory that contains its
+    /// `npm/all.zip`. The leader looks for new ones every 5 minutes. Until they were read once, no one can use public packages. Without
+    /// them, no rule can recognize malware in these packages, and audits fail.
+    pub(super) osv: Option<String>,
 }
 
 /// How people sign in with an OpenID Connect provider, such as that of your company. Without `issuer`, they sign in with tokens.

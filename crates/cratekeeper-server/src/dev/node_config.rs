@@ -24,7 +24,7 @@ pub(super) fn write(
     directory.ensure_admin_token()?;
     let quiet = entries.len() == 1 && !arguments.verbose;
     let mut config = render(directory, entry, entries, public_url, quiet)?;
-    for assignment in arguments.upstream.iter().chain(&arguments.set) {
+    for assignment in arguments.assignments() {
         merge(&mut config, snippet(assignment)?.parse()?);
     }
     enable_formats(&mut config);
@@ -297,6 +297,8 @@ mod tests {
                 "--upstream",
                 "crates-io=crates.io",
                 "--upstream",
+                "npm=https://npm.example.net/",
+                "--upstream",
                 "other=sparse+https://example.com/",
             ],
         );
@@ -309,6 +311,10 @@ mod tests {
         [upstream.crates-io]
         contact = "me@example.com"
         index = "crates.io"
+
+        [upstream.npm]
+        format = "npm"
+        index = "https://npm.example.net/"
 
         [upstream.other]
         index = "sparse+https://example.com/"

@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 use bytes::{Bytes, BytesMut};
 use cratekeeper_api::IndexConfig;
 use cratekeeper_domain::{
-    CRATES_IO, Checksum, Dependency, Listing, UpstreamLine, Version, parse_upstream_file,
+    CRATES_IO, Checksum, Dependency, Format, Listing, UpstreamLine, Version, parse_upstream_file,
 };
 use cratekeeper_upstream::{Fault, IndexAnswer, Options, Upstream};
 use futures::TryStreamExt;
@@ -61,6 +61,7 @@ impl OldRegistry {
         let has_token = arguments.from_token_file.is_some();
         let connect = |index: &str| {
             let connected = Upstream::new(&Options {
+                format: Format::Crate,
                 index: index.to_owned(),
                 token_file: arguments.from_token_file.clone(),
                 hosts: arguments.hosts.clone(),
@@ -69,6 +70,7 @@ impl OldRegistry {
                 ca_file: ca_file.clone(),
                 tarball_bytes_max: TARBALL_BYTES_MAX,
                 stored_bytes_max: 0,
+                unused_days: 0,
                 offline: false,
             });
             connected.map_err(|error| anyhow::anyhow!(in_words(&error)))

@@ -4,12 +4,20 @@ use anyhow::ensure;
 use cratekeeper_domain::Format;
 use url::Url;
 
+use super::upstream;
 use super::values::invalid;
 use crate::app::PackageSettings;
-use crate::config::file::Packages;
+use crate::config::file::{ConfigFile, Packages};
 
 /// Size of the directory in which files are validated.
 const FILE_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
+
+/// Returns the section with the formats of upstreams, whose packages no client could get otherwise.
+pub(super) fn with_upstreams(config: &ConfigFile) -> Packages {
+    let mut packages = config.packages.clone();
+    packages.formats.extend(upstream::public_formats(config));
+    packages
+}
 
 /// `own_urls` are the addresses of this registry.
 pub(super) fn settings(packages: &Packages, own_urls: &[&str]) -> anyhow::Result<PackageSettings> {
@@ -117,6 +125,12 @@ mod tests {
         assert_eq!(settings.file_bytes_max, 536_870_912);
         let settings = judged(|it| it.formats = ["npm", "image", "npm"].map(str::to_owned).into());
         assert_eq!(settings.unwrap().formats, [Format::Npm, Format::Image]);
+    }
+
+    #[test]
+    fn an_upstream_enables_its_format() {
+        let config = toml::from_str("[upstream.a]\nformat = \"npm\"\n[upstream.b]").unwrap();
+        assert_eq!(with_upstreams(&config).formats, ["npm"]);
     }
 
     #[test]

@@ -1,25 +1,45 @@
-//! Validates `[upstream.NAME]` and `[policy]`: the registries that this one mirrors, and the advisories about their crates.
+//! Validates `[upstream.NAME]` and `[policy]`: the registries that this one mirrors, and the advisories about their packages.
 
 use std::collections::BTreeMap;
 
 use anyhow::ensure;
-use cratekeeper_domain::UpstreamName;
-use cratekeeper_upstream::{AdvisorySource, Options, Upstream};
+use cratekeeper_domain::{Format, UpstreamName};
+use cratekeeper_upstream::{AdvisorySource, Options, OsvSource, Upstream};
 
 use super::values::{incorrect, invalid, missing};
 use crate::config::file::{self, ConfigFile};
+use crate::downloads::RECORDED_DAYS;
 
 /// Sends no requests.
 pub(super) fn upstreams(
     config: &ConfigFile,
     public_url: &str,
 ) -> anyhow::Result<BTreeMap<UpstreamName, Upstream>> {
-    let upstreams = config.upstream.iter().map(|(name, keys)| {
+    let mut upstreams: BTreeMap<UpstreamName, Upstream> = BTreeMap::new();
+    for (name, keys) in &config.upstream {
         let parsed = UpstreamName::parse(name)
             .map_err(|error| incorrect(&format!("[upstream.{name}]"), error))?;
-        Ok((parsed, upstream(name, keys, public_url)?))
-    });
-    upstreams.collect()
+        let upstream = upstream(name, keys, public_url)?;
+        let format = upstream.format();
+        // Clients have one URL for all packages of a format, so nothing could choose between two upstreams.
+        let is_rival = |other: &Upstream| format != Format::Crate && other.format() == format;
+        if let Some((first, _)) = upstreams.iter().find(|(_, other)| is_rival(other)) {
+            let problem = format!(
+                "upstream.{first} already has the format {:?}, and only one upstream can have it",
+                format.word()
+            );
+            return Err(incorrect(&format!("[upstream.{name}]"), problem));
+        }
+        upstreams.insert(parsed, upstream);
+    }
+    Ok(upstreams)
+}
+
+/// Returns the formats that the registry serves because of its upstreams.
+pub(super) fn public_formats(config: &ConfigFile) -> impl Iterator<Item = String> {
+    let keys = config.upstream.values();
+    let public = keys.filter(|keys| keys.format == Format::Npm.word());
+    public.map(|keys| keys.format.clone())
 }
 
 /// Validates the source of advisories. Reads nothing.
@@ -35,19 +55,38 @@ pub(super) fn advisories(
     source.transpose()
 }
 
+/// The same for advisories about public packages.
+pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Option<OsvSource>> {
+    let parse = |text| OsvSource::new(text, public_url).map_err(|it| incorrect("policy.osv", it));
+    config.policy.osv.as_deref().map(parse).transpose()
+}
+
 fn upstream(name: &str, keys: &file::Upstream, public_url: &str) -> anyhow::Result<Upstream> {
-    let index_key = format!("upstream.{name}.index");
-    let index = keys.index.clone().ok_or_else(|| {
-        let expected = "\"crates.io\", or \"sparse+\" and the URL of another index";
-        missing("upstream index", expected, &index_key)
-    })?;
-    let expected = "the index of another registry than this one";
+    let key = |key: &str| format!("upstream.{name}.{key}");
+    let mut formats = [Format::Crate, Format::Npm].into_iter();
+    let format = formats
+        .find(|format| format.word() == keys.format)
+        .ok_or_else(|| {
+            invalid(
+                "upstream format",
+                &keys.format,
+                "\"crate\" or \"npm\"",
+                &key("format"),
+            )
+        })?;
+    // No one knows who has downloaded a file before that.
     ensure!(
-        !index.starts_with(&format!("sparse+{public_url}/")),
-        invalid("upstream index", index, expected, &index_key)
+        keys.unused_days <= RECORDED_DAYS,
+        invalid(
+            "number of days",
+            keys.unused_days,
+            &format!("0 to {RECORDED_DAYS}"),
+            &key("unused_days")
+        )
     );
     let options = Options {
-        index,
+        format,
+        index: index(format, keys, public_url, &key("index"))?,
         token_file: keys.token_file.as_ref().map(Into::into),
         hosts: keys.hosts.clone(),
         contact: keys
@@ -58,10 +97,41 @@ fn upstream(name: &str, keys: &file::Upstream, public_url: &str) -> anyhow::Resu
         ca_file: keys.ca_file.as_ref().map(Into::into),
         tarball_bytes_max: keys.tarball_bytes_max,
         stored_bytes_max: keys.stored_bytes_max,
+        unused_days: keys.unused_days,
         offline: keys.offline,
     };
-    Upstream::new(&options)
-        .map_err(|error| incorrect(&format!("upstream.{name}.{}", error.key), error))
+    Upstream::new(&options).map_err(|error| incorrect(&key(error.key), error))
+}
+
+fn index(
+    format: Format,
+    keys: &file::Upstream,
+    public_url: &str,
+    key: &str,
+) -> anyhow::Result<String> {
+    let (expected, own) = match format {
+        Format::Crate => (
+            "\"crates.io\", or \"sparse+\" and the URL of another index",
+            format!("sparse+{public_url}/"),
+        ),
+        _ => (
+            "the URL that `npm config get registry` prints",
+            format!("{public_url}/npm/"),
+        ),
+    };
+    let index = keys.index.clone();
+    let text = index.ok_or_else(|| missing("upstream index", expected, key))?;
+    // A client that is already configured prints the URL of this registry.
+    ensure!(
+        !format!("{}/", text.trim()).starts_with(&own),
+        invalid(
+            "upstream index",
+            text,
+            "the index of another registry than this one",
+            key
+        )
+    );
+    Ok(text)
 }
 
 #[cfg(test)]
@@ -86,6 +156,24 @@ mod tests {
         assert!(checked("/srv/advisory-db").expect("a path"));
         let refused = checked("advisory-db").expect_err("neither a path nor a URL");
         insta::assert_snapshot!(refused, @r#"invalid source of advisories "advisory-db": expected an absolute path, or the URL of a .tar.gz archive without a password. Correct policy.advisories."#);
+    }
+
+    #[test]
+    fn one_upstream_can_have_npm_packages() {
+        let npm = |keys: &str| configured(&format!("[upstream.a]\nformat = \"npm\"\n{keys}"));
+        let index = "index = \"https://npm.example.net\"";
+        assert_eq!(
+            npm(&format!(
+                "{index}\nunused_days = 0\n[upstream.b]\nindex = \"crates.io\""
+            )),
+            "ab"
+        );
+        insta::assert_snapshot!(npm(""), @"missing upstream index: expected the URL that `npm config get registry` prints. Set upstream.a.index.");
+        insta::assert_snapshot!(npm("index = \"crates.io\""), @r#"invalid upstream index "crates.io": expected the URL that `npm config get registry` prints. Correct upstream.a.index."#);
+        insta::assert_snapshot!(npm("index = \"https://crates.example.org/npm\""), @r#"invalid upstream index "https://crates.example.org/npm": expected the index of another registry than this one. Correct upstream.a.index."#);
+        insta::assert_snapshot!(npm(&format!("{index}\nunused_days = 91")), @"invalid number of days 91: expected 0 to 90. Correct upstream.a.unused_days.");
+        insta::assert_snapshot!(npm(&format!("{index}\n[upstream.b]\nformat = \"npm\"\n{index}")), @r#"upstream.a already has the format "npm", and only one upstream can have it. Correct [upstream.b]."#);
+        insta::assert_snapshot!(configured("[upstream.a]\nformat = \"pypi\""), @r#"invalid upstream format "pypi": expected "crate" or "npm". Correct upstream.a.format."#);
     }
 
     #[test]

@@ -1,0 +1,92 @@
+//! Receives and unpacks the body of an index file or a document, within limits.
+
+use std::io::Read;
+use std::time::Duration;
+
+use bytes::Bytes;
+use flate2::bufread::MultiGzDecoder;
+use reqwest::header::CONTENT_ENCODING;
+use tokio::time::timeout;
+
+use crate::client::{Answer, Upstream};
+use crate::fault::Fault;
+use crate::index::receive;
+
+pub(crate) struct BodyLimits {
+    /// What errors call the body.
+    pub(crate) noun: &'static str,
+    pub(crate) bytes_max: usize,
+    pub(crate) packed_bytes_max: usize,
+    pub(crate) timeout: Duration,
+}
+
+/// A body as the upstream has sent it. While it is compressed, it needs only a tenth of the memory.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DocumentBody {
+    pub bytes: Bytes,
+    pub is_gzip: bool,
+}
+
+impl Upstream {
+    pub(crate) async fn receive_body(
+        &self,
+        mut answer: Answer,
+        limits: &BodyLimits,
+    ) -> Result<DocumentBody, Fault> {
+        let encoding = answer
+            .response
+            .headers()
+            .get(CONTENT_ENCODING)
+            .map_or("identity", |value| value.to_str().unwrap_or("?"));
+        let (is_gzip, bytes_max) = match encoding.to_ascii_lowercase().as_str() {
+            "identity" => (false, limits.bytes_max),
+            "gzip" | "x-gzip" => (true, limits.packed_bytes_max),
+            _ => {
+                let problem = "the upstream compresses its index in an unknown way";
+                return Err(Fault::Unusable(problem.to_owned()));
+            }
+        };
+        let body = timeout(limits.timeout, receive(&mut answer.response, bytes_max))
+            .await
+            .map_err(|_| {
+                self.note_failure(format!("no complete file within {:?}", limits.timeout))
+            })?
+            .map_err(|error| self.note_failure(error.without_url()))?
+            .ok_or_else(|| limits.too_large())?;
+        self.note_answer();
+        Ok(DocumentBody {
+            bytes: body.into(),
+            is_gzip,
+        })
+    }
+}
+
+impl DocumentBody {
+    pub(crate) fn unpack_within(&self, limits: &BodyLimits) -> Result<Bytes, Fault> {
+        if !self.is_gzip {
+            return Ok(self.bytes.clone());
+        }
+        let mut bytes = Vec::new();
+        // One byte more than allowed shows that the file is too large.
+        let mut unpacked = MultiGzDecoder::new(&*self.bytes).take(limits.bytes_max as u64 + 1);
+        let result = unpacked.read_to_end(&mut bytes);
+        result.map_err(|error| limits.not_unpacked(&error))?;
+        if bytes.len() > limits.bytes_max {
+            return Err(limits.too_large());
+        }
+        Ok(bytes.into())
+    }
+}
+
+impl BodyLimits {
+    pub(crate) fn too_large(&self) -> Fault {
+        Fault::Unusable(format!("the upstream's {} is too large", self.noun))
+    }
+
+    pub(crate) fn not_unpacked(&self, error: &dyn std::error::Error) -> Fault {
+        Fault::Unusable(format!(
+            "cannot unpack the upstream's {}: {error}",
+            self.noun
+        ))
+    }
+}

@@ -1,0 +1,206 @@
+//! Reads documents of public packages, and other JSON, from an npm registry.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use cratekeeper_domain::limits::{PUBLIC_DOCUMENT_BYTES_MAX, PUBLIC_PACKED_BYTES_MAX};
+use reqwest::header::{ACCEPT, HeaderValue};
+use serde::de::IgnoredAny;
+use url::Url;
+
+use crate::body::{BodyLimits, DocumentBody};
+use crate::client::{Answer, Upstream};
+use crate::fault::Fault;
+use crate::index::{conditional, etag_of};
+
+const DOCUMENT: BodyLimits = BodyLimits {
+    noun: "document",
+    bytes_max: PUBLIC_DOCUMENT_BYTES_MAX,
+    packed_bytes_max: PUBLIC_PACKED_BYTES_MAX,
+    timeout: Duration::from_secs(30),
+};
+
+/// The attestations of a version have about 15 KB.
+const SMALL_JSON: BodyLimits = BodyLimits {
+    noun: "answer",
+    bytes_max: 1 << 20,
+    packed_bytes_max: 1 << 20,
+    timeout: Duration::from_secs(15),
+};
+
+/// What an upstream returned for the document of a package.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DocumentAnswer {
+    /// The document still has the ETag of the request.
+    NotModified,
+    /// The upstream has no such package.
+    Missing,
+    /// Not validated. A proxy can return a login page, for example.
+    Document {
+        body: DocumentBody,
+        etag: Option<String>,
+    },
+}
+
+impl DocumentBody {
+    /// Blocks the thread, for a large document for some tens of milliseconds.
+    pub fn unpack(&self) -> Result<Bytes, Fault> {
+        self.unpack_within(&DOCUMENT)
+    }
+}
+
+impl Upstream {
+    /// Reads the full document of a package, because the abbreviated one lacks times and licenses. `etag` is the one of the last answer.
+    pub async fn document(&self, name: &str, etag: Option<&str>) -> Result<DocumentAnswer, Fault> {
+        let condition = etag.and_then(|etag| HeaderValue::from_str(etag).ok());
+        // Some registries only understand the spelling that npm sends.
+        let path = name.replace('/', "%2f");
+        let answer = self.get_json(&path, condition.as_ref()).await?;
+        match answer.response.status().as_u16() {
+            200 => Ok(DocumentAnswer::Document {
+                etag: etag_of(&answer),
+                body: self.receive_body(answer, &DOCUMENT).await?,
+            }),
+            304 if condition.is_some() => Ok(DocumentAnswer::NotModified),
+            404 | 410 | 451 => Ok(DocumentAnswer::Missing),
+            _ => Err(answer.refused()),
+        }
+    }
+
+    /// Reads JSON such as `-/npm/v1/keys`. The path is already encoded. Returns `None` if the upstream does not have it.
+    pub async fn small_json(&self, path: &str) -> Result<Option<Bytes>, Fault> {
+        let answer = self.get_json(path, None).await?;
+        match answer.response.status().as_u16() {
+            200 => {}
+            404 | 405 | 410 | 451 | 501 => return Ok(None),
+            _ => return Err(answer.refused()),
+        }
+        let body = self.receive_body(answer, &SMALL_JSON).await?;
+        let json = body.unpack_within(&SMALL_JSON)?;
+        if serde_json::from_slice::<IgnoredAny>(&json).is_err() {
+            let problem = "the upstream returned something else than JSON";
+            return Err(Fault::Unusable(problem.to_owned()));
+        }
+        Ok(Some(json))
+    }
+
+    async fn get_json(&self, path: &str, etag: Option<&HeaderValue>) -> Result<Answer, Fault> {
+        let url = below(&self.shared.index, path).ok_or(Fault::Missing)?;
+        let mut headers = conditional(etag);
+        headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
+        self.get(&self.shared.index_files, url, headers).await
+    }
+}
+
+/// Returns `None` if the path would change on its way, as with `..`. The token must not reach other parts of the host.
+fn below(index: &Url, path: &str) -> Option<Url> {
+    let text = format!("{index}{path}");
+    let url = Url::parse(&text).ok()?;
+    (url.as_str() == text && !path.contains(['?', '#'])).then_some(url)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use flate2::Compression;
+    use flate2::write::GzEncoder;
+
+    use super::*;
+    use crate::test_upstream::{Reply, TestUpstream};
+
+    fn packed(bytes: &[u8]) -> Reply {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+        encoder.write_all(bytes).unwrap();
+        Reply::new(200, encoder.finish().unwrap()).header("content-encoding", "gzip")
+    }
+
+    #[tokio::test]
+    async fn a_document_stays_packed_until_it_is_needed() {
+        let upstream = TestUpstream::start(|request| match request {
+            _ if request.contains("if-none-match: \"7\"") => Reply::new(304, ""),
+            _ if request.starts_with("GET /npm/@acme%2fUi ") => {
+                packed(b"{}").header("etag", "\"7\"")
+            }
+            _ => Reply::new(404, ""),
+        })
+        .await;
+        let client = upstream.npm_client();
+        let first = client.document("@acme/Ui", None).await.unwrap();
+        let DocumentAnswer::Document { body, etag } = first else {
+            panic!("{first:?}");
+        };
+        assert!(body.is_gzip);
+        assert_eq!(body.unpack().unwrap(), "{}");
+        assert!(upstream.requests()[0].contains("accept: application/json\r\n"));
+        let second = client.document("@acme/Ui", etag.as_deref()).await;
+        assert_eq!(second.unwrap(), DocumentAnswer::NotModified);
+        let other = client.document("@acme/ui", None).await;
+        assert_eq!(other.unwrap(), DocumentAnswer::Missing);
+    }
+
+    #[tokio::test]
+    async fn a_304_without_a_condition_and_an_endless_document_are_refused() {
+        let upstream = TestUpstream::start(|_| Reply::new(304, "")).await;
+        let client = upstream.npm_client();
+        let refused = async || client.document("ui", None).await.unwrap_err();
+        insta::assert_snapshot!(refused().await, @"the upstream returned 304 Not Modified");
+        upstream.answer(|_| packed(b"").endless());
+        insta::assert_snapshot!(refused().await, @"the upstream's document is too large");
+    }
+
+    #[tokio::test]
+    async fn small_answers_must_be_small_json() {
+        let upstream = TestUpstream::start(|request| match request {
+            _ if request.contains("/keys") => packed(br#"{"keys":[]}"#),
+            _ if request.contains("/large") => packed(&[b'1'; (1 << 20) + 1]),
+            _ if request.contains("/login") => Reply::new(200, "<html>"),
+            _ => Reply::new(404, ""),
+        })
+        .await;
+        let client = upstream.npm_client();
+        let keys = client.small_json("-/npm/v1/keys").await.unwrap();
+        assert_eq!(keys.unwrap(), r#"{"keys":[]}"#);
+        assert_eq!(client.small_json("other").await.unwrap(), None);
+        for path in ["large", "login"] {
+            let fault = client.small_json(path).await;
+            assert!(matches!(fault, Err(Fault::Unusable(_))), "{path}");
+        }
+    }
+
+    #[tokio::test]
+    async fn no_path_leaves_the_index() {
+        let upstream = TestUpstream::start(|_| Reply::new(200, "{}")).await;
+        for path in [
+            "../admin",
+            "a/%2e%2e/%2E%2E/admin",
+            "..\\admin",
+            "a?b",
+            "a#b",
+        ] {
+            assert!(
+                upstream.npm_client().small_json(path).await.is_err(),
+                "{path}"
+            );
+        }
+        assert_eq!(upstream.requests().len(), 0);
+    }
+
+    #[tokio::test]
+    async fn a_token_without_a_scheme_is_a_bearer_token() {
+        let upstream = TestUpstream::start(|_| Reply::new(404, "")).await;
+        let scratch = tempfile::tempdir().unwrap();
+        let mut options = upstream.npm_options();
+        options.token_file = Some(scratch.path().join("token"));
+        let client = Upstream::new(&options).unwrap();
+        for (token, sent) in [("secret\n", "Bearer secret"), ("Basic YTpi", "Basic YTpi")] {
+            std::fs::write(scratch.path().join("token"), token).unwrap();
+            client.check().await.unwrap();
+            let request = upstream.requests().pop().unwrap();
+            assert!(
+                request.contains(&format!("authorization: {sent}\r\n")),
+                "{request}"
+            );
+        }
+    }
+}
