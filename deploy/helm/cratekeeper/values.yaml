@@ -105,6 +105,8 @@ webhooks: {}
 policy:
   # -- Advisories about malware and vulnerabilities, for mirrored crates: the URL of an archive, or an absolute path on an extra volume. Empty: none.
   advisories: ""
+  # -- Advisories for public npm packages: the URL of the OSV database, or the absolute path of its copy on an extra volume. Empty: none.
+  osv: ""
 
 tls:
   # -- TLS on the HTTP port of the nodes: `existingSecret`, `certManager`, or `none`, for example if an Ingress or Gateway terminates TLS.

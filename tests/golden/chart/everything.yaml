@@ -54,6 +54,7 @@ data:
     tls_key = "/run/cratekeeper/peer-tls/tls.key"
     [policy]
     advisories = "https://advisories.example.com/main.tar.gz"
+    osv = "https://osv.example.net/"
     [registry]
     read_access = "authenticated"
     require_license = true
@@ -77,6 +78,10 @@ data:
     [upstream.crates-io]
     contact = "platform@example.org"
     index = "crates.io"
+    [upstream.npm]
+    format = "npm"
+    index = "https://npm.example.net/"
+    unused_days = 30
     [upstream.other]
     hosts = ["cdn.example.com"]
     index = "sparse+https://crates.example.com/index/"
@@ -750,6 +755,7 @@ spec:
           tls_key = "/run/cratekeeper/peer-tls/tls.key"
           [policy]
           advisories = "https://advisories.example.com/main.tar.gz"
+          osv = "https://osv.example.net/"
           [registry]
           read_access = "authenticated"
           require_license = true
@@ -773,6 +779,10 @@ spec:
           [upstream.crates-io]
           contact = "platform@example.org"
           index = "crates.io"
+          [upstream.npm]
+          format = "npm"
+          index = "https://npm.example.net/"
+          unused_days = 30
           [upstream.other]
           hosts = ["cdn.example.com"]
           index = "sparse+https://crates.example.com/index/"

@@ -59,6 +59,10 @@ upstreams:
   crates-io:
     index: crates.io
     contact: platform@example.org
+  npm:
+    format: npm
+    index: https://npm.example.net/
+    unused_days: 30
   other:
     index: sparse+https://crates.example.com/index/
     hosts:
@@ -88,6 +92,7 @@ webhooks:
     format: slack
 policy:
   advisories: https://advisories.example.com/main.tar.gz
+  osv: https://osv.example.net/
 tls:
   mode: existingSecret
   existingSecret: public-tls

@@ -71,7 +71,9 @@ because other names would mean another CA. */}}
 {{- $_ := set $config "tarballs" (include "cratekeeper.tarballsConfig" . | fromJson) -}}
 {{- range $name, $keys := .Values.upstreams }}{{ $_ := set $config (printf "upstream.%s" $name) $keys }}{{ end -}}
 {{- range include "cratekeeper.identitySections" . | fromJsonArray }}{{ $_ := set $config .section .keys }}{{ end -}}
-{{- with .Values.policy.advisories }}{{ $_ := set $config "policy" (dict "advisories" .) }}{{ end -}}
+{{- $policy := dict -}}
+{{- range $key, $source := .Values.policy }}{{ if $source }}{{ $_ := set $policy $key $source }}{{ end }}{{ end -}}
+{{- with $policy }}{{ $_ := set $config "policy" . }}{{ end -}}
 {{- with .Values.backup }}
 {{- if and .to (not .cronJob.enabled) }}{{ $_ := set $config "backup" (dict "to" .to "every" (default nil .every) "packages" (ternary false nil (eq (toString .packages) "false"))) }}{{ end -}}
 {{- end -}}
@@ -80,7 +82,7 @@ because other names would mean another CA. */}}
 
 {{/* Do the nodes connect to the internet, for mirrors, advisories, sign-ins, the keys of issuers or webhooks? */}}
 {{- define "cratekeeper.needsInternet" -}}
-{{- if hasPrefix "http" .Values.policy.advisories }}yes{{ end -}}
+{{- range .Values.policy }}{{ if hasPrefix "http" (default "" .) }}yes{{ end }}{{ end -}}
 {{- if or .Values.signIn .Values.webhooks }}yes{{ end -}}
 {{- range .Values.issuers }}{{ if not .keys_file }}yes{{ end }}{{ end -}}
 {{- range .Values.upstreams }}{{ if not .offline }}yes{{ end }}{{ end -}}
