@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Rules for mirrored crates.
+/// Rules for mirrored crates and public packages.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(example = json!({"contact": "Ask #platform for an exception.", "rule": [{"name": "a day old", "hide": {"younger_than": "1d"}}, {"name": "malware", "deny": {"advisory": "malicious"}}]}))]
@@ -25,7 +25,8 @@ pub struct Policy {
 #[serde(deny_unknown_fields)]
 pub struct Rule {
     pub name: String,
-    /// The index shows these versions as yanked. Builds with a lock file can still download them.
+    /// The index shows these versions as yanked. Builds with a lock file can still download them, but versions of public packages only if
+    /// they are in use.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Conditions, required = false)]
     pub hide: Option<Conditions>,
@@ -33,7 +34,7 @@ pub struct Rule {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Conditions, required = false)]
     pub deny: Option<Conditions>,
-    /// These versions can be used, whatever the rules in `overrides` say. Must contain `crate` or `upstream`.
+    /// These versions can be used, whatever the rules in `overrides` say. Must contain `crate`, `package` or `upstream`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Conditions, required = false)]
     pub allow: Option<Conditions>,
@@ -63,7 +64,7 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub upstream: Option<String>,
-    /// Name of a crate, or a prefix that ends in `*`.
+    /// Name of a crate, or a prefix that ends in `*`. If the `upstream` of an exception has public packages, this becomes `package`.
     #[serde(rename = "crate", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub krate: Option<String>,
@@ -86,6 +87,24 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Vec<String>, required = false)]
     pub license_outside: Option<Vec<String>>,
+    /// ID of a public package, or a prefix that ends in `*`, such as `npm:@types/*`. This condition and the following ones match no crate.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub package: Option<String>,
+    /// All versions of a package whose first version is younger than this, such as `30d`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub new_package: Option<String>,
+    /// If true: versions that run scripts when they are installed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub install_scripts: bool,
+    /// If true: versions without an attestation, if an earlier version has one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub provenance_dropped: bool,
+    /// Versions with a vulnerability that is at least this severe: `low`, `moderate`, `high` or `critical`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub severity: Option<String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -105,6 +124,7 @@ pub struct NewlyRefused {
     pub version: String,
     /// Name of the rule that refuses the version. `private_names` if the crate becomes private.
     pub rule: String,
-    /// Accounts that have downloaded the version. Clients without a token are missing here.
+    /// Accounts that have downloaded the version. Clients without a token are missing here. For a public package: the accounts and projects
+    /// that have downloaded it in the last 90 days.
     pub logins: Vec<String>,
 }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use cratekeeper_domain::{
     Actor, Checksum, Condition, CrateEvent, DependencyKind, Effect, Event, Job, ObjectId,
     OwnershipEvent, PackageEvent, Pattern, PolicyEvent, Recorded, RequestId, Rule, SessionId,
-    StreamId, TrustId, Version,
+    Severity, StreamId, TrustId, Version,
 };
 use cratekeeper_wire::{
     Append, CHAIN_START, DecodeError, EventKind, LogEntry, chain_hash, decode_append, decode_event,
@@ -95,6 +95,31 @@ fn an_exception_for_a_single_rule_has_an_effect_of_its_own() {
     let mut other = encoded.payload.to_vec();
     other[place.expect("the effect") + 1] = 1;
     assert!(matches!(decode(&other), Err(DecodeError::Field("effect"))));
+}
+
+#[test]
+fn the_encoding_of_rules_for_public_packages_never_changes() {
+    let rule = Rule {
+        name: "public".to_owned(),
+        effect: Effect::Deny,
+        conditions: vec![
+            Condition::Package(Pattern::parse("npm:@types/*").expect("a pattern")),
+            Condition::ExactVersion("1.0.0beta".to_owned()),
+            Condition::NewPackage(100),
+            Condition::InstallScripts,
+            Condition::ProvenanceDropped,
+            Condition::Severity(Severity::High),
+        ],
+        watch: false,
+        overrides: Vec::new(),
+        reason: None,
+        until_ms: None,
+    };
+    let event = PolicyEvent::RuleSet { rule }.into();
+    let encoded = encode_event(&event);
+    must_be_frozen("rule_set-public", &encoded.payload);
+    let decoded = decode_event(encoded.kind, encoded.schema, &encoded.payload);
+    assert_eq!(decoded.expect("decodes"), event);
 }
 
 #[test]

@@ -1,4 +1,6 @@
-//! The rules of the policy for mirrored crates: which versions new builds avoid, and which ones no one can download.
+//! The rules of the policy for mirrored crates and public packages: which versions new builds avoid, and which ones no one can download.
+
+mod public;
 
 use std::mem::discriminant;
 
@@ -12,6 +14,7 @@ use crate::limits::{
 };
 use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
 use crate::mirror::mirrored_facts::MirroredFacts;
+use crate::mirror::public_advisory::Severity;
 use crate::name::{Format, Pattern, UpstreamCrateId, UpstreamName};
 use crate::rejection::{Rejection, invalid, shown};
 
@@ -41,7 +44,8 @@ pub enum Effect {
     Allow,
     /// The index shows it as yanked, and no one can download it.
     Deny,
-    /// The index shows it as yanked, so only builds that already have it in their lock file use it.
+    /// The index shows it as yanked, so only builds that already have it in their lock file use it. No one can download a version of a
+    /// public package unless it is in use.
     Hide,
 }
 
@@ -67,6 +71,17 @@ pub enum Condition {
     Advisory(AdvisoryPattern),
     /// The license needs others than these. Does not match before the license is known.
     LicenseOutside(Vec<String>),
+    /// Names of public packages, such as `npm:@types/*`. This condition and the following ones match no crate.
+    Package(Pattern),
+    /// The text of a version that no [`Requirement`] can name, such as `1.0.0beta`.
+    ExactVersion(String),
+    /// Time since the first version of the package, in milliseconds.
+    NewPackage(u64),
+    InstallScripts,
+    /// The version has no attestation, but an earlier one has.
+    ProvenanceDropped,
+    /// A vulnerability is at least this severe.
+    Severity(Severity),
 }
 
 impl Rule {
@@ -74,11 +89,7 @@ impl Rule {
         self.conditions.iter().all(|condition| match condition {
             Condition::Upstream(upstream) => upstream == krate.upstream(),
             Condition::Crate(pattern) => pattern.includes(krate.lower_name()),
-            Condition::Version(_)
-            | Condition::YoungerThan(_)
-            | Condition::RemovedUpstream
-            | Condition::Advisory(_)
-            | Condition::LicenseOutside(_) => true,
+            _ => !condition.is_only_for_public_packages(),
         })
     }
 
@@ -138,6 +149,17 @@ impl Rule {
         names.filter(|names| applies && (is_meant || !names.is_prefix()))
     }
 
+    /// Returns whether the rule says which upstream, crates or packages it is about.
+    fn has_names(&self) -> bool {
+        let mut conditions = self.conditions.iter();
+        conditions.any(|it| {
+            matches!(
+                it,
+                Condition::Upstream(_) | Condition::Crate(_) | Condition::Package(_)
+            )
+        })
+    }
+
     /// Returns whether the rule does not distinguish between the versions of a crate.
     fn is_about_whole_crates(&self) -> bool {
         let mut conditions = self.conditions.iter();
@@ -155,12 +177,17 @@ impl Rule {
     }
 
     /// Returns the times at which the rule stops matching a version.
-    pub(crate) fn ends(&self, facts: &MirroredFacts<'_>) -> impl Iterator<Item = u64> + use<> {
-        let published_ms = facts.published_ms;
-        let old_enough = self
-            .age_ms()
-            .and_then(|age_ms| Some(published_ms?.saturating_add(age_ms)));
-        old_enough.into_iter().chain(self.until_ms)
+    pub(crate) fn ends<V: ?Sized>(
+        &self,
+        facts: &MirroredFacts<'_, V>,
+    ) -> impl Iterator<Item = u64> {
+        let conditions = self.conditions.iter();
+        let old_enough = conditions.filter_map(|condition| match *condition {
+            Condition::YoungerThan(age_ms) => Some(facts.published_ms?.saturating_add(age_ms)),
+            Condition::NewPackage(age_ms) => Some(facts.public.created_ms?.saturating_add(age_ms)),
+            _ => None,
+        });
+        old_enough.chain(self.until_ms)
     }
 
     fn validate(&self) -> Result<(), Rejection> {
@@ -197,14 +224,11 @@ impl Rule {
                 check_licenses(name, allowed)?;
             }
         }
-        let names_crates = self
-            .conditions
-            .iter()
-            .any(|condition| matches!(condition, Condition::Upstream(_) | Condition::Crate(_)));
+        self.validate_public()?;
         self.validate_overrides()?;
         match effect {
-            Effect::Allow if !names_crates => invalid(format!(
-                "the rule `{name}` allows too much: it must name a crate or an upstream"
+            Effect::Allow if !self.has_names() => invalid(format!(
+                "the rule `{name}` allows too much: it must name a crate, a package or an upstream"
             )),
             Effect::Allow if self.watch => invalid(format!(
                 "the rule `{name}` has no effect: only `deny` and `hide` can have `watch = true`"
@@ -288,7 +312,9 @@ pub fn validate_policy(
         _ => None,
     });
     if let Some(other) = named.find(|pattern| !pattern.is_for_crates()) {
-        return invalid(format!("only crates are mirrored, and `{other}` is none"));
+        return invalid(format!(
+            "`{other}` is not a crate; write `package = \"{other}\"`"
+        ));
     }
     let exceptions = rules.iter().filter(|rule| rule.is_exception()).count();
     if exceptions > EXCEPTIONS_MAX {
@@ -329,7 +355,7 @@ mod tests {
         assert_snapshot!(refused(&vec![good; 201]), @"too many rules: 201, maximum 200");
         assert_snapshot!(refused(&[rule("a", Effect::Deny, &[])]), @r#"the rule `a` has no condition; to match all crates, write `crate = "*"`"#);
         assert_snapshot!(refused(&[rule("a", Effect::Deny, &[crate_condition("a"), crate_condition("b")])]), @"the rule `a` has two conditions of the same kind; use two rules");
-        assert_snapshot!(refused(&[rule("a", Effect::Allow, &young)]), @"the rule `a` allows too much: it must name a crate or an upstream");
+        assert_snapshot!(refused(&[rule("a", Effect::Allow, &young)]), @"the rule `a` allows too much: it must name a crate, a package or an upstream");
         assert_snapshot!(refused(&[rule("a", Effect::Deny, &[Condition::LicenseOutside(Vec::new())])]), @"the rule `a` must name 1 to 200 licenses, not 0");
         assert_snapshot!(refused(&[rule("a", Effect::Deny, &[Condition::LicenseOutside(vec!["Apache2".to_owned()])])]), @"unknown license `Apache2`: expected an SPDX identifier such as `MIT` or `Apache-2.0`");
         let overriding = |effect, conditions: &[Condition], overrides: &[&str]| {

@@ -1,14 +1,15 @@
-//! Verdicts of the policy on the versions of one mirrored crate.
+//! Verdicts of the policy on the versions of one mirrored crate or public package.
 
 mod overrides;
+mod public;
+mod report;
 
-use std::collections::BTreeSet;
-
-use crate::krate::Version;
 use crate::krate::licenses::are_enough;
 use crate::mirror::advisory::{Advisory, AdvisoryKind};
 use crate::mirror::mirrored_facts::MirroredFacts;
+use crate::mirror::public_advisory::PublicAdvisory;
 use crate::mirror::rule::{Condition, Effect, Rule};
+use report::{Report, RuleVersion};
 
 /// Whether clients can use a version. `until_ms` is the time at which the rule stops matching.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,16 +27,20 @@ pub enum Verdict {
     },
 }
 
-/// The part of the policy that concerns one mirrored crate.
-#[derive(Debug, Clone)]
-pub struct CratePolicy<'a> {
+/// The part of the policy that concerns one package of an upstream.
+#[derive(Debug)]
+pub struct PackagePolicy<'a, A: Report> {
     pub(crate) rules: Vec<&'a Rule>,
-    pub(crate) advisories: Vec<&'a Advisory>,
-    pub(crate) parts_of_fixes: Option<&'a BTreeSet<Version>>,
+    pub(crate) advisories: Vec<&'a A>,
+    /// Versions that the fixes of other packages need.
+    pub(crate) parts_of_fixes: Vec<&'a A::Version>,
 }
 
-impl<'a> CratePolicy<'a> {
-    pub fn verdict(&self, facts: &MirroredFacts<'_>, now_ms: u64) -> Verdict {
+pub type CratePolicy<'a> = PackagePolicy<'a, Advisory>;
+pub type PublicPolicy<'a> = PackagePolicy<'a, PublicAdvisory>;
+
+impl<'a, A: Report> PackagePolicy<'a, A> {
+    pub fn verdict(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> Verdict {
         let refusing = self.refusing(facts, now_ms).into_iter();
         let enforced = refusing.filter(|rule| !rule.watch);
         // Of rules with the same effect, this returns the first by name.
@@ -52,7 +57,7 @@ impl<'a> CratePolicy<'a> {
     }
 
     /// Returns the rules that hide or deny a version, by name, and that no `allow` rule overrides. Some of them may only watch.
-    fn refusing(&self, facts: &MirroredFacts<'_>, now_ms: u64) -> Vec<&'a Rule> {
+    fn refusing(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> Vec<&'a Rule> {
         let (allowing, mut refusing): (Vec<&Rule>, Vec<&Rule>) = self
             .matching(facts, now_ms)
             .partition(|rule| rule.effect == Effect::Allow);
@@ -61,7 +66,7 @@ impl<'a> CratePolicy<'a> {
     }
 
     /// Returns the names of the rules that an exception must name to allow a version.
-    pub fn refused_by(&self, facts: &MirroredFacts<'_>, now_ms: u64) -> Vec<String> {
+    pub fn refused_by(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> Vec<String> {
         let refusing = self.refusing(facts, now_ms).into_iter();
         let enforced = refusing.filter(|rule| !rule.watch);
         enforced.map(|rule| rule.name.clone()).collect()
@@ -70,43 +75,55 @@ impl<'a> CratePolicy<'a> {
     /// Returns all rules that match a version, by name. Some of them can be overridden.
     pub fn matching(
         &self,
-        facts: &MirroredFacts<'_>,
+        facts: &MirroredFacts<'_, A::Version>,
         now_ms: u64,
     ) -> impl Iterator<Item = &'a Rule> {
         let rules = self.rules.iter().copied();
         rules.filter(move |rule| {
             let mut conditions = rule.conditions.iter();
             rule.until_ms.is_none_or(|end| now_ms < end)
-                && conditions.all(|condition| self.matches(condition, facts, now_ms))
+                && conditions.all(|condition| self.matches(rule, condition, facts, now_ms))
         })
     }
 
-    fn matches(&self, condition: &Condition, facts: &MirroredFacts<'_>, now_ms: u64) -> bool {
+    fn matches(
+        &self,
+        rule: &Rule,
+        condition: &Condition,
+        facts: &MirroredFacts<'_, A::Version>,
+        now_ms: u64,
+    ) -> bool {
         let MirroredFacts {
             version,
             published_ms,
             removed,
             license,
+            public,
         } = *facts;
-        let mut advisories = self.advisories.iter();
+        let is_younger = |since_ms: Option<u64>, age_ms: u64| {
+            since_ms.is_some_and(|at| now_ms < at.saturating_add(age_ms))
+        };
+        let mut advisories = self.advisories.iter().copied();
         match condition {
             // Other rules are not in this part of the policy.
-            Condition::Upstream(_) | Condition::Crate(_) => true,
-            Condition::Version(requirement) => requirement.matches(version),
+            Condition::Upstream(_) | Condition::Crate(_) | Condition::Package(_) => true,
+            Condition::Version(requirement) => version.meets(requirement),
+            Condition::ExactVersion(text) => version.to_string() == *text,
             Condition::YoungerThan(age_ms) => {
-                published_ms.is_some_and(|at| now_ms < at.saturating_add(*age_ms))
+                is_younger(published_ms, *age_ms)
                     && !self.is_fix(version)
-                    && self
-                        .parts_of_fixes
-                        .is_none_or(|parts| !parts.contains(version))
+                    && !self.parts_of_fixes.contains(&version)
             }
+            Condition::NewPackage(age_ms) => is_younger(public.created_ms, *age_ms),
             Condition::RemovedUpstream => removed,
-            Condition::Advisory(pattern) => {
-                advisories.any(|advisory| pattern.matches(advisory) && advisory.affects(version))
+            Condition::Advisory(_) | Condition::Severity(_) => {
+                advisories.any(|it| rule.is_about_advisory(it) && it.affects(version))
             }
             Condition::LicenseOutside(allowed) => {
                 license.is_some_and(|license| !are_enough(allowed, license))
             }
+            Condition::InstallScripts => public.has_install_scripts,
+            Condition::ProvenanceDropped => public.has_dropped_provenance,
         }
     }
 
@@ -116,7 +133,7 @@ impl<'a> CratePolicy<'a> {
     }
 
     /// Returns whether the version can be denied because of its license, which no one has read yet.
-    pub(crate) fn needs_license(&self, facts: &MirroredFacts<'_>, now_ms: u64) -> bool {
+    pub(crate) fn needs_license(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> bool {
         if facts.license.is_some() || !self.depends_on_licenses() {
             return false;
         }
@@ -127,46 +144,50 @@ impl<'a> CratePolicy<'a> {
     }
 
     /// Returns the next time at which the verdict on a version can change by itself.
-    pub(crate) fn next_change(&self, facts: &MirroredFacts<'_>, now_ms: u64) -> Option<u64> {
+    pub(crate) fn next_change(
+        &self,
+        facts: &MirroredFacts<'_, A::Version>,
+        now_ms: u64,
+    ) -> Option<u64> {
         let ends = self.rules.iter().flat_map(|rule| rule.ends(facts));
         ends.filter(|end| now_ms < *end).min()
     }
 
     /// Returns whether a version is the first one that fixes an advisory.
-    pub(crate) fn is_fix(&self, version: &Version) -> bool {
+    pub(crate) fn is_fix(&self, version: &A::Version) -> bool {
         let mut advisories = self.advisories.iter();
         advisories.any(|advisory| advisory.is_fixed_by(version))
     }
 
     /// Returns whether an advisory calls a version malware.
-    pub fn is_malicious(&self, version: &Version) -> bool {
+    pub fn is_malicious(&self, version: &A::Version) -> bool {
         let mut advisories = self.advisories.iter();
-        advisories.any(|it| it.kind == AdvisoryKind::Malicious && it.affects(version))
+        advisories.any(|it| it.kind() == AdvisoryKind::Malicious && it.affects(version))
     }
 
     /// Returns the IDs of the advisories that affect a version.
-    pub fn advisories(&self, version: &Version) -> impl Iterator<Item = &'a str> {
+    pub fn advisories(&self, version: &A::Version) -> impl Iterator<Item = &'a str> {
         let advisories = self.advisories.iter().copied();
         let affecting = advisories.filter(move |advisory| advisory.affects(version));
-        affecting.map(|advisory| advisory.id.as_str())
+        affecting.map(|advisory| advisory.id())
     }
 
     /// Returns the rule that would decide about the version if it did not only watch.
-    pub(crate) fn watching(&self, facts: &MirroredFacts<'_>, now_ms: u64) -> Option<&'a Rule> {
+    pub fn watching(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> Option<&'a Rule> {
         let refusing = self.refusing(facts, now_ms).into_iter();
         let strongest = refusing.min_by_key(|rule| rule.effect)?;
         strongest.watch.then_some(strongest)
     }
 
     /// Returns whether a rule about young versions can match, depending on other crates. See [`crate::FixParts`].
-    pub(crate) fn may_be_young(&self, facts: &MirroredFacts<'_>, now_ms: u64) -> bool {
+    pub(crate) fn may_be_young(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> bool {
         let oldest = self.rules.iter().filter_map(|rule| rule.age_ms()).max();
         let published = oldest.zip(facts.published_ms);
         published.is_some_and(|(age_ms, at)| now_ms < at.saturating_add(age_ms))
     }
 
     /// Returns whether the version is too young for a rule.
-    pub(crate) fn is_young(&self, facts: &MirroredFacts<'_>, now_ms: u64) -> bool {
+    pub(crate) fn is_young(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> bool {
         let mut refusing = self.refusing(facts, now_ms).into_iter();
         refusing.any(|rule| !rule.watch && rule.age_ms().is_some())
     }
@@ -179,7 +200,7 @@ mod tests {
     use super::*;
     use crate::limits::DAY_MS;
     use crate::test_registry::{crate_condition, rule, version};
-    use crate::{Policy, Requirement, UpstreamCrateId, UpstreamName};
+    use crate::{Policy, PublicFacts, Requirement, UpstreamCrateId, UpstreamName};
 
     pub(super) const NOW_MS: u64 = 100 * DAY_MS;
 
@@ -203,6 +224,7 @@ mod tests {
             published_ms: Some(NOW_MS - DAY_MS / 24),
             removed: false,
             license: Some("MIT OR GPL-3.0-only"),
+            public: PublicFacts::default(),
         };
         let in_hours = |until_ms: Option<u64>| match until_ms {
             Some(until_ms) => format!(" for {} h", (until_ms - NOW_MS) * 24 / DAY_MS),
@@ -279,6 +301,7 @@ mod tests {
             published_ms: None,
             removed: false,
             license: None,
+            public: PublicFacts::default(),
         };
         let only_mit = rule("a", Effect::Deny, &[licenses(&["MIT"])]);
         let allow = rule("b", Effect::Allow, &[crate_condition("other")]);

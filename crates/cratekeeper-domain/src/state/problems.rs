@@ -4,7 +4,7 @@
 pub(super) mod choices;
 
 use crate::krate::{Dependency, DependencyKind, Version, VersionFacts};
-use crate::mirror::{Condition, CratePolicy, MirroredFacts, Rule};
+use crate::mirror::{Condition, CratePolicy, MirroredFacts, PublicFacts, Rule};
 use crate::name::CrateName;
 use crate::state::mirror::policy::Policy;
 
@@ -106,19 +106,20 @@ pub fn license_fault(facts: &VersionFacts, policy: &Policy, now_ms: u64) -> Opti
         conditions.all(|condition| match condition {
             Condition::Upstream(_) => false,
             Condition::Crate(pattern) => pattern.includes(facts.name.as_str()),
-            _ => true,
+            _ => !condition.is_only_for_public_packages(),
         })
     });
     let applying = CratePolicy {
         rules: rules.collect(),
         advisories: Vec::new(),
-        parts_of_fixes: None,
+        parts_of_fixes: Vec::new(),
     };
     let facts = MirroredFacts {
         version: &facts.version,
         published_ms: None,
         removed: false,
         license: Some(license),
+        public: PublicFacts::default(),
     };
     let refusing = applying.refused_by(&facts, now_ms).into_iter();
     let mut about_licenses = refusing.filter(|rule| is_about_licenses(policy, rule));

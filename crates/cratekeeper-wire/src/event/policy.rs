@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::{
     Advisory, AdvisoryKind, AdvisoryPattern, CanonicalName, Condition, Effect, Pattern,
-    PolicyEvent, Rejection, Requirement, Rule, UpstreamName,
+    PolicyEvent, Rejection, Requirement, Rule, Severity, UpstreamName,
 };
 use prost::Message;
 
@@ -133,6 +133,12 @@ fn encode_condition(condition: &Condition) -> pb::Condition {
             let names = names.clone();
             Oneof::LicenseOutside(pb::Licenses { names })
         }
+        Condition::Package(pattern) => Oneof::Package(pattern.to_string()),
+        Condition::ExactVersion(text) => Oneof::ExactVersion(text.clone()),
+        Condition::NewPackage(age_ms) => Oneof::NewPackageMs(*age_ms),
+        Condition::InstallScripts => Oneof::InstallScripts(pb::InstallScripts {}),
+        Condition::ProvenanceDropped => Oneof::ProvenanceDropped(pb::ProvenanceDropped {}),
+        Condition::Severity(least) => Oneof::Severity(least.as_str().to_owned()),
     };
     pb::Condition {
         condition: Some(condition),
@@ -149,6 +155,12 @@ fn decode_condition(condition: pb::Condition) -> Result<Condition, DecodeError> 
         Oneof::RemovedUpstream(_) => Condition::RemovedUpstream,
         Oneof::Advisory(pattern) => Condition::Advisory(AdvisoryPattern::parse(&pattern)?),
         Oneof::LicenseOutside(licenses) => Condition::LicenseOutside(licenses.names),
+        Oneof::Package(pattern) => Condition::Package(Pattern::parse(&pattern)?),
+        Oneof::ExactVersion(text) => Condition::ExactVersion(text),
+        Oneof::NewPackageMs(age_ms) => Condition::NewPackage(age_ms),
+        Oneof::InstallScripts(_) => Condition::InstallScripts,
+        Oneof::ProvenanceDropped(_) => Condition::ProvenanceDropped,
+        Oneof::Severity(least) => Condition::Severity(Severity::parse(&least)?),
     })
 }
 

@@ -1,7 +1,7 @@
 //! Which rules an `allow` rule overrides: those that it names. Without names, all but those that keep malware away.
 
-use super::CratePolicy;
-use crate::krate::Version;
+use super::report::{Report, ids};
+use super::{CratePolicy, PackagePolicy};
 use crate::mirror::advisory::{Advisory, AdvisoryKind};
 use crate::mirror::mirrored_facts::MirroredFacts;
 use crate::mirror::rule::{Effect, Rule};
@@ -27,28 +27,29 @@ impl<'a> CratePolicy<'a> {
     fn accepts(&self, allow: &Rule, advisory: &Advisory) -> bool {
         let mut rules = self.rules.iter();
         allow.names(&advisory.id)
-            || rules.any(|rule| {
-                let pattern = rule.advisory().filter(|_| allow.names(&rule.name));
-                pattern.is_some_and(|pattern| pattern.matches(advisory))
-            })
+            || rules.any(|rule| allow.names(&rule.name) && rule.is_about_advisory(advisory))
             || (allow.overrides.is_empty()
                 && (advisory.kind != AdvisoryKind::Malicious || self.is_about_malware(allow)))
     }
+}
 
+impl<A: Report> PackagePolicy<'_, A> {
     /// `allowing` are the `allow` rules that match the version.
-    pub(super) fn is_overridden(&self, rule: &Rule, allowing: &[&Rule], version: &Version) -> bool {
+    pub(super) fn is_overridden(
+        &self,
+        rule: &Rule,
+        allowing: &[&Rule],
+        version: &A::Version,
+    ) -> bool {
         let is_named = |name: &str| allowing.iter().any(|allow| allow.names(name));
         let is_covered = |allow: &&Rule| allow.overrides.is_empty() && self.is_meant(allow, rule);
         // A rule about vulnerable versions does not match if all vulnerabilities of the version are accepted.
         let has_accepted_advisories = || {
-            rule.advisory().is_some_and(|pattern| {
-                let mut advisories = self.advisories.iter();
-                advisories.all(|advisory| {
-                    is_named(&advisory.id)
-                        || !pattern.matches(advisory)
-                        || !advisory.affects(version)
-                })
-            })
+            let advisories = self.advisories.iter().copied();
+            let mut reasons =
+                advisories.filter(|it| rule.is_about_advisory(*it) && it.affects(version));
+            (rule.advisory().is_some() || rule.severity().is_some())
+                && reasons.all(|advisory| ids(advisory).any(is_named))
         };
         !allowing.is_empty()
             && (is_named(&rule.name)
@@ -65,12 +66,10 @@ impl<'a> CratePolicy<'a> {
         !rule.is_about_removals() || allow.is_about_removals()
     }
 
-    /// Returns whether the rule mentions malware that an advisory has found in the crate.
+    /// Returns whether the rule mentions malware that an advisory has found in the package.
     fn is_about_malware(&self, rule: &Rule) -> bool {
-        let mut advisories = self.advisories.iter();
-        rule.advisory().is_some_and(|pattern| {
-            advisories.any(|it| it.kind == AdvisoryKind::Malicious && pattern.matches(it))
-        })
+        let mut advisories = self.advisories.iter().copied();
+        advisories.any(|it| it.kind() == AdvisoryKind::Malicious && rule.is_about_advisory(it))
     }
 }
 
@@ -83,7 +82,8 @@ mod tests {
     use crate::limits::DAY_MS;
     use crate::test_registry::{crate_condition, rule, version};
     use crate::{
-        AdvisoryPattern, Condition, Effect, MirroredFacts, Requirement, UpstreamCrateId, Verdict,
+        AdvisoryPattern, Condition, Effect, MirroredFacts, PublicFacts, Requirement,
+        UpstreamCrateId, Verdict,
     };
 
     #[test]
@@ -138,6 +138,7 @@ mod tests {
                 published_ms: None,
                 removed: true,
                 license: None,
+                public: PublicFacts::default(),
             };
             let verdict = policy.about(&krate).verdict(&facts, NOW_MS);
             assert_eq!(

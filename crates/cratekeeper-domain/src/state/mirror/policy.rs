@@ -1,4 +1,4 @@
-//! The policy for mirrored crates: its rules, and the advisories that they refer to, folded from its events.
+//! The policy for mirrored crates and public packages: its rules, and the advisories that they refer to, folded from its events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,10 +6,11 @@ use crate::event::{PolicyEvent, Recorded};
 use crate::krate::Version;
 use crate::limits::{DAY_MS, HISTORY_CHARS_MAX, is_line};
 use crate::mirror::{
-    Advisory, AdvisoryKind, AdvisoryPattern, Condition, CratePolicy, Effect, Rule,
+    Advisory, AdvisoryKind, AdvisoryPattern, Condition, CratePolicy, Effect, PublicAdvisory,
+    PublicPolicy, Rule,
 };
 use crate::name::crate_name::canonicalize;
-use crate::name::{CanonicalName, Pattern, UpstreamCrateId};
+use crate::name::{CanonicalName, Pattern, PublicId, UpstreamCrateId};
 use crate::rejection::{Rejection, RejectionKind, invalid, shown};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -143,7 +144,26 @@ impl Policy {
             advisories: advisories
                 .filter(|advisory| advisory.package.as_str() == name)
                 .collect(),
-            parts_of_fixes: self.parts_of_fixes.get(krate),
+            parts_of_fixes: self
+                .parts_of_fixes
+                .get(krate)
+                .into_iter()
+                .flatten()
+                .collect(),
+        }
+    }
+
+    /// Selects what concerns one public package. Its advisories are not in the history, because there are too many.
+    pub fn about_public<'a>(
+        &'a self,
+        id: &PublicId,
+        advisories: impl IntoIterator<Item = &'a PublicAdvisory>,
+    ) -> PublicPolicy<'a> {
+        let rules = self.rules.values().filter(|rule| rule.is_about_public(id));
+        PublicPolicy {
+            rules: rules.collect(),
+            advisories: advisories.into_iter().collect(),
+            parts_of_fixes: Vec::new(),
         }
     }
 

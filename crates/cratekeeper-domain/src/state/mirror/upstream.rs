@@ -9,7 +9,7 @@ use crate::limits::{
     UPSTREAM_EVENTS_PER_FILE, UPSTREAM_FILE_BYTES_MAX, UPSTREAM_NOTES_BYTES_MAX,
     UPSTREAM_VERSIONS_MAX,
 };
-use crate::mirror::{FirstSeen, MirroredFacts, UpstreamLine};
+use crate::mirror::{FirstSeen, MirroredFacts, PublicFacts, UpstreamLine};
 use crate::rejection::{Rejection, invalid};
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -59,6 +59,7 @@ impl UpstreamVersion {
             published_ms: self.published_ms,
             removed: self.gone,
             license: self.license.as_deref(),
+            public: PublicFacts::default(),
         }
     }
 

@@ -6,7 +6,7 @@ use super::{Fault, Problem};
 use crate::checksum::Checksum;
 use crate::krate::requirement::first_match;
 use crate::krate::{Dependency, Version};
-use crate::mirror::{Advisory, CratePolicy, MirroredFacts, Verdict};
+use crate::mirror::{Advisory, CratePolicy, MirroredFacts, PublicFacts, Verdict};
 use crate::name::UpstreamCrateId;
 use crate::state::mirror::policy::Policy;
 use crate::state::mirror::upstream::UpstreamCrate;
@@ -295,6 +295,7 @@ fn unknown(version: &Version) -> MirroredFacts<'_> {
         published_ms: None,
         removed: false,
         license: None,
+        public: PublicFacts::default(),
     }
 }
 

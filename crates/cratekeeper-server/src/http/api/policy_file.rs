@@ -1,16 +1,15 @@
 //! The policy as people read and write it: in `policy.toml`, in the API, and in the history.
 
-use std::time::Duration;
-
 use axum::body::Body;
 use cratekeeper_api::{self as api, Conditions};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AdvisoryPattern, Condition, Effect, Pattern, Policy, Rejection, RejectionKind, Requirement,
-    Rule, UpstreamName,
+    AdvisoryPattern, Condition, Effect, Format, Pattern, Policy, Rejection, RejectionKind,
+    Requirement, Rule, Severity, UpstreamName,
 };
 use http::HeaderMap;
 
+use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::limits::POLICY_BODY_BYTES_MAX;
 use crate::http::request::body::{parse_json, read_up_to};
@@ -27,11 +26,33 @@ const UNITS: [(char, u64); 5] = [
 
 /// Reads a policy from the body of a request.
 pub(super) async fn read_policy(
+    app: &App,
     headers: &HeaderMap,
     body: Body,
-    idle: Duration,
 ) -> Result<api::Policy, ApiError> {
-    parse_json(&read_up_to(POLICY_BODY_BYTES_MAX, headers, body, idle).await?)
+    let idle = app.settings.body_idle_timeout;
+    let mut policy: api::Policy =
+        parse_json(&read_up_to(POLICY_BODY_BYTES_MAX, headers, body, idle).await?)?;
+    let exceptions = policy
+        .rule
+        .iter_mut()
+        .filter(|rule| rule.name.contains('/'));
+    for conditions in exceptions.filter_map(|rule| rule.allow.as_mut()) {
+        let upstream = conditions.upstream.as_deref();
+        if let Some(mirror) = upstream.and_then(|name| app.mirrors.public_named(name)) {
+            name_package(conditions, mirror.upstream.format());
+        }
+    }
+    Ok(policy)
+}
+
+/// Turns the `crate` of an exception into a `package`. `policy allow npm/axios` cannot know the format of the upstream, because a token for the
+/// policy may not be allowed to read anything else.
+fn name_package(conditions: &mut Conditions, format: Format) {
+    if conditions.package.is_none() {
+        let name = conditions.krate.take().map(|it| it.to_ascii_lowercase());
+        conditions.package = name.map(|name| format!("{}:{name}", format.as_str()));
+    }
 }
 
 pub(crate) fn policy_to_api(policy: &Policy) -> api::Policy {
@@ -73,6 +94,12 @@ fn conditions_to_api(rule: &Rule) -> Conditions {
             Condition::LicenseOutside(allowed) => {
                 conditions.license_outside = Some(allowed.clone());
             }
+            Condition::Package(pattern) => conditions.package = Some(pattern.to_string()),
+            Condition::ExactVersion(text) => conditions.version = Some(format!("={text}")),
+            Condition::NewPackage(age_ms) => conditions.new_package = Some(age(*age_ms)),
+            Condition::InstallScripts => conditions.install_scripts = true,
+            Condition::ProvenanceDropped => conditions.provenance_dropped = true,
+            Condition::Severity(least) => conditions.severity = Some(least.as_str().to_owned()),
         }
     }
     conditions
@@ -125,7 +152,7 @@ fn parse_conditions(conditions: &Conditions) -> Result<Vec<Condition>, Rejection
         parsed.push(Condition::Crate(Pattern::parse(pattern)?));
     }
     if let Some(requirement) = &conditions.version {
-        parsed.push(Condition::Version(Requirement::parse(requirement)?));
+        parsed.push(parse_version(requirement, conditions.package.is_some())?);
     }
     if let Some(age) = &conditions.younger_than {
         parsed.push(Condition::YoungerThan(parse_age(age)?));
@@ -139,7 +166,31 @@ fn parse_conditions(conditions: &Conditions) -> Result<Vec<Condition>, Rejection
     if let Some(allowed) = &conditions.license_outside {
         parsed.push(Condition::LicenseOutside(allowed.clone()));
     }
+    if let Some(pattern) = &conditions.package {
+        parsed.push(Condition::Package(Pattern::parse(pattern)?));
+    }
+    if let Some(age) = &conditions.new_package {
+        parsed.push(Condition::NewPackage(parse_age(age)?));
+    }
+    if conditions.install_scripts {
+        parsed.push(Condition::InstallScripts);
+    }
+    if conditions.provenance_dropped {
+        parsed.push(Condition::ProvenanceDropped);
+    }
+    if let Some(least) = &conditions.severity {
+        parsed.push(Condition::Severity(Severity::parse(least)?));
+    }
     Ok(parsed)
+}
+
+/// Not all versions of public packages are semantic ones, but an exception must be able to name each of them.
+fn parse_version(text: &str, is_public: bool) -> Result<Condition, Rejection> {
+    match Requirement::parse(text) {
+        Ok(requirement) => Ok(Condition::Version(requirement)),
+        Err(rejection) if is_public => Condition::exact_version(text).ok_or(rejection),
+        Err(rejection) => Err(rejection),
+    }
 }
 
 fn invalid(sentence: impl Into<String>) -> Rejection {
@@ -225,6 +276,22 @@ mod tests {
         let rules = parsed(json!({ "rule": [rule.clone()] })).expect("a valid rule");
         let shown = serde_json::to_value(rule_to_api(&rules[0])).expect("plain data");
         assert_eq!(shown, rule);
+    }
+
+    #[test]
+    fn conditions_of_public_packages_survive_parsing_and_formatting() {
+        let rule = json!({
+            "name": "all",
+            "deny": {
+                "package": "npm:@types/*", "version": "=1.0.0beta", "new_package": "30d", "install_scripts": true,
+                "provenance_dropped": true, "severity": "high",
+            },
+        });
+        let rules = parsed(json!({ "rule": [rule.clone()] })).expect("a valid rule");
+        let shown = serde_json::to_value(rule_to_api(&rules[0])).expect("plain data");
+        assert_eq!(shown, rule);
+        assert!(parse_version("=1.0.0beta", false).is_err());
+        assert!(parse_version("=1.0.0 || =2.0.0", true).is_err());
     }
 
     #[test]

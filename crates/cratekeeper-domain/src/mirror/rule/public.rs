@@ -1,0 +1,166 @@
+//! Which rules apply to public packages, and what their conditions must look like.
+
+use super::{Condition, PRIVATE_NAMES, Rule};
+use crate::limits::VERSION_CHARS_MAX;
+use crate::mirror::public_advisory::Severity;
+use crate::name::{Format, PublicId};
+use crate::rejection::{Rejection, invalid, shown};
+
+impl Condition {
+    /// Returns whether the condition matches no crate. Only releases with public packages know these.
+    pub(crate) fn is_only_for_public_packages(&self) -> bool {
+        match self {
+            Condition::Package(_)
+            | Condition::ExactVersion(_)
+            | Condition::NewPackage(_)
+            | Condition::InstallScripts
+            | Condition::ProvenanceDropped
+            | Condition::Severity(_) => true,
+            Condition::Upstream(_)
+            | Condition::Crate(_)
+            | Condition::Version(_)
+            | Condition::YoungerThan(_)
+            | Condition::RemovedUpstream
+            | Condition::Advisory(_)
+            | Condition::LicenseOutside(_) => false,
+        }
+    }
+
+    /// Parses a condition such as `=1.0.0beta`. Returns `None` for a range, and for what cannot be a version.
+    pub fn exact_version(text: &str) -> Option<Condition> {
+        let version = text.strip_prefix('=').filter(|it| is_version(it))?;
+        Some(Condition::ExactVersion(version.to_owned()))
+    }
+}
+
+fn is_version(text: &str) -> bool {
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || ".-+_!~".contains(letter);
+    (1..=VERSION_CHARS_MAX).contains(&text.len()) && text.chars().all(is_allowed)
+}
+
+impl Rule {
+    pub(crate) fn is_about_public(&self, id: &PublicId) -> bool {
+        self.conditions.iter().all(|condition| match condition {
+            Condition::Upstream(upstream) => upstream == id.upstream(),
+            Condition::Crate(_) => false,
+            Condition::Package(pattern) => pattern.matches(id.package()),
+            // Otherwise, its author has only thought of crates, for which `<1` has another meaning.
+            Condition::Version(_) => self.has_names() || self.is_only_for_public_packages(),
+            _ => true,
+        })
+    }
+
+    pub(crate) fn is_only_for_public_packages(&self) -> bool {
+        let mut conditions = self.conditions.iter();
+        conditions.any(Condition::is_only_for_public_packages)
+    }
+
+    pub(crate) fn severity(&self) -> Option<Severity> {
+        let mut conditions = self.conditions.iter();
+        conditions.find_map(|condition| match condition {
+            Condition::Severity(least) => Some(*least),
+            _ => None,
+        })
+    }
+
+    /// Rejects a rule that could never match.
+    pub(super) fn validate_public(&self) -> Result<(), Rejection> {
+        let name = &self.name;
+        if !self.is_only_for_public_packages() {
+            return Ok(());
+        }
+        if self.names(PRIVATE_NAMES) {
+            return invalid(format!(
+                "the rule `{name}` cannot override `{PRIVATE_NAMES}`, because namespaces decide which packages are public; use `cratekeeper namespace claim --public`"
+            ));
+        }
+        self.conditions.iter().try_for_each(|condition| match condition {
+            Condition::Crate(_) => invalid(format!(
+                "the rule `{name}` names a crate, but has a condition that only public packages can meet; use `package`, or two rules"
+            )),
+            Condition::Package(pattern) if pattern.format() != Format::Npm => invalid(format!(
+                "the rule `{name}` has an invalid package `{pattern}`: expected something like `npm:react` or `npm:@types/*`. For crates, use `crate`"
+            )),
+            Condition::ExactVersion(text) if !is_version(text) => invalid(format!(
+                "the rule `{name}` has an invalid version `{}`: expected something like `=1.2.3`",
+                shown(text),
+            )),
+            _ => Ok(()),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use insta::assert_snapshot;
+
+    use super::*;
+    use crate::test_registry::{crate_condition, rule};
+    use crate::{
+        Command, Effect, Pattern, PolicyCommand, PolicyEvent, Requirement, UpstreamCrateId,
+        UpstreamName, validate_policy,
+    };
+
+    fn package(pattern: &str) -> Condition {
+        Condition::Package(Pattern::parse(pattern).unwrap())
+    }
+
+    #[test]
+    fn a_rule_reaches_only_what_its_author_has_meant() {
+        let krate = UpstreamCrateId::parse("crates-io/axios").unwrap();
+        let id = PublicId::parse_stored("npm/npm:axios").unwrap();
+        let upstream = |name| Condition::Upstream(UpstreamName::parse(name).unwrap());
+        let early = || Condition::Version(Requirement::parse("<1").unwrap());
+        for (conditions, crates, packages) in [
+            (vec![Condition::YoungerThan(1)], true, true),
+            (vec![Condition::LicenseOutside(Vec::new())], true, true),
+            (vec![crate_condition("*")], true, false),
+            (vec![upstream("crates-io")], true, false),
+            (vec![early()], true, false),
+            (vec![upstream("npm"), early()], false, true),
+            (vec![package("npm:*"), early()], false, true),
+            (vec![package("npm:@axios/*")], false, false),
+            (vec![Condition::InstallScripts, early()], false, true),
+            (vec![Condition::Severity(Severity::Low)], false, true),
+        ] {
+            let deny = rule("a", Effect::Deny, &conditions);
+            let reached = (deny.is_about(&krate), deny.is_about_public(&id));
+            assert_eq!(reached, (crates, packages), "{conditions:?}");
+        }
+    }
+
+    #[test]
+    fn a_rule_that_can_never_match_is_invalid() {
+        let check = |rule: Rule| validate_policy("", &[], &[rule]);
+        let refused =
+            |conditions: &[Condition]| check(rule("a", Effect::Deny, conditions)).unwrap_err();
+        assert_snapshot!(refused(&[crate_condition("*"), Condition::InstallScripts]), @"the rule `a` names a crate, but has a condition that only public packages can meet; use `package`, or two rules");
+        assert_snapshot!(refused(&[package("axios")]), @"the rule `a` has an invalid package `axios`: expected something like `npm:react` or `npm:@types/*`. For crates, use `crate`");
+        assert_snapshot!(refused(&[crate_condition("npm:axios")]), @r#"`npm:axios` is not a crate; write `package = "npm:axios"`"#);
+        let mut allow = rule("a", Effect::Allow, &[package("npm:axios")]);
+        assert_eq!(check(allow.clone()), Ok(()));
+        allow.overrides = vec![PRIVATE_NAMES.to_owned()];
+        assert!(
+            check(allow)
+                .unwrap_err()
+                .sentence
+                .contains("namespace claim --public")
+        );
+    }
+
+    #[test]
+    fn conditions_of_public_packages_need_their_feature_level() {
+        let rule = rule("a", Effect::Deny, &[Condition::InstallScripts]);
+        let set = PolicyCommand::SetRules {
+            contact: String::new(),
+            private_names: vec![Pattern::parse("npm:@acme/*").unwrap()],
+            rules: vec![rule.clone()],
+            seen: None,
+        };
+        let events = vec![PolicyEvent::RuleSet { rule }];
+        for command in [set, PolicyCommand::Import { events }].map(Command::from) {
+            assert!(command.check_level(13).is_err());
+            assert_eq!(command.check_level(14), Ok(()));
+        }
+    }
+}

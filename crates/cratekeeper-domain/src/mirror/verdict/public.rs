@@ -1,0 +1,93 @@
+//! What lists and downloads of public packages need in addition to the verdict.
+
+use super::PublicPolicy;
+use crate::limits::RELEASE_SPREAD_MS;
+use crate::mirror::advisory::AdvisoryKind;
+use crate::mirror::mirrored_facts::MirroredFacts;
+use crate::mirror::rule::{Condition, Effect, Rule};
+
+impl<'a> PublicPolicy<'a> {
+    /// Returns the rule for which other packages of a free version's release can still be too young, and the end of that. The parts of a release
+    /// appear in any order. A fix is never too young, but the parts that it needs are: `needs_its_release` says whether there are any.
+    pub fn young_parts(
+        &self,
+        facts: &MirroredFacts<'_, str>,
+        needs_its_release: bool,
+        now_ms: u64,
+    ) -> Option<(&'a Rule, Option<u64>)> {
+        let part = last_part(facts);
+        if !self.may_be_young(&part, now_ms) {
+            return None;
+        }
+        let mut about_part = PublicPolicy {
+            rules: self.rules.clone(),
+            advisories: self.advisories.clone(),
+            parts_of_fixes: Vec::new(),
+        };
+        if needs_its_release {
+            about_part.advisories.clear();
+        }
+        let mut refusing = about_part.refusing(&part, now_ms).into_iter();
+        let rule = refusing.find(|rule| !rule.watch && rule.age_ms().is_some())?;
+        Some((rule, rule.ends(&part).min()))
+    }
+
+    /// Returns the next time at which the verdict or [`Self::young_parts`] can change without an event.
+    pub fn next_list_change(&self, facts: &MirroredFacts<'_, str>, now_ms: u64) -> Option<u64> {
+        let both = [*facts, last_part(facts)];
+        both.iter()
+            .filter_map(|it| self.next_change(it, now_ms))
+            .min()
+    }
+
+    /// Returns whether the download of a version in use depends on facts that only the document of the package has.
+    pub fn needs_document(&self) -> bool {
+        // Hidden versions in use can be downloaded, so only a rule that denies, and its exceptions, make a difference.
+        let has_effect = |effect: Effect| {
+            let rules = self.rules.iter().filter(|rule| rule.effect == effect);
+            rules.flat_map(|rule| &rule.conditions).any(is_in_document)
+        };
+        has_effect(Effect::Deny) || has_effect(Effect::Allow)
+    }
+
+    /// Returns whether both have the same rules.
+    pub fn has_rules_of(&self, other: &PublicPolicy<'_>) -> bool {
+        self.rules == other.rules
+    }
+
+    /// Returns the ID of an advisory that calls the version malware.
+    pub fn malware_report(&self, version: &str) -> Option<&'a str> {
+        let mut advisories = self.advisories.iter().copied();
+        let found = advisories.find(|it| it.kind == AdvisoryKind::Malicious && it.affects(version));
+        found.map(|advisory| advisory.id.as_str())
+    }
+}
+
+/// Returns the facts of a version, as if it were the last part of its release.
+fn last_part<'a>(facts: &MirroredFacts<'a, str>) -> MirroredFacts<'a, str> {
+    MirroredFacts {
+        published_ms: facts
+            .published_ms
+            .map(|at| at.saturating_add(RELEASE_SPREAD_MS)),
+        ..*facts
+    }
+}
+
+fn is_in_document(condition: &Condition) -> bool {
+    match condition {
+        Condition::YoungerThan(_)
+        | Condition::NewPackage(_)
+        | Condition::InstallScripts
+        | Condition::ProvenanceDropped => true,
+        // The history has the license of a version in use.
+        Condition::LicenseOutside(_)
+        | Condition::Upstream(_)
+        | Condition::Crate(_)
+        | Condition::Package(_)
+        | Condition::Version(_)
+        | Condition::ExactVersion(_)
+        | Condition::RemovedUpstream
+        | Condition::Advisory(_)
+        | Condition::Severity(_) => false,
+    }
+}
