@@ -41,11 +41,11 @@ pub(super) enum PolicyCommand {
     },
     /// Explain whether a mirrored version can be used, and which rules decide about it.
     Explain {
-        /// Version in a mirror, such as `crates-io/serde@1.0.0`.
+        /// Version in a mirror, such as `crates-io/serde@1.0.0` or `npm/axios@1.14.1`.
         #[arg(value_name = "NAME/CRATE@VERSION")]
         mirrored: MirroredVersion,
     },
-    /// Allow mirrored crates or versions that a rule refuses.
+    /// Allow mirrored crates, public packages or versions that a rule refuses.
     Allow(AllowArguments),
     /// End exceptions that `policy allow` has added.
     Disallow(DisallowArguments),

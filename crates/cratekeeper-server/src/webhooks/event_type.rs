@@ -1,6 +1,8 @@
 //! Types of the events that receivers of webhooks get. Their programs depend on these names.
 
-use cratekeeper_domain::{CrateEvent, Event, ImageEvent, Mark, OwnershipEvent, PackageEvent};
+use cratekeeper_domain::{
+    CrateEvent, Event, ImageEvent, Mark, OwnershipEvent, PackageEvent, PublicEvent,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EventType {
@@ -71,7 +73,9 @@ impl EventType {
             Event::Crate(CrateEvent::DocsStored { .. }) => EventType::DocsStored,
             Event::Ownership(OwnershipEvent::OwnerAdded { .. }) => EventType::OwnerAdded,
             Event::Ownership(OwnershipEvent::OwnerRemoved { .. }) => EventType::OwnerRemoved,
-            Event::Policy(_) => EventType::VersionRefused,
+            Event::Policy(_) | Event::Public(PublicEvent::PublicVersionRemoved { .. }) => {
+                EventType::VersionRefused
+            }
             _ => return None,
         };
         Some(kind)

@@ -90,7 +90,7 @@ impl Message {
     ) -> Result<Option<Message>, ReadError> {
         let (cluster, public_url) = (&app.cluster, &app.settings.public_url);
         let data = if kind == EventType::VersionRefused {
-            refused_by(cluster, webhook, recorded)?.map(|refused| {
+            refused_by(app, webhook, recorded)?.map(|refused| {
                 Data::Refused(RefusedData {
                     refused,
                     author: author(recorded),
@@ -256,7 +256,12 @@ impl RefusedData {
         let line = |refused: &RefusedVersion| {
             let version = &refused.version;
             let (upstream, name) = (&version.upstream, &version.name);
-            let page = format!("/upstream/{upstream}/{}", name.to_lowercase());
+            // Capital letters matter only in the names of public packages.
+            let page = if refused.is_public {
+                format!("/upstream/{upstream}/{name}")
+            } else {
+                format!("/upstream/{upstream}/{}", name.to_lowercase())
+            };
             let link = Link {
                 text: format!("{upstream}/{name} {}", version.version),
                 url: format!("{}{page}", self.public_url),
@@ -285,6 +290,8 @@ impl RefusedVersion {
         let named = self.version.logins.iter().take(LOGINS_NAMED_MAX);
         let named: Vec<&str> = named.map(String::as_str).collect();
         match self.logins_total - named.len() {
+            // Only the last 90 days have names.
+            _ if named.is_empty() && self.is_public => "unknown clients".to_owned(),
             _ if named.is_empty() => "clients without a token".to_owned(),
             0 => named.join(", "),
             others => format!("{} and {others} more", named.join(", ")),
@@ -400,6 +407,7 @@ mod tests {
             let refused = RefusedVersion {
                 version,
                 logins_total,
+                is_public: false,
             };
             refused.users()
         };

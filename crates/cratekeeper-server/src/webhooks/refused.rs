@@ -1,13 +1,16 @@
-//! Finds the mirrored versions in use that a change of the policy has refused, such as those that turned out to be malware.
+//! Finds the mirrored versions in use that a change of the policy or a removal has refused, such as those that turned out to be malware.
 
 use std::sync::Arc;
 
-use cratekeeper_api::NewlyRefused;
+use cratekeeper_api::{NewlyRefused, Replayed};
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{PackageId, Policy, Recorded, StreamId, StreamState, UpstreamCrateId};
+use cratekeeper_domain::{
+    Event, PackageId, Policy, PublicEvent, Recorded, StreamId, StreamState, UpstreamCrateId,
+};
 use serde::Serialize;
 
 use super::Webhook;
+use crate::app::App;
 use crate::mirror::newly_refused;
 
 /// Maximum number of versions in a message, and of the accounts that use one of them. So no message has more than 20 KB.
@@ -32,42 +35,70 @@ pub(super) struct RefusedVersion {
     pub(super) version: NewlyRefused,
     /// Number of all accounts that have used the version.
     pub(super) logins_total: usize,
+    /// True for a public package, false for a crate.
+    #[serde(skip)]
+    pub(super) is_public: bool,
 }
 
-/// `None` if nothing was refused, or if the next event belongs to the same change. The last one stands for the whole change, because a new policy
-/// can replace a rule by others. Reads all events of the policy, and those of all mirrored crates in use, so it blocks for a while.
+/// `None` if nothing was refused. Blocks for a while.
 pub(super) fn refused_by(
-    cluster: &Cluster,
+    app: &App,
     webhook: &Webhook,
     recorded: &Recorded,
 ) -> Result<Option<Refused>, ReadError> {
-    let next = cluster.events(recorded.sequence, 1)?;
-    if next.iter().any(|next| next.request == recorded.request) {
-        return Ok(None);
-    }
+    let replayed = match (&recorded.stream, &recorded.event) {
+        (StreamId::Public(id), Event::Public(PublicEvent::PublicVersionRemoved { version })) => {
+            if !webhook.includes(id.package()) {
+                return Ok(None);
+            }
+            app.public_uses().removed(id, version, recorded.time_ms)?
+        }
+        _ => {
+            // The last event stands for the whole change, because a new policy can replace a rule by others.
+            let next = app.cluster.events(recorded.sequence, 1)?;
+            if next.iter().any(|next| next.request == recorded.request) {
+                return Ok(None);
+            }
+            refused_by_policy(app, webhook, recorded)?
+        }
+    };
+    let refused = replayed.refused.into_iter().map(|mut version| {
+        let logins_total = version.logins.len();
+        version.logins.truncate(LOGINS_MAX);
+        RefusedVersion {
+            is_public: app.mirrors.public_named(&version.upstream).is_some(),
+            version,
+            logins_total,
+        }
+    });
+    let all = Refused {
+        refused: refused.collect(),
+        total: replayed.total,
+    };
+    Ok(Some(all).filter(|all| all.total > 0))
+}
+
+/// Reads all events of the policy, and those of all mirrored crates in use.
+fn refused_by_policy(app: &App, webhook: &Webhook, last: &Recorded) -> Result<Replayed, ReadError> {
+    let (cluster, time_ms) = (&app.cluster, last.time_ms);
     let is_selected = |krate: &UpstreamCrateId| {
         let id = PackageId::parse(krate.lower_name());
         webhook.packages.is_empty() || id.is_ok_and(|id| webhook.includes(&id))
     };
     let mut crates = cluster.used_crates()?;
     crates.retain(is_selected);
-    let [before, after] = around(cluster, recorded)?;
-    let policies = [&before, &after];
-    let time_ms = recorded.time_ms;
-    let replayed = newly_refused(cluster, &crates, policies, time_ms, VERSIONS_MAX)?;
-    let refused = replayed.refused.into_iter().map(|mut version| {
-        let logins_total = version.logins.len();
-        version.logins.truncate(LOGINS_MAX);
-        RefusedVersion {
-            version,
-            logins_total,
-        }
-    });
-    let refused = Refused {
-        refused: refused.collect(),
-        total: replayed.total,
-    };
-    Ok(Some(refused).filter(|refused| refused.total > 0))
+    let mut packages = cluster.public_packages()?;
+    packages.retain(|id| webhook.includes(id.package()));
+    let [before, after] = around(cluster, last)?.map(Arc::new);
+    let mut replayed = newly_refused(cluster, &crates, [&before, &after], time_ms, VERSIONS_MAX)?;
+    app.public_uses().add_newly_refused(
+        &mut replayed,
+        &packages,
+        [&before, &after],
+        time_ms,
+        VERSIONS_MAX,
+    )?;
+    Ok(replayed)
 }
 
 /// Returns the policy before the change that ends with this event, and after it.

@@ -1,25 +1,25 @@
-//! `cratekeeper policy allow` and `disallow`: exceptions from the rules for mirrored crates. Each is a rule of its own, named after what it
-//! allows, such as `crates-io/ring@0.17.14: licenses`.
+//! `cratekeeper policy allow` and `disallow`: exceptions from the rules for mirrored crates and public packages. Each is a rule of its own,
+//! named after what it allows, such as `crates-io/ring@0.17.14: licenses`.
 
 use std::str::FromStr;
 
 use anyhow::{bail, ensure};
 use clap::Args;
 use cratekeeper_api::{Conditions, Policy, Rule};
-use cratekeeper_domain::{AdvisoryPattern, PRIVATE_NAMES, Pattern, Version};
+use cratekeeper_domain::{AdvisoryPattern, PRIVATE_NAMES, Pattern, Requirement, Version};
 
 use super::{PATH, current};
 use crate::cli::Output;
 use crate::cli::expiry::{self, Expiry};
 use crate::cli::print::{self, line, note};
-use crate::cli::upstreams::MirroredVersion;
+use crate::cli::upstreams::{MirroredVersion, split_version};
 use crate::client::{Api, parse};
 use crate::exception_command::exception_command;
 use crate::http::{parse_private_names, parse_rules};
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AllowArguments {
-    /// A version, a crate, or with `--rule` also a prefix such as `crates-io/acme-*`; may be repeated.
+    /// A version such as `npm/axios@1.14.1`, a crate or package, or with `--rule` also a prefix such as `crates-io/acme-*`; may be repeated.
     #[arg(value_name = "NAME/CRATE[@VERSION]", required = true)]
     mirrored: Vec<Mirrored>,
     /// A rule that does not apply, `private_names`, or the ID of an accepted advisory; may be repeated. Default: all rules except those against
@@ -44,7 +44,8 @@ pub(in crate::cli) struct DisallowArguments {
     rules: Vec<String>,
 }
 
-/// What an exception is about: a version, all versions of a crate, or all crates with a prefix.
+/// What an exception is about: a version, all versions of a crate, or all crates with a prefix. Only the registry knows the format of an
+/// upstream, so it turns `crate` into `package` where that is necessary.
 #[derive(Debug, Clone)]
 struct Mirrored {
     text: String,
@@ -58,7 +59,7 @@ impl FromStr for Mirrored {
         let (upstream, krate) = text
             .split_once('/')
             .ok_or("expected something like `crates-io/ring@0.17.14`")?;
-        let (krate, version) = match krate.split_once('@') {
+        let (krate, version) = match split_version(krate) {
             Some((krate, _)) if krate.ends_with('*') => {
                 return Err("a version needs the full name of its crate".to_owned());
             }
@@ -91,8 +92,7 @@ impl Mirrored {
             names_of_rules(policy),
         );
         // `crates-io/ring@1` is about all versions that begin with 1.
-        let version = text.split_once('@').map(|(_, version)| version);
-        if version.is_some_and(|version| Version::parse(version).is_ok()) {
+        if conditions.version.as_deref().is_some_and(is_one_version) {
             return Ok(());
         }
         let against_malware = parse_rules(policy)?
@@ -106,6 +106,12 @@ impl Mirrored {
         }
         Ok(())
     }
+}
+
+/// Returns whether a condition such as `=1.2.3` names a single version. Public packages also have versions that no requirement can name.
+fn is_one_version(condition: &str) -> bool {
+    Version::parse(condition.trim_start_matches('=')).is_ok()
+        || Requirement::parse(condition).is_err()
 }
 
 /// `policy apply` keeps rules with a slash in their names.
@@ -288,7 +294,11 @@ fn protection(ended: &Rule, policy: &Policy) -> Option<String> {
 
 /// Returns whether an exception is about `mirrored`, or a version of it, and about one of the rules, if there are any.
 fn ends(exception: &Rule, mirrored: &str, rules: &[String]) -> bool {
-    let rest = exception.name.strip_prefix(mirrored);
+    // After `npm/`, an `@` begins a scope.
+    let rest = exception
+        .name
+        .strip_prefix(mirrored)
+        .filter(|_| !mirrored.ends_with('/'));
     let is_about =
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(": ") || rest.starts_with('@'));
     let mut names = exception.overrides.iter();
@@ -343,6 +353,17 @@ mod tests {
                 .len(),
             2
         );
+    }
+
+    #[test]
+    fn the_scope_of_a_package_is_no_version() {
+        let conditions = |arguments: &[&str]| {
+            let added = allowed(arguments).expect("an exception").remove(0);
+            serde_json::to_string(&added.allow).expect("plain data")
+        };
+        assert_snapshot!(conditions(&["npm/@types/node"]), @r#"{"upstream":"npm","crate":"@types/node"}"#);
+        assert_snapshot!(conditions(&["npm/@a/b@1.0.0beta", "--rule", "removed"]), @r#"{"upstream":"npm","crate":"@a/b","version":"=1.0.0beta"}"#);
+        assert!(allowed(&["npm/@a/b", "--rule", "removed"]).is_err());
     }
 
     fn json_text(rule: &Rule) -> String {

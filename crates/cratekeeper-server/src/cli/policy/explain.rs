@@ -19,9 +19,16 @@ pub(super) fn explanation(
     let rule = or_dash(recorded.rule.as_ref());
     let verdict = match recorded.verdict.as_str() {
         "denied" => format!("cannot be downloaded{until}: the rule \"{rule}\" refuses it"),
-        "hidden" => format!(
-            "is hidden{until} by the rule \"{rule}\": builds use it only if their lock file contains it"
-        ),
+        "hidden" => {
+            let effect = match recorded.in_use {
+                None => "builds use it only if their lock file contains it",
+                Some(true) => {
+                    "lists show it as deprecated, and builds can download it because it is in use here"
+                }
+                Some(false) => "no one can download it, because no build here has used it before",
+            };
+            format!("is hidden{until} by the rule \"{rule}\": {effect}")
+        }
         "free" => "can be used".to_owned(),
         // A verdict of a later release.
         other => format!("is {other}"),
@@ -132,6 +139,9 @@ mod tests {
         crates-io/foo@1.0.0 can be used
         the upstream has replaced its tarball: without a stored copy of the old one, downloads fail until an administrator runs cratekeeper upstream accept crates-io/foo@1.0.0
         ");
+        let public = |in_use| json!({ "verdict": "hidden", "rule": "young", "in_use": in_use });
+        assert!(explained(public(false)).ends_with("no build here has used it before"));
+        assert!(explained(public(true)).ends_with("because it is in use here"));
         assert_snapshot!(explained(json!({ "verdict": "quarantined" })), @"crates-io/foo@1.0.0 is quarantined");
         let part = json!({ "name": "foo-core", "version": "1.0.0", "refused_by": ["a day old"], "malicious": false });
         assert_snapshot!(explained(json!({ "refused_parts": [part] })), @r"

@@ -61,7 +61,7 @@ pub(crate) async fn replace(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Json<Done>, ApiError> {
-    let policy = read_policy(&headers, body, app.settings.body_idle_timeout).await?;
+    let policy = read_policy(&app, &headers, body).await?;
     let command = PolicyCommand::SetRules {
         rules: parse_rules(&policy)?,
         private_names: parse_private_names(&policy)?,

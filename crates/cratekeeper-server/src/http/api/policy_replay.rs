@@ -40,7 +40,7 @@ pub(crate) async fn replay(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Json<Replayed>, ApiError> {
-    let policy = read_policy(&headers, body, app.settings.body_idle_timeout).await?;
+    let policy = read_policy(&app, &headers, body).await?;
     let (rules, private_names) = (parse_rules(&policy)?, parse_private_names(&policy)?);
     validate_policy(&policy.contact, &private_names, &rules)?;
     let current = app.cluster.policy()?;
@@ -50,9 +50,23 @@ pub(crate) async fn replay(
     new.rules = rules.collect();
     let replayed = look_through(move || {
         let crates = app.cluster.used_crates()?;
-        let policies = [&*current, &new];
-        let refused = newly_refused(&app.cluster, &crates, policies, now_ms(), LIST_ITEMS_MAX);
-        Ok(refused?)
+        let (proposed, now_ms) = (Arc::new(new), now_ms());
+        let mut replayed = newly_refused(
+            &app.cluster,
+            &crates,
+            [&current, &proposed],
+            now_ms,
+            LIST_ITEMS_MAX,
+        )?;
+        let (packages, policies) = (app.cluster.public_packages()?, [&current, &proposed]);
+        app.public_uses().add_newly_refused(
+            &mut replayed,
+            &packages,
+            policies,
+            now_ms,
+            LIST_ITEMS_MAX,
+        )?;
+        Ok(replayed)
     });
     Ok(Json(replayed.await?))
 }

@@ -1,0 +1,161 @@
+//! Administrators explain, try and change the rules for public packages, and learn which versions in use they refuse.
+
+use std::time::Duration;
+
+use cratekeeper_tests::{NpmPackage, NpmUpstream, WebhookReceiver, wait_for};
+use serde_json::{Value, json};
+
+use super::{
+    Clocks, MINUTE, WITHIN, ago, apply, checked_list, list, mirroring_npm, set_rules, tarball_path,
+    use_version, versions,
+};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_command_in_a_refusal_allows_exactly_its_version() {
+    let upstream = NpmUpstream::start().await;
+    let cluster = mirroring_npm(1, &upstream).start("public_exceptions").await;
+    let admin = cluster.admin();
+    for (name, version) in [("@types/node", "2.0.0"), ("JSONStream", "2.0.0beta")] {
+        let (young, other) = (
+            NpmPackage::new(name, version),
+            NpmPackage::new(name, "3.0.0"),
+        );
+        upstream.add(&NpmPackage::new(name, "1.0.0"));
+        for package in [&young, &other] {
+            upstream.add_published(package, &ago(Duration::from_secs(60)));
+        }
+        let target = format!("npm/{name}@{version}");
+        let command =
+            format!("cratekeeper policy allow {target} --rule 'a day old' --reason TICKET");
+        let refused = admin.get(&tarball_path(&young)).await;
+        assert_eq!(refused.status, 403);
+        assert!(refused.json().to_string().contains(&command), "{refused:?}");
+        let explained = cluster.command(&["policy", "explain", &target]).await;
+        assert!(
+            explained.contains("no build here has used it"),
+            "{explained}"
+        );
+        assert!(explained.contains(&command), "{explained}");
+
+        let allow = [
+            "policy",
+            "allow",
+            &target,
+            "--rule",
+            "a day old",
+            "--reason",
+            "TICKET",
+        ];
+        cluster.command(&allow).await;
+        assert_eq!(versions(&list(&admin, name).await), ["1.0.0", version]);
+        assert_eq!(admin.get(&tarball_path(&other)).await.status, 403);
+        use_version(&cluster, &young).await;
+
+        cluster
+            .command(&["policy", "disallow", &format!("npm/{name}")])
+            .await;
+        let listed = list(&admin, name).await;
+        let warning = listed["versions"][version]["deprecated"].to_string();
+        assert!(warning.contains("a day old"), "{listed}");
+        admin
+            .get(&tarball_path(&young))
+            .await
+            .expect_ok("a hidden version in use");
+        let in_use = cluster.command(&["policy", "explain", &target]).await;
+        assert!(in_use.contains("it is in use here"), "{in_use}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn explanations_send_and_reveal_no_private_name() {
+    let upstream = NpmUpstream::start().await;
+    let cluster = mirroring_npm(1, &upstream)
+        .start("public_explanations")
+        .await;
+    let private = cluster
+        .refused_command(&["policy", "explain", "npm/@acme/secret@1.0.0"])
+        .await;
+    let unknown = cluster
+        .refused_command(&["policy", "explain", "npm/unknown@1.0.0"])
+        .await;
+    assert!(
+        private.contains("has not mirrored such a package"),
+        "{private}"
+    );
+    assert!(
+        unknown.contains("has not mirrored such a package"),
+        "{unknown}"
+    );
+    assert!(!upstream.has_seen("secret") && !upstream.has_seen("unknown"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refused_versions_in_use_are_reported_with_their_users() {
+    let upstream = NpmUpstream::start().await;
+    let native = NpmPackage::new("Native", "1.0.0").field("scripts", json!({"install": "make"}));
+    let plain = NpmPackage::new("plain", "1.0.0");
+    for package in [&native, &plain, &NpmPackage::new("plain", "1.0.1")] {
+        upstream.add(package);
+    }
+    let receiver = WebhookReceiver::start().await;
+    let setup = mirroring_npm(1, &upstream).set("webhook.security", receiver.settings());
+    let Some((cluster, clocks)) = Clocks::start(setup, "public_refused_in_use").await else {
+        return;
+    };
+    let admin = cluster.admin();
+    let alice = admin.publisher("alice").await;
+    for package in [&native, &plain] {
+        alice
+            .get(&tarball_path(package))
+            .await
+            .expect_ok("a public file");
+        use_version(&cluster, package).await;
+    }
+
+    let policy = r#"rule = [{ name = "scripts", deny = { install_scripts = true } }]"#;
+    let tried = apply(&cluster, policy, &["--dry-run"]).await;
+    let row = tried.lines().find(|it| it.contains("npm/Native@1.0.0"));
+    assert!(
+        row.is_some_and(|it| it.contains("scripts") && it.contains("alice")),
+        "{tried}"
+    );
+    assert!(!tried.contains("npm/plain"), "{tried}");
+    admin
+        .get(&tarball_path(&native))
+        .await
+        .expect_ok("a dry run refuses nothing");
+
+    let rules = json!([
+        {"name": "scripts", "deny": {"install_scripts": true}},
+        {"name": "removed", "deny": {"removed_upstream": true}},
+    ]);
+    set_rules(&admin, rules).await;
+    assert_eq!(admin.get(&tarball_path(&native)).await.status, 403);
+    upstream.remove(&plain);
+    checked_list(&admin, &upstream, "plain").await;
+    clocks.jump(16 * MINUTE);
+    let messages = wait_for("both refusals are reported", WITHIN, async || {
+        checked_list(&admin, &upstream, "plain").await;
+        Some(receiver.accepted()).filter(|all| all.len() > 1)
+    })
+    .await;
+    let reported: Vec<Value> = messages.iter().map(summary).collect();
+    let expected = [
+        json!(["Native", "scripts", true]),
+        json!(["plain", "removed", true]),
+    ];
+    assert_eq!(reported, expected, "{messages:?}");
+}
+
+/// Returns the only package in a message, its rule, and whether `alice` uses it.
+fn summary(message: &Value) -> Value {
+    assert_eq!(message["type"], "version.refused");
+    assert_eq!(message["data"]["total"], 1);
+    let refused = &message["data"]["refused"][0];
+    let mut logins = refused["logins"].as_array().into_iter().flatten();
+    json!([
+        refused["name"],
+        refused["rule"],
+        logins.any(|it| it == "alice")
+    ])
+}
