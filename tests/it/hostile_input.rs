@@ -61,7 +61,9 @@ impl Attack {
         let mut files = BTreeSet::new();
         files_below(&store, &mut files);
         // Nodes count downloads there, at any time.
-        files.retain(|file| !file.starts_with(store.join("downloads")));
+        for records in ["downloads", "downloaded-by"] {
+            files.retain(|file| !file.starts_with(store.join(records)));
+        }
         files
     }
 

@@ -13,10 +13,11 @@ use http::{HeaderMap, Uri};
 use ipnet::IpNet;
 
 use crate::docs_url::DocsUrl;
-use crate::downloads::Downloads;
+use crate::downloads::{DownloadedBy, Downloads};
 use crate::existing_objects::ExistingObjects;
 use crate::issuers::Issuers;
 use crate::mirror::Mirrors;
+use crate::mirror::public::newly_refused::PublicUses;
 use crate::other_urls::OtherUrls;
 use crate::problems::{FaultyCrates, KnownChoices};
 use crate::running_requests::RunningRequests;
@@ -29,6 +30,7 @@ pub(crate) struct App {
     pub(crate) store: Store,
     pub(crate) existing_objects: ExistingObjects,
     pub(crate) downloads: Arc<Downloads>,
+    pub(crate) downloaded_by: Arc<DownloadedBy>,
     pub(crate) mirrors: Mirrors,
     pub(crate) known_choices: KnownChoices,
     pub(crate) faulty_crates: FaultyCrates,
@@ -39,6 +41,17 @@ pub(crate) struct App {
     /// By name.
     pub(crate) webhooks: BTreeMap<String, Arc<Webhook>>,
     pub(crate) settings: HttpSettings,
+}
+
+impl App {
+    /// Returns what finds the versions of public packages that are in use, but refused.
+    pub(crate) fn public_uses(&self) -> PublicUses<'_> {
+        PublicUses {
+            cluster: &self.cluster,
+            mirrors: &self.mirrors,
+            downloaded_by: &self.downloaded_by,
+        }
+    }
 }
 
 /// Who may read the index, tarballs, search and crate pages.
@@ -88,6 +101,8 @@ pub(crate) struct HttpSettings {
     /// Name of the registry in cargo's configuration, as pages show it.
     pub(crate) registry_name: String,
     pub(crate) read_access: ReadAccess,
+    /// False if only the downloads of jobs are recorded with a name.
+    pub(crate) record_people: bool,
     pub(crate) rules: Rules,
     /// What the cluster needs to decide about commands.
     pub(crate) domain: cratekeeper_domain::Settings,

@@ -8,6 +8,7 @@
 //! Only what a node has counted since its last write is lost if it crashes. This is usually less than a minute.
 
 mod accounts;
+mod by;
 mod known;
 mod large;
 mod last;
@@ -31,6 +32,9 @@ use tokio::time::{Instant, sleep};
 
 use crate::blocking::spawn_blocking;
 pub(crate) use accounts::{AccountDownloads, Accounts};
+pub(crate) use by::{
+    Coverage, Downloadable, DownloadedBy, Downloader, Evidence, Lack, RECORDED_DAYS, Usage, Users,
+};
 use known::{DAYS, Known, Nodes, Record, milliseconds};
 pub(crate) use package::PackageDownloads;
 #[cfg(test)]

@@ -13,14 +13,20 @@ pub(crate) const MIRROR_RECORDS: &str = "mirrors";
 pub(crate) const SWEEP_RECORDS: &str = "sweep";
 /// The same for the numbers of downloads.
 pub(crate) const DOWNLOAD_RECORDS: &str = "downloads";
+/// The same for the records about who has downloaded what.
+pub(crate) const DOWNLOADER_RECORDS: &str = "downloaded-by";
 /// The same for the positions of webhooks.
 pub(crate) const WEBHOOK_RECORDS: &str = "webhooks";
+/// The same for documents and advisories about public packages.
+pub(crate) const PUBLIC_RECORDS: &str = "public";
 /// All directories with records.
-pub(crate) const RECORDS: [&str; 5] = [
+pub(crate) const RECORDS: [&str; 7] = [
+    PUBLIC_RECORDS,
     NODE_RECORDS,
     MIRROR_RECORDS,
     SWEEP_RECORDS,
     DOWNLOAD_RECORDS,
+    DOWNLOADER_RECORDS,
     WEBHOOK_RECORDS,
 ];
 

@@ -1,8 +1,11 @@
 //! Records: small files with fixed names, in which nodes keep counts, positions and progress outside of the history. A record is only
 //! replaced, never deleted. Each subject has its own [`Shelf`].
 
+use cratekeeper_domain::UpstreamName;
+
 use crate::layout::{
-    DOWNLOAD_RECORDS, MIRROR_RECORDS, NODE_RECORDS, SWEEP_RECORDS, WEBHOOK_RECORDS,
+    DOWNLOAD_RECORDS, DOWNLOADER_RECORDS, MIRROR_RECORDS, NODE_RECORDS, PUBLIC_RECORDS,
+    SWEEP_RECORDS, WEBHOOK_RECORDS,
 };
 use crate::shelf::Shelf;
 use crate::store::Store;
@@ -28,9 +31,26 @@ impl Store {
         self.records(DOWNLOAD_RECORDS)
     }
 
+    /// Returns the records about who has downloaded what.
+    pub fn downloader_records(&self) -> Shelf {
+        self.records(DOWNLOADER_RECORDS)
+    }
+
     /// Returns the records that say how far the receivers of webhooks are.
     pub fn webhook_records(&self) -> Shelf {
         self.records(WEBHOOK_RECORDS)
+    }
+
+    /// Returns the records about all public packages, such as their advisories.
+    pub fn public_records(&self) -> Shelf {
+        self.records(PUBLIC_RECORDS)
+    }
+
+    /// Returns one of the folders with the documents of an upstream. Each is a shelf, because a directory replaces only one entry at a time.
+    pub fn document_records(&self, upstream: &UpstreamName, folder: u8) -> Shelf {
+        self.records(&format!(
+            "{PUBLIC_RECORDS}/documents/{upstream}/{folder:02x}"
+        ))
     }
 
     fn records(&self, directory: &str) -> Shelf {

@@ -1,7 +1,7 @@
 //! Jobs: single runs of a trusted pipeline.
 
 use crate::access::claim::Claims;
-use crate::access::trusted_pipeline::SOURCES;
+use crate::access::trusted_pipeline::sources_in;
 use crate::name::TrustId;
 use crate::rejection::{Rejection, RejectionKind};
 
@@ -18,6 +18,11 @@ pub struct Job {
 }
 
 impl Job {
+    /// Returns the repository, project or service account of the job with these claims.
+    pub fn source_in(claims: &Claims) -> Option<&str> {
+        sources_in(claims).next().map(|(_, source)| source.as_str())
+    }
+
     pub(crate) fn of(trust: &TrustId, claims: &Claims) -> Job {
         let first = |names: &[&str]| {
             let mut found = names.iter().filter_map(|name| claims.get(*name));
@@ -25,7 +30,7 @@ impl Job {
         };
         Job {
             trust: trust.clone(),
-            source: first(&SOURCES),
+            source: Job::source_in(claims).map(str::to_owned),
             commit: first(&["sha"]),
             run: first(&["job_id", "run_id", "build_number", "kubernetes.io/pod/name"]),
         }

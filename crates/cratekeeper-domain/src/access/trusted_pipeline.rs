@@ -36,7 +36,7 @@ const GROUP_IDS: [&str; 2] = ["repository_owner_id", "namespace_id"];
 const GROUPS: [&str; 2] = ["repository_owner", "namespace_path"];
 
 /// Claims that name one repository, project or service account.
-pub(super) const SOURCES: [&str; 3] = ["repository", "project_path", "sub"];
+const SOURCES: [&str; 3] = ["repository", "project_path", "sub"];
 
 /// GitHub runs these events with the rights of the repository, but often with the code of a stranger.
 const STRANGERS_EVENTS: [&str; 2] = ["pull_request_target", "workflow_run"];

@@ -116,8 +116,9 @@ fn count_download(
     version: &str,
 ) {
     let by_job = caller.is_some_and(Caller::is_job);
+    app.note_download(caller, id, version);
     match caller {
-        Some(caller) if access == ReadAccess::Authenticated => {
+        Some(caller) if access == ReadAccess::Authenticated && app.may_record(caller) => {
             let login = &caller.account.login;
             app.downloads.count_by(login, id, version, by_job);
         }

@@ -276,6 +276,7 @@ pub(crate) async fn file(
     let downloads = &request.app.downloads;
     if request.method == Method::GET {
         downloads.count(id, &version, request.is_from_job());
+        request.app.note_download(request.sender(), id, &version);
     } else {
         // The client checks its cached copy.
         downloads.note_use(id, &version);

@@ -85,6 +85,11 @@ impl PackageRequest {
         self.app.settings.url_for(&self.uri, &self.headers)
     }
 
+    /// Returns who has sent the request. [`PackageRequest::reader`] checks what they may read.
+    pub(crate) fn sender(&self) -> Option<&Caller> {
+        self.caller.as_ref()
+    }
+
     pub(super) fn is_from_job(&self) -> bool {
         self.caller.as_ref().is_some_and(Caller::is_job)
     }

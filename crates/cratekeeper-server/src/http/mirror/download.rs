@@ -15,7 +15,6 @@ use super::lookup;
 use crate::app::App;
 use crate::causes::with_causes;
 use crate::http::error::{ApiError, found, not_modified};
-use crate::http::request::caller::Caller;
 use crate::http::request::extractors::KnownReader;
 use crate::http::response::caching::freshness;
 use crate::http::response::etag;
@@ -60,8 +59,8 @@ pub(crate) async fn download(
     let used = (method != Method::HEAD).then(|| tarball.used());
     let response = respond(&app, mirror, &method, &headers, tarball).await?;
     if let Some(used) = used {
-        let by = caller.as_ref().map(Caller::actor);
-        app.mirrors.uses.add(by.unwrap_or_default(), used);
+        app.note_download(reader, &used.krate, &used.version.to_string());
+        app.mirrors.uses.add(app.downloading_actor(reader), used);
     }
     Ok(response)
 }

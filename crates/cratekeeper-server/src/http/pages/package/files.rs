@@ -66,6 +66,7 @@ pub(super) async fn download(
     let stream = app.store.read_file((&file.file).into()).await?;
     let by_job = visitor.is_some_and(Caller::is_job);
     app.downloads.count(id, &version, by_job);
+    app.note_download(visitor, id, &version);
     let checksum = file.file.checksum;
     let stream = stream.inspect_err(move |error| {
         // The status is already sent. The connection closes before the announced length.

@@ -1,0 +1,75 @@
+//! Who has downloaded something, as a word in a record.
+
+use std::fmt::{self, Write};
+
+use cratekeeper_domain::Login;
+
+/// Maximum length of the source of a job. Its issuer can choose any text.
+const SOURCE_CHARS_MAX: usize = 200;
+/// No login begins like this.
+const UNNAMED: &str = "-";
+
+/// A project such as `gitlab:shop/api`, a login, or a client without a name.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Downloader(String);
+
+impl Downloader {
+    /// `issuer` is a name in the configuration, and `source` the repository, project or service account of a job.
+    pub(crate) fn project(issuer: &str, source: &str) -> Downloader {
+        let cut = source.char_indices().nth(SOURCE_CHARS_MAX);
+        let start = cut.map_or(source, |(at, _)| &source[..at]);
+        Downloader(format!("{}:{}", Word(issuer), Word(start)))
+    }
+
+    pub(crate) fn person(login: &Login) -> Downloader {
+        Downloader(login.to_string())
+    }
+
+    /// A client without a token, or a person who must not be recorded.
+    pub(crate) fn unnamed() -> Downloader {
+        Downloader(UNNAMED.to_owned())
+    }
+
+    pub(super) fn recorded(word: &str) -> Downloader {
+        Downloader(word.to_owned())
+    }
+
+    pub(crate) fn has_name(&self) -> bool {
+        self.0 != UNNAMED
+    }
+
+    pub(crate) fn is_project(&self) -> bool {
+        self.0.contains(':')
+    }
+
+    pub(crate) fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+/// Displays any text so that it cannot end a word or a line, or look like the mark of an audit. Such bytes are encoded as in URLs.
+pub(super) struct Word<T>(pub(super) T);
+
+impl<T: fmt::Display> fmt::Display for Word<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(Encoding(f), "{}", self.0)
+    }
+}
+
+struct Encoding<W>(W);
+
+impl<W: Write> Write for Encoding<W> {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        let is_plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'%' | b'?');
+        if text.bytes().all(is_plain) {
+            return self.0.write_str(text);
+        }
+        text.bytes().try_for_each(|byte| {
+            if is_plain(byte) {
+                self.0.write_char(byte.into())
+            } else {
+                write!(self.0, "%{byte:02X}")
+            }
+        })
+    }
+}

@@ -1,0 +1,170 @@
+//! The first line of a record, which shows what the record lacks. For each member of the cluster, it has the seconds of the day whose downloads that
+//! node has added. Here, node 2 was down for two hours, and node 3 has added nothing:
+//!
+//! ```text
+//! 2026-11-21 1=0-86400 2=0-36000,43200-86400 3=
+//! ```
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use time::{Date, OffsetDateTime};
+
+use crate::downloads::known::{CURRENT_FOR, Nodes};
+use crate::downloads::record::{INCOMPLETE, parse_day};
+
+const DAY_SECONDS: u32 = 24 * 60 * 60;
+/// A shorter pause of a node does not count. Restarts and different clocks cause such pauses.
+const TOLERATED_SECONDS: u32 = CURRENT_FOR.as_secs() as u32;
+/// The word for a record that had no space for some audits.
+const LACKS_AUDITS: &str = "audits-incomplete";
+
+/// What the record of a day lacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Lack {
+    /// It does not exist, or cannot be read.
+    Record,
+    /// It was lost and begun again, or had no space for some downloads.
+    Downloads,
+    /// This node has added nothing. For today: nothing recently.
+    Node(u64),
+    /// This node has added nothing for a part of the day. It may have been down, or not a member.
+    PartOfNode(u64),
+    /// There was no space for some audits.
+    Audits,
+}
+
+/// Seconds since the beginning of a day.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Span {
+    from: u32,
+    until: u32,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Header {
+    pub(super) day: Date,
+    /// The spans of a node are sorted, and further apart than is tolerated. That also limits their number.
+    nodes: BTreeMap<u64, Vec<Span>>,
+    pub(super) lacks_downloads: bool,
+    pub(super) lacks_audits: bool,
+}
+
+impl Span {
+    /// Returns the part of a period that belongs to a day.
+    pub(super) fn within(day: Date, from: OffsetDateTime, until: OffsetDateTime) -> Span {
+        Span {
+            // The clock may have been set back.
+            from: second_of(day, from.min(until)),
+            until: second_of(day, until),
+        }
+    }
+}
+
+impl Header {
+    pub(super) fn new(day: Date, lacks_downloads: bool) -> Header {
+        Header {
+            day,
+            nodes: BTreeMap::new(),
+            lacks_downloads,
+            lacks_audits: false,
+        }
+    }
+
+    /// Notes the members of the cluster, and that this node has added everything of a period.
+    pub(super) fn add(&mut self, nodes: &Nodes, span: Span) {
+        for node in &nodes.all {
+            self.nodes.entry(*node).or_default();
+        }
+        let spans = self.nodes.entry(nodes.own).or_default();
+        spans.push(span);
+        spans.sort();
+        spans.dedup_by(|next, last| {
+            let continues = next.from <= last.until.saturating_add(TOLERATED_SECONDS);
+            if continues {
+                last.until = last.until.max(next.until);
+            }
+            continues
+        });
+    }
+
+    /// Returns the first time for which a node has added something.
+    pub(super) fn begin(&self) -> OffsetDateTime {
+        let first = self.nodes.values().flatten().map(|span| span.from).min();
+        self.day.midnight().assume_utc() + time::Duration::seconds(first.unwrap_or(0).into())
+    }
+
+    /// Returns what the record lacks about a period.
+    pub(super) fn lacks(&self, from: OffsetDateTime, now: OffsetDateTime) -> Vec<Lack> {
+        let wanted = Span::within(self.day, from, now);
+        let reaches_end =
+            |span: &Span| span.until.saturating_add(TOLERATED_SECONDS) >= wanted.until;
+        let covers =
+            |span: &Span| span.from <= wanted.from + TOLERATED_SECONDS && reaches_end(span);
+        let is_today = self.day == now.date();
+        let of_node = |(node, spans): (&u64, &Vec<Span>)| {
+            if wanted.until - wanted.from <= TOLERATED_SECONDS || spans.iter().any(covers) {
+                None
+            } else if spans.last().is_none_or(|it| is_today && !reaches_end(it)) {
+                Some(Lack::Node(*node))
+            } else {
+                Some(Lack::PartOfNode(*node))
+            }
+        };
+        let mut lacks: Vec<Lack> = self.nodes.iter().filter_map(of_node).collect();
+        lacks.extend(self.lacks_downloads.then_some(Lack::Downloads));
+        lacks.extend(self.lacks_audits.then_some(Lack::Audits));
+        lacks
+    }
+
+    /// Returns `None` if the line is corrupt.
+    pub(super) fn parse(line: &str) -> Option<Header> {
+        let mut words = line.split(' ');
+        let mut header = Header::new(parse_day(words.next()?)?, false);
+        for word in words {
+            match word {
+                INCOMPLETE => header.lacks_downloads = true,
+                LACKS_AUDITS => header.lacks_audits = true,
+                _ => {
+                    let (node, text) = word.split_once('=')?;
+                    let spans = text.split_terminator(',').map(parse_span);
+                    header
+                        .nodes
+                        .insert(node.parse().ok()?, spans.collect::<Option<_>>()?);
+                }
+            }
+        }
+        Some(header)
+    }
+}
+
+impl fmt::Display for Header {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.day)?;
+        for (node, spans) in &self.nodes {
+            let texts = spans.iter().map(|it| format!("{}-{}", it.from, it.until));
+            write!(f, " {node}={}", texts.collect::<Vec<_>>().join(","))?;
+        }
+        if self.lacks_downloads {
+            write!(f, " {INCOMPLETE}")?;
+        }
+        if self.lacks_audits {
+            write!(f, " {LACKS_AUDITS}")?;
+        }
+        Ok(())
+    }
+}
+
+fn parse_span(text: &str) -> Option<Span> {
+    let (from, until) = text.split_once('-')?;
+    Some(Span {
+        from: from.parse().ok()?,
+        until: until.parse().ok()?,
+    })
+}
+
+/// Times on other days count as the beginning or end of this one.
+fn second_of(day: Date, time: OffsetDateTime) -> u32 {
+    let seconds = (time - day.midnight().assume_utc()).whole_seconds();
+    u32::try_from(seconds.clamp(0, DAY_SECONDS.into())).unwrap_or_default()
+}

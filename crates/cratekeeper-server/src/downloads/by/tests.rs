@@ -1,0 +1,291 @@
+//! Tests of the records, with several nodes that share a directory.
+
+use std::fs;
+
+use cratekeeper_domain::{Format, Login, UpstreamName};
+use tempfile::TempDir;
+use time::macros::datetime;
+
+use super::entries::subject;
+use super::*;
+
+const NOON: OffsetDateTime = datetime!(2026-11-21 12:00 UTC);
+const MINUTE: Duration = Duration::from_secs(60);
+const HOUR: Duration = Duration::from_secs(60 * 60);
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+
+fn npm(name: &str) -> PublicId {
+    PublicId::new(UpstreamName::parse("npm").unwrap(), Format::Npm, name).unwrap()
+}
+
+fn person(login: &str) -> Downloader {
+    Downloader::person(&Login::parse(login).unwrap())
+}
+
+struct Store(TempDir);
+
+impl Store {
+    fn new() -> Store {
+        Store(tempfile::tempdir().unwrap())
+    }
+
+    /// Starts one of so many nodes.
+    fn node(&self, own: u64, count: u64, start: OffsetDateTime) -> DownloadedBy {
+        let mut node = DownloadedBy::since(Shelf::directory(self.0.path().to_owned()), start);
+        let all = (1..=count).collect();
+        node.writer.get_mut().nodes = Some(Nodes { own, all });
+        node
+    }
+
+    fn path(&self, time: OffsetDateTime) -> std::path::PathBuf {
+        self.0.path().join(name_of(time.date()))
+    }
+
+    fn text(&self, time: OffsetDateTime) -> String {
+        unpacked(&fs::read(self.path(time)).unwrap())
+    }
+}
+
+fn unpacked(record: &[u8]) -> String {
+    String::from_utf8(zstd::decode_all(record).unwrap()).unwrap()
+}
+
+impl DownloadedBy {
+    fn download(&self, name: &str, by: &Downloader, time: OffsetDateTime) {
+        let text = entry(&npm(name), "1.0.0", by);
+        self.add(text, Evidence::Download, || time.date());
+    }
+
+    fn audit(&self, name: &str, by: &Downloader, time: OffsetDateTime) {
+        let text = entry(&npm(name), "1.0.0", by);
+        self.add(text, Evidence::Audit, || time.date());
+    }
+
+    async fn write_at(&self, now: OffsetDateTime) {
+        self.share_at(|| now).await.unwrap();
+    }
+
+    async fn users_of(&self, name: &str, now: OffsetDateTime) -> Users {
+        self.users_at(now, subject(&npm(name), "1.0.0")).await.0
+    }
+
+    /// Returns what the records lack since they began.
+    async fn lacks(&self, now: OffsetDateTime) -> Vec<(Date, Lack)> {
+        let (_, coverage) = self.users_at(now, String::new()).await;
+        let (since, gaps) = (coverage.since.unwrap(), coverage.gaps.into_iter());
+        gaps.filter(|(day, _)| *day >= since.date()).collect()
+    }
+
+    async fn missing_day(&self, days: u32, now: OffsetDateTime) -> Option<Date> {
+        let id = npm("react");
+        let downloaded = self.downloaded_at(now, id.upstream(), days).await;
+        downloaded.missing_day()
+    }
+}
+
+#[tokio::test]
+async fn all_nodes_add_to_the_same_lines() {
+    let store = Store::new();
+    let nodes = [1, 2, 3].map(|own| store.node(own, 3, NOON));
+    let [api, web] = ["shop/api", "shop/web"].map(|it| Downloader::project("gitlab", it));
+    nodes[0].download("react", &person("alice"), NOON);
+    nodes[0].audit("react", &api, NOON);
+    nodes[1].download("react", &api, NOON);
+    nodes[1].download("react-dom", &Downloader::unnamed(), NOON);
+    nodes[2].audit("react", &web, NOON);
+    nodes[2].audit("react", &person("alice"), NOON);
+    nodes[2].audit("axios", &web, NOON);
+    futures::future::join_all(nodes.iter().map(|it| it.write_at(NOON + MINUTE))).await;
+    insta::assert_snapshot!(store.text(NOON), @r"
+    2026-11-21 1=43200-43260 2=43200-43260 3=43200-43260
+    npm/axios 1.0.0 gitlab:shop/web?
+    npm/react 1.0.0 alice gitlab:shop/api gitlab:shop/web?
+    npm/react-dom 1.0.0 -
+    ");
+    let (now, id) = (NOON + MINUTE, npm("react"));
+    let downloaded = nodes[0].downloaded_at(now, id.upstream(), 0).await;
+    assert!(downloaded.contains(&id, "1.0.0") && !downloaded.contains(&id, "1.0.1"));
+    assert!(!downloaded.contains(&npm("axios"), "1.0.0"), "an audit");
+}
+
+#[tokio::test]
+async fn a_download_counts_for_the_day_on_which_it_happened() {
+    let (store, alice) = (Store::new(), person("alice"));
+    let late = datetime!(2026-11-21 23:59:30 UTC);
+    let node = store.node(1, 1, late);
+    node.download("react", &alice, late);
+    let before = node.users_of("react", late + MINUTE).await;
+    node.write_at(late + MINUTE).await;
+    assert_eq!(store.text(late + MINUTE), "2026-11-22 1=0-30\n");
+    assert_eq!(node.users_of("react", late + MINUTE).await, before);
+    assert_eq!(before[&alice].last, late.date());
+
+    node.audit("react", &alice, late + MINUTE);
+    let expected = Usage {
+        first: late.date(),
+        last: (late + MINUTE).date(),
+        evidence: Evidence::Download,
+    };
+    let users = node.users_of("react", late + MINUTE).await;
+    assert_eq!(users[&alice], expected);
+}
+
+#[tokio::test]
+async fn nothing_is_lost_while_the_store_fails() {
+    let (store, alice) = (Store::new(), person("alice"));
+    let node = store.node(1, 1, NOON);
+    fs::create_dir(store.path(NOON)).unwrap();
+    for (name, time) in [("react", NOON + HOUR), ("axios", NOON + DAY)] {
+        node.download(name, &alice, time);
+        assert!(node.share_at(|| time).await.is_err());
+        assert_eq!(node.users_of(name, time).await.len(), 1);
+    }
+    assert_eq!(node.missing_day(0, NOON + HOUR).await, Some(NOON.date()));
+    fs::remove_dir(store.path(NOON)).unwrap();
+    node.write_at(NOON + DAY).await;
+    assert_eq!(
+        [store.text(NOON), store.text(NOON + DAY)],
+        [
+            "2026-11-21 1=43200-86400\nnpm/react 1.0.0 alice\n",
+            "2026-11-22 1=0-43200\nnpm/axios 1.0.0 alice\n"
+        ]
+    );
+}
+
+#[tokio::test]
+async fn answers_name_missing_days_and_nodes() {
+    let store = Store::new();
+    let day = |number: u32| NOON + number * DAY;
+    let [first, second] = [1, 2].map(|own| store.node(own, 2, NOON));
+    for number in 0..=1 {
+        first.write_at(day(number)).await;
+        second.write_at(day(number)).await;
+    }
+    assert_eq!(first.lacks(day(1)).await, []);
+    assert_eq!(first.missing_day(1, day(1)).await, None);
+    let before = (NOON - DAY).date();
+    assert_eq!(first.missing_day(2, day(1)).await, Some(before));
+
+    // The second node has stopped writing.
+    first.write_at(day(1) + HOUR).await;
+    let lacks = first.lacks(day(1) + HOUR).await;
+    assert_eq!(lacks, [(day(1).date(), Lack::Node(2))]);
+    first.write_at(day(2)).await;
+    let restarted = store.node(2, 2, day(3));
+    for number in 3..=5 {
+        first.write_at(day(number)).await;
+        restarted.write_at(day(number)).await;
+    }
+    assert_eq!(first.missing_day(2, day(5)).await, None);
+    assert_eq!(first.missing_day(3, day(5)).await, Some(day(2).date()));
+    fs::remove_file(store.path(day(4))).unwrap();
+    assert_eq!(first.missing_day(1, day(5)).await, Some(day(4).date()));
+    let expected = [
+        (day(1).date(), Lack::PartOfNode(2)),
+        (day(2).date(), Lack::Node(2)),
+        (day(3).date(), Lack::PartOfNode(2)),
+        (day(4).date(), Lack::Record),
+    ];
+    assert_eq!(first.lacks(day(5)).await, expected);
+}
+
+#[tokio::test]
+async fn a_lost_or_corrupt_record_makes_its_day_incomplete() {
+    for is_lost in [true, false] {
+        let store = Store::new();
+        let node = store.node(1, 1, NOON);
+        node.download("react", &person("alice"), NOON);
+        node.write_at(NOON).await;
+        let bytes = fs::read(store.path(NOON)).unwrap();
+        fs::remove_file(store.path(NOON)).unwrap();
+        if !is_lost {
+            fs::write(store.path(NOON), &bytes[..bytes.len() - 6]).unwrap();
+        }
+        assert_eq!(node.missing_day(0, NOON).await, Some(NOON.date()));
+        node.write_at(NOON + MINUTE).await;
+        let lacks = node.lacks(NOON + MINUTE).await;
+        assert_eq!(lacks, [(NOON.date(), Lack::Downloads)]);
+    }
+}
+
+#[tokio::test]
+async fn records_are_used_again_after_90_days() {
+    let store = Store::new();
+    let node = store.node(1, 1, NOON);
+    node.download("react", &person("alice"), NOON);
+    let last = NOON + RECORDED_DAYS * DAY;
+    node.write_at(last).await;
+    assert_eq!(node.users_of("react", last).await.len(), 1);
+    node.write_at(last + DAY).await;
+    assert!(node.users_of("react", last + DAY).await.is_empty());
+    assert_eq!(store.text(NOON), "2027-02-20 1=0-43200\n");
+}
+
+#[tokio::test]
+async fn no_client_can_forge_a_line_or_a_name() {
+    let store = Store::new();
+    let node = store.node(1, 1, NOON);
+    let project = Downloader::project("gitlab", "a bob\nnpm/axios 1.0.0 bob%ä?");
+    node.download("react", &project, NOON);
+    let long = "1".repeat(65);
+    for version in ["1.0.0 bob", "1.0.0\nnpm/a 1 bob", "", "latest", &long] {
+        node.note_audit(&npm("react"), version, &person("mallory"));
+    }
+    node.note_audit(&npm("react"), "1.0.0", &Downloader::unnamed());
+    let noted = |days: &BTreeMap<Date, Entries>| days.values().flat_map(Entries::iter).count();
+    assert_eq!(noted(&node.unwritten.lock().open.days), 1);
+    node.write_at(NOON).await;
+    insta::assert_snapshot!(store.text(NOON), @r"
+    2026-11-21 1=43200-43200
+    npm/react 1.0.0 gitlab:a%20bob%0Anpm/axios%201.0.0%20bob%25%C3%A4%3F
+    ");
+    let endless = Downloader::project("gitlab", &"x".repeat(100_000));
+    assert!(endless.as_str().len() < 250);
+}
+
+#[tokio::test]
+async fn audits_of_one_client_displace_nothing_else() {
+    let store = Store::new();
+    let (node, mallory) = (store.node(1, 1, NOON), person("mallory"));
+    let mut sizes = Vec::new();
+    for round in 0..2 {
+        for number in 0..8000 {
+            node.audit(&format!("{round}-{number:0150}"), &mallory, NOON);
+        }
+        node.audit(&format!("z{round}"), &person("alice"), NOON);
+        node.download(&format!("z{round}"), &mallory, NOON);
+        node.write_at(NOON).await;
+        let text = store.text(NOON);
+        assert!(text.ends_with(&format!("npm/z{round} 1.0.0 alice? mallory\n")));
+        sizes.push(text.len());
+    }
+    assert!(sizes[1] < sizes[0] + 300, "{sizes:?}");
+    assert_eq!(node.lacks(NOON).await, [(NOON.date(), Lack::Audits)]);
+    assert_eq!(node.missing_day(0, NOON).await, None);
+}
+
+#[test]
+fn a_full_batch_or_record_says_what_it_lacks() {
+    let filled = |mut space: Space, evidence: Evidence| {
+        let mut entries = Entries::default();
+        for login in ["alice", "bob", "carol"] {
+            let text = entry(&npm("react"), "1.0.0", &person(login));
+            entries.add(text, evidence, &mut space);
+        }
+        entries
+    };
+    let merged = |space: Space, entries: Entries| {
+        let record = Record::empty(Header::new(NOON.date(), false)).within(space);
+        unpacked(&record.merged(&entries).unwrap())
+    };
+    let incomplete = "2026-11-21 incomplete\nnpm/react 1.0.0 alice bob\n";
+    let from_full_batch = filled(Space::new(200, 0), Evidence::Download);
+    assert_eq!(merged(Space::for_record(), from_full_batch), incomplete);
+    let downloads = filled(Space::for_batch(), Evidence::Download);
+    assert_eq!(merged(Space::new(26, 0), downloads), incomplete);
+    let audits = filled(Space::for_batch(), Evidence::Audit);
+    assert_eq!(
+        merged(Space::new(1000, 23), audits),
+        "2026-11-21 audits-incomplete\nnpm/react 1.0.0 alice?\n"
+    );
+}
