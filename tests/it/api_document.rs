@@ -615,6 +615,10 @@ async fn mirrors(calls: &mut Calls, upstream: &Upstream) {
             .call("get_mirrored_version", &path, status, None)
             .await;
     }
+    for (version, status) in [("1.0.0", 200), ("1", 404)] {
+        let path = format!("{recorded}/{version}/users");
+        calls.call("list_version_users", &path, status, None).await;
+    }
     let path = format!("{recorded}/1.0.0/checksum");
     let used = Checksum::of(&tarball).to_string();
     let other = "0".repeat(64);

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::UsedPublicPackage;
+
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct NamespaceList {
     /// If several namespaces contain a name, only the most specific one applies.
@@ -29,7 +31,7 @@ pub struct Namespace {
 pub struct NamespaceClaim {
     /// A team such as `team:shop`, `company`, or `public`.
     pub owner: String,
-    /// Changes nothing. Only checks the claim, and returns which packages would get another owner.
+    /// Changes nothing. Only checks the claim, and returns which packages would get another owner, and which public ones builds would no longer get.
     #[serde(default)]
     pub dry_run: bool,
 }
@@ -42,6 +44,14 @@ pub struct ClaimedNamespace {
     pub new_packages: Vec<String>,
     /// Number of packages that do not have the team yet. To add it to them, repeat the call.
     pub remaining: usize,
+    /// Only for a dry run: up to 200 public packages that builds have used, and would no longer get.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub public_packages: Vec<UsedPublicPackage>,
+    /// Number of such packages that are not listed.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub other_public_packages: usize,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

@@ -116,7 +116,7 @@ const MIRRORED_CHECKSUM: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{ver
 const MIRRORED_TARBALL: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{version}/tarball";
 
 #[rustfmt::skip]
-pub(super) const ROWS: [Row; 113] = [
+pub(super) const ROWS: [Row; 114] = [
     row("GET", "/", "/", Nothing, No, &[200]),
     row("GET", "/api/openapi.json", "/api/openapi.json", Nothing, No, &[200]),
     row("GET", "/me", "/me", NothingOrToken, No, &[200]),
@@ -134,6 +134,7 @@ pub(super) const ROWS: [Row; 113] = [
     row("GET", "/upstream/{upstream}/crates/{name}/{version}/download", "/upstream/crates-io/crates/mirrored/1.0.0/download", Reading, No, &[200]),
     row("GET", "/api/v1/upstreams", "/api/v1/upstreams", Reading, No, &[200]),
     row("GET", "/api/v1/upstreams/{upstream}/crates/{name}/{version}", "/api/v1/upstreams/crates-io/crates/mirrored/1.0.0", Reading, No, &[200]),
+    row("GET", "/api/v1/upstreams/{upstream}/crates/{name}/{version}/users", "/api/v1/upstreams/crates-io/crates/mirrored/1.0.0/users", Having("policy"), No, &[200]),
     row("PUT", MIRRORED_CHECKSUM, "/api/v1/upstreams/crates-io/crates/mirrored/1.0.0/checksum", Admin, Json(r#"{"checksum":"x"}"#), &[400]),
     row("GET", MIRRORED_TARBALL, "/api/v1/upstreams/crates-io/crates/mirrored/1.0.0/tarball", Admin, No, &[200]),
     row("PUT", MIRRORED_TARBALL, "/api/v1/upstreams/crates-io/crates/mirrored/1.0.0/tarball", Admin, Json("{}"), &[400]),

@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use cratekeeper_api::{
     ClaimedNamespace, MissingNamespaces, NamespaceClaim, NamespaceList, NamespaceRequirement,
-    ReleasedNamespace,
+    ReleasedNamespace, UsedPublicPackage,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -30,7 +30,7 @@ pub(super) enum NamespaceCommand {
         /// No one can create packages: clients get those of the public registry.
         #[arg(long, conflicts_with = "team")]
         public: bool,
-        /// Only check the claim, and show which packages would get the team as an additional owner.
+        /// Only check the claim, and show which packages would get the team as an additional owner, and who uses public packages with these names.
         #[arg(long)]
         dry_run: bool,
     },
@@ -134,6 +134,24 @@ fn show_claimed(claimed: &ClaimedNamespace, claim: &NamespaceClaim) {
     for package in &claimed.new_packages {
         line(format!("{adds} {} to the owners of {package}", claim.owner));
     }
+    for package in &claimed.public_packages {
+        let (id, users) = (&package.id, users_of(package));
+        line(format!("builds would no longer get {id}: {users}"));
+    }
+    if claimed.other_public_packages > 0 {
+        let others = claimed.other_public_packages;
+        line(format!("builds would no longer get {others} more"));
+    }
+}
+
+fn users_of(package: &UsedPublicPackage) -> String {
+    let named = package.projects.iter().chain(&package.people);
+    let unnamed = package.unnamed.then_some("clients without a name");
+    let users: Vec<&str> = named.map(String::as_str).chain(unnamed).collect();
+    if users.is_empty() {
+        return "no download of the last 90 days is known".to_owned();
+    }
+    format!("downloaded by {}", users.join(", "))
 }
 
 fn show_released(released: &ReleasedNamespace, namespace: &str) {

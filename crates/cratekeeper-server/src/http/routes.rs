@@ -20,7 +20,8 @@ use utoipa_axum::routes;
 use super::api::package;
 use super::api::{
     accounts, backup, cluster, crate_history, events, import, mirrored_tarball, namespaces, policy,
-    policy_replay, problems, proofs, reading_limits, teams, tokens, trusts, upstreams, webhooks,
+    policy_replay, problems, proofs, reading_limits, teams, tokens, trusts, upstreams,
+    version_users, webhooks,
 };
 use super::cargo::{
     crates, dependencies, download, downloads, index, owners, past_index, publish, search,
@@ -146,6 +147,7 @@ fn quick_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(cluster::status))
         .routes(routes!(upstreams::list))
         .routes(routes!(upstreams::version))
+        .routes(routes!(version_users::list))
         .routes(routes!(backup::position))
         .routes(routes!(webhooks::list))
         .routes(routes!(problems::list))

@@ -1,5 +1,6 @@
 //! `/api/v1/namespaces`: who can create packages.
 
+mod displaced;
 mod missing;
 
 use std::sync::Arc;
@@ -114,7 +115,13 @@ pub(crate) async fn claim(
         patterns: patterns.iter().map(ToString::to_string).collect(),
         new_packages: Vec::new(),
         remaining: 0,
+        public_packages: Vec::new(),
+        other_public_packages: 0,
     };
+    if wanted.dry_run && owner != NameOwner::Public {
+        (claimed.public_packages, claimed.other_public_packages) =
+            displaced::find(&app, &patterns).await?;
+    }
     if let NameOwner::Team(name) = owner {
         let team = Owner::Team(name);
         let mut lacking = without_owner(&app, &caller, &patterns, &team).await?;
