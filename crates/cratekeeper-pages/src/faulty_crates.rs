@@ -16,6 +16,8 @@ use crate::{Frame, Neighbors};
 const PROBLEMS_SHOWN_MAX: usize = 3;
 /// Of crates with many owners, only some are listed.
 const OWNERS_MAX: usize = 3;
+/// Number of packages without a namespace that are listed.
+const UNCLAIMED_MAX: usize = 50;
 
 #[derive(Debug)]
 pub struct FaultyCratesPage<'a> {
@@ -38,6 +40,8 @@ pub struct FaultyCratesPage<'a> {
     pub lacks_namespaces: bool,
     /// npm scopes that are ours only because they contain a package, such as `npm:@types`.
     pub unclaimed_scopes: BTreeSet<String>,
+    /// Own packages without a namespace. An upstream would be asked for new names like theirs.
+    pub unclaimed_packages: Vec<String>,
 }
 
 impl FaultyCratesPage<'_> {
@@ -66,6 +70,7 @@ impl FaultyCratesPage<'_> {
                     ". If it is public, claim your packages in it, and then the scope with " code { "--public" } "."
                 }
             }
+            @if !self.unclaimed_packages.is_empty() { (self.unclaimed()) }
             p {
                 "Crates are listed here if their newest version has a known problem, or needs something that has one. "
                 @if let Some(time_ms) = self.advisories_ms { "The newest advisory is from " (day_of(frame.now_ms, time_ms)) "." }
@@ -82,6 +87,20 @@ impl FaultyCratesPage<'_> {
             (self.neighbors.render("Previous", "Next"))
         };
         frame.document(title, &content)
+    }
+
+    fn unclaimed(&self) -> Markup {
+        let more = self.unclaimed_packages.len().saturating_sub(UNCLAIMED_MAX);
+        html! {
+            p.notice {
+                "These packages have no namespace, so builds look for new packages with similar names in the public registry: "
+                @for id in self.unclaimed_packages.iter().take(UNCLAIMED_MAX) { code { (id) } " " }
+                @if more > 0 { "and " (counted(more as u64, "other package")) }
+                br;
+                "A stranger could register such a name first. Claim the beginnings that belong to your company, and try it first: "
+                code { "cratekeeper namespace claim 'npm:PREFIX-*' --dry-run" }
+            }
+        }
     }
 
     /// Links to each kind of problem that some crate has.
@@ -157,6 +176,7 @@ mod tests {
             advisories_ms,
             lacks_namespaces: false,
             unclaimed_scopes: BTreeSet::new(),
+            unclaimed_packages: Vec::new(),
         };
         page.render(&Frame::EXAMPLE)
     }

@@ -28,6 +28,7 @@ mod owners;
 mod package;
 mod pipelines;
 mod problem;
+mod public_package;
 mod readme;
 #[cfg(test)]
 mod readme_tests;
@@ -81,6 +82,7 @@ pub use package::{
     RemovableRow, ShownImage, ShownVersion, TagRow, has_readme,
 };
 pub use problem::ProblemPage;
+pub use public_package::{PublicPackagePage, PublicVersionRow};
 pub use readme::Readme;
 pub use refused_form::{RefusedForm, explains};
 pub use repository_files::RepositoryFiles;

@@ -283,8 +283,14 @@ fn users(row: &MirroredRow, shows_logins: bool) -> Markup {
 }
 
 fn status(row: &MirroredRow, now_ms: u64) -> Markup {
-    let (badge, rule, until_ms) = match &row.verdict {
-        Verdict::Free if row.yanked => return html! { span.badge { "yanked" } },
+    match row.verdict {
+        Verdict::Free if row.yanked => html! { span.badge { "yanked" } },
+        _ => verdict_status(&row.verdict, now_ms),
+    }
+}
+
+pub(crate) fn verdict_status(verdict: &Verdict, now_ms: u64) -> Markup {
+    let (badge, rule, until_ms) = match verdict {
         Verdict::Free => return html! { span.badge.good { "available" } },
         Verdict::Hidden { rule, until_ms } => (html! { span.badge { "hidden" } }, rule, until_ms),
         Verdict::Denied { rule, until_ms } => {

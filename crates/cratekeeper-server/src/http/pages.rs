@@ -17,6 +17,7 @@ pub(crate) mod me;
 mod mirrored;
 mod package;
 mod problems;
+mod public_package;
 mod search;
 mod sessions;
 mod settings;
@@ -75,6 +76,10 @@ pub(crate) fn routes() -> Router<Arc<App>> {
         .route("/users/{login}", get(users::user))
         .route("/teams/{name}", get(teams::show).post(teams::change))
         .route("/upstream/{upstream}/{name}", get(mirrored::krate))
+        .route(
+            "/upstream/{upstream}/@{scope}/{name}",
+            get(public_package::scoped),
+        )
         .route("/upstream/{upstream}/{name}/diff", get(diff::choose))
         .route(
             "/upstream/{upstream}/{name}/diff/{*versions}",

@@ -20,6 +20,7 @@ use http::Uri;
 use super::contents::{Contents, Inspector, Tarball};
 use super::diff::previous;
 use super::list_parts::part_of;
+use super::public_package;
 use super::search::suggest_similar;
 use super::visit::Visit;
 use crate::app::App;
@@ -60,6 +61,9 @@ pub(crate) async fn krate(
     Path((upstream, name)): Path<(String, String)>,
     uri: Uri,
 ) -> Response {
+    if visit.app.mirrors.public_named(&upstream).is_some() {
+        return public_package::show(&visit, &upstream, &name, uri).await;
+    }
     let page = page(&visit, &inspector, &upstream, &name, uri).await;
     if page.as_ref().is_err_and(ApiError::is_missing) {
         suggest_similar(&visit, &name).await;

@@ -29,6 +29,15 @@ const ROWS_MAX: usize = 40;
 /// A crate and its owners.
 type OwnedCrate = (Arc<FaultyCrate>, Vec<Owner>);
 
+/// What no namespace contains.
+#[derive(Default)]
+struct Unclaimed {
+    /// npm scopes that are ours only because they contain a package.
+    scopes: BTreeSet<String>,
+    /// Packages next to which new names would reach an upstream.
+    packages: Vec<String>,
+}
+
 /// Returns the problems of a version. Blocks for a moment if it has many dependencies.
 pub(super) fn of_version(
     app: &App,
@@ -91,10 +100,10 @@ async fn page(
     let (crates, neighbors) = part_at(crates, &address, &number, ROWS_MAX);
     let app = Arc::clone(&visit.app);
     let crates = look_through(move || with_owners(&app, crates)).await?;
-    let unclaimed_scopes = if is_own {
-        BTreeSet::new()
+    let unclaimed = if is_own {
+        Unclaimed::default()
     } else {
-        unclaimed_scopes(visit).await?
+        unclaimed(visit).await?
     };
     let page = FaultyCratesPage {
         address: uri.path(),
@@ -106,7 +115,8 @@ async fn page(
         neighbors,
         advisories_ms: Examiner::new(&visit.app, None)?.advisories_ms(),
         lacks_namespaces: !is_own && lacks_namespaces(&visit.app),
-        unclaimed_scopes,
+        unclaimed_scopes: unclaimed.scopes,
+        unclaimed_packages: unclaimed.packages,
     };
     Ok(page.render(&visit.frame()))
 }
@@ -117,13 +127,20 @@ fn lacks_namespaces(app: &App) -> bool {
         && !app.cluster.access().requires_namespaces
 }
 
-/// Returns the npm scopes that are ours only because they contain a package.
-async fn unclaimed_scopes(visit: &Visit) -> Result<BTreeSet<String>, ApiError> {
+async fn unclaimed(visit: &Visit) -> Result<Unclaimed, ApiError> {
     let app = &visit.app;
     let known = packages(app, Format::Npm, app.visibility(visit.signed_in())).await?;
     let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
     let opening = known.iter().filter(|it| access.opens_scope(it, &policy));
-    Ok(opening.map(Namespace::suggested_for).collect())
+    let has_upstream = app.mirrors.public(Format::Npm).is_some();
+    // A package keeps its whole scope private.
+    let exposing = known.iter().filter(|it| {
+        has_upstream && it.npm_scope().is_none() && access.namespace_of(it, &policy).is_none()
+    });
+    Ok(Unclaimed {
+        scopes: opening.map(Namespace::suggested_for).collect(),
+        packages: exposing.map(ToString::to_string).collect(),
+    })
 }
 
 fn with_owners(app: &App, crates: Vec<Arc<FaultyCrate>>) -> Result<Vec<OwnedCrate>, ApiError> {

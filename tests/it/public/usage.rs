@@ -1,0 +1,227 @@
+//! The registry knows which projects and people have which versions, and its pages say whether a public version can be used.
+
+use std::fs;
+use std::time::Duration;
+
+use cratekeeper_tests::{
+    Client, Cluster, IdentityProvider, NO_TOKEN, NpmPackage, NpmUpstream, Package, Upstream,
+    Visitor, wait_until,
+};
+use serde_json::{Value, json};
+
+use super::{WITHIN, ago, mirroring_npm, recorded, tarball_path, use_version};
+use crate::images::{small_image, token_for};
+use crate::trusted_jobs::{gitlab_job, trust};
+
+const AUDIT: &str = "/npm/-/npm/v1/security/advisories/bulk";
+
+/// Returns jobs of these projects. All of them act as the same account.
+async fn jobs<const N: usize>(
+    cluster: &Cluster,
+    gitlab: &IdentityProvider,
+    projects: [&str; N],
+) -> [Client; N] {
+    let admin = cluster.admin();
+    let builds = json!({"login": "builds", "issuer": "gitlab", "scopes": ["read"], "claims": {"namespace_path": "shop"}});
+    trust(&admin, builds).await;
+    cluster.wait_converged().await;
+    let token = |project| gitlab.job_token(gitlab_job(gitlab, project), &cluster.public_url);
+    projects.map(|project| admin.with_token(&token(project)))
+}
+
+/// Returns the lines of all records that name a version.
+fn stored_lines(cluster: &Cluster) -> Vec<String> {
+    let records = cluster.scratch.path().join("tarballs/downloaded-by");
+    let mut lines = Vec::new();
+    for record in fs::read_dir(records).expect("there are records") {
+        let bytes = fs::read(record.expect("a record").path()).expect("it can be read");
+        let text = zstd::decode_all(&bytes[..]).expect("it is compressed");
+        let all = String::from_utf8_lossy(&text);
+        lines.extend(all.lines().skip(1).map(str::to_owned));
+    }
+    lines.sort();
+    lines
+}
+
+/// Waits until a node has written a record, which it does after its start.
+async fn wait_for_record(admin: &Client) {
+    wait_until("the first record", WITHIN, async || {
+        !users(admin, "any", "1.0.0").await["recorded_since"].is_null()
+    })
+    .await;
+}
+
+async fn users(admin: &Client, name: &str, version: &str) -> Value {
+    let path = format!("/api/v1/upstreams/npm/crates/{name}/{version}/users");
+    admin.get(&path).await.expect_ok(&path).json()
+}
+
+/// Returns the rows of `upstream users`, without their days.
+async fn listed_users(cluster: &Cluster, version: &str) -> Vec<String> {
+    let table = cluster.command(&["upstream", "users", version]).await;
+    let rows = table.lines().skip(1).map(|row| {
+        let cells: Vec<&str> = row.split_whitespace().collect();
+        [cells[0], cells[1], cells[4]].join(" ")
+    });
+    rows.collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn jobs_count_for_their_projects_through_all_nodes() {
+    let (upstream, gitlab) = (NpmUpstream::start().await, IdentityProvider::start().await);
+    let [used, audited] = ["1.0.0", "2.0.0"].map(|it| NpmPackage::new("@types/node", it));
+    upstream.add(&used);
+    upstream.add(&audited);
+    let setup = mirroring_npm(3, &upstream).set("issuer.gitlab", gitlab.issuer_settings());
+    let mut cluster = setup.start("public_users").await;
+    let admin = cluster.admin();
+    admin.publisher("alice").await;
+    let alice = token_for(&admin, "alice", &["npm:*"]).await;
+    let [api, web] = jobs(&cluster, &gitlab, ["shop/api", "shop/web"]).await;
+    wait_for_record(&admin).await;
+
+    for token in [api.token(), NO_TOKEN] {
+        let last = cluster.nodes[2].client(token);
+        last.get(&tarball_path(&used)).await.expect_ok("a file");
+    }
+    alice.get(&tarball_path(&used)).await.expect_ok("a file");
+    let lock_file = json!({"@types/node": ["1.0.0", "2.0.0"]});
+    for job in [&api, &web] {
+        job.post(AUDIT, &lock_file).await.expect_ok("an audit");
+    }
+    cluster.nodes[2].stop().await;
+
+    let expected = [
+        "- unnamed download",
+        "alice person download",
+        "gitlab:shop/api project download",
+        "gitlab:shop/web project audit",
+    ];
+    let listed = listed_users(&cluster, "npm/@types/node@1.0.0").await;
+    assert_eq!(listed, expected);
+    let only_audited = users(&admin, "@types%2Fnode", "2.0.0").await;
+    let downloaded = [0, 1].map(|place| &only_audited["users"][place]["downloaded"]);
+    assert_eq!(downloaded, [false, false]);
+    let path = "/api/v1/upstreams/npm/crates/@types%2Fnode/1.0.0/users";
+    assert_eq!(alice.get(path).await.status, 403);
+
+    recorded(&admin, "public_file_used", 1).await;
+    let dry_run = async |name| {
+        let claim = ["namespace", "claim", name, "--dry-run"];
+        cluster.command(&claim).await
+    };
+    let warning = "builds would no longer get npm/@types/node: downloaded by gitlab:shop/api, alice, clients without a name\n";
+    let displacing = dry_run("npm:@types").await;
+    assert!(displacing.ends_with(warning), "{displacing}");
+    assert!(!dry_run("npm:@other").await.contains("no longer"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
+    let (npm, crates) = (NpmUpstream::start().await, Upstream::start().await);
+    let gitlab = IdentityProvider::start().await;
+    let (public, own) = (
+        NpmPackage::new("left-pad", "1.0.0"),
+        NpmPackage::new("@acme/ui", "1.0.0"),
+    );
+    npm.add(&public);
+    crates.add(&Package::new("mirrored", "1.0.0"));
+    let setup = mirroring_npm(1, &npm)
+        .set("upstream.crates-io", crates.settings())
+        .set("issuer.gitlab", gitlab.issuer_settings())
+        .set("packages.formats", vec!["npm", "image"])
+        .set("registry.read_access", "authenticated")
+        .set("registry.record_people", false);
+    let mut cluster = setup.start("public_people").await;
+    let (admin, image) = (cluster.admin(), small_image(1));
+    admin.publish_npm(&own).await.expect_ok("a package");
+    let krate = Package::new("anvils", "1.0.0");
+    admin.publish(&krate).await.expect_ok("a crate");
+    admin.image("shop/api").push("1.0", &image).await;
+    let [job] = jobs(&cluster, &gitlab, ["shop/api"]).await;
+    wait_for_record(&admin).await;
+
+    for client in [&admin, &job] {
+        for path in [
+            &tarball_path(&public),
+            &tarball_path(&own),
+            "/api/v1/crates/anvils/1.0.0/download",
+            "/upstream/crates-io/crates/mirrored/1.0.0/download",
+            "/v2/shop/api/manifests/1.0",
+        ] {
+            client.get(path).await.expect_ok(path);
+        }
+        let lock_file = json!({"@acme/ui": ["0.9.0"], "left-pad": ["1.0.0"]});
+        client.post(AUDIT, &lock_file).await.expect_ok("an audit");
+    }
+    let missing = tarball_path(&NpmPackage::new("@acme/ui", "9.0.0"));
+    assert_eq!(job.get(&missing).await.status, 404);
+    let mut uses = recorded(&admin, "version_used", 2).await;
+    uses.extend(recorded(&admin, "public_file_used", 1).await);
+    assert!(uses.iter().all(|it| it["actor"]["login"] != "admin"));
+    cluster.nodes[0].stop().await;
+
+    let expected = [
+        "anvils 1.0.0 - gitlab:shop/api",
+        "crates-io/mirrored 1.0.0 - gitlab:shop/api",
+        &format!("image:shop/api {} - gitlab:shop/api", image.digest()),
+        "npm/left-pad 1.0.0 - gitlab:shop/api",
+        "npm:@acme/ui 0.9.0 gitlab:shop/api?",
+        "npm:@acme/ui 1.0.0 - gitlab:shop/api",
+    ];
+    assert_eq!(stored_lines(&cluster), expected);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_page_of_a_public_package_says_whether_builds_can_use_it() {
+    let upstream = NpmUpstream::start().await;
+    let old = NpmPackage::new("@types/diff", "1.0.0");
+    upstream.add(&old);
+    let young = NpmPackage::new("@types/diff", "2.0.0");
+    upstream.add_published(&young, &ago(Duration::from_secs(60)));
+    upstream.add(&NpmPackage::new("index", "1.0.0"));
+    let cluster = mirroring_npm(1, &upstream).start("public_page").await;
+    let visitor = Visitor::new(&cluster.public_url);
+    let admin = visitor.with_token(&cluster.admin_token);
+    let shows = async |visitor: &Visitor, path: &str, parts: &[&str]| {
+        let page = visitor.get(path).await.expect_ok(path).text();
+        for part in parts {
+            assert!(page.contains(part), "{path}: {part} in {page}");
+        }
+        page
+    };
+    let refused = [
+        "Builds cannot use version 2.0.0,",
+        "“a day old”",
+        "New builds get ",
+        "cratekeeper policy allow npm/@types/diff@2.0.0",
+    ];
+    let unused = shows(&visitor, "/upstream/npm/@types/diff", &refused).await;
+    assert!(!unused.contains("<td>yes</td>") && !unused.contains("upstream users"));
+    shows(&visitor, "/upstream/npm/@types%2Fdiff", &refused).await;
+    shows(&visitor, "/upstream/npm/index", &["Builds can use"]).await;
+    let unknown = ["There is no version “&lt;3”"];
+    shows(&visitor, "/upstream/npm/index?version=%3C3", &unknown).await;
+    use_version(&cluster, &old).await;
+    let usable = [
+        "Builds can use version 1.0.0.",
+        "<td>yes</td>",
+        "cratekeeper upstream users npm/@types/diff@1.0.0",
+    ];
+    shows(&admin, "/upstream/npm/@types/diff?version=1.0.0", &usable).await;
+
+    let own = NpmPackage::new("secret-kit", "1.0.0");
+    let published = cluster.admin().publish_npm(&own).await;
+    published.expect_ok("a package without a namespace");
+    for name in ["@acme/secret", "secret-kit", "SECRET-kit", "nowhere"] {
+        let page = visitor.get(&format!("/upstream/npm/{name}")).await;
+        assert_eq!(page.status, 404, "{name}");
+    }
+    assert!(!upstream.has_seen("secret"));
+    shows(&admin, "/admin/problems", &["<code>npm:secret-kit</code>"]).await;
+    cluster
+        .command(&["namespace", "claim", "npm:secret-*"])
+        .await;
+    let claimed = shows(&admin, "/admin/problems", &[]).await;
+    assert!(!claimed.contains("secret-kit"));
+}
