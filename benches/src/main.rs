@@ -16,6 +16,7 @@ mod load;
 mod mirror;
 mod nginx;
 mod node;
+mod npm;
 mod packages;
 mod process;
 mod report;
@@ -63,6 +64,8 @@ enum Part {
     Downloads,
     /// A mirror of a registry that is far away.
     Mirror,
+    /// A mirror of public npm packages, with real npm.
+    Npm,
     /// A registry of the public one's size.
     FullSize,
     /// Searches in a registry of 10,000 crates, and in one of the public one's size.
@@ -127,6 +130,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Packages => packages::measure(effort).await,
         Part::Downloads => downloads::measure(effort).await,
         Part::Mirror => mirror::measure(effort).await,
+        Part::Npm => npm::measure(effort).await,
         Part::FullSize => full_size::measure(effort).await,
         Part::Search => search::measure(effort).await,
     }

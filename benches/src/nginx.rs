@@ -34,7 +34,7 @@ pub(crate) struct Nginx {
 }
 
 impl Nginx {
-    /// Serves the files in `root`, and those of `stored` under `/stored/`. The access log is off, as on the other side.
+    /// Serves the files in `root`, and those of `stored` under `/stored/`. Files in `npm` can have compressed copies. The access log is off, as on the other side.
     pub(crate) async fn start(
         scratch: &Path,
         root: &Path,
@@ -69,7 +69,8 @@ impl Nginx {
                  keepalive_timeout 75; keepalive_requests 1000000000; default_type text/plain; types {{ }}\n\
                  client_body_temp_path {scratch}/body; proxy_temp_path {scratch}/proxy; fastcgi_temp_path {scratch}/fastcgi;\n\
                  uwsgi_temp_path {scratch}/uwsgi; scgi_temp_path {scratch}/scgi;\n\
-                 {upstream}server {{ listen {http} backlog=4096; root {root}; {passed_on} }}\n\
+                 {upstream}server {{ listen {http} backlog=4096; root {root}; {passed_on}\n\
+                 location /npm/ {{ gzip_static on; default_type application/json; }} }}\n\
                  server {{ listen {https} ssl http2; root {root}; ssl_certificate {certificate}; ssl_certificate_key {key};\n\
                  http2_max_concurrent_streams 256; }}\n}}\n",
                 scratch = shown(scratch),

@@ -74,8 +74,13 @@ impl Drop for Process {
 
 /// The path of a program that `scripts/setup` has built.
 pub(crate) fn tool(name: &str) -> anyhow::Result<PathBuf> {
+    Ok(tools()?.join("bin").join(name))
+}
+
+/// The directory of everything that is built or downloaded only once.
+pub(crate) fn tools() -> anyhow::Result<PathBuf> {
     let tools = std::env::var_os("CRATEKEEPER_TOOLS").context("CRATEKEEPER_TOOLS is not set")?;
-    Ok(Path::new(&tools).join("bin").join(name))
+    Ok(tools.into())
 }
 
 /// A command that runs only on the processors `cpus`.
