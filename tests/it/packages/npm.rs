@@ -12,6 +12,8 @@ use futures::{StreamExt, stream};
 use reqwest::Method;
 use serde_json::json;
 
+use crate::public::mirroring_npm;
+
 const GUIDE: &str = "docs/npm.md";
 /// The reason why the tests of the documentation do not run a block.
 const RUN_HERE: &str = "the tests of npm run this";
@@ -72,15 +74,35 @@ fn user(network: &ClientNetwork, cluster: &Cluster, client: &Client, name: &str)
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_npm_guide_leads_to_one_url() {
+    let public = NpmUpstream::start().await;
+    public.add(&is_odd());
+    let cluster = mirroring_npm(1, &public).start("npm_one_url").await;
+    let network = ClientNetwork::new(&cluster.scratch, "npm with one URL", &["npm"]).await;
+    let Some(network) = network else { return };
+    let token = publisher(&cluster, "alice").await;
+    let only_registry = network.with(&cluster.public_url);
+    let alice = only_registry.user("alice").with("TOKEN", token.token());
+    let reason = "the tests of public packages log in with this";
+    let log_in = commands_of_guide(&cluster, reason).concat();
+    alice.ok(&LOG_IN.replace("COMMAND", &log_in)).await;
+    let first = &commands_of_guide(&cluster, RUN_HERE)[0];
+    alice.ok(first).await.says(&["Hello from ui: true"]);
+}
+
+fn is_odd() -> NpmPackage {
+    NpmPackage::new("is-odd", "3.0.1")
+        .field("main", "odd.js")
+        .file("odd.js", "module.exports = number => number % 2 == 1")
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn npm_clients_publish_and_install() {
     let cluster = serving_npm(1).start("npm_clients").await;
     let network = ClientNetwork::new(&cluster.scratch, "npm", &["npm"]).await;
     let Some(network) = network else { return };
-    let is_odd = NpmPackage::new("is-odd", "3.0.1")
-        .field("main", "odd.js")
-        .file("odd.js", "module.exports = number => number % 2 == 1");
     let public = NpmUpstream::start().await;
-    public.add(&is_odd);
+    public.add(&is_odd());
     let network = network.with(&cluster.public_url).with(&public.url());
     let registry = format!("{}/npm/", cluster.public_url);
     let alice = publisher(&cluster, "alice").await;

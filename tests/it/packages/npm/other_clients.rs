@@ -6,6 +6,7 @@ use cratekeeper_tests::{
 use serde_json::json;
 
 use super::{GUIDE, commands_of_guide, for_cluster, publisher, serving_npm, user};
+use crate::public::mirroring_npm;
 use crate::trusted_jobs::{gitlab_job, trust};
 
 /// How to use a package manager. `NAMES` are packages to install.
@@ -114,41 +115,59 @@ async fn all_package_managers_understand_each_other() {
     job.ok("cd package && npm11 publish").await;
 }
 
-/// Reading needs a token, and all versions are new.
 #[tokio::test(flavor = "multi_thread")]
 async fn jobs_install_with_the_settings_of_the_npm_guide() {
-    let setup = serving_npm(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("npm_guide").await;
+    let public = NpmUpstream::start().await;
+    install_with_settings(mirroring_npm(1, &public), &public, true).await;
+    install_with_settings(serving_npm(1), &public, false).await;
+}
+
+/// Reading needs a token, and all own versions are new. With an upstream, clients can reach only the registry.
+async fn install_with_settings(setup: Setup, public: &NpmUpstream, has_upstream: bool) {
+    let closed = setup.set("registry.read_access", "authenticated");
+    let cluster = closed.start(&format!("npm_guide_{has_upstream}")).await;
     let names = PROGRAMS.map(|program| program.name);
     let network = ClientNetwork::new(&cluster.scratch, "pnpm and Yarn in jobs", &names).await;
     let Some(network) = network else { return };
-    let public = NpmUpstream::start().await;
     public.add(&NpmPackage::new("is-odd", "3.0.1"));
-    let network = network.with(&cluster.public_url).with(&public.url());
+    let mut network = network.with(&cluster.public_url);
+    if !has_upstream {
+        network = network.with(&public.url());
+    }
     let alice = publisher(&cluster, "alice").await;
     let package = NpmPackage::new("@acme/ui", "1.0.0");
     alice.publish_npm(&package).await.expect_ok("a package");
 
     let guide = std::fs::read_to_string(workspace().join(GUIDE)).expect("the guide");
+    let (one_url, only_own) = guide.split_once("## Only your own").expect("a section");
     let settings = |language: &str| {
-        let (_, rest) = guide
+        let section = if has_upstream { one_url } else { only_own };
+        let (_, rest) = section
             .split_once(&format!("```{language}\n"))
             .expect("a block");
         let (block, _) = rest.split_once("```").expect("its end");
         for_cluster(&cluster, block)
     };
     let blocks = commands_of_guide(&cluster, "the tests of pnpm and Yarn run this");
-    let [for_npmrc, for_yarn4] = &blocks[..] else {
+    let [for_npmrc, for_registry, for_scope] = &blocks[..] else {
         panic!("{} blocks", blocks.len());
     };
+    let for_yarn4 = if has_upstream {
+        for_registry
+    } else {
+        for_scope
+    };
     for program in &PROGRAMS {
-        let job = network
+        let mut job = network
             .user(program.name)
             .with("CRATEKEEPER_TOKEN", alice.token())
-            .with("YARN_REGISTRY", &public.url())
-            .with("YARN_NPM_REGISTRY_SERVER", &public.url())
             .with("YARN_ENABLE_TELEMETRY", "false")
             .with("YARN_NODE_LINKER", "node-modules");
+        if !has_upstream {
+            job = job
+                .with("YARN_REGISTRY", &public.url())
+                .with("YARN_NPM_REGISTRY_SERVER", &public.url());
+        }
         job.write(".npmrc", format!("registry={}/\n", public.url()));
         job.write("app/package.json", r#"{"name":"app","version":"1.0.0"}"#);
         let add = program.add.replace("NAMES", "@acme/ui is-odd");
@@ -160,7 +179,7 @@ async fn jobs_install_with_the_settings_of_the_npm_guide() {
                 for_yarn4.replace("yarn ", "yarn4 ")
             )
         } else {
-            job.write("app/.npmrc", settings("ini"));
+            job.write("app/.npmrc", settings("ini").replace("# always", "always"));
             for_npmrc.clone()
         };
         job.ok(&format!("cd app\n{log_in}\n{add}")).await;
