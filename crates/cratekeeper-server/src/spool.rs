@@ -1,5 +1,7 @@
 //! Receives a tarball and computes its hash. A small one stays in memory. A larger one goes to a temporary file, which is deleted on drop.
 
+mod object;
+
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,6 +15,7 @@ use tempfile::{NamedTempFile, TempPath};
 use tokio::io::AsyncWriteExt;
 
 use crate::blocking::{File, spawn_blocking};
+pub(crate) use object::NotWritten;
 
 /// A tarball up to this size, as most are, never becomes a file before it is stored. It is held until its publish is answered.
 const HELD_BYTES_MAX: usize = 64 * 1024;

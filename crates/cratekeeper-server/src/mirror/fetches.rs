@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::io;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,21 +11,21 @@ use cratekeeper_domain::{
     validate_mirrored_tarball,
 };
 use cratekeeper_store::{Store, StoreError};
-use cratekeeper_upstream::{Fault, Upstream};
-use futures::TryStreamExt;
+use cratekeeper_upstream::Upstream;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use super::failure::{FailureKind, MirrorFailure};
 use super::growing_file::{Follower, GrowingFile, Growth};
-use super::measures::{Anomaly, Measures, What};
+use super::measures::{Anomaly, Measures};
+use super::receiving::Receiver;
 use super::recent::Recent;
 use super::shared_tasks::SharedTasks;
 use super::stored_bytes::StoredBytes;
 use super::storing::{Storing, WaitingClient};
 use crate::blocking::spawn_blocking;
 use crate::causes::with_causes;
-use crate::spool::{Spool, Spooled};
+use crate::spool::Spooled;
 
 /// A stored tarball stays available here for a moment. A client may have looked for it in the store just before.
 const LINGER: Duration = Duration::from_secs(1);
@@ -72,7 +71,7 @@ pub(super) struct Fetcher {
     pub(super) storing: Storing,
     /// Tarballs that this node knows to be verified.
     pub(super) verified: Mutex<Recent<MirroredTarball, ()>>,
-    pub(super) spool_dir: PathBuf,
+    pub(super) receiver: Receiver,
     pub(super) measures: Arc<Measures>,
 }
 
@@ -184,47 +183,13 @@ impl Fetcher {
         file: &GrowingFile,
     ) -> Result<(Arc<Spooled>, String), MirrorFailure> {
         let what = tarball.to_string();
-        let mut spool = Spool::new(&self.spool_dir);
-        let transfer = self.transfer(tarball, file, &mut spool);
-        let written = self.measures.request(What::Tarball, &what, transfer).await;
-        let received = match written {
-            Ok(Ok(())) => spool.finish().await,
-            Ok(Err(error)) => Err(error),
-            Err(fault) => return Err(MirrorFailure::of_fault(&fault, &what, &self.name)),
-        };
-        let received = Arc::new(received.map_err(|error| self.not_written(&what, &error))?);
-        let license = self.verify(tarball, &received).await?;
-        Ok((received, license))
-    }
-
-    /// Fails if the upstream does. The inner result is that of writing the file.
-    async fn transfer(
-        &self,
-        tarball: &MirroredTarball,
-        file: &GrowingFile,
-        spool: &mut Spool,
-    ) -> Result<io::Result<()>, Fault> {
         let version = tarball.version.to_string();
-        let transfer = self
+        let request = self
             .upstream
             .tarball(&tarball.name, &version, &tarball.checksum);
-        let transfer = transfer.await?;
-        file.restart(transfer.bytes);
-        let mut stream = transfer.stream;
-        while let Some(chunk) = stream.try_next().await? {
-            self.measures.received_bytes.increment(chunk.len() as u64);
-            // Many large tarballs at a time must not take the space that the node itself needs.
-            if !self.cluster.has_room() {
-                return Ok(Err(io::ErrorKind::StorageFull.into()));
-            }
-            if let Err(error) = spool.write(&chunk).await {
-                return Ok(Err(error));
-            }
-            if let Err(error) = file.release(spool).await {
-                return Ok(Err(error));
-            }
-        }
-        Ok(Ok(()))
+        let received = self.receiver.receive(&what, request, file, |_| {}).await?;
+        let license = self.verify(tarball, &received).await?;
+        Ok((received, license))
     }
 
     /// Returns the license in the manifest.
@@ -249,7 +214,7 @@ impl Fetcher {
         let (file, validated) = (Arc::clone(received), tarball.clone());
         let validating = spawn_blocking(move || validate_archive(&file, &validated)).await;
         let valid = validating.map_err(io::Error::other).and_then(|valid| valid);
-        let valid = valid.map_err(|error| self.not_written(&what, &error))?;
+        let valid = valid.map_err(|error| self.receiver.not_written(&what, &error))?;
         valid.map_err(|rejection| {
             self.measures.anomalies(Anomaly::Corrupt, 1);
             tracing::error!(upstream = %self.name, tarball = what, reason = %rejection, "refused a dangerous tarball of an upstream; it was not stored");
@@ -266,11 +231,6 @@ impl Fetcher {
             Some(refused.checksum == received)
         });
         matches!(reading.await, Ok(Some(true)))
-    }
-
-    fn not_written(&self, what: &str, error: &io::Error) -> MirrorFailure {
-        tracing::error!(upstream = %self.name, tarball = what, %error, "cannot write the tarball of an upstream to a temporary file");
-        MirrorFailure::here(&"this node cannot write to its disk", what, &self.name)
     }
 }
 

@@ -32,6 +32,16 @@ where
         self.0.lock().contains_key(key)
     }
 
+    /// Returns the reports of the task with this key, if it is running.
+    pub(super) fn get(&self, key: &K) -> Option<watch::Receiver<V>> {
+        self.0.lock().get(key).cloned()
+    }
+
+    /// Returns the reports of all running tasks.
+    pub(super) fn all(&self) -> Vec<watch::Receiver<V>> {
+        self.0.lock().values().cloned().collect()
+    }
+
     /// Returns the reports of the task with this key. Starts the task unless it is running.
     pub(super) fn join<F>(
         &self,

@@ -29,13 +29,13 @@ pub(super) struct StoredBytes {
 struct Count {
     /// The number in the object, when this node last read it.
     shared: u64,
-    /// What this node has stored since then.
-    added: u64,
+    /// What this node has stored since then, less what it has freed.
+    added: i64,
 }
 
 impl Count {
     fn total(&self) -> u64 {
-        self.shared.saturating_add(self.added)
+        self.shared.saturating_add_signed(self.added)
     }
 }
 
@@ -60,6 +60,15 @@ impl StoredBytes {
 
     /// Counts a tarball that this node has stored.
     pub(super) fn add(&self, bytes: u64) {
+        self.change(bytes.cast_signed());
+    }
+
+    /// Counts a tarball that the sweep will delete.
+    pub(super) fn subtract(&self, bytes: u64) {
+        self.change(-bytes.cast_signed());
+    }
+
+    fn change(&self, bytes: i64) {
         let mut count = self.count.lock();
         count.added += bytes;
         self.gauge.set(count.total() as f64);
@@ -85,8 +94,8 @@ impl StoredBytes {
         let object = self.records.get(&self.upstream).await?;
         let known = object.as_ref().map_or(0, |object| number(&object.bytes));
         let added = self.count.lock().added;
-        let shared = known.saturating_add(added);
-        if added > 0 {
+        let shared = known.saturating_add_signed(added);
+        if added != 0 {
             let (text, seen) = (shared.to_string(), object.map(|object| object.stamp));
             let replacing = self
                 .records
@@ -110,6 +119,24 @@ fn number(text: &Bytes) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn freed_space_can_be_used_again() {
+        let directory = tempfile::tempdir().unwrap();
+        let node = || {
+            let records = Shelf::directory(directory.path().to_owned());
+            StoredBytes::new(records, &UpstreamName::parse("x").unwrap(), 100)
+        };
+        let (storing, cleaning) = (node(), node());
+        storing.add(100);
+        storing.share().await;
+        for (freed, room) in [(30, 30), (500, 100)] {
+            cleaning.subtract(freed);
+            cleaning.share().await;
+            storing.share().await;
+            assert!(storing.has_room(room) && !storing.has_room(room + 1));
+        }
+    }
 
     #[tokio::test]
     async fn all_nodes_share_one_limit() {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use cratekeeper_cluster::{Cluster, ExecuteError};
 use cratekeeper_domain::limits::USES_PER_COMMAND_MAX;
 use cratekeeper_domain::{Actor, Login, RecordUses, SessionId, TokenId, UsedVersion};
+use metrics::Gauge;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::sleep;
@@ -16,7 +17,7 @@ use crate::causes::with_causes;
 
 /// Time in which uses are collected for one command. Together with the command, this takes less than a second.
 const COLLECT_FOR: Duration = Duration::from_millis(500);
-const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time until the next attempt after a failure.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum number of uses that wait for a leader. They need about 20 MB. Others are recorded with the next download.
@@ -71,19 +72,7 @@ impl Uses {
 
     /// Records uses soon after they were added. Never returns.
     pub(crate) async fn keep_recording(&self) {
-        loop {
-            self.added.notified().await;
-            sleep(COLLECT_FOR).await;
-            if let Err(error) = self.record().await {
-                let error = with_causes(&error);
-                tracing::warn!(
-                    error,
-                    "cannot record who uses which mirrored version; trying again soon"
-                );
-                sleep(RETRY_INTERVAL).await;
-                self.added.notify_one();
-            }
-        }
+        keep_recording(&self.added, || self.record()).await;
     }
 
     /// Records everything that waits.
@@ -101,6 +90,31 @@ impl Uses {
     }
 }
 
+/// Calls `record` soon after each notification, until it succeeds. Never returns.
+pub(super) async fn keep_recording<F>(added: &Notify, record: impl Fn() -> F)
+where
+    F: Future<Output = Result<(), ExecuteError>>,
+{
+    loop {
+        added.notified().await;
+        sleep(COLLECT_FOR).await;
+        if let Err(error) = record().await {
+            let error = with_causes(&error);
+            tracing::warn!(
+                error,
+                "cannot record who uses which mirrored version; trying again soon"
+            );
+            sleep(RETRY_INTERVAL).await;
+            added.notify_one();
+        }
+    }
+}
+
+/// Counts the uses that wait in all mirrors.
+pub(super) fn waiting_uses() -> Gauge {
+    metrics::gauge!("cratekeeper_upstream_uses_waiting")
+}
+
 impl Seen {
     /// Returns false if the use is known, or if too many are waiting.
     fn add(&mut self, by: Actor, version: UsedVersion) -> bool {
@@ -109,13 +123,13 @@ impl Seen {
             return false;
         }
         self.known.insert(first, ());
-        self.waiting.insert(Use {
+        let is_new = self.waiting.insert(Use {
             login: by.login,
             token: by.token,
             session: by.session,
             version,
         });
-        self.measure();
+        waiting_uses().increment(u8::from(is_new));
         true
     }
 
@@ -129,13 +143,10 @@ impl Seen {
 
     fn recorded(&mut self, uses: &[Use]) {
         for one in uses {
-            self.waiting.remove(one);
+            if self.waiting.remove(one) {
+                waiting_uses().decrement(1);
+            }
         }
-        self.measure();
-    }
-
-    fn measure(&self) {
-        metrics::gauge!("cratekeeper_upstream_uses_waiting").set(self.waiting.len() as f64);
     }
 }
 

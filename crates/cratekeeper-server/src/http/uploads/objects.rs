@@ -3,26 +3,20 @@
 //! A repeated upload stores nothing, except to repair a file. Its command names [`ObjectId::UNSTORED`], so the leader can only confirm that it knows the
 //! files. It never names an existing object, which may have lost its name since.
 
-use std::io::{self, Read};
 use std::sync::Arc;
 
 use cratekeeper_domain::{
     Checksum, Command, CrateCommand, CrateEvent, Event, Feature, ObjectId, PackageChange,
     PackageCommand, PackageEvent, PackagePart, StreamId,
 };
-use cratekeeper_store::{OpenSource, StoredFile, new_object_id};
-use sha2::{Digest, Sha256};
+use cratekeeper_store::{StoredFile, new_object_id};
 use tracing::Instrument;
 
 use super::{Uploads, no_disk_access, stopped};
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
-use crate::spool::Spooled;
-
-/// Size of the pieces in which a file is read from the directory for uploads.
-const PIECE_BYTES: u64 = 256 * 1024;
+use crate::spool::{NotWritten, Spooled};
 
 /// Validated files, and the command that publishes them.
 pub(crate) struct Publication {
@@ -156,43 +150,10 @@ fn known_file(
     })
 }
 
-/// Writes the file as this object, unless the disk of this node has changed its bytes.
 async fn write(app: &App, object: ObjectId, file: &Spooled) -> Result<(), ApiError> {
-    let spool = &app.settings.spool_dir;
-    let mut writer = app.store.copy_object(object, spool).await?;
-    let source = file.source.clone();
-    let mut reader = on_disk(move || source.open()).await?;
-    let mut hasher = Sha256::new();
-    loop {
-        let piece;
-        (reader, hasher, piece) = on_disk(move || next_piece(reader, hasher)).await?;
-        if piece.is_empty() {
-            break;
-        }
-        writer.write(piece.into()).await?;
-    }
-    if Checksum(hasher.finalize().into()) != file.checksum {
-        let changed = io::Error::other("the file has changed in the directory for uploads");
-        return Err(no_disk_access(changed));
-    }
-    writer.finish(Some(file.checksum)).await?;
-    Ok(())
-}
-
-fn next_piece(
-    mut reader: OpenSource,
-    mut hasher: Sha256,
-) -> io::Result<(OpenSource, Sha256, Vec<u8>)> {
-    let mut piece = Vec::new();
-    reader.by_ref().take(PIECE_BYTES).read_to_end(&mut piece)?;
-    hasher.update(&piece);
-    Ok((reader, hasher, piece))
-}
-
-async fn on_disk<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> Result<T, ApiError> {
-    let done = spawn_blocking(work).await;
-    done.map_err(|error| stopped("storing the file", error))?
-        .map_err(no_disk_access)
+    let writing = file.write_as(object, &app.store, &app.settings.spool_dir);
+    writing.await.map_err(|error| match error {
+        NotWritten::Disk(error) => no_disk_access(error),
+        NotWritten::Store(error) => error.into(),
+    })
 }
