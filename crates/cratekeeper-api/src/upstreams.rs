@@ -13,9 +13,13 @@ pub struct UpstreamList {
 #[schema(example = json!({"name": "crates-io", "index": "sparse+https://crates.example.org/upstream/crates-io/index/", "source": "sparse+https://index.example.com/", "offline": false, "last_contact": "2026-11-21T12:00:00Z", "failures": 0, "paused_seconds": 0}))]
 pub struct Upstream {
     pub name: String,
-    /// Index URL of the mirror for cargo's configuration.
+    /// Format of its packages, such as `npm`. Missing for crates.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false)]
+    pub format: Option<String>,
+    /// URL of the mirror for the configuration of clients. For cargo, it is that of the index.
     pub index: String,
-    /// The `source` that its crates have in a `Cargo.lock`.
+    /// The `source` that its crates have in a `Cargo.lock`. Empty for other formats.
     pub source: String,
     /// True if the mirror sends no requests, because its crates are imported.
     pub offline: bool,
@@ -34,9 +38,10 @@ pub struct MirroredVersion {
     /// As the mirrored registry spells it.
     pub name: String,
     pub version: String,
-    /// SHA-256 of the tarball that clients get, in hex.
+    /// SHA-256 of the tarball that clients get, in hex. Empty for a public package until the version is in use.
     pub checksum: String,
-    /// Another SHA-256, if the mirrored registry has changed it. It is not used until an administrator accepts it.
+    /// Another SHA-256, if the mirrored registry has changed it. It is not used until an administrator accepts it. For a public
+    /// package, it is the hash in its document, such as `sha512-…`.
     pub received_checksum: Option<String>,
     /// True if the mirrored registry has yanked the version.
     pub yanked: bool,
@@ -69,7 +74,11 @@ pub struct MirroredVersion {
     pub matching_rules: Vec<String>,
     /// IDs of the advisories that affect the version.
     pub advisories: Vec<String>,
-    /// First download by each account.
+    /// Only for public packages: true if a build here has downloaded the version. Otherwise, no one can download it while it is hidden.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = bool, required = false)]
+    pub in_use: Option<bool>,
+    /// First download by each account. Empty for public packages.
     pub first_uses: Vec<FirstUse>,
 }
 
@@ -84,7 +93,8 @@ pub struct FirstUse {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AcceptedChecksum {
-    /// SHA-256 in hex: the `received_checksum` of the version.
+    /// The `received_checksum` of the version. For a public package, it can also be the SHA-256 of the new tarball in hex, or empty for whatever
+    /// the mirrored registry has now.
     pub checksum: String,
 }
 

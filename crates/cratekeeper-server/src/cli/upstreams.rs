@@ -3,6 +3,7 @@
 mod export;
 mod import;
 mod prefetch;
+mod users;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -23,15 +24,15 @@ use export::ExportArguments;
 pub(super) enum UpstreamCommand {
     /// Show the mirrored registries, and whether they answer.
     List,
-    /// Show which accounts have downloaded a mirrored version, and since when. Needs the scope `policy`.
+    /// Show who has downloaded a mirrored version, and since when. Needs the scope `policy`.
     Users {
-        /// Version in a mirror, such as `crates-io/serde@1.0.0`.
+        /// Version in a mirror, such as `crates-io/serde@1.0.0` or `npm/axios@1.14.1`.
         #[arg(value_name = "NAME/CRATE@VERSION")]
         mirrored: MirroredVersion,
     },
     /// Accept the checksum that an upstream has changed, after you have checked the new tarball.
     Accept {
-        /// Version in a mirror, such as `crates-io/serde@1.0.0`.
+        /// Version in a mirror, such as `crates-io/serde@1.0.0` or `npm/axios@1.14.1`.
         #[arg(value_name = "NAME/CRATE@VERSION")]
         mirrored: MirroredVersion,
     },
@@ -102,12 +103,17 @@ impl fmt::Display for MirroredVersion {
     }
 }
 
+/// Separates a name from its version. The `@` of a scope, as in `@types/node`, belongs to the name.
+pub(super) fn split_version(text: &str) -> Option<(&str, &str)> {
+    text.rsplit_once('@').filter(|(name, _)| !name.is_empty())
+}
+
 impl FromStr for MirroredVersion {
     type Err = String;
 
     fn from_str(text: &str) -> Result<MirroredVersion, String> {
         let parts = text.split_once('/').and_then(|(upstream, rest)| {
-            let (krate, version) = rest.split_once('@')?;
+            let (krate, version) = split_version(rest)?;
             Some([upstream, krate, version].map(str::to_owned))
         });
         match parts {
@@ -132,10 +138,7 @@ pub(super) async fn run(command: UpstreamCommand, global: &Global) -> anyhow::Re
             let upstreams = api.get(&["upstreams"]).await?;
             print::answer_as(output, &upstreams, list)?;
         }
-        UpstreamCommand::Users { mirrored } => {
-            let recorded = mirrored.get(api).await?;
-            print::answer_as(output, &recorded, users)?;
-        }
+        UpstreamCommand::Users { mirrored } => users::users(&mirrored, api, output).await?,
         UpstreamCommand::Accept { mirrored } => accept(&mirrored, api, output).await?,
         UpstreamCommand::Prefetch { mirror, lock_files } => {
             prefetch::prefetch(&lock_files, mirror, api, output).await?;
@@ -147,8 +150,14 @@ pub(super) async fn run(command: UpstreamCommand, global: &Global) -> anyhow::Re
 }
 
 fn list(list: UpstreamList) {
+    let has_only_crates = list.upstreams.iter().all(|it| it.format.is_none());
+    let address = if has_only_crates {
+        "INDEX FOR CARGO"
+    } else {
+        "URL FOR CLIENTS"
+    };
     table(
-        ["NAME", "LAST ANSWER", "FAILURES", "INDEX FOR CARGO"],
+        ["NAME", "LAST ANSWER", "FAILURES", address],
         list.upstreams.into_iter().map(|upstream| {
             let last_contact = if upstream.offline {
                 "offline".to_owned()
@@ -165,17 +174,19 @@ fn list(list: UpstreamList) {
     );
 }
 
-fn users(recorded: api::MirroredVersion) {
-    let first_uses = recorded.first_uses.into_iter();
-    table(
-        ["LOGIN", "SINCE"],
-        first_uses.map(|first| [or_dash(first.login), first.time]),
-    );
-}
-
 async fn accept(wanted: &MirroredVersion, api: &Api, output: Output) -> anyhow::Result<()> {
     let answer = wanted.get(api).await?;
     let recorded: api::MirroredVersion = parse(&answer)?;
+    let path = [&wanted.path()[..], &["checksum"]].concat();
+    // Only the node can compare the tarballs of a public package, and it may not have noticed the change yet.
+    if recorded.in_use.is_some() {
+        let checksum = recorded.received_checksum.unwrap_or_default();
+        let accepted = json!(AcceptedChecksum { checksum });
+        let done = api.send(Method::PUT, &path, Some(accepted)).await?;
+        let text = format!("clients get the tarball that the upstream now has for {wanted}");
+        print::answer(output, &done, || line(text));
+        return Ok(());
+    }
     let Some(checksum) = recorded.received_checksum else {
         print::answer(output, &answer, || {
             line(format!(
@@ -184,7 +195,6 @@ async fn accept(wanted: &MirroredVersion, api: &Api, output: Output) -> anyhow::
         });
         return Ok(());
     };
-    let path = [&wanted.path()[..], &["checksum"]].concat();
     let text = format!(
         "{wanted} now has the checksum {checksum} instead of {}",
         recorded.checksum

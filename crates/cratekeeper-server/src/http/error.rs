@@ -51,6 +51,7 @@ pub(crate) enum ErrorBody {
     /// A part of the body. The function gets the status of the error, its code, if it has one, and its message.
     Json(fn(StatusCode, Option<&'static str>, &str) -> String),
     /// The same. If a token is missing or invalid, npm does not show the body but advice of its own, and prints the header `npm-notice`.
+    /// The reason phrase repeats why a mirror has no answer.
     JsonAndNotice(fn(StatusCode, Option<&'static str>, &str) -> String),
     /// The body, or the reason phrase of the status, which therefore repeats the message.
     Text,
@@ -520,6 +521,12 @@ pub(crate) fn render(mut response: Response, request_id: &str, body: ErrorBody) 
             {
                 response.headers_mut().insert(NPM_NOTICE, notice);
             }
+            // pnpm and Yarn show nothing of the body.
+            if error.is_some_and(|error| error.cache.is_some() && !error.is_missing())
+                && let Some(reason) = reason_phrase(&sentence)
+            {
+                response.extensions_mut().insert(reason);
+            }
             (body(status, code, &sentence), "application/json")
         }
         ErrorBody::Text => {
@@ -668,6 +675,21 @@ mod tests {
         let response = render(error, "0a0b", ErrorBody::Text);
         let reason = response.extensions().get::<ReasonPhrase>();
         assert_eq!(reason.expect("a reason").as_bytes(), b"`?` is?no name");
+    }
+
+    #[test]
+    fn pnpm_and_yarn_show_why_a_mirror_refuses_a_file() {
+        let body = ErrorBody::JsonAndNotice(|_, _, message| message.to_owned());
+        let reason = |error: ApiError| {
+            let response = render(error.into_response(), "0a0b", body);
+            response.extensions().get::<ReasonPhrase>().cloned()
+        };
+        let refusal = MirrorFailure::denied("ms 2.0.0", &"rule \"prüfen\"\nrefuses it");
+        assert_eq!(
+            reason(refusal.into()).expect("a reason").as_bytes(),
+            b"cannot download ms 2.0.0: rule \"pr?fen\"?refuses it."
+        );
+        assert!(reason(ApiError::invalid("no name")).is_none());
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use cratekeeper_domain::{PRIVATE_NAMES, Policy, UpstreamCrateId, UpstreamName, Version};
+use cratekeeper_domain::{PRIVATE_NAMES, Policy, PublicId, UpstreamCrateId, UpstreamName, Version};
 use cratekeeper_upstream::Fault;
 
 use crate::exception_command::exception_command;
@@ -64,6 +64,41 @@ impl MirrorFailure {
         }
     }
 
+    /// The same for public packages, which bundles do not contain.
+    pub(crate) fn offline_public(
+        kind: FailureKind,
+        what: &str,
+        upstream: &UpstreamName,
+    ) -> MirrorFailure {
+        MirrorFailure {
+            kind,
+            message: format!(
+                "cannot get {what} from {upstream}: this mirror is offline and has no copy."
+            ),
+        }
+    }
+
+    /// Builds have used a public file, but neither the store nor the upstream can deliver it.
+    pub(super) fn gone(what: &str, upstream: &UpstreamName) -> MirrorFailure {
+        MirrorFailure {
+            kind: FailureKind::Unusable,
+            message: format!(
+                "cannot download {what}: {upstream} no longer has it, and this mirror cannot read a copy. Use another version."
+            ),
+        }
+    }
+
+    /// The upstream has sent another file of a public package than the recorded one.
+    pub(super) fn other_file(what: &str, id: &PublicId, version: &str) -> MirrorFailure {
+        let upstream = id.upstream();
+        MirrorFailure {
+            kind: FailureKind::Corrupt,
+            message: format!(
+                "cannot download {what}: the tarball in {upstream} is not the recorded one. If the new one can be trusted, an administrator can run cratekeeper upstream accept {id}@{version}"
+            ),
+        }
+    }
+
     /// The upstream has not answered within the time that clients wait.
     pub(crate) fn late(what: &str, upstream: &UpstreamName) -> MirrorFailure {
         MirrorFailure::silent(RETRY_AFTER, what, upstream)
@@ -85,6 +120,16 @@ impl MirrorFailure {
                 retry_after: RETRY_AFTER,
             },
             message: format!("cannot get {what} from {upstream}: {why}. Try again in a moment."),
+        }
+    }
+
+    /// An administrator must do something before the mirror works.
+    pub(super) fn disabled(why: &str, what: &str, upstream: &UpstreamName) -> MirrorFailure {
+        MirrorFailure {
+            kind: FailureKind::Unavailable {
+                retry_after: RETRY_AFTER,
+            },
+            message: format!("cannot get {what} from {upstream}: {why}."),
         }
     }
 
@@ -161,6 +206,16 @@ impl MirrorFailure {
         MirrorFailure {
             kind: FailureKind::Denied,
             message: message + &contact,
+        }
+    }
+
+    /// The node cannot recognize malware in public packages yet.
+    pub(super) fn without_advisories() -> MirrorFailure {
+        MirrorFailure {
+            kind: FailureKind::Unavailable {
+                retry_after: RETRY_AFTER,
+            },
+            message: "this registry has not read its advisories yet, so it cannot recognize malware. Try again in a moment. If this lasts, ask its administrator to check policy.osv.".to_owned(),
         }
     }
 

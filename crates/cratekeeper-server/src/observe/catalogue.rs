@@ -91,6 +91,7 @@ const OBJECTS: &str = "from feature level 8 on";
 const PACKAGES: &str = "where `packages.formats` enables some";
 const PROVIDER: &str = "where people sign in with a provider";
 const ISSUERS: &str = "where issuers of identity tokens are configured";
+const OSV: &str = "where `policy.osv` is set";
 const ADVISORIES: &str = "on nodes that have read advisories as the leader";
 
 const fn counter(
@@ -584,7 +585,7 @@ const MIRRORS: &[Metric] = &[
     counter(
         "cratekeeper_upstream_answers_total",
         &["upstream", "what", "from"],
-        "Answers to cargo about mirrored crates. The label `what` is `index` or `tarball`. The label `from` is `cache`, `upstream` (it was asked) or `stale` (it was asked and did not answer).",
+        "Answers about mirrored crates and public packages. The label `what` is `index` (also for lists of npm versions) or `tarball`. The label `from` is `cache`, `upstream` (it was asked) or `stale` (it was asked and did not answer).",
     )
     .only(MIRROR),
     counter(
@@ -648,6 +649,18 @@ const MIRRORS: &[Metric] = &[
         "Time at which the advisories were last read, in seconds since 1970.",
     )
     .only(ADVISORIES),
+    gauge(
+        "cratekeeper_osv_read_timestamp_seconds",
+        &[],
+        "Time at which the source of this node's OSV advisories was last read, in seconds since 1970. It is 0 until the node knows that.",
+    )
+    .only(OSV),
+    gauge(
+        "cratekeeper_osv_newest_timestamp_seconds",
+        &[],
+        "Time at which the newest OSV advisory on this node was changed, in seconds since 1970.",
+    )
+    .only(OSV),
 ];
 
 const OPERATION: &[Metric] = &[

@@ -39,7 +39,8 @@ pub(super) async fn prefetch(
     output: Output,
 ) -> anyhow::Result<()> {
     let list: UpstreamList = parse(&api.get(&["upstreams"]).await?)?;
-    let by_source = list.upstreams.into_iter().map(|it| (it.source, it.name));
+    let of_crates = list.upstreams.into_iter().filter(|it| it.format.is_none());
+    let by_source = of_crates.map(|it| (it.source, it.name));
     let mirrors = Mirrors::new(by_source.collect(), crates_io)?;
     let mut needed = Needed::default();
     for path in lock_files {

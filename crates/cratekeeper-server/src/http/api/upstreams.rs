@@ -19,6 +19,8 @@ use http::HeaderMap;
 
 use crate::app::App;
 use crate::blocking::spawn_blocking;
+use crate::http::api::public_checksum;
+use crate::http::api::public_version;
 use crate::http::api::refused_parts::refused_parts;
 use crate::http::error::ApiError;
 use crate::http::mirror::lookup::hides_own;
@@ -27,6 +29,7 @@ use crate::http::request::caller::Caller;
 use crate::http::request::extractors::{Admin, KnownReader, Reader};
 use crate::http::schema::MirroredVersionPath;
 use crate::http::time::{now_ms, rfc3339};
+use crate::mirror::public::PublicMirror;
 use crate::mirror::{Mirror, MirrorFailure, is_private};
 
 /// List the mirrored registries.
@@ -40,13 +43,12 @@ use crate::mirror::{Mirror, MirrorFailure, is_private};
 )]
 pub(crate) async fn list(State(app): State<Arc<App>>, _reader: Reader) -> Json<UpstreamList> {
     let public_url = &app.settings.public_url;
-    let upstreams = app
-        .mirrors
-        .all()
-        .map(|mirror| upstream_to_api(mirror, public_url));
-    Json(UpstreamList {
-        upstreams: upstreams.collect(),
-    })
+    let of_crates = app.mirrors.all().map(|it| crates_to_api(it, public_url));
+    let public = app.mirrors.all_public();
+    let of_others = public.map(|it| public_to_api(it, public_url));
+    let mut upstreams: Vec<Upstream> = of_crates.chain(of_others).collect();
+    upstreams.sort_by(|one, other| one.name.cmp(&other.name));
+    Json(UpstreamList { upstreams })
 }
 
 /// Returns the time of the last usable answer.
@@ -55,14 +57,33 @@ pub(crate) fn last_contact_ms(health: &Health) -> Option<u64> {
     u64::try_from(since_epoch.as_millis()).ok()
 }
 
-fn upstream_to_api(mirror: &Mirror, public_url: &str) -> Upstream {
-    let health = mirror.health();
+fn crates_to_api(mirror: &Mirror, public_url: &str) -> Upstream {
     Upstream {
-        name: mirror.name.to_string(),
         index: format!("sparse+{public_url}/upstream/{}/index/", mirror.name),
         source: mirror.lock_source(),
-        offline: mirror.is_offline(),
-        last_contact: last_contact_ms(&health).map(rfc3339),
+        ..state_to_api(&mirror.name, mirror.is_offline(), &mirror.health())
+    }
+}
+
+fn public_to_api(mirror: &PublicMirror, public_url: &str) -> Upstream {
+    let upstream = &mirror.upstream;
+    let format = upstream.format().as_str();
+    Upstream {
+        format: Some(format.to_owned()),
+        index: format!("{public_url}/{format}/"),
+        ..state_to_api(&mirror.name, upstream.is_offline(), &upstream.health())
+    }
+}
+
+/// Returns what upstreams of all formats have.
+fn state_to_api(name: &UpstreamName, offline: bool, health: &Health) -> Upstream {
+    Upstream {
+        name: name.to_string(),
+        format: None,
+        index: String::new(),
+        source: String::new(),
+        offline,
+        last_contact: last_contact_ms(health).map(rfc3339),
         failures: health.failures,
         paused_seconds: health.pause().as_secs_f64().ceil() as u64,
     }
@@ -70,7 +91,8 @@ fn upstream_to_api(mirror: &Mirror, public_url: &str) -> Upstream {
 
 /// Get a mirrored version.
 ///
-/// Explains which rules decide about it, and shows who uses it. Sends no request to the mirrored registry.
+/// Explains which rules decide about it, and shows who uses it. Sends no request to the mirrored registry. The name can also be that of a public
+/// package, such as `@types%2Fnode`.
 #[utoipa::path(
     get, path = "/api/v1/upstreams/{upstream}/crates/{name}/{version}", operation_id = "get_mirrored_version", tag = "mirrors",
     params(MirroredVersionPath),
@@ -86,6 +108,10 @@ pub(crate) async fn version(
     KnownReader(caller): KnownReader,
     Path(path): Path<MirroredVersionPath>,
 ) -> Result<Json<MirroredVersion>, ApiError> {
+    if let Some(mirror) = app.mirrors.public_named(&path.upstream) {
+        let explained = public_version::explain(&app, caller.as_ref(), mirror, &path);
+        return Ok(Json(explained.await?));
+    }
     let (krate, version) = requested(&path)?;
     if !app.visibility(caller.as_ref()).shows_all_crates() {
         return Err(not_recorded());
@@ -142,13 +168,19 @@ fn first_use_to_api(first: &FirstUse, sees_logins: bool) -> api::FirstUse {
     }
 }
 
-fn version_to_api(recorded: &UpstreamVersion, policy: &CratePolicy<'_>) -> MirroredVersion {
-    let (line, facts, now_ms) = (&recorded.line, recorded.facts(), now_ms());
-    let (verdict, rule, until_ms) = match policy.verdict(&facts, now_ms) {
+/// Returns the name of a verdict, its rule and its end.
+pub(super) fn verdict_to_api(verdict: Verdict) -> (String, Option<String>, Option<String>) {
+    let (name, rule, until_ms) = match verdict {
         Verdict::Free => ("free", None, None),
         Verdict::Hidden { rule, until_ms } => ("hidden", Some(rule), until_ms),
         Verdict::Denied { rule, until_ms } => ("denied", Some(rule), until_ms),
     };
+    (name.to_owned(), rule, until_ms.map(rfc3339))
+}
+
+fn version_to_api(recorded: &UpstreamVersion, policy: &CratePolicy<'_>) -> MirroredVersion {
+    let (line, facts, now_ms) = (&recorded.line, recorded.facts(), now_ms());
+    let (verdict, rule, until) = verdict_to_api(policy.verdict(&facts, now_ms));
     let received = recorded.refused.as_ref();
     let matching = policy.matching(&facts, now_ms);
     let advisories = policy.advisories(&line.version);
@@ -160,14 +192,15 @@ fn version_to_api(recorded: &UpstreamVersion, policy: &CratePolicy<'_>) -> Mirro
         yanked: line.yanked,
         published_at: recorded.published_ms.map(rfc3339),
         license: recorded.license.clone(),
-        verdict: verdict.to_owned(),
+        verdict,
         rule,
-        until: until_ms.map(rfc3339),
+        until,
         refused_by: policy.refused_by(&facts, now_ms),
         malicious: policy.is_malicious(&line.version),
         refused_parts: Vec::new(),
         matching_rules: matching.map(|rule| rule.name.clone()).collect(),
         advisories: advisories.map(str::to_owned).collect(),
+        in_use: None,
         first_uses: Vec::new(),
     }
 }
@@ -187,6 +220,7 @@ fn version_to_api(recorded: &UpstreamVersion, policy: &CratePolicy<'_>) -> Mirro
         (status = 408, description = "The client stopped sending the body."),
         (status = 409, description = "The mirrored registry has another checksum now."),
         (status = 413, description = "The body is larger than 64 KiB."),
+        (status = 502, description = "Only for public packages: the new tarball cannot be fetched, or does not have the hash that the mirrored registry lists."),
     ),
     security(("token" = [])),
 )]
@@ -197,9 +231,17 @@ pub(crate) async fn accept(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Json<Done>, ApiError> {
+    let reading = read_json::<AcceptedChecksum>(&headers, body, app.settings.body_idle_timeout);
+    if let Some(mirror) = app.mirrors.public_named(&path.upstream) {
+        let expected = reading.await?.checksum;
+        Box::pin(public_checksum::accept(
+            &app, &caller, mirror, &path, &expected,
+        ))
+        .await?;
+        return Ok(Json(Done::DONE));
+    }
     let (krate, version) = requested(&path)?;
-    let accepted: AcceptedChecksum =
-        read_json(&headers, body, app.settings.body_idle_timeout).await?;
+    let accepted = reading.await?;
     let command = UpstreamCommand::AcceptChecksum {
         krate,
         version,

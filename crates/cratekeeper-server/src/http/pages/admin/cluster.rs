@@ -15,7 +15,7 @@ use crate::http::api::cluster::verdict::{Health, examine};
 use crate::http::api::upstreams::last_contact_ms;
 use crate::http::error::ApiError;
 use crate::http::pages::visit::{AnyVisit, Visit};
-use crate::mirror::Mirror;
+use crate::mirror::Mirrors;
 
 /// Works without a majority, because that is when administrators need it most.
 pub(crate) async fn cluster(
@@ -42,7 +42,7 @@ async fn page(visit: &Visit, backups: &BackupStatusCache) -> Result<String, ApiE
         snapshot: status.snapshot,
         nodes: status.members.into_iter().map(row).collect(),
         backup: backup.map(last_backup),
-        mirrors: visit.app.mirrors.all().map(mirror).collect(),
+        mirrors: mirrors(&visit.app.mirrors),
         webhooks: visit.app.webhooks.len(),
     };
     // The page has a banner of its own, which it keeps up to date.
@@ -73,14 +73,22 @@ fn row(member: MemberStatus) -> NodeRow {
     }
 }
 
-fn mirror(mirror: &Mirror) -> MirrorRow {
-    let health = mirror.health();
-    MirrorRow {
-        name: mirror.name.to_string(),
-        is_offline: mirror.is_offline(),
-        last_contact_ms: last_contact_ms(&health),
-        failures: health.failures,
-    }
+fn mirrors(mirrors: &Mirrors) -> Vec<MirrorRow> {
+    let of_crates = mirrors
+        .all()
+        .map(|it| (&it.name, it.is_offline(), it.health()));
+    let public = mirrors
+        .all_public()
+        .map(|it| (&it.name, it.upstream.is_offline(), it.upstream.health()));
+    let rows = of_crates
+        .chain(public)
+        .map(|(name, is_offline, health)| MirrorRow {
+            name: name.to_string(),
+            is_offline,
+            last_contact_ms: last_contact_ms(&health),
+            failures: health.failures,
+        });
+    rows.collect()
 }
 
 fn last_backup(backup: BackupStatus) -> LastBackup {

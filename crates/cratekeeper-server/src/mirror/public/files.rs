@@ -1,0 +1,147 @@
+//! Finds the files of public packages: in the store, or else in the upstream. All clients that need the same file share one fetch.
+
+mod accepting;
+mod fetching;
+mod listing;
+mod stored;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use cratekeeper_cluster::{Cluster, ExecuteError};
+use cratekeeper_domain::{FetchedFile, PublicId, UpstreamName};
+use cratekeeper_store::Store;
+use cratekeeper_upstream::Upstream;
+
+use super::PublicMirror;
+use super::uses::{FileId, Uses};
+use crate::mirror::failure::MirrorFailure;
+use crate::mirror::growing_file::{Follower, GrowingFile, Growth, TarballBytes};
+use crate::mirror::measures::{Measures, Origin};
+use crate::mirror::receiving::Receiver;
+use crate::mirror::shared_tasks::SharedTasks;
+use crate::mirror::stored_bytes::{SHARE_INTERVAL, StoredBytes};
+use crate::mirror::storing::Storing;
+use fetching::Wanted;
+use stored::Lack;
+
+pub(crate) struct Files {
+    cluster: Cluster,
+    store: Store,
+    receiver: Receiver,
+    running: SharedTasks<FileId, Growth>,
+    storing: Storing,
+    stored: Arc<StoredBytes>,
+    uses: Uses,
+}
+
+/// The bytes of a file, and its size if that is known.
+pub(crate) type OpenFile = (Option<u64>, TarballBytes);
+
+impl Files {
+    pub(super) fn new(
+        name: &UpstreamName,
+        upstream: &Upstream,
+        cluster: &Cluster,
+        store: &Store,
+        spool_dir: &Path,
+        measures: &Arc<Measures>,
+    ) -> Files {
+        let bytes_max = upstream.stored_bytes_max();
+        let stored = Arc::new(StoredBytes::new(store.mirror_records(), name, bytes_max));
+        Files {
+            cluster: cluster.clone(),
+            store: store.clone(),
+            receiver: Receiver::new(name, cluster, spool_dir, measures),
+            running: SharedTasks::new(),
+            storing: Storing::default(),
+            uses: Uses::new(cluster.clone(), Arc::clone(&stored)),
+            stored,
+        }
+    }
+
+    /// Returns a file that the history has, or will have in a moment.
+    pub(crate) fn known(
+        &self,
+        id: &PublicId,
+        name: &str,
+    ) -> Result<Option<FetchedFile>, MirrorFailure> {
+        let found = self.uses.find(&(id.clone(), name.to_owned()));
+        found.map_err(|error| MirrorFailure::here(&error, name, id.upstream()))
+    }
+
+    /// Call this with the size of files whose objects have lost their names.
+    pub(crate) fn has_cleaned(&self, bytes: u64) {
+        self.stored.subtract(bytes);
+    }
+
+    /// Records uses and used space. Never returns.
+    pub(super) async fn maintain(&self) {
+        let sharing = async {
+            loop {
+                self.stored.share().await;
+                tokio::time::sleep(SHARE_INTERVAL).await;
+            }
+        };
+        tokio::join!(sharing, self.uses.keep_recording());
+    }
+
+    /// Records the files that this node has fetched and stored.
+    pub(crate) async fn record_waiting(&self) -> Result<(), ExecuteError> {
+        self.uses.record().await
+    }
+
+    /// Records what waits, and then the files that are still being stored. For a node that stops.
+    pub(crate) async fn record_last(&self) -> Result<(), ExecuteError> {
+        self.uses.record().await?;
+        for growth in self.running.all() {
+            drop(Follower::new(growth).finished().await);
+        }
+        self.uses.record().await
+    }
+}
+
+impl PublicMirror {
+    /// Returns the bytes of a file, which is in use from then on. The caller has applied the rules to it.
+    pub(crate) async fn open(
+        self: &Arc<Self>,
+        id: &PublicId,
+        name: &str,
+    ) -> Result<OpenFile, MirrorFailure> {
+        // A fetch makes its file known before it ends. In this order, no client misses both.
+        let running = self.files.running.get(&(id.clone(), name.to_owned()));
+        let follower = match running {
+            Some(growth) => Follower::new(growth),
+            None => {
+                let known = self.files.known(id, name)?;
+                let lack = match &known {
+                    Some(file) => match self.read_stored(id, file).await {
+                        Ok(open) => return Ok(open),
+                        Err(lack) => lack,
+                    },
+                    None => Lack::NoObject,
+                };
+                self.fetch(Wanted {
+                    id: id.clone(),
+                    name: name.to_owned(),
+                    known,
+                    lack,
+                })
+            }
+        };
+        let waiting = self.files.storing.client_waits();
+        let open = follower.read().await?;
+        drop(waiting);
+        self.measures.tarballs.count(Origin::Upstream);
+        Ok(open)
+    }
+
+    /// Starts a fetch, unless one is running, and follows it.
+    fn fetch(self: &Arc<Self>, wanted: Wanted) -> Follower {
+        let (mirror, file) = (Arc::clone(self), (wanted.id.clone(), wanted.name.clone()));
+        let growth = self.files.running.join(file, |growth| async move {
+            Box::pin(mirror.fetch_and_keep(&wanted, GrowingFile::new(growth))).await;
+        });
+        Follower::new(growth)
+    }
+}

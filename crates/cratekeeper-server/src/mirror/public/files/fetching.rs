@@ -1,0 +1,191 @@
+//! Fetches the file of a public package, verifies it, and stores it. A new file must match its document, and a known one its recorded checksum.
+
+use std::sync::Arc;
+
+use cratekeeper_domain::{FetchedFile, ObjectId, PublicId};
+use cratekeeper_formats::npm::public::{Integrity, PublicVersion};
+use cratekeeper_store::new_object_id;
+
+use super::stored::Lack;
+use crate::causes::with_causes;
+use crate::mirror::failure::{FailureKind, MirrorFailure};
+use crate::mirror::growing_file::GrowingFile;
+use crate::mirror::measures::Anomaly;
+use crate::mirror::public::PublicMirror;
+use crate::mirror::public::documents::Need;
+use crate::spool::Spooled;
+
+/// A file that must come from the upstream.
+pub(super) struct Wanted {
+    pub(super) id: PublicId,
+    pub(super) name: String,
+    /// `None` before its first use.
+    pub(super) known: Option<FetchedFile>,
+    pub(super) lack: Lack,
+}
+
+/// What the upstream has sent for a file.
+pub(super) struct Received {
+    pub(super) content: Arc<Spooled>,
+    /// Whether it has the hash with which it was requested.
+    pub(super) matches: bool,
+}
+
+impl PublicMirror {
+    pub(super) async fn fetch_and_keep(&self, wanted: &Wanted, file: GrowingFile) {
+        let (content, used) = match self.verified(wanted, &file).await {
+            Ok(verified) => verified,
+            // The history knows the file, so "not found" would be wrong.
+            Err(failure) if failure.kind == FailureKind::Missing && wanted.known.is_some() => {
+                return file.finish(Err(MirrorFailure::gone(&wanted.name, &self.name)));
+            }
+            Err(failure) => return file.finish(Err(failure)),
+        };
+        file.finish(Ok(Arc::clone(&content)));
+        let _turn = self.files.storing.turn().await;
+        match wanted.lack {
+            Lack::Unreachable => {}
+            // With the same ID, the repair needs no leader and no free space.
+            Lack::Lost(object) => {
+                if self.write(wanted, &content, object).await {
+                    tracing::warn!(%object, package = %wanted.id, file = used.name, "repaired a missing or corrupt object with the file of the upstream");
+                }
+            }
+            Lack::NoObject => {
+                let object = self.store(wanted, &content).await;
+                if object.is_some() || wanted.known.is_none() {
+                    self.files
+                        .uses
+                        .add(&wanted.id, FetchedFile { object, ..used });
+                }
+            }
+        }
+    }
+
+    /// Returns the content of a file, and what the history must know about it.
+    async fn verified(
+        &self,
+        wanted: &Wanted,
+        file: &GrowingFile,
+    ) -> Result<(Arc<Spooled>, FetchedFile), MirrorFailure> {
+        self.can_fetch(wanted)?;
+        let listed = self.listed(wanted).await?;
+        let is_right = |received: &Received| match &wanted.known {
+            Some(known) => received.content.checksum == known.checksum,
+            None => received.matches,
+        };
+        let what = format!("{} {}", wanted.id.name(), listed.version);
+        let (url, integrity) = (&listed.url, self.integrity_of(&listed, &what)?);
+        let mut received = match self.receive(&what, url, integrity, file).await {
+            // The file that has replaced this one has another address.
+            Err(failure) if failure.kind == FailureKind::Missing && listed.changed.is_some() => {
+                return Err(MirrorFailure::other_file(
+                    &what,
+                    &wanted.id,
+                    &listed.version,
+                ));
+            }
+            result => result?,
+        };
+        if !is_right(&received) && !received.matches && !file.has_started() {
+            received = self.receive(&what, url, integrity, file).await?;
+        }
+        if !is_right(&received) {
+            return Err(self.mismatch(wanted, &what, &listed.version).await);
+        }
+        let used = FetchedFile {
+            name: listed.file,
+            version: listed.version,
+            checksum: received.content.checksum,
+            bytes: received.content.bytes,
+            license: listed.license.unwrap_or_default(),
+            object: None,
+        };
+        Ok((received.content, used))
+    }
+
+    fn can_fetch(&self, wanted: &Wanted) -> Result<(), MirrorFailure> {
+        let (name, is_offline) = (&wanted.name, self.upstream.is_offline());
+        let why = match wanted.lack {
+            Lack::NoObject if is_offline => {
+                let kind = FailureKind::Denied;
+                return Err(MirrorFailure::offline_public(kind, name, &self.name));
+            }
+            _ if is_offline => "its stored copy cannot be read, and this mirror is offline",
+            _ if !self.files.cluster.has_room() => "this node is low on disk space",
+            _ => return Ok(()),
+        };
+        Err(MirrorFailure::here(&why, name, &self.name))
+    }
+
+    /// Without a hash, even a login page would become the file of this version forever.
+    pub(super) fn integrity_of(
+        &self,
+        listed: &PublicVersion,
+        what: &str,
+    ) -> Result<Integrity, MirrorFailure> {
+        listed.integrity.ok_or_else(|| {
+            tracing::error!(upstream = %self.name, tarball = what, "an upstream lists a file without a hash, so it cannot be verified");
+            MirrorFailure::unusable(what, &self.name)
+        })
+    }
+
+    pub(super) async fn receive(
+        &self,
+        what: &str,
+        url: &str,
+        integrity: Integrity,
+        file: &GrowingFile,
+    ) -> Result<Received, MirrorFailure> {
+        let (receiver, mut check) = (&self.files.receiver, integrity.check());
+        let request = self.upstream.file(url);
+        let receiving = receiver.receive(what, request, file, |chunk| check.update(chunk));
+        Ok(Received {
+            content: receiving.await?,
+            matches: check.matches(),
+        })
+    }
+
+    /// Explains wrong bytes. The newest document shows whether the upstream has replaced the file.
+    async fn mismatch(&self, wanted: &Wanted, what: &str, version: &str) -> MirrorFailure {
+        let newest = self.documents.versions(&wanted.id, Need::Newest).await;
+        let is_changed = newest.is_ok_and(|versions| {
+            let listed = versions.get(version);
+            listed.is_some_and(|listed| listed.changed.is_some())
+        });
+        // A change in the document was reported when that was read.
+        if !is_changed {
+            self.measures.anomalies(Anomaly::Corrupt, 1);
+            tracing::error!(upstream = %self.name, tarball = what, "an upstream has returned a tarball with a wrong checksum; it was not stored");
+        }
+        // After a restore, the document may have had the new hash from its beginning.
+        if is_changed || wanted.known.is_some() {
+            MirrorFailure::other_file(what, &wanted.id, version)
+        } else {
+            MirrorFailure::corrupt(what, &self.name)
+        }
+    }
+
+    /// Returns the new object, unless the mirror has reached its limit or the store fails.
+    async fn store(&self, wanted: &Wanted, content: &Spooled) -> Option<ObjectId> {
+        if !self.files.stored.has_room(content.bytes) {
+            tracing::info!(package = %wanted.id, file = wanted.name, "a tarball was not stored, because the mirror has reached its `stored_bytes_max`");
+            return None;
+        }
+        let object = new_object_id();
+        self.write(wanted, content, object).await.then(|| {
+            self.files.stored.add(content.bytes);
+            object
+        })
+    }
+
+    /// Returns whether the object was written.
+    async fn write(&self, wanted: &Wanted, content: &Spooled, object: ObjectId) -> bool {
+        let files = &self.files;
+        let writing = content.write_as(object, &files.store, &files.receiver.spool_dir);
+        let written = writing.await.inspect_err(|error| {
+            tracing::warn!(package = %wanted.id, file = wanted.name, error = with_causes(error), "cannot store the tarball of an upstream; clients received it, but it must be fetched again");
+        });
+        written.is_ok()
+    }
+}

@@ -1,0 +1,90 @@
+//! Reads the file of a public package from the store, and finds out whether the upstream must replace it.
+
+use std::sync::Arc;
+
+use cratekeeper_domain::{FetchedFile, ObjectId, PublicId};
+use cratekeeper_store::StoreError;
+use futures::{StreamExt, TryStreamExt, stream};
+
+use super::OpenFile;
+use super::fetching::Wanted;
+use crate::causes::with_causes;
+use crate::mirror::failure::MirrorFailure;
+use crate::mirror::measures::Origin;
+use crate::mirror::public::PublicMirror;
+
+/// A response starts when this much was read. Most files are smaller, so their clients do not notice a corrupt object. That matters, because
+/// npm does not repeat a download that breaks off.
+const READ_AHEAD_BYTES: usize = 256 * 1024;
+
+/// Why a file cannot be read from the store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Lack {
+    /// The file is new or was cleaned, or there was no space for it.
+    NoObject,
+    /// Its object is missing or corrupt.
+    Lost(ObjectId),
+    /// The store does not answer. The object is probably intact.
+    Unreachable,
+}
+
+impl Lack {
+    fn after(error: &StoreError, id: &PublicId, file: &FetchedFile, object: ObjectId) -> Lack {
+        tracing::warn!(package = %id, file = file.name, error = with_causes(error), "cannot read a public file from the store");
+        match error {
+            StoreError::Absent(_) | StoreError::Corrupt(_) => Lack::Lost(object),
+            StoreError::Unavailable(_) | StoreError::NotShared(_) => Lack::Unreachable,
+        }
+    }
+}
+
+impl PublicMirror {
+    pub(super) async fn read_stored(
+        self: &Arc<Self>,
+        id: &PublicId,
+        file: &FetchedFile,
+    ) -> Result<OpenFile, Lack> {
+        let object = file.object.ok_or(Lack::NoObject)?;
+        let store = &self.files.store;
+        let beginning = async {
+            let reading = store.read_object(&object, 0..file.bytes, Some(file.checksum));
+            let mut rest = reading.await?.fuse();
+            let (mut first, mut bytes) = (Vec::new(), 0);
+            while bytes < READ_AHEAD_BYTES
+                && let Some(chunk) = rest.try_next().await?
+            {
+                bytes += chunk.len();
+                first.push(Ok(chunk));
+            }
+            Ok(stream::iter(first).chain(rest))
+        };
+        let begun = beginning.await;
+        let chunks = begun.map_err(|error| Lack::after(&error, id, file, object))?;
+        self.measures.tarballs.count(Origin::Cache);
+        let (mirror, package, sent) = (Arc::clone(self), id.clone(), file.clone());
+        let counted = chunks.map(move |read| match read {
+            Ok(chunk) => {
+                mirror.measures.cached_bytes.increment(chunk.len() as u64);
+                Ok(chunk)
+            }
+            Err(error) => {
+                let lack = Lack::after(&error, &package, &sent, object);
+                mirror.repair(&package, &sent, lack);
+                Err(MirrorFailure::interrupted())
+            }
+        });
+        Ok((Some(file.bytes), Box::pin(counted)))
+    }
+
+    /// Replaces a corrupt object after a download broke off, so that the next one succeeds.
+    fn repair(self: &Arc<Self>, id: &PublicId, file: &FetchedFile, lack: Lack) {
+        if lack != Lack::Unreachable {
+            drop(self.fetch(Wanted {
+                id: id.clone(),
+                name: file.name.clone(),
+                known: Some(file.clone()),
+                lack,
+            }));
+        }
+    }
+}
