@@ -11,6 +11,9 @@ mod licenses;
 mod measures;
 mod newly_refused;
 mod open_retractions;
+mod osv;
+pub(crate) mod public;
+mod receiving;
 mod recent;
 mod shared_tasks;
 mod stored_bytes;
@@ -26,7 +29,7 @@ use std::time::Duration;
 
 use cratekeeper_cluster::{Cluster, ExecuteError, Executed, Request};
 use cratekeeper_domain::{
-    Actor, CRATES_IO, Checksum, Command, UpstreamCrateId, UpstreamName, index_path,
+    Actor, CRATES_IO, Checksum, Command, Format, UpstreamCrateId, UpstreamName, index_path,
     parse_upstream_file,
 };
 use cratekeeper_store::Store;
@@ -43,12 +46,15 @@ pub(crate) use growing_file::Follower;
 pub(crate) use index_reader::is_private;
 pub(crate) use measures::Origin;
 pub(crate) use newly_refused::newly_refused;
+pub(crate) use osv::Osv;
 pub(crate) use verified::has_license;
 
 use checks::Checks;
 use fetches::{Fetcher, Fetches};
 use index_reader::{IndexReader, Names};
 use measures::Measures;
+use public::PublicMirror;
+use receiving::Receiver;
 use stored_bytes::{SHARE_INTERVAL, StoredBytes};
 use storing::Storing;
 use uses::Uses;
@@ -58,13 +64,24 @@ const REPEAT_INTERVAL: Duration = Duration::from_secs(60);
 
 /// All mirrors of this node.
 pub(crate) struct Mirrors {
+    /// Those of crates.
     by_name: BTreeMap<UpstreamName, Arc<Mirror>>,
+    /// Those of other formats. Each has at most one.
+    public: Vec<Arc<PublicMirror>>,
     /// The cluster has reached the feature level for mirrors, which never falls.
     pub(crate) are_supported: AtomicBool,
     pub(crate) advisories: FirstAdvisories,
     /// True if this node has a source of advisories.
     pub(crate) has_advisories: bool,
+    /// The advisories about public packages.
+    pub(crate) osv: Arc<Osv>,
     pub(crate) uses: Uses,
+}
+
+/// How a node learns of malware and vulnerabilities.
+pub(crate) struct KnownAdvisories {
+    pub(crate) has_source_for_crates: bool,
+    pub(crate) osv: Osv,
 }
 
 pub(crate) struct Mirror {
@@ -85,9 +102,15 @@ impl Mirrors {
         store: &Store,
         spool_dir: &Path,
         registry: &str,
-        has_advisories: bool,
+        advisories: KnownAdvisories,
     ) -> Mirrors {
-        let mirrors = upstreams.into_iter().map(|(name, upstream)| {
+        let (of_crates, of_others): (Vec<_>, Vec<_>) = upstreams
+            .into_iter()
+            .partition(|(_, upstream)| upstream.format() == Format::Crate);
+        let public = of_others.into_iter().map(|(name, upstream)| {
+            Arc::new(PublicMirror::new(name, upstream, cluster, store, spool_dir))
+        });
+        let mirrors = of_crates.into_iter().map(|(name, upstream)| {
             let measures = Arc::new(Measures::new(&name, upstream.clone()));
             let checks = |names: Names| {
                 Checks::new(IndexReader::new(
@@ -114,7 +137,7 @@ impl Mirrors {
                     ),
                     storing: Storing::default(),
                     verified: Mutex::default(),
-                    spool_dir: spool_dir.to_owned(),
+                    receiver: Receiver::new(&name, cluster, spool_dir, &measures),
                     measures: Arc::clone(&measures),
                 }),
                 measures,
@@ -124,9 +147,11 @@ impl Mirrors {
         });
         Mirrors {
             by_name: mirrors.collect(),
+            public: public.collect(),
             are_supported: AtomicBool::new(false),
-            advisories: FirstAdvisories::new(has_advisories),
-            has_advisories,
+            advisories: FirstAdvisories::new(advisories.has_source_for_crates),
+            has_advisories: advisories.has_source_for_crates,
+            osv: Arc::new(advisories.osv),
             uses: Uses::new(cluster.clone()),
         }
     }
@@ -137,6 +162,19 @@ impl Mirrors {
 
     pub(crate) fn all(&self) -> impl Iterator<Item = &Mirror> {
         self.by_name.values().map(|mirror| &**mirror)
+    }
+
+    /// Returns the mirror for the public packages of a format other than crates.
+    pub(crate) fn public(&self, format: Format) -> Option<&Arc<PublicMirror>> {
+        self.all_public().find(|it| it.upstream.format() == format)
+    }
+
+    pub(crate) fn public_named(&self, name: &str) -> Option<&Arc<PublicMirror>> {
+        self.all_public().find(|it| it.name.as_str() == name)
+    }
+
+    pub(crate) fn all_public(&self) -> impl Iterator<Item = &Arc<PublicMirror>> {
+        self.public.iter()
     }
 
     /// Returns the mirror of a registry, with its URL as in the index: see `cratekeeper_domain::Dependency`. Of several, it is the one whose crates
@@ -153,6 +191,11 @@ impl Mirrors {
 
     /// Repeats checks that no client may request, and records uses and used space. Returns only if there are no mirrors.
     pub(crate) async fn maintain(&self) {
+        let public = self.all_public().map(|mirror| mirror.maintain());
+        tokio::join!(self.maintain_crates(), futures::future::join_all(public));
+    }
+
+    async fn maintain_crates(&self) {
         if !self.by_name.is_empty() {
             tokio::join!(
                 self.repeat_checks(),
@@ -160,6 +203,12 @@ impl Mirrors {
                 self.uses.keep_recording()
             );
         }
+    }
+
+    /// Records the uses that still wait. For a node that stops.
+    pub(crate) async fn record_last(&self) -> Result<(), ExecuteError> {
+        let public = self.all_public().map(|mirror| mirror.files.record_last());
+        tokio::try_join!(self.uses.record(), futures::future::try_join_all(public)).map(drop)
     }
 
     async fn repeat_checks(&self) {

@@ -60,6 +60,11 @@ fn held_tags(values: &[HeaderValue]) {
         headers.append(IF_NONE_MATCH, value.clone());
     }
     let known = etag::known_position(&headers);
+    if let Some(public) = etag::known_public(&headers) {
+        let tag = HeaderValue::try_from(public.with_hash("abc")).expect("a tag is a header");
+        let again = HeaderMap::from_iter([(IF_NONE_MATCH, tag)]);
+        assert_eq!(etag::known_public(&again), Some(public));
+    }
     // Our ETag must be found at any position in the list, if the client sent it completely.
     let ours = "\"7-abc\"";
     let matched = etag::matches(&headers, ours);
@@ -86,6 +91,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         format!("Bearer {token}"),
         format!("Basic {basic}"),
         "Basic !!".to_owned(),
+        "W/\"p3.70-abc\"".to_owned(),
         "\"7-abc\", W/\"12-def\"\n*\n\"8-x\"".to_owned(),
         "W/\"7-abc\"\n\"18446744073709551615-x\"".to_owned(),
     ];

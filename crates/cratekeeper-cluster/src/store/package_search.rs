@@ -160,6 +160,22 @@ pub(crate) fn owned(
     Ok(packages)
 }
 
+/// Returns whether `is_meant` accepts a package whose ID begins with `prefix`.
+pub(crate) fn any_package<E: From<StorageError>>(
+    database: &Database,
+    prefix: &str,
+    is_meant: impl Fn(&PackageId) -> Result<bool, E>,
+) -> Result<bool, E> {
+    let all = search_row(prefix);
+    for item in database.scan(Family::Meta, &all, &all)? {
+        let id = stored(PackageId::parse(SearchRow::decode(&item?.1)?.name))?;
+        if is_meant(&id)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Returns the IDs of the visible packages that begin with `prefix`, in order.
 pub(crate) fn packages(
     database: &Database,

@@ -96,6 +96,12 @@ impl PackageId {
         }
     }
 
+    /// Returns how the IDs of all packages in its npm scope begin, such as `npm:@acme/`.
+    pub fn npm_scope(&self) -> Option<&str> {
+        let slash = self.0.find('/').filter(|_| self.format() == Format::Npm)?;
+        Some(&self.0[..=slash])
+    }
+
     /// Returns the team whose members alone can create the package, if there is such a team: `platform` for `image:platform/api` and
     /// `npm:@platform/ui`.
     pub fn team(&self) -> Option<TeamName> {

@@ -1,11 +1,12 @@
 //! What clients of file packages speak. Each of the files `gem`, `go`, `maven`, `npm` and `pypi` knows the calls of its clients, and nothing else
-//! does. The other files are what they share.
+//! does. `public` answers them about packages of an upstream. The other files are what they share.
 
 mod documents;
 mod gem;
 mod go;
 mod maven;
 mod npm;
+mod public;
 mod pypi;
 mod request;
 mod upload;
@@ -35,6 +36,7 @@ struct Shared {
     uploads: Uploads,
     space: UploadSpace,
     documents: Documents,
+    public_lists: public::Lists,
 }
 
 /// Returns the routes for the clients of these formats. Images have routes of their own.
@@ -58,6 +60,7 @@ pub(crate) fn routes(formats: &[Format], uploads: Uploads, space: UploadSpace) -
         uploads,
         space,
         documents: Documents::default(),
+        public_lists: public::Lists::default(),
     })))
 }
 

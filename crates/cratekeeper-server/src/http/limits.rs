@@ -48,6 +48,8 @@ pub(crate) const PACKAGE_UPLOAD_TIME_MAX: Duration = IMAGE_UPLOAD_TIME_MAX;
 pub(crate) const VERSION_LIST_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum size of all documents about packages that stay in memory.
 pub(crate) const DOCUMENTS_KEPT_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// The same for the lists about public packages, which are compressed.
+pub(crate) const PUBLIC_LISTS_KEPT_BYTES_MAX: usize = 48 * 1024 * 1024;
 /// Maximum number of such documents that are rendered at the same time. The largest need some hundred MiB.
 pub(crate) const DOCUMENTS_RENDERED_MAX: usize = 2;
 /// Maximum size of all archives with documentation that stay in memory.
@@ -93,6 +95,9 @@ pub(crate) const SEARCH_PER_PAGE_DEFAULT: usize = 10;
 pub(crate) const SEARCH_RESULTS_MAX: usize = 10_000;
 /// Maximum number of searches at the same time. Each reads every crate, so others wait instead of using all processors and threads.
 pub(crate) const SEARCHES_MAX: usize = 4;
+/// Maximum number of npm audits that are answered at the same time, and size of all that are in memory.
+pub(crate) const AUDITS_MAX: usize = 2;
+pub(crate) const AUDITS_BYTES_MAX: usize = 32 * 1024 * 1024;
 
 /// Maximum number of items in a list, such as accounts or events.
 pub(crate) const LIST_ITEMS_MAX: usize = 1000;

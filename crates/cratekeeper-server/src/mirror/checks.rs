@@ -19,7 +19,7 @@ pub(crate) const FRESH_FOR: Duration = Duration::from_secs(300);
 /// The same for a client that already has our file. It looks for something newer, such as a version in its lock file.
 pub(crate) const UPDATE_FRESH_FOR: Duration = Duration::from_secs(2);
 /// Time for which the upstream is not asked again for a crate that it does not have.
-const MISSING_FOR: Duration = Duration::from_secs(60);
+pub(super) const MISSING_FOR: Duration = Duration::from_secs(60);
 /// Maximum wait of a client that can get the recorded file instead.
 const UPDATE_WAIT_MAX: Duration = Duration::from_secs(2);
 /// Time for which clients do not wait for an upstream that has let another one wait without a result.
@@ -51,13 +51,13 @@ struct Shared {
 
 /// How long clients wait for the upstream if they can get a recorded file instead.
 #[derive(Default)]
-struct Silence {
+pub(super) struct Silence {
     /// When a client has last waited without a result. `None` after the next answer.
     since: Mutex<Option<Instant>>,
 }
 
 impl Silence {
-    fn patience(&self) -> Duration {
+    pub(super) fn patience(&self) -> Duration {
         let since = *self.since.lock();
         if since.is_some_and(|since| since.elapsed() < SILENT_FOR) {
             Duration::ZERO
@@ -66,11 +66,11 @@ impl Silence {
         }
     }
 
-    fn begin(&self) {
+    pub(super) fn begin(&self) {
         *self.since.lock() = Some(Instant::now());
     }
 
-    fn end(&self) {
+    pub(super) fn end(&self) {
         *self.since.lock() = None;
     }
 }

@@ -102,6 +102,12 @@ impl Visibility {
         within.is_none_or(|it| it.is_public || it.patterns.contains(&Pattern::all_crates()))
     }
 
+    /// Returns whether the client can get the public package with this name. Reading limits only apply to ours.
+    pub fn shows_public(&self, id: &PackageId) -> bool {
+        let within = self.within.as_ref();
+        within.is_none_or(|it| it.is_public || !excludes(&it.patterns, &id.canonical()))
+    }
+
     /// Returns the patterns of the credential if it can read nothing else.
     pub fn patterns(&self) -> &[Pattern] {
         let within = self.within.as_ref();

@@ -1,7 +1,9 @@
 //! npm packages, for npm, pnpm and Yarn: documents about packages, tarballs, tags and the search.
 
 mod account;
+mod audit;
 mod changes;
+mod signatures;
 
 use std::sync::Arc;
 
@@ -21,6 +23,7 @@ use http::{HeaderValue, Uri};
 use serde_json::{Value, json};
 
 use super::documents::{document, file};
+use super::public;
 use super::request::PackageRequest;
 use crate::app::App;
 use crate::http::api::package::texts;
@@ -41,6 +44,8 @@ pub(super) fn router() -> Router<Arc<App>> {
         .route("/npm/{*path}", any(about_package))
         .route("/npm/-/v1/search", get(search))
         .merge(account::routes())
+        .merge(audit::routes())
+        .merge(signatures::routes())
 }
 
 /// Answers a request whose path contains the name of a package.
@@ -85,6 +90,18 @@ async fn read(request: &PackageRequest, part: Part<'_>) -> Result<Response, ApiE
             return Err(ApiError::other_method());
         }
     };
+    let found = public::read(request, name, part).await;
+    match found.map_err(|error| request.or_ask_for_token(error, Format::Npm))? {
+        Some(response) => Ok(response),
+        None => read_own(request, name, part).await,
+    }
+}
+
+async fn read_own(
+    request: &PackageRequest,
+    name: &str,
+    part: Part<'_>,
+) -> Result<Response, ApiError> {
     let id = npm::id(name).map_err(|_| not_here(request, name))?;
     let found = match part {
         Part::Version(_, version) => {
@@ -108,9 +125,15 @@ async fn read(request: &PackageRequest, part: Part<'_>) -> Result<Response, ApiE
     })
 }
 
-/// Returns the answer for a package that is missing or hidden. It may be public, and the client asks this registry for all packages.
+/// Returns the answer for a package that is missing or hidden. Without an upstream, it may be public, and the client asks this registry for all
+/// packages.
 fn not_here(request: &PackageRequest, name: &str) -> ApiError {
     let (name, url) = (shown(name), request.url());
+    if request.app.mirrors.public(Format::Npm).is_some() {
+        return ApiError::missing(format!(
+            "there is no npm package `{name}` in this registry, and this name is not that of a public one. Check the name, and that your token can read the package"
+        ));
+    }
     ApiError::missing(format!(
         "there is no npm package `{name}` in this registry. If it is public, let only your own scope come from here: in .npmrc, replace `registry=…` by `@acme:registry={url}/npm/`"
     ))

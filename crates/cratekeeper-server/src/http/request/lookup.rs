@@ -4,6 +4,7 @@
 pub(crate) mod crates;
 pub(crate) mod images;
 pub(crate) mod public_names;
+pub(crate) mod public_packages;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -20,12 +20,16 @@ pub(crate) fn revalidated(read_access: ReadAccess, headers: &mut HeaderMap) {
 
 /// Like [`revalidated`], for what everyone may read who may read the registry. If some crates are hidden, this can change at any time.
 pub(crate) fn freshness(app: &App, headers: &mut HeaderMap) {
-    let read_access = if app.cluster.access().limits.is_empty() {
+    revalidated(shared_access(app), headers);
+}
+
+/// Returns for whom caches may keep such an answer.
+pub(crate) fn shared_access(app: &App) -> ReadAccess {
+    if app.cluster.access().limits.is_empty() {
         app.settings.read_access
     } else {
         ReadAccess::Authenticated
-    };
-    revalidated(read_access, headers);
+    }
 }
 
 /// Tells caches that each address of the registry has its own answer. Some do not distinguish them.

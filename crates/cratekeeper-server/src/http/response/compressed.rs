@@ -158,7 +158,7 @@ pub(super) async fn packed(bytes: Bytes, encoding: Encoding) -> Option<Bytes> {
 }
 
 /// Compression in memory cannot fail in practice. If it does, the file is sent uncompressed.
-fn compress(bytes: &[u8], encoding: Encoding) -> Option<Bytes> {
+pub(crate) fn compress(bytes: &[u8], encoding: Encoding) -> Option<Bytes> {
     let compressed = match encoding {
         Encoding::Zstd => zstd::bulk::compress(bytes, ZSTD_LEVEL),
         Encoding::Gzip => {

@@ -27,6 +27,37 @@ pub(crate) fn known_position(headers: &HeaderMap) -> Option<u64> {
         .max()
 }
 
+/// What the ETag of a list about a public package has instead of a position: `"p<revision>.<sequence>-<hash>"`. So it never counts for a package
+/// of ours with the same name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PublicTag {
+    /// That of the upstream's document.
+    pub(crate) revision: u64,
+    /// That of the newest event that decides about its versions.
+    pub(crate) sequence: u64,
+}
+
+impl PublicTag {
+    /// Returns the ETag. It is weak, because it is the same for all encodings.
+    pub(crate) fn with_hash(self, hash: &str) -> String {
+        format!("W/\"p{}.{}-{hash}\"", self.revision, self.sequence)
+    }
+
+    fn parse(tag: &str) -> Option<PublicTag> {
+        let (numbers, _) = tag.strip_prefix('p')?.split_once('-')?;
+        let (revision, sequence) = numbers.split_once('.')?;
+        Some(PublicTag {
+            revision: revision.parse().ok()?,
+            sequence: sequence.parse().ok()?,
+        })
+    }
+}
+
+/// Like [`known_position`], for lists about public packages.
+pub(crate) fn known_public(headers: &HeaderMap) -> Option<PublicTag> {
+    held(headers).filter_map(PublicTag::parse).max()
+}
+
 /// Returns the tags of all `If-None-Match` headers without `W/`, quotes and what proxies add. `*` is returned unchanged.
 fn held(headers: &HeaderMap) -> impl Iterator<Item = &str> {
     headers
@@ -120,6 +151,19 @@ mod tests {
         ] {
             assert_eq!(matches_bytes(&sent(&[value]), etag), expected, "{value}");
         }
+    }
+
+    #[test]
+    fn a_tag_never_counts_for_the_other_owner_of_a_name() {
+        let tag = PublicTag {
+            revision: 3,
+            sequence: 70,
+        };
+        assert_eq!(tag.with_hash("abc"), r#"W/"p3.70-abc""#);
+        let public = sent(&[r#""p2.9-x", W/"p3.70-abc-gzip""#]);
+        assert_eq!(known_public(&public), Some(tag));
+        assert_eq!(known_position(&public), None);
+        assert_eq!(known_public(&sent(&[r#""7-abc", "p7-abc""#])), None);
     }
 
     #[test]

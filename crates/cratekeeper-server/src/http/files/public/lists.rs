@@ -1,0 +1,167 @@
+//! What clients read about a public package: the list of its versions, one version, or its tags. Each is rendered for the first client, and stays
+//! in memory, compressed, until the document or a verdict changes.
+
+mod basis;
+mod rendering;
+
+use std::io::{self, Read};
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::response::Response;
+use bytes::{Buf, Bytes};
+use cratekeeper_domain::PublicId;
+use cratekeeper_formats::npm::clean_version;
+use cratekeeper_formats::npm::path::Part;
+use cratekeeper_formats::npm::public::Kind;
+use flate2::bufread::GzDecoder;
+use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, VARY};
+use http::{HeaderValue, Method};
+use parking_lot::Mutex;
+
+use crate::http::error::ApiError;
+use crate::http::files::documents::{self, Document};
+use crate::http::files::request::PackageRequest;
+use crate::http::limits::PUBLIC_LISTS_KEPT_BYTES_MAX;
+use crate::http::response::caching::{depends_on_host, shared_access};
+use crate::http::response::compressed::accepts_gzip;
+use crate::http::response::etag::{self, PublicTag};
+use crate::kept::Kept;
+use crate::mirror::Origin;
+use crate::mirror::public::PublicMirror;
+use crate::mirror::public::documents::Need;
+use rendering::{List, Packed};
+
+const JSON_TYPE: &str = "application/json";
+/// Size of the pieces in which a list is unpacked for clients that do not accept gzip.
+const PIECE_BYTES: usize = 64 << 10;
+
+/// Lists in memory. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Lists(Arc<Mutex<Kept<Key, Arc<List>>>>);
+
+impl Default for Lists {
+    fn default() -> Lists {
+        Lists(Arc::new(Mutex::new(Kept::new(PUBLIC_LISTS_KEPT_BYTES_MAX))))
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct Key {
+    id: PublicId,
+    subject: Subject,
+    /// That of the registry, which lists contain.
+    url: String,
+}
+
+/// What a client wants to know about a package.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+enum Subject {
+    Versions(Kind),
+    Version(String),
+    /// The version that a tag names.
+    Tagged(String),
+    Tags,
+}
+
+impl Subject {
+    fn of(request: &PackageRequest, part: Part<'_>) -> Subject {
+        let header = |name: &str| request.headers.get(name)?.to_str().ok();
+        match part {
+            Part::Version(_, text) => clean_version(text)
+                .map_or_else(|_| Subject::Tagged(text.to_owned()), Subject::Version),
+            Part::Tags(_) => Subject::Tags,
+            _ => Subject::Versions(Kind::requested(header("accept"), header("npm-command"))),
+        }
+    }
+
+    fn content_type(&self) -> &'static str {
+        match self {
+            Subject::Versions(kind) => kind.content_type(),
+            _ => JSON_TYPE,
+        }
+    }
+}
+
+/// Answers a request about a public name. Also returns where the document comes from.
+pub(super) async fn answer(
+    request: &PackageRequest,
+    mirror: &PublicMirror,
+    id: &PublicId,
+    part: Part<'_>,
+) -> Result<(Response, Origin), ApiError> {
+    let key = Key {
+        id: id.clone(),
+        subject: Subject::of(request, part),
+        url: request.url().to_owned(),
+    };
+    let need = match &key.subject {
+        Subject::Version(version) => Need::Version(version),
+        _ => Need::Fresh,
+    };
+    let seen = etag::known_public(&request.headers).map(|tag| tag.revision);
+    let (document, from) = mirror.documents.find(id, need, seen).await?;
+    let lists = &request.shared.public_lists;
+    let list = lists.current(&request.app, &key, &document).await?;
+    let tag = PublicTag {
+        revision: document.revision,
+        sequence: list.basis.sequence(),
+    };
+    let packed = list.content.as_ref().map_err(Clone::clone)?;
+    mirror.measures.index_files.count(from);
+    Ok((send(request, &key.subject, tag, packed), from))
+}
+
+fn send(request: &PackageRequest, subject: &Subject, tag: PublicTag, list: &Packed) -> Response {
+    let document = Document {
+        bytes: list.gzip.clone(),
+        etag: tag.with_hash(&list.hash),
+    };
+    let access = shared_access(&request.app);
+    let mut response = documents::answer(request, access, subject.content_type(), document);
+    // Without a length, the client's copy is current.
+    let has_content = response.headers().contains_key(CONTENT_LENGTH);
+    if has_content && accepts_gzip(&request.headers) {
+        let gzip = HeaderValue::from_static("gzip");
+        response.headers_mut().insert(CONTENT_ENCODING, gzip);
+    } else if has_content {
+        let length = HeaderValue::from(list.bytes);
+        response.headers_mut().insert(CONTENT_LENGTH, length);
+        if request.method != Method::HEAD {
+            let pieces = futures::stream::iter(unpacked(list.gzip.clone()));
+            *response.body_mut() = Body::from_stream(pieces);
+        }
+    }
+    let headers = response.headers_mut();
+    let varying = HeaderValue::from_static("accept, accept-encoding, npm-command");
+    headers.append(VARY, varying);
+    depends_on_host(&request.app, headers);
+    response
+}
+
+/// Unpacks a list while it is sent, so that a slow client never holds all of it.
+fn unpacked(gzip: Bytes) -> impl Iterator<Item = io::Result<Bytes>> {
+    let mut decoder = GzDecoder::new(gzip.reader());
+    std::iter::from_fn(move || {
+        let mut piece = Vec::with_capacity(PIECE_BYTES);
+        let mut next = decoder.by_ref().take(PIECE_BYTES as u64);
+        match next.read_to_end(&mut piece) {
+            Ok(0) => None,
+            read => Some(read.map(|_| piece.into())),
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_is_unpacked_in_pieces() {
+        let list = b"0123456789".repeat(PIECE_BYTES / 4);
+        let gzip = Packed::new(&list).unwrap().gzip;
+        let pieces: Vec<Bytes> = unpacked(gzip).map(Result::unwrap).collect();
+        assert_eq!(pieces.len(), 3);
+        assert_eq!(pieces.concat(), list);
+    }
+}

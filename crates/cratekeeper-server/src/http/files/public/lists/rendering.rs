@@ -1,0 +1,166 @@
+//! Renders the lists about public packages. Most changes of the policy, the advisories and the uses change no verdict, and then the bytes stay.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Arc, Weak};
+
+use bytes::Bytes;
+use cratekeeper_domain::{Checksum, shown};
+use cratekeeper_formats::npm::public::{
+    PublicDocument, Standing, Standings, render, render_tags, render_version,
+};
+
+use super::basis::Basis;
+use super::{Key, Lists, Subject};
+use crate::app::App;
+use crate::http::error::ApiError;
+use crate::http::response::compressed::{Encoding, compress};
+use crate::http::time::now_ms;
+use crate::mirror::MirrorFailure;
+use crate::mirror::public::documents::Document;
+use crate::mirror::public::verdicts::PublicVerdicts;
+use crate::mirror::public::work::heavy;
+
+const FAILED: &str = "cannot render the list of a public package";
+
+pub(super) struct List {
+    /// The failure is about a version that is missing or refused.
+    pub(super) content: Result<Packed, MirrorFailure>,
+    pub(super) basis: Basis,
+    /// Its revision is not enough, because a restored record repeats it.
+    document: Weak<Document>,
+    standings_hash: u64,
+    /// When a version has become old enough, or a rule ends.
+    until_ms: Option<u64>,
+}
+
+#[derive(Clone)]
+pub(super) struct Packed {
+    pub(super) gzip: Bytes,
+    /// Size without compression.
+    pub(super) bytes: usize,
+    /// It comes from the content, because another release may render the same package differently.
+    pub(super) hash: String,
+}
+
+impl Packed {
+    pub(super) fn new(json: &[u8]) -> Option<Packed> {
+        let gzip = compress(json, Encoding::Gzip)?;
+        Some(Packed {
+            bytes: json.len(),
+            // This is several times faster than a hash of the JSON.
+            hash: hex::encode(&Checksum::of(&gzip).0[..8]),
+            gzip,
+        })
+    }
+}
+
+impl List {
+    fn is_about(&self, document: &Arc<Document>) -> bool {
+        std::ptr::eq(self.document.as_ptr(), Arc::as_ptr(document))
+    }
+
+    fn is_current(&self, document: &Arc<Document>, basis: Basis) -> bool {
+        self.is_about(document)
+            && self.basis.is_same(basis)
+            && self.until_ms.is_none_or(|until_ms| now_ms() < until_ms)
+    }
+}
+
+impl Lists {
+    /// Returns the list for this document and the current verdicts.
+    pub(super) async fn current(
+        &self,
+        app: &Arc<App>,
+        key: &Key,
+        document: &Arc<Document>,
+    ) -> Result<Arc<List>, ApiError> {
+        let basis = Basis::read(app, &key.id)?;
+        let known = self.0.lock().get(key);
+        if let Some(list) = known.filter(|list| list.is_current(document, basis)) {
+            return Ok(list);
+        }
+        let (lists, app) = (self.clone(), Arc::clone(app));
+        let (key, document) = (key.clone(), Arc::clone(document));
+        let renewed = heavy(move || lists.renew(&app, key, &document)).await;
+        renewed.map_err(|fault| ApiError::broken(FAILED, fault))?
+    }
+
+    /// Blocks for a while.
+    fn renew(&self, app: &App, key: Key, document: &Arc<Document>) -> Result<Arc<List>, ApiError> {
+        let basis = Basis::read(app, &key.id)?;
+        let known = self.0.lock().get(&key);
+        // Another request may have rendered it in the meantime.
+        if let Some(list) = known.as_ref().filter(|it| it.is_current(document, basis)) {
+            return Ok(Arc::clone(list));
+        }
+        let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &key.id)?;
+        let (standings, until_ms) = verdicts.standings(&document.versions, now_ms());
+        let mut hasher = DefaultHasher::new();
+        standings.hash(&mut hasher);
+        let standings_hash = hasher.finish();
+        let is_same = |it: &Arc<List>| it.is_about(document) && it.standings_hash == standings_hash;
+        let content = match known.filter(is_same) {
+            Some(same) => same.content.clone(),
+            None => content(&key, document, &standings)?,
+        };
+        let content_bytes = content
+            .as_ref()
+            .map_or_else(|it| it.message.len(), |it| it.gzip.len());
+        let bytes = content_bytes + key.bytes();
+        let list = Arc::new(List {
+            content,
+            basis,
+            document: Arc::downgrade(document),
+            standings_hash,
+            until_ms,
+        });
+        self.0.lock().insert(key, Arc::clone(&list), bytes);
+        Ok(list)
+    }
+}
+
+impl Key {
+    /// Returns its size in memory. It can contain a text of the client.
+    fn bytes(&self) -> usize {
+        let text = match &self.subject {
+            Subject::Version(text) | Subject::Tagged(text) => text.as_str(),
+            Subject::Versions(_) | Subject::Tags => "",
+        };
+        2 * self.id.name().len() + self.url.len() + text.len()
+    }
+}
+
+fn content(
+    key: &Key,
+    document: &Document,
+    standings: &Standings,
+) -> Result<Result<Packed, MirrorFailure>, ApiError> {
+    let rendering = |listed: &PublicDocument<'_>| match &key.subject {
+        Subject::Versions(kind) => Ok(render(listed, standings, *kind, &key.url)),
+        Subject::Tags => Ok(render_tags(listed, standings)),
+        Subject::Version(text) | Subject::Tagged(text) => {
+            let json = render_version(listed, standings, text, &key.url);
+            json.ok_or_else(|| no_version(key, document, standings, text))
+        }
+    };
+    let rendered = document.open(&key.id, rendering);
+    match rendered.map_err(|reason| ApiError::broken(FAILED, reason))? {
+        Ok(json) => Packed::new(&json)
+            .map(Ok)
+            .ok_or_else(|| ApiError::unavailable(FAILED)),
+        Err(failure) => Ok(Err(failure)),
+    }
+}
+
+/// Explains why a client cannot get a version, or the one that a tag names.
+fn no_version(key: &Key, document: &Document, standings: &Standings, text: &str) -> MirrorFailure {
+    let tagged = document.versions.tags.get(text);
+    let version = tagged.map_or(text, String::as_str);
+    let what = format!("{} {}", key.id.name(), shown(version));
+    match standings.get(version) {
+        Some(Standing::Restricted(reason)) => {
+            MirrorFailure::denied(&what, &reason.trim_end_matches('.'))
+        }
+        _ => MirrorFailure::missing(&what, key.id.upstream()),
+    }
+}

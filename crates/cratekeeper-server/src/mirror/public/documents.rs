@@ -1,0 +1,341 @@
+//! The documents of an upstream: when the copy of this node is checked, and how long clients wait for that. All clients that wait for the same
+//! document share one check.
+
+mod brake;
+mod checking;
+mod merging;
+mod record;
+mod records;
+mod retractions;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use cratekeeper_cluster::Cluster;
+use cratekeeper_domain::{PublicId, UpstreamName};
+use cratekeeper_formats::npm::public::PublicVersions;
+use cratekeeper_store::Store;
+use cratekeeper_upstream::Upstream;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::owner::{must_be_enabled, must_be_public};
+use crate::mirror::REPEAT_INTERVAL;
+use crate::mirror::checks::{FRESH_FOR, MISSING_FOR, Silence, UPDATE_FRESH_FOR};
+use crate::mirror::failure::{FailureKind, MirrorFailure};
+use crate::mirror::measures::{Measures, Origin};
+use crate::mirror::recent::Recent;
+use crate::mirror::shared_tasks::SharedTasks;
+use checking::{Checker, Question};
+pub(crate) use record::Document;
+use record::Record;
+use records::Records;
+
+/// Maximum wait of a client that has no alternative. Load balancers often give up after 30 seconds.
+const WAIT_MAX: Duration = Duration::from_secs(25);
+/// Minimum time between two attempts of such a client.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+type CheckResult = Result<Arc<Document>, MirrorFailure>;
+
+/// What a copy must be like. If there is none, the upstream is asked in any case.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Need<'a> {
+    /// Checked within 5 minutes, unless the upstream does not answer.
+    Fresh,
+    /// The same within 2 seconds.
+    Newest,
+    /// With this file, if the upstream has it.
+    File(&'a str),
+    /// With this version, if the upstream has it.
+    Version(&'a str),
+}
+
+impl Need<'_> {
+    fn is_missing_in(self, document: &Document) -> bool {
+        match self {
+            Need::Fresh | Need::Newest => false,
+            Need::File(file) => document.versions.by_file(file).is_none(),
+            Need::Version(version) => document.versions.get(version).is_none(),
+        }
+    }
+}
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Documents(Arc<Shared>);
+
+struct Shared {
+    checker: Checker,
+    running: SharedTasks<(PublicId, Question), Option<CheckResult>>,
+    /// When the upstream last answered which question. A restart costs one conditional request for each document.
+    recent: Mutex<Recent<(PublicId, Question), Instant>>,
+    /// For packages with a changed file: when this node last read the record, and the sequence of the package then.
+    readings: Mutex<Recent<PublicId, (Instant, Option<u64>)>>,
+    silence: Silence,
+}
+
+impl Documents {
+    pub(super) fn new(
+        name: &UpstreamName,
+        upstream: &Upstream,
+        cluster: &Cluster,
+        store: &Store,
+        measures: &Arc<Measures>,
+    ) -> Documents {
+        Documents(Arc::new(Shared {
+            checker: Checker {
+                upstream: upstream.clone(),
+                cluster: cluster.clone(),
+                measures: Arc::clone(measures),
+                records: Records::new(name, store),
+                brake: Mutex::default(),
+            },
+            running: SharedTasks::new(),
+            recent: Mutex::default(),
+            readings: Mutex::default(),
+            silence: Silence::default(),
+        }))
+    }
+
+    /// Returns the versions of a package. Fails for a private name.
+    pub(crate) async fn versions(
+        &self,
+        id: &PublicId,
+        need: Need<'_>,
+    ) -> Result<Arc<PublicVersions>, MirrorFailure> {
+        let (document, _) = self.find(id, need, None).await?;
+        Ok(Arc::clone(&document.versions))
+    }
+
+    /// Like [`Documents::versions`], but never asks the upstream.
+    pub(crate) async fn recorded(
+        &self,
+        id: &PublicId,
+    ) -> Result<Option<Arc<PublicVersions>>, MirrorFailure> {
+        let known = self.known(id, 0).await?;
+        Ok(known.map(|record| Arc::clone(&record.document.versions)))
+    }
+
+    /// Returns a document and where it comes from. `seen` is the revision that the client has. It gets no older one, unless the record was
+    /// restored. If it has the newest, it looks for something newer, such as a version in its lock file.
+    pub(crate) async fn find(
+        &self,
+        id: &PublicId,
+        need: Need<'_>,
+        seen: Option<u64>,
+    ) -> Result<(Arc<Document>, Origin), MirrorFailure> {
+        let Some(known) = self.known(id, seen.unwrap_or(0)).await? else {
+            return Ok((self.first(id, Question::First).await?, Origin::Upstream));
+        };
+        let document = Arc::clone(&known.document);
+        match need {
+            _ if need.is_missing_in(&document) => self.whole(id, need, document).await,
+            Need::File(_) => Ok((document, Origin::Cache)),
+            Need::Fresh | Need::Version(_) if seen < Some(document.revision) => {
+                Ok(self.update(id, document, FRESH_FOR).await)
+            }
+            Need::Fresh | Need::Version(_) | Need::Newest => {
+                Ok(self.update(id, document, UPDATE_FRESH_FOR).await)
+            }
+        }
+    }
+
+    /// Returns the failure that a package would get if the upstream did not have it, also while the upstream is down. Does not send the name.
+    pub(crate) async fn pretend_missing(&self, id: &PublicId) -> MirrorFailure {
+        let asking = async {
+            must_be_enabled(&self.0.checker.cluster, id)?;
+            self.0.checker.records.get(id).await?;
+            self.first(id, Question::Nameless).await
+        };
+        asking.await.err().unwrap_or_else(|| missing(id))
+    }
+
+    /// Starts a check if one is due, and does not wait for it. Builds with a lock file read no documents, but must notice removals.
+    pub(crate) fn check_soon(&self, id: &PublicId) {
+        if !self.was_answered(id, Question::IfChanged, FRESH_FOR) {
+            drop(self.join(id, Question::IfChanged));
+        }
+    }
+
+    /// Asks the upstream now, and fails without its answer.
+    pub(crate) async fn checked(
+        &self,
+        id: &PublicId,
+    ) -> Result<Arc<PublicVersions>, MirrorFailure> {
+        let document = self.wait(id, Question::Whole, WAIT_MAX).await?;
+        Ok(Arc::clone(&document.versions))
+    }
+
+    /// Makes the changed file of a version the one that lists name. Call it before the history gets the event, with which other nodes notice it.
+    pub(crate) async fn accept(&self, id: &PublicId, version: &str) -> Result<(), MirrorFailure> {
+        must_be_public(&self.0.checker.cluster, id)?;
+        self.0.checker.accept(id, version).await
+    }
+
+    /// Repeats the checks of packages from which the upstream has taken something back, and tidies the records. Never returns.
+    pub(super) async fn maintain(&self) {
+        let repeating = async {
+            loop {
+                sleep(REPEAT_INTERVAL).await;
+                for id in self.0.checker.doubted() {
+                    // The log has the reason of a failure, and the next round repeats the check.
+                    let _result = self.wait(&id, Question::IfChanged, WAIT_MAX).await;
+                }
+            }
+        };
+        tokio::join!(repeating, self.0.checker.records.keep_tidy());
+    }
+
+    /// Returns the record of a public package for a client that has seen this revision.
+    async fn known(&self, id: &PublicId, seen: u64) -> Result<Option<Arc<Record>>, MirrorFailure> {
+        let Checker {
+            cluster, records, ..
+        } = &self.0.checker;
+        must_be_public(cluster, id)?;
+        let known = records.at_least(id, seen).await?;
+        let may_be_accepted = known
+            .as_ref()
+            .is_some_and(|it| it.document.has_changed_file);
+        if !may_be_accepted || !self.is_reading_due(id) {
+            return Ok(known);
+        }
+        // No answer of the upstream shows that someone has accepted the file through another node.
+        let loaded = records.load(id).await.ok();
+        Ok(loaded.and_then(|it| it.record).or(known))
+    }
+
+    fn is_reading_due(&self, id: &PublicId) -> bool {
+        let sequence = self.0.checker.cluster.public_sequence(id).ok();
+        let mut readings = self.0.readings.lock();
+        let is_recent =
+            |(at, then): &(Instant, _)| at.elapsed() < UPDATE_FRESH_FOR && *then == sequence;
+        let is_due = !readings.get(id).is_some_and(is_recent);
+        if is_due {
+            readings.insert(id.clone(), (Instant::now(), sequence));
+        }
+        is_due
+    }
+
+    /// Asks for a package without a record. Tries again while the upstream is down, because the build would fail.
+    async fn first(&self, id: &PublicId, question: Question) -> CheckResult {
+        if self.0.checker.upstream.is_offline() {
+            let (what, upstream) = (id.name(), id.upstream());
+            return Err(MirrorFailure::offline_public(
+                FailureKind::Missing,
+                what,
+                upstream,
+            ));
+        }
+        let deadline = Instant::now() + WAIT_MAX;
+        loop {
+            if self.was_answered(id, question, MISSING_FOR) {
+                return Err(missing(id));
+            }
+            let left = || deadline.saturating_duration_since(Instant::now());
+            let result = self.wait(id, question, left()).await;
+            let health = self.0.checker.upstream.health();
+            let is_down = health.failures > 0 || !health.pause().is_zero();
+            let pause = health.pause().max(RETRY_INTERVAL);
+            match &result {
+                Err(failure) if is_unavailable(failure) && is_down && pause < left() => {
+                    sleep(pause).await;
+                }
+                _ => return result,
+            }
+        }
+    }
+
+    /// Checks a document, unless that has happened within `fresh_for`. The known one is better than an error.
+    async fn update(
+        &self,
+        id: &PublicId,
+        known: Arc<Document>,
+        fresh_for: Duration,
+    ) -> (Arc<Document>, Origin) {
+        if self.was_answered(id, Question::IfChanged, fresh_for) {
+            return (known, Origin::Cache);
+        }
+        let (patience, started) = (self.0.silence.patience(), Instant::now());
+        if let Ok(checked) = self.wait(id, Question::IfChanged, patience).await {
+            return (checked, Origin::Upstream);
+        }
+        // A client that did not wait knows nothing new.
+        if !patience.is_zero() && patience <= started.elapsed() {
+            self.0.silence.begin();
+        }
+        (known, Origin::Stale)
+    }
+
+    /// Asks without an ETag, for a client that knows more than the document. Some upstreams return 304 although they have new versions.
+    async fn whole(
+        &self,
+        id: &PublicId,
+        need: Need<'_>,
+        known: Arc<Document>,
+    ) -> Result<(Arc<Document>, Origin), MirrorFailure> {
+        // The client may have its list from another node.
+        let loaded = self.0.checker.records.load(id).await.ok();
+        if let Some(shared) = loaded.and_then(|it| it.record)
+            && !need.is_missing_in(&shared.document)
+        {
+            return Ok((Arc::clone(&shared.document), Origin::Upstream));
+        }
+        if self.was_answered(id, Question::Whole, UPDATE_FRESH_FOR) {
+            return Ok((known, Origin::Cache));
+        }
+        let checked = self.wait(id, Question::Whole, WAIT_MAX).await?;
+        Ok((checked, Origin::Upstream))
+    }
+
+    /// For an offline mirror, no check is ever due.
+    fn was_answered(&self, id: &PublicId, question: Question, within: Duration) -> bool {
+        let last = self.0.recent.lock().get(&(id.clone(), question)).copied();
+        last.is_some_and(|at| at.elapsed() < within) || self.0.checker.upstream.is_offline()
+    }
+
+    /// Waits for the running check, or starts one. It continues if it takes longer than `patience`.
+    async fn wait(&self, id: &PublicId, question: Question, patience: Duration) -> CheckResult {
+        let mut reports = self.join(id, question);
+        let reported = timeout(patience, reports.wait_for(Option::is_some)).await;
+        // If the task has panicked, the log has the reason.
+        let result = reported.ok().and_then(|report| report.ok()?.clone());
+        result.unwrap_or_else(|| Err(MirrorFailure::late(id.name(), id.upstream())))
+    }
+
+    fn join(&self, id: &PublicId, question: Question) -> watch::Receiver<Option<CheckResult>> {
+        let (shared, id) = (Arc::clone(&self.0), id.clone());
+        let key = (id.clone(), question);
+        self.0.running.join(key, |reports| async move {
+            let result = shared.checker.check(&id, question).await;
+            shared.note(&id, question, &result);
+            reports.send_replace(Some(result));
+        })
+    }
+}
+
+impl Shared {
+    /// Remembers that the upstream has answered. A first question counts only if the package is missing, because it has a record otherwise.
+    fn note(&self, id: &PublicId, question: Question, result: &CheckResult) {
+        let answered = match (result, question) {
+            (Ok(_), Question::Whole) => vec![Question::Whole, Question::IfChanged],
+            (Ok(_), _) => vec![Question::IfChanged],
+            (Err(failure), question) if failure.kind == FailureKind::Missing => vec![question],
+            (Err(_), _) => return,
+        };
+        self.silence.end();
+        let mut recent = self.recent.lock();
+        for question in answered {
+            recent.insert((id.clone(), question), Instant::now());
+        }
+    }
+}
+
+fn missing(id: &PublicId) -> MirrorFailure {
+    MirrorFailure::missing(id.name(), id.upstream())
+}
+
+fn is_unavailable(failure: &MirrorFailure) -> bool {
+    matches!(failure.kind, FailureKind::Unavailable { .. })
+}

@@ -1,0 +1,137 @@
+//! Recognizes a broken upstream, whose missing versions must not count as removed. Public registries remove versions of many packages after an
+//! attack, so their number alone is no proof. Their share of all answers decides, too.
+
+use std::collections::{BTreeMap, HashMap};
+
+use cratekeeper_domain::PublicId;
+use cratekeeper_domain::limits::{
+    RETRACTED_CRATES_MAX, RETRACTED_CRATES_WITHIN_MS, RETRACTION_LASTS_MS,
+};
+
+use super::retractions::Retractions;
+
+/// A sound upstream has this many complete packages for each one that misses versions.
+const COMPLETE_PER_INCOMPLETE_MIN: usize = 10;
+/// Maximum number of packages that are checked again. If this many miss versions, the upstream is broken in any case.
+const DOUBTED_MAX: usize = 500;
+
+/// What this node has seen of one upstream. Times are those of the wall clock.
+#[derive(Debug, Default)]
+pub(super) struct Brake {
+    /// Packages with open retractions, and whether they miss versions.
+    doubted: BTreeMap<PublicId, bool>,
+    /// When this node last recorded a removal from which package.
+    removals_ms: HashMap<PublicId, u64>,
+    /// When a package last missed no version.
+    complete_ms: HashMap<PublicId, u64>,
+    is_engaged: bool,
+}
+
+impl Brake {
+    /// Adds the retractions of an answer. Returns whether missing versions must be ignored.
+    pub(super) fn ignores(&mut self, id: &PublicId, open: &Retractions, now_ms: u64) -> bool {
+        self.doubted.remove(id);
+        if !open.is_empty() && self.doubted.len() < DOUBTED_MAX {
+            self.doubted.insert(id.clone(), open.misses_versions());
+        }
+        if !open.misses_versions() {
+            self.complete_ms.insert(id.clone(), now_ms);
+            return false;
+        }
+        self.complete_ms.remove(id);
+        let is_broken = self.is_broken(now_ms);
+        if is_broken && !self.is_engaged {
+            tracing::error!(upstream = %id.upstream(), "an upstream has taken back versions of too many packages; nothing counts as removed until it has them again");
+        }
+        self.is_engaged = is_broken;
+        is_broken
+    }
+
+    pub(super) fn note_removal(&mut self, id: &PublicId, now_ms: u64) {
+        self.doubted.insert(id.clone(), false);
+        self.removals_ms.insert(id.clone(), now_ms);
+    }
+
+    /// Call this for a package that can no longer be checked.
+    pub(super) fn forget(&mut self, id: &PublicId) {
+        self.doubted.remove(id);
+    }
+
+    /// Returns the packages that the node must check again, even if no client requests them.
+    pub(super) fn doubted(&mut self, now_ms: u64) -> Vec<PublicId> {
+        self.expire(now_ms);
+        self.doubted.keys().cloned().collect()
+    }
+
+    fn is_broken(&mut self, now_ms: u64) -> bool {
+        self.expire(now_ms);
+        let missing = self.doubted.values().filter(|misses| **misses).count();
+        let incomplete = missing + self.removals_ms.len();
+        let tolerated = self.complete_ms.len() / COMPLETE_PER_INCOMPLETE_MIN;
+        tolerated.clamp(RETRACTED_CRATES_MAX, DOUBTED_MAX - 1) < incomplete
+    }
+
+    /// When a removal has lasted long enough, no answer from before it counts any more.
+    fn expire(&mut self, now_ms: u64) {
+        let age_ms = |at_ms: &u64| now_ms.saturating_sub(*at_ms);
+        self.complete_ms
+            .retain(|_, at_ms| age_ms(at_ms) < RETRACTION_LASTS_MS);
+        self.removals_ms
+            .retain(|_, at_ms| age_ms(at_ms) < RETRACTED_CRATES_WITHIN_MS);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::ops::Range;
+
+    use super::*;
+
+    const MINUTE: u64 = 60 * 1000;
+
+    fn id(number: usize) -> PublicId {
+        PublicId::parse_stored(&format!("npm/npm:package-{number}")).unwrap()
+    }
+
+    /// Returns how many of these answers were ignored.
+    fn answer(brake: &mut Brake, packages: Range<usize>, misses: bool, minute: u64) -> usize {
+        let omitted = misses.then(|| "1.0.0".to_owned()).into_iter().collect();
+        let open = Retractions::default().after(&omitted, &BTreeSet::new(), 0);
+        let ignored = packages.filter(|it| brake.ignores(&id(*it), &open, minute * MINUTE));
+        ignored.count()
+    }
+
+    #[test]
+    fn earlier_answers_do_not_make_a_broken_upstream_look_sound() {
+        let mut brake = Brake::default();
+        answer(&mut brake, 0..1000, false, 0);
+        assert_eq!(answer(&mut brake, 0..50, true, 1), 0);
+        assert_eq!(answer(&mut brake, 0..50, true, 16), 50);
+        answer(&mut brake, 1..50, false, 17);
+        assert_eq!(answer(&mut brake, 0..1, true, 17), 0);
+    }
+
+    #[test]
+    fn many_removals_count_while_most_packages_are_complete() {
+        let mut brake = Brake::default();
+        assert_eq!(answer(&mut brake, 0..50, true, 0), 30);
+        answer(&mut brake, 50..550, false, 1);
+        assert_eq!(answer(&mut brake, 0..50, true, 2), 0);
+    }
+
+    #[test]
+    fn recorded_removals_count_for_an_hour() {
+        let mut brake = Brake::default();
+        (0..20).for_each(|number| brake.note_removal(&id(number), 0));
+        assert_eq!(answer(&mut brake, 20..21, true, 59), 1);
+        assert_eq!(answer(&mut brake, 20..21, true, 60), 0);
+    }
+
+    #[test]
+    fn a_broken_upstream_does_not_fill_the_memory() {
+        let mut brake = Brake::default();
+        answer(&mut brake, 0..2 * DOUBTED_MAX, true, 0);
+        assert_eq!(brake.doubted(0).len(), DOUBTED_MAX);
+    }
+}

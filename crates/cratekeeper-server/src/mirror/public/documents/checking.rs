@@ -1,0 +1,296 @@
+//! Asks the upstream for the document about a package, and records what has changed.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cratekeeper_cluster::Cluster;
+use cratekeeper_domain::{Actor, PublicCommand, PublicId};
+use cratekeeper_upstream::{DocumentAnswer, Upstream};
+use parking_lot::Mutex;
+
+use super::brake::Brake;
+use super::merging::{with_accepted, with_document, without_document};
+use super::record::{Document, Record};
+use super::records::Records;
+use super::retractions::Lasting;
+use crate::causes::with_causes;
+use crate::mirror::execute;
+use crate::mirror::failure::MirrorFailure;
+use crate::mirror::measures::{Anomaly, Measures, What};
+use crate::mirror::open_retractions::wall_clock_ms;
+use crate::mirror::public::owner::{confirm_public, must_be_public, pass_barrier};
+use crate::mirror::public::work::heavy;
+
+/// Time after which a request has no ETag, because some upstreams always return 304.
+const WHOLE_INTERVAL_MS: u64 = 24 * 60 * 60 * 1000;
+const RECORD_TIMEOUT: Duration = Duration::from_secs(15);
+/// Maximum number of merges of one answer, while other nodes replace the record.
+const ATTEMPTS_MAX: usize = 5;
+const CONTENDED: &str = "other nodes keep replacing its record";
+/// No package can have this name, because it begins with an underscore.
+const NO_NAME: &str = "_missing";
+
+/// How the upstream is asked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Question {
+    /// For a package whose record was not found.
+    First,
+    /// With the ETag of the record, if there is one.
+    IfChanged,
+    /// Without an ETag.
+    Whole,
+    /// Only whether the upstream answers. Then the package is missing.
+    Nameless,
+}
+
+pub(super) struct Checker {
+    pub(super) upstream: Upstream,
+    pub(super) cluster: Cluster,
+    pub(super) measures: Arc<Measures>,
+    pub(super) records: Records,
+    pub(super) brake: Mutex<Brake>,
+}
+
+/// An answer of the upstream, and what is needed to merge it.
+struct Received<'a> {
+    id: &'a PublicId,
+    answer: DocumentAnswer,
+    /// Versions that the history calls removed.
+    removed: BTreeSet<String>,
+    now_ms: u64,
+}
+
+impl Checker {
+    /// Returns the document after the answer of the upstream.
+    pub(super) async fn check(
+        &self,
+        id: &PublicId,
+        question: Question,
+    ) -> Result<Arc<Document>, MirrorFailure> {
+        let known = match question {
+            Question::Nameless => return Err(self.ask_without_name(id).await),
+            Question::First => match self.records.in_memory(id) {
+                // Another check has ended since the client looked for the record.
+                Some(record) => return Ok(Arc::clone(&record.document)),
+                None => None,
+            },
+            Question::IfChanged | Question::Whole => self.records.get(id).await?,
+        };
+        match known {
+            Some(_) => must_be_public(&self.cluster, id)?,
+            None => confirm_public(&self.cluster, id).await?,
+        }
+        let last = known.as_ref().map(|record| &record.answers);
+        let etag = last
+            .filter(|_| question == Question::IfChanged)
+            .filter(|it| wall_clock_ms().abs_diff(it.whole_ms) < WHOLE_INTERVAL_MS)
+            .and_then(|it| it.etag.as_deref());
+        let answer = self.ask(id, id.name(), etag).await?;
+        let history = self.cluster.public_package(id);
+        let recorded = history.map_err(|error| failed(id, &with_causes(&error)))?;
+        let received = Received {
+            id,
+            answer,
+            removed: recorded.package.removed,
+            now_ms: wall_clock_ms(),
+        };
+        let record = self.record(&received, known).await?;
+        let lasting = record.answers.retractions.lasting(received.now_ms);
+        if lasting != Lasting::default() {
+            self.record_lasting(id, lasting).await;
+        }
+        Ok(Arc::clone(&record.document))
+    }
+
+    /// Makes the changed file of a version the one that the document names.
+    pub(super) async fn accept(&self, id: &PublicId, version: &str) -> Result<(), MirrorFailure> {
+        for _ in 0..ATTEMPTS_MAX {
+            let Some(known) = self.records.load(id).await?.record else {
+                return Ok(());
+            };
+            let (package, accepted) = (id.clone(), version.to_owned());
+            let accepting = heavy(move || with_accepted(&package, &known, &accepted));
+            let result = accepting.await.map_err(|error| failed(id, &error))?;
+            let Some(next) = result.map_err(|reason| failed(id, &reason))? else {
+                return Ok(());
+            };
+            if self.records.replace(id, next).await?.is_some() {
+                return Ok(());
+            }
+        }
+        Err(failed(id, &CONTENDED))
+    }
+
+    /// Returns the packages with open retractions.
+    pub(super) fn doubted(&self) -> Vec<PublicId> {
+        let mut doubted = self.brake.lock().doubted(wall_clock_ms());
+        let is_private = |id: &mut PublicId| must_be_public(&self.cluster, id).is_err();
+        for id in doubted.extract_if(.., is_private) {
+            self.brake.lock().forget(&id);
+        }
+        doubted
+    }
+
+    async fn ask(
+        &self,
+        id: &PublicId,
+        name: &str,
+        etag: Option<&str>,
+    ) -> Result<DocumentAnswer, MirrorFailure> {
+        let asking = self.upstream.document(name, etag);
+        let subject = id.to_string();
+        let answer = self.measures.request(What::Index, &subject, asking).await;
+        answer.map_err(|fault| MirrorFailure::of_fault(&fault, id.name(), id.upstream()))
+    }
+
+    /// Takes the same steps as the first check of a package that the upstream does not have, so it fails in the same way.
+    async fn ask_without_name(&self, id: &PublicId) -> MirrorFailure {
+        let asking = async {
+            pass_barrier(&self.cluster, id).await?;
+            self.ask(id, NO_NAME, None).await
+        };
+        match asking.await {
+            Ok(DocumentAnswer::Missing) => MirrorFailure::missing(id.name(), id.upstream()),
+            Ok(_) => MirrorFailure::unusable(id.name(), id.upstream()),
+            Err(failure) => failure,
+        }
+    }
+
+    /// Writes the next state of the record, if the answer changes it. If another node was faster, merges the answer into that node's record.
+    async fn record(
+        &self,
+        received: &Received<'_>,
+        mut known: Option<Arc<Record>>,
+    ) -> Result<Arc<Record>, MirrorFailure> {
+        let id = received.id;
+        let mut stamp = known.as_ref().and_then(|record| record.stamp.clone());
+        for _ in 0..ATTEMPTS_MAX {
+            let (mut next, changed) = merged(received, known.clone()).await?;
+            self.follow_retractions(received, &mut next);
+            if let Some(same) = known.as_ref().filter(|it| says_the_same(it, &next)) {
+                return Ok(Arc::clone(same));
+            }
+            next.stamp = stamp;
+            if let Some(written) = self.records.replace(id, next).await? {
+                self.report_changed(id, &changed);
+                return Ok(written);
+            }
+            let loaded = self.records.load(id).await?;
+            stamp = loaded.stamp;
+            match (loaded.record, &received.answer) {
+                // The answer is about the ETag of the old record.
+                (Some(other), DocumentAnswer::NotModified) => return Ok(other),
+                (Some(other), _) => known = Some(other),
+                (None, _) => {}
+            }
+        }
+        Err(failed(id, &CONTENDED))
+    }
+
+    fn follow_retractions(&self, received: &Received<'_>, record: &mut Record) {
+        let (versions, answers) = (&record.document.versions, &mut record.answers);
+        // After the loss of a record, the document lacks the versions that were removed before.
+        let mut removed = received.removed.clone();
+        removed.retain(|version| versions.get(version).is_some());
+        let (id, now_ms) = (received.id, received.now_ms);
+        let mut open = (answers.retractions).after(&answers.omitted, &removed, now_ms);
+        if self.brake.lock().ignores(id, &open, now_ms) {
+            self.measures.anomalies(Anomaly::Ignored, 1);
+            open.ignore_missing();
+        }
+        answers.retractions = open;
+    }
+
+    /// Adds removals and their reversals to the history. If that fails, the next check repeats it.
+    async fn record_lasting(&self, id: &PublicId, lasting: Lasting) {
+        let listed = |versions: &BTreeSet<String>| {
+            let all: Vec<&str> = versions.iter().map(String::as_str).collect();
+            format!("{:.500}", all.join(", "))
+        };
+        let (removed, restored) = (listed(&lasting.removed), listed(&lasting.restored));
+        let removals = lasting.removed.len();
+        let command = PublicCommand::RecordPublicRemovals {
+            package: id.clone(),
+            removed: lasting.removed,
+            restored: lasting.restored,
+        };
+        match execute(
+            &self.cluster,
+            Actor::default(),
+            command.into(),
+            RECORD_TIMEOUT,
+        )
+        .await
+        {
+            // Another node has recorded the same before.
+            Ok(executed) if executed.events.is_empty() => {}
+            Ok(_) => {
+                if removals > 0 {
+                    self.brake.lock().note_removal(id, wall_clock_ms());
+                    self.measures.anomalies(Anomaly::Removed, removals);
+                    tracing::warn!(%id, versions = removed, "an upstream has removed versions; they are refused from now on");
+                }
+                if !restored.is_empty() {
+                    tracing::warn!(%id, versions = restored, "an upstream has restored versions that it had removed; they can be used from now on");
+                }
+            }
+            Err(error) => {
+                let error = with_causes(&error);
+                tracing::warn!(%id, error, "cannot record which versions an upstream has removed");
+            }
+        }
+    }
+
+    fn report_changed(&self, id: &PublicId, versions: &[String]) {
+        for version in versions {
+            self.measures.anomalies(Anomaly::Changed, 1);
+            tracing::warn!(%id, version, "an upstream has changed the checksum of a version; the old one stays in use until you accept the new one with `cratekeeper upstream accept`");
+        }
+    }
+}
+
+/// Returns the record with the answer in it, and the versions whose files it changes.
+async fn merged(
+    received: &Received<'_>,
+    known: Option<Arc<Record>>,
+) -> Result<(Record, Vec<String>), MirrorFailure> {
+    let (id, now_ms) = (received.id, received.now_ms);
+    let missing = || MirrorFailure::missing(id.name(), id.upstream());
+    let (body, etag) = match (&received.answer, known.as_deref()) {
+        (DocumentAnswer::Document { body, etag }, _) => (body.clone(), etag),
+        (_, None) => return Err(missing()),
+        (DocumentAnswer::NotModified, Some(same)) => return Ok((same.clone(), Vec::new())),
+        (DocumentAnswer::Missing, Some(gone)) => return Ok((without_document(gone), Vec::new())),
+    };
+    let package = id.clone();
+    let merging = heavy(move || with_document(&package, known.as_deref(), &body, now_ms));
+    let result = merging.await.map_err(|error| failed(id, &error))?;
+    let (mut record, changed) = result.map_err(|reason| unusable(id, &reason))?;
+    // The upstream has removed all versions before anyone here needed one.
+    if record.document.versions.versions.is_empty() {
+        return Err(missing());
+    }
+    record.answers.etag.clone_from(etag);
+    if WHOLE_INTERVAL_MS <= now_ms.abs_diff(record.answers.whole_ms) {
+        record.answers.whole_ms = now_ms;
+    }
+    Ok((record, changed))
+}
+
+fn says_the_same(known: &Record, next: &Record) -> bool {
+    Arc::ptr_eq(&known.document, &next.document) && known.answers == next.answers
+}
+
+/// The upstream has answered, but its answer breaks a rule.
+fn unusable(id: &PublicId, reason: &dyn Display) -> MirrorFailure {
+    tracing::warn!(%id, %reason, "an upstream has returned an invalid document; the recorded one stays in use");
+    MirrorFailure::unusable(id.name(), id.upstream())
+}
+
+/// A part of this registry has failed.
+fn failed(id: &PublicId, why: &dyn Display) -> MirrorFailure {
+    tracing::warn!(%id, %why, "cannot record a document of an upstream");
+    MirrorFailure::here(why, id.name(), id.upstream())
+}

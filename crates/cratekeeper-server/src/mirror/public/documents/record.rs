@@ -1,0 +1,190 @@
+//! The record of a public package: one line of JSON about the answers of the upstream, and then the document, compressed with gzip.
+
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use cratekeeper_domain::PublicId;
+use cratekeeper_domain::limits::{PUBLIC_DOCUMENT_BYTES_MAX, PUBLIC_PACKED_BYTES_MAX};
+use cratekeeper_formats::npm::public::{PublicDocument, PublicVersions, read};
+use cratekeeper_store::Stamp;
+use cratekeeper_upstream::DocumentBody;
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use serde::{Deserialize, Serialize};
+
+use super::retractions::Retractions;
+use crate::causes::with_causes;
+
+/// Size of a version in [`Answers`], roughly.
+const VERSION_BYTES: usize = 128;
+
+/// A revision of the document about a package. It has all versions that the upstream has ever listed.
+#[derive(Debug)]
+pub(crate) struct Document {
+    /// Begins at 1, and grows with each change.
+    pub(crate) revision: u64,
+    pub(crate) versions: Arc<PublicVersions>,
+    /// The upstream now names another file for one of the versions.
+    pub(super) has_changed_file: bool,
+    packed: Bytes,
+}
+
+/// What the upstream has answered, in addition to the document. Nodes of several releases share records, so fields are only added.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Answers {
+    /// ETag of the last answer.
+    pub(super) etag: Option<String>,
+    /// When the upstream last sent the whole document. It is written only once a day, unless something else changes.
+    pub(super) whole_ms: u64,
+    /// Versions of the document that the last answer omits.
+    pub(super) omitted: BTreeSet<String>,
+    pub(super) retractions: Retractions,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Record {
+    pub(super) document: Arc<Document>,
+    pub(super) answers: Answers,
+    /// That of the entry in the store. `None` if there is none.
+    pub(super) stamp: Option<Stamp>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct FirstLine<A> {
+    revision: u64,
+    answers: A,
+}
+
+/// Why a document or a record cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct Unreadable(String);
+
+impl Unreadable {
+    pub(super) fn of(error: impl std::error::Error + 'static) -> Unreadable {
+        Unreadable(with_causes(&error))
+    }
+}
+
+/// Unpacks and parses a document, and lends it to `with`. Blocks for a while.
+pub(super) fn open<T>(
+    id: &PublicId,
+    body: &DocumentBody,
+    with: impl FnOnce(&PublicDocument<'_>) -> T,
+) -> Result<T, Unreadable> {
+    let json = body.unpack().map_err(Unreadable::of)?;
+    Ok(with(&read(id.name(), &json).map_err(Unreadable::of)?))
+}
+
+fn versions_in(id: &PublicId, body: &DocumentBody) -> Result<PublicVersions, Unreadable> {
+    let json = body.unpack().map_err(Unreadable::of)?;
+    Ok(read(id.name(), &json).map_err(Unreadable::of)?.versions())
+}
+
+fn packed(bytes: &Bytes) -> DocumentBody {
+    DocumentBody {
+        bytes: bytes.clone(),
+        is_gzip: true,
+    }
+}
+
+impl Document {
+    /// Returns the first revision: the document as the upstream has sent it.
+    pub(super) fn first(id: &PublicId, body: &DocumentBody) -> Result<Document, Unreadable> {
+        let versions = versions_in(id, body)?;
+        Document::new(1, versions, body)
+    }
+
+    /// Returns the revision after this one.
+    pub(super) fn next(&self, content: &PublicDocument<'_>) -> Result<Document, Unreadable> {
+        let body = DocumentBody {
+            bytes: content.to_json().into(),
+            is_gzip: false,
+        };
+        Document::new(self.revision + 1, content.versions(), &body)
+    }
+
+    fn new(
+        revision: u64,
+        versions: PublicVersions,
+        body: &DocumentBody,
+    ) -> Result<Document, Unreadable> {
+        // Buffers can be much larger than their content, and this stays in memory.
+        let packed = if body.is_gzip {
+            Bytes::copy_from_slice(&body.bytes)
+        } else {
+            Bytes::copy_from_slice(&gzip(&body.bytes).map_err(Unreadable::of)?)
+        };
+        // What cannot be read again must not replace the record.
+        if packed.len() > PUBLIC_PACKED_BYTES_MAX || body.bytes.len() > PUBLIC_DOCUMENT_BYTES_MAX {
+            return Err(Unreadable("the document is too large".to_owned()));
+        }
+        Ok(Document {
+            revision,
+            has_changed_file: versions.versions.iter().any(|it| it.changed.is_some()),
+            versions: Arc::new(versions),
+            packed,
+        })
+    }
+
+    /// Lends the content to `with`. Blocks for a while.
+    pub(crate) fn open<T>(
+        &self,
+        id: &PublicId,
+        with: impl FnOnce(&PublicDocument<'_>) -> T,
+    ) -> Result<T, Unreadable> {
+        open(id, &packed(&self.packed), with)
+    }
+}
+
+fn gzip(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(bytes)?;
+    encoder.finish()
+}
+
+impl Record {
+    pub(super) fn encode(&self) -> Result<Bytes, serde_json::Error> {
+        let mut bytes = serde_json::to_vec(&FirstLine {
+            revision: self.document.revision,
+            answers: &self.answers,
+        })?;
+        bytes.push(b'\n');
+        bytes.extend_from_slice(&self.document.packed);
+        Ok(bytes.into())
+    }
+
+    /// Blocks for a while, unless the document is the `known` one.
+    pub(super) fn decode(
+        id: &PublicId,
+        bytes: &Bytes,
+        known: Option<Arc<Document>>,
+    ) -> Result<Record, Unreadable> {
+        let line_end = bytes.iter().position(|byte| *byte == b'\n');
+        let end = line_end.ok_or_else(|| Unreadable("the record is incomplete".to_owned()))?;
+        let FirstLine { revision, answers } =
+            serde_json::from_slice(&bytes[..end]).map_err(Unreadable::of)?;
+        let body = packed(&bytes.slice(end + 1..));
+        let document = match known {
+            Some(known) if known.revision == revision && known.packed == body.bytes => known,
+            _ => {
+                let versions = versions_in(id, &body)?;
+                Arc::new(Document::new(revision, versions, &body)?)
+            }
+        };
+        Ok(Record {
+            document,
+            answers,
+            stamp: None,
+        })
+    }
+
+    /// Returns its size in memory.
+    pub(super) fn bytes(&self) -> usize {
+        let named = self.answers.omitted.len();
+        self.document.packed.len() + self.document.versions.bytes() + named * VERSION_BYTES
+    }
+}

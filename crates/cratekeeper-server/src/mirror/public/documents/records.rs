@@ -1,0 +1,190 @@
+//! Reads and writes the records of an upstream, which all nodes share. Those that were used last stay in memory.
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cratekeeper_domain::{Checksum, PublicId, UpstreamName};
+use cratekeeper_store::{Shelf, ShelfError, Stamp, Store};
+use parking_lot::Mutex;
+use tokio::time::sleep;
+
+use super::record::Record;
+use crate::causes::with_causes;
+use crate::kept::Kept;
+use crate::mirror::failure::MirrorFailure;
+use crate::mirror::public::work::heavy;
+use crate::mirror::shared_tasks::SharedTasks;
+
+/// Maximum size of all records in memory. Those of a typical web application need a third of it.
+const KEPT_BYTES_MAX: usize = 96 << 20;
+const TIDY_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
+const NO_STORE: &str = "the tarball store of this registry does not answer";
+
+type Found = Result<Option<Arc<Record>>, MirrorFailure>;
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub(super) struct Records(Arc<Shared>);
+
+struct Shared {
+    upstream: UpstreamName,
+    store: Store,
+    kept: Mutex<Kept<PublicId, Arc<Record>>>,
+    loading: SharedTasks<PublicId, Option<Found>>,
+}
+
+/// What the store has.
+pub(super) struct Loaded {
+    /// `None` if it is missing or corrupt.
+    pub(super) record: Option<Arc<Record>>,
+    pub(super) stamp: Option<Stamp>,
+}
+
+impl Records {
+    pub(super) fn new(upstream: &UpstreamName, store: &Store) -> Records {
+        Records(Arc::new(Shared {
+            upstream: upstream.clone(),
+            store: store.clone(),
+            kept: Mutex::new(Kept::new(KEPT_BYTES_MAX)),
+            loading: SharedTasks::new(),
+        }))
+    }
+
+    pub(super) fn in_memory(&self, id: &PublicId) -> Option<Arc<Record>> {
+        self.0.kept.lock().get(id)
+    }
+
+    /// Returns the record from memory, or else from the store.
+    pub(super) async fn get(&self, id: &PublicId) -> Found {
+        if let Some(record) = self.in_memory(id) {
+            return Ok(Some(record));
+        }
+        let (records, wanted) = (self.clone(), id.clone());
+        let mut reports = self.0.loading.join(id.clone(), |reports| async move {
+            let loaded = records.load(&wanted).await;
+            reports.send_replace(Some(loaded.map(|it| it.record)));
+        });
+        let report = reports.wait_for(Option::is_some).await;
+        let found = report.ok().and_then(|report| report.clone());
+        found.unwrap_or_else(|| Err(failed(id, &"the task has ended")))
+    }
+
+    /// Like [`Records::get`], for a client that has seen this revision through another node. If the store has an older one, too, it was
+    /// restored.
+    pub(super) async fn at_least(&self, id: &PublicId, revision: u64) -> Found {
+        let known = self.get(id).await?;
+        if revision <= known.as_ref().map_or(0, |it| it.document.revision) {
+            return Ok(known);
+        }
+        // A shared read may have begun before the other node wrote.
+        Ok(self.load(id).await?.record.or(known))
+    }
+
+    /// Reads the store.
+    pub(super) async fn load(&self, id: &PublicId) -> Result<Loaded, MirrorFailure> {
+        let before = self.in_memory(id);
+        let (shelf, name) = self.place(id);
+        let read = shelf.get(&name).await;
+        let Some(entry) = read.map_err(|error| failed(id, &with_causes(&error)))? else {
+            return Ok(Loaded {
+                record: None,
+                stamp: None,
+            });
+        };
+        let stamp = Some(entry.stamp);
+        let known = before.as_ref().map(|it| Arc::clone(&it.document));
+        let wanted = id.clone();
+        let decoding = heavy(move || Record::decode(&wanted, &entry.bytes, known));
+        let record = match decoding.await.map_err(|error| failed(id, &error))? {
+            Ok(mut record) => {
+                record.stamp.clone_from(&stamp);
+                Some(self.keep(id, record, before.as_ref()))
+            }
+            Err(reason) => {
+                tracing::error!(%id, %reason, "the record of a public package is corrupt; the next answer of the upstream replaces it");
+                None
+            }
+        };
+        Ok(Loaded { record, stamp })
+    }
+
+    /// Replaces the entry with the stamp of `record`. Returns `None` if the store has another one.
+    pub(super) async fn replace(&self, id: &PublicId, mut record: Record) -> Found {
+        let before = self.in_memory(id);
+        let (shelf, name) = self.place(id);
+        let bytes = record.encode().map_err(|error| failed(id, &error))?;
+        match shelf.replace(&name, bytes, record.stamp.as_ref()).await {
+            Ok(stamp) => record.stamp = Some(stamp),
+            Err(ShelfError::Changed(_)) => return Ok(None),
+            Err(error) => return Err(failed(id, &with_causes(&error))),
+        }
+        Ok(Some(self.keep(id, record, before.as_ref())))
+    }
+
+    /// Keeps a record in memory, unless another task has brought a newer one since `before`. Returns the one that stays.
+    fn keep(&self, id: &PublicId, record: Record, before: Option<&Arc<Record>>) -> Arc<Record> {
+        let bytes = record.bytes();
+        let mut kept = self.0.kept.lock();
+        let is_newer = |other: &Arc<Record>| {
+            before.is_none_or(|before| !Arc::ptr_eq(before, other))
+                && record.document.revision < other.document.revision
+        };
+        kept.get(id).filter(is_newer).unwrap_or_else(|| {
+            let shared = Arc::new(record);
+            kept.insert(id.clone(), Arc::clone(&shared), bytes);
+            shared
+        })
+    }
+
+    /// Removes what crashes have left behind, once a day. Never returns.
+    pub(super) async fn keep_tidy(&self) {
+        loop {
+            sleep(TIDY_INTERVAL).await;
+            for folder in u8::MIN..=u8::MAX {
+                if let Err(error) = self.shelf(folder).tidy("").await {
+                    let error = with_causes(&error);
+                    tracing::warn!(error, "cannot tidy the records of public packages");
+                    break;
+                }
+            }
+        }
+    }
+
+    fn place(&self, id: &PublicId) -> (Shelf, String) {
+        let (folder, name) = place(id.name());
+        (self.shelf(folder), name)
+    }
+
+    fn shelf(&self, folder: u8) -> Shelf {
+        self.0.store.document_records(&self.0.upstream, folder)
+    }
+}
+
+/// Returns the folder and the name of a record. Some file systems ignore case, so names with capital letters end with their hash.
+fn place(package: &str) -> (u8, String) {
+    let hash = Checksum::of(package.as_bytes()).0;
+    let mut name = package.replace('/', "+");
+    if package.contains(|c: char| c.is_ascii_uppercase()) {
+        name = format!("{name}~{}", hex::encode(&hash[..8]));
+    }
+    (hash[0], name)
+}
+
+/// Only the log has the cause, because it names the store.
+fn failed(id: &PublicId, cause: &dyn Display) -> MirrorFailure {
+    tracing::warn!(%id, %cause, "cannot read or write the record of a public package");
+    MirrorFailure::here(&NO_STORE, id.name(), id.upstream())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_places_of_records_never_change() {
+        assert_eq!(place("react"), (0x27, "react".to_owned()));
+        assert_eq!(place("@types/node").1, "@types+node");
+        assert_eq!(place("JSONStream").1, "JSONStream~e8984fe3553d6334");
+    }
+}

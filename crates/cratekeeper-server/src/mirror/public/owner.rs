@@ -1,0 +1,81 @@
+//! Decides whether a name is ours or public. Each name has one owner, and an upstream never sees one of ours.
+
+use std::time::Duration;
+
+use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::{Feature, NameOwner, PackageId, PublicId};
+use tokio::time::Instant;
+
+use crate::causes::with_causes;
+use crate::mirror::failure::MirrorFailure;
+
+const BARRIER_TIMEOUT: Duration = Duration::from_secs(3);
+const NO_MAJORITY: &str = "a majority of this registry's nodes is unreachable, so this node cannot tell whether the name is private";
+const NO_NAMESPACES: &str = "publishers could still take the names of public packages. An administrator must run `cratekeeper namespace require`";
+
+/// Returns whether a name belongs to a public registry, as far as this node knows. Hidden packages count, too.
+pub(crate) fn is_public(cluster: &Cluster, id: &PackageId) -> Result<bool, ReadError> {
+    is_public_among(cluster, id, |_| Ok(true))
+}
+
+/// Like [`is_public`], but as if there were only the packages for which `counts` returns true.
+pub(crate) fn is_public_among(
+    cluster: &Cluster,
+    id: &PackageId,
+    counts: impl Fn(&PackageId) -> Result<bool, ReadError>,
+) -> Result<bool, ReadError> {
+    let (access, policy) = (cluster.access(), cluster.policy()?);
+    let package = cluster.package_parts(id, &[])?;
+    let is_published = package.is_some() && counts(id)?;
+    let is_available = is_published && package.is_some_and(|it| it.available_versions() > 0);
+    if !access.leaves_to_public(id, &policy, is_published, is_available) {
+        return Ok(false);
+    }
+    let owner_of = |id: &PackageId| access.namespace_of(id, &policy).map(|(_, owner)| owner);
+    let Some(scope) = id.npm_scope().filter(|_| owner_of(id).is_none()) else {
+        return Ok(true);
+    };
+    // A package makes its scope ours, unless its own name was given back.
+    let is_ours = |it: &PackageId| Ok(owner_of(it) != Some(&NameOwner::Public) && counts(it)?);
+    Ok(!cluster.has_package_below(scope, is_ours)?)
+}
+
+/// Fails unless clients can get this package from its upstream. For a private name, the failure is that for a name which the upstream does not
+/// have.
+pub(crate) fn must_be_public(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFailure> {
+    match is_public(cluster, id.package()) {
+        Ok(true) => must_be_enabled(cluster, id),
+        Ok(false) => Err(MirrorFailure::missing(id.name(), id.upstream())),
+        Err(error) => Err(unread(id, &error)),
+    }
+}
+
+/// Like [`must_be_public`], for a name that the upstream may never have seen. Someone may just have claimed or published it through another
+/// node, so this one first makes sure that it has missed nothing.
+pub(crate) async fn confirm_public(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFailure> {
+    pass_barrier(cluster, id).await?;
+    must_be_public(cluster, id)
+}
+
+/// Waits until this node knows all packages, namespaces and rules that were acknowledged before.
+pub(crate) async fn pass_barrier(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFailure> {
+    let passed = cluster.barrier(Instant::now() + BARRIER_TIMEOUT).await;
+    passed.map_err(|_| MirrorFailure::here(&NO_MAJORITY, id.name(), id.upstream()))
+}
+
+/// Fails until all nodes support public packages, and no publisher can take their names.
+pub(crate) fn must_be_enabled(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFailure> {
+    let disabled = |why: &str| MirrorFailure::disabled(why, id.name(), id.upstream());
+    let level = cluster.feature_level().map_err(|it| unread(id, &it))?;
+    let supported = Feature::PUBLIC_PACKAGES.check(level);
+    supported.map_err(|rejection| disabled(&rejection.sentence))?;
+    if cluster.access().requires_namespaces {
+        Ok(())
+    } else {
+        Err(disabled(NO_NAMESPACES))
+    }
+}
+
+fn unread(id: &PublicId, error: &ReadError) -> MirrorFailure {
+    MirrorFailure::here(&with_causes(error), id.name(), id.upstream())
+}
