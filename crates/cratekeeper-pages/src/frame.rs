@@ -22,6 +22,8 @@ pub struct Frame<'a> {
     pub members_only: bool,
     /// True if builds with Maven also get public artifacts through the registry.
     pub serves_public_artifacts: bool,
+    /// The same for builds with npm.
+    pub serves_public_npm: bool,
     /// Path and query of this page. Sign-in returns to it.
     pub here: &'a str,
     /// Text of the search box.
@@ -148,6 +150,7 @@ impl Frame<'static> {
         visitor: None,
         members_only: false,
         serves_public_artifacts: false,
+        serves_public_npm: false,
         here: "/me",
         search: "",
         warning: None,

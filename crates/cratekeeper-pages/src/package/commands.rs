@@ -42,6 +42,7 @@ impl Commands {
         };
         match id.format() {
             Format::Crate | Format::Image => about.image(),
+            Format::Npm if frame.serves_public_npm => about.only_npm_registry(),
             Format::Npm => about.npm(),
             Format::Pypi => about.pypi(),
             Format::Maven => about.maven(frame, elements),
@@ -113,6 +114,21 @@ impl About<'_> {
             setup: vec![("Log in, with a token as the password", login)],
             install: ("Install", install),
             publish: ("Publish the package in this folder", publish),
+        }
+    }
+
+    /// npm gets all packages from here, so the scope does not matter.
+    fn only_npm_registry(&self) -> Commands {
+        let (url, name, version) = (self.url, self.name, self.version);
+        let registry = format!("npm config set registry {url}/npm/");
+        let login = "npm login --auth-type legacy".to_owned();
+        Commands {
+            setup: vec![
+                ("Get all packages from here", registry),
+                ("Log in, with a token as the password", login),
+            ],
+            install: ("Install", format!("npm install {name}@{version}")),
+            publish: ("Publish the package in this folder", "npm publish".into()),
         }
     }
 

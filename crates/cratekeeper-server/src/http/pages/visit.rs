@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use cratekeeper_domain::{RequestId, Scope};
+use cratekeeper_domain::{Format, RequestId, Scope};
 use cratekeeper_pages::{
     Frame, ListedCrate, ProblemPage, RefusedForm, SignInPage, Visitor, explains,
 };
@@ -130,6 +130,7 @@ impl Visit {
             visitor,
             members_only: settings.read_access == ReadAccess::Authenticated,
             serves_public_artifacts: settings.packages.maven_fallback.is_some(),
+            serves_public_npm: self.app.mirrors.public(Format::Npm).is_some(),
             here: &self.here,
             search: &self.search,
             warning: (!self.app.cluster.knows_tokens_now()).then_some(NO_MAJORITY),
