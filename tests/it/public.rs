@@ -1,7 +1,24 @@
 //! Public npm packages: clients get them from the registry that has the company's own, whatever the public registry does. The tests run
 //! that one, too.
 
+mod audits;
+mod bad_files;
+mod bad_input;
+mod bad_lists;
 pub(crate) mod clients;
+mod files;
+mod format;
+pub(crate) mod history;
+mod installs;
+mod lists;
+mod malware;
+pub(crate) mod names;
+pub(crate) mod older_lists;
+mod osv;
+mod outages;
+mod refusals;
+mod rules;
+mod usage;
 
 use std::time::Duration;
 
@@ -51,6 +68,14 @@ impl Clocks {
             clock.jump(seconds);
         }
     }
+}
+
+/// Returns an administrator's client for each node that runs.
+pub(crate) fn nodes(cluster: &Cluster) -> Vec<Client> {
+    let running = cluster.nodes.iter().filter(|node| node.running());
+    running
+        .map(|node| node.client(&cluster.admin_token))
+        .collect()
 }
 
 pub(crate) fn list_path(name: &str) -> String {

@@ -58,11 +58,21 @@ impl Office {
 
     /// Adds someone with empty caches, whose clients all use the registry with this token.
     pub(crate) fn user(&self, name: &str, token: &str) -> PackageUser {
-        let registry = &self.registry;
+        self.user_of(&self.registry, name, token)
+    }
+
+    /// Lets clients reach another server, too.
+    pub(crate) fn with(mut self, url: &str) -> Office {
+        self.network = self.network.with(url);
+        self
+    }
+
+    /// Like `user`, for any registry that clients can reach. Its URL ends with a slash.
+    pub(crate) fn user_of(&self, registry: &str, name: &str, token: &str) -> PackageUser {
         let address = registry.trim_start_matches("http:");
         let user = self.network.user(name);
         let for_npm = format!(
-            "registry={registry}\n{address}:_authToken={token}\nalways-auth=true\naudit=false\nfund=false\nfetch-retry-mintimeout=100\nfetch-retry-maxtimeout=1000\n"
+            "registry={registry}\n{address}:_authToken={token}\nalways-auth=true\naudit=false\nfund=false\nfetch-retries=5\nfetch-retry-mintimeout=100\nfetch-retry-maxtimeout=1000\n"
         );
         user.write(".npmrc", for_npm);
         user.write(
