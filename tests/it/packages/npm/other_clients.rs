@@ -1,7 +1,7 @@
 //! The other package managers: each publishes a package, and installs those of all others.
 
 use cratekeeper_tests::{
-    ClientNetwork, IdentityProvider, NpmPackage, NpmUpstream, PackageUser, workspace,
+    ClientNetwork, IdentityProvider, NpmPackage, NpmUpstream, PackageUser, Setup, workspace,
 };
 use serde_json::json;
 
