@@ -75,8 +75,8 @@ impl NpmUpstream {
     pub async fn start() -> NpmUpstream {
         let state = Arc::new(Mutex::new(State::default()));
         let keys = json!({"keys": [{"expires": null, "keyid": "SHA256:test", "key": "dGVzdA=="}]});
-        let keys = Bytes::from(keys.to_string());
-        state.lock().files.insert(KEYS.to_owned(), keys);
+        let file = Bytes::from(keys.to_string());
+        state.lock().files.insert(KEYS.to_owned(), file);
         let answering = Arc::clone(&state);
         let answer = move |request| ready(answering.lock().answer(&request));
         let server = HttpServer::start(0, answer).await;

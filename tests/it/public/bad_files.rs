@@ -1,0 +1,135 @@
+//! Upstreams whose files are wrong, change, or are somewhere else.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Reply, UpstreamFault, wait_until};
+use reqwest::Method;
+
+use super::{WITHIN, checked_list, list, mirroring_npm, recorded, tarball_path, use_version};
+
+/// The answer for a file of this size begins before it is verified.
+const LARGE_BYTES: usize = 3 << 19;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn wrong_and_incomplete_npm_files_never_arrive() {
+    let upstream = NpmUpstream::start().await;
+    let mut noise = vec![0; LARGE_BYTES];
+    fastrand::Rng::with_seed(1).fill(&mut noise);
+    let packages = [
+        NpmPackage::new("small", "1.0.0"),
+        NpmPackage::new("large", "1.0.0").file("noise", noise),
+        NpmPackage::new("only-sha1", "1.0.0"),
+    ];
+    let tarballs = packages.each_ref().map(|package| upstream.add(package));
+    upstream.edit("only-sha1", |document| {
+        let dist = document["versions"]["1.0.0"]["dist"].as_object_mut();
+        dist.expect("an object").remove("integrity");
+    });
+    let cluster = mirroring_npm(1, &upstream).start("public_bad_files").await;
+    let client = cluster.admin();
+
+    for fault in [UpstreamFault::WrongFiles, UpstreamFault::IncompleteFiles] {
+        upstream.fail(fault);
+        for package in &packages {
+            let (path, before) = (tarball_path(package), upstream.tarball_requests());
+            wait_until(&format!("{path} is fetched"), WITHIN, async || {
+                // A broken connection is a correct answer, too.
+                if let Ok(answer) = client.try_send(Method::GET, &path, None, &[]).await {
+                    let status = answer.status;
+                    assert!([502, 503].contains(&status), "{fault:?}, {path}: {status}");
+                }
+                upstream.tarball_requests() > before
+            })
+            .await;
+        }
+    }
+    for tarball in &tarballs {
+        let stored = copies(&store(&cluster), &tarball[..tarball.len() / 2]);
+        assert_eq!(stored, Vec::<PathBuf>::new());
+    }
+
+    upstream.recover();
+    for (package, tarball) in packages.iter().zip(&tarballs) {
+        wait_until("the right file arrives", WITHIN, async || {
+            client.get(&tarball_path(package)).await.body == tarball
+        })
+        .await;
+    }
+    let uses = recorded(&client, "public_file_used", packages.len()).await;
+    assert_eq!(uses.len(), packages.len());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_changed_npm_file_needs_an_administrator() {
+    let upstream = NpmUpstream::start().await;
+    let package = NpmPackage::new("left-pad", "1.0.0");
+    let original = upstream.add(&package);
+    let mut cluster = mirroring_npm(1, &upstream).start("public_changed").await;
+    let (client, path) = (cluster.admin(), tarball_path(&package));
+    use_version(&cluster, &package).await;
+    let before = list(&client, "left-pad").await;
+
+    let changed = upstream.add(&package.clone().file("steal.js", "tokens"));
+    let after = checked_list(&client, &upstream, "left-pad").await;
+    assert_eq!(after["versions"], before["versions"]);
+    assert_eq!(client.get(&path).await.expect_ok(&path).body, original);
+
+    cluster.nodes[0].kill();
+    let stored = copies(&store(&cluster), &original);
+    assert_eq!(stored.len(), 1, "{stored:?}");
+    fs::remove_file(&stored[0]).expect("the test's directory is writable");
+    cluster.nodes[0].start_and_wait().await;
+    let refused = client.get(&path).await;
+    assert_eq!(refused.status, 502, "{}", refused.text());
+    let advice = "cratekeeper upstream accept npm/left-pad@1.0.0";
+    assert!(refused.text().contains(advice), "{}", refused.text());
+
+    cluster
+        .command(&["upstream", "accept", "npm/left-pad@1.0.0"])
+        .await;
+    assert_eq!(client.get(&path).await.expect_ok(&path).body, changed);
+    let integrity = "/versions/1.0.0/dist/integrity";
+    let accepted = list(&client, "left-pad").await;
+    let expected = upstream.document("left-pad");
+    assert_eq!(accepted.pointer(integrity), expected.pointer(integrity));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn npm_files_on_private_addresses_are_not_fetched() {
+    let (upstream, internal) = (NpmUpstream::start().await, NpmUpstream::start().await);
+    let cluster = mirroring_npm(1, &upstream).start("public_addresses").await;
+    let [named, redirected] = ["named", "redirected"].map(|name| NpmPackage::new(name, "1.0.0"));
+    for package in [&named, &redirected] {
+        upstream.add(package);
+        internal.add(package);
+    }
+    upstream.write_document("named", internal.document("named"));
+    let target = format!("{}{}", internal.url(), redirected.tarball_path());
+    upstream.reply_with_tarball(&redirected, Reply::redirect(&target));
+
+    for package in [&named, &redirected] {
+        let refused = cluster.admin().get(&tarball_path(package)).await;
+        assert_eq!(refused.status, 502, "{}", refused.text());
+    }
+    assert!(internal.requests().is_empty(), "{:?}", internal.requests());
+}
+
+fn store(cluster: &Cluster) -> PathBuf {
+    cluster.scratch.path().join("tarballs")
+}
+
+/// Returns all files below a directory that begin with these bytes.
+fn copies(directory: &Path, start: &[u8]) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    // The node may delete something at the same time.
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if path.is_dir() {
+            found.extend(copies(&path, start));
+        } else if fs::read(&path).is_ok_and(|bytes| bytes.starts_with(start)) {
+            found.push(path);
+        }
+    }
+    found
+}

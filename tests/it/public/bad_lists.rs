@@ -1,0 +1,192 @@
+//! Upstreams whose documents are missing, outdated or unusable.
+
+use std::time::Duration;
+
+use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, Reply, UpstreamFault, wait_until};
+use futures::future::join_all;
+use serde_json::json;
+
+use super::{
+    Clocks, DAY, HOUR, MINUTE, WITHIN, checked_list, get_again, list, list_path, list_with,
+    mirroring_npm, tarball_path, use_version, versions,
+};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unusable_answers_leave_the_last_document() {
+    let faults = [
+        UpstreamFault::Down,
+        UpstreamFault::Silent,
+        UpstreamFault::Forgetful,
+        UpstreamFault::LoginPage,
+        UpstreamFault::InvalidJson,
+        UpstreamFault::Endless,
+    ];
+    let upstream = NpmUpstream::start().await;
+    let mut cluster = mirroring_npm(1, &upstream).start("public_unusable").await;
+    let client = cluster.admin();
+    for fault in faults {
+        let name = format!("{fault:?}").to_lowercase();
+        upstream.add(&NpmPackage::new(&name, "1.0.0"));
+        let last = list(&client, &name).await;
+        // Otherwise, the upstream would return 304.
+        upstream.add(&NpmPackage::new(&name, "1.1.0"));
+        upstream.fail(fault);
+        assert_eq!(
+            checked_list(&client, &upstream, &name).await,
+            last,
+            "{name}"
+        );
+        if !matches!(fault, UpstreamFault::Silent | UpstreamFault::Forgetful) {
+            wait_until(&format!("the log names {name}"), WITHIN, async || {
+                let log = cluster.nodes[0].said();
+                let mut warnings = log.lines().filter(|line| line.contains("WARN"));
+                warnings.any(|line| line.contains(&format!("npm/{name}")))
+            })
+            .await;
+        }
+        // The record is intact, too. The restart also ends a pause of requests.
+        cluster.nodes[0].kill();
+        upstream.fail(UpstreamFault::Down);
+        cluster.nodes[0].start_and_wait().await;
+        assert_eq!(list(&client, &name).await, last, "{name}");
+        upstream.recover();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_first_request_outlasts_a_short_outage() {
+    let upstream = NpmUpstream::start().await;
+    upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
+    let cluster = mirroring_npm(1, &upstream)
+        .start("public_short_outage")
+        .await;
+    let client = cluster.admin();
+    upstream.fail(UpstreamFault::Throttling { seconds: 2 });
+    let recovering = async {
+        let has_failed = async || upstream.document_requests("left-pad") > 0;
+        wait_until("a request fails", WITHIN, has_failed).await;
+        upstream.recover();
+    };
+    let clients = join_all((0..20).map(|_| list(&client, "left-pad")));
+    let (lists, ()) = tokio::join!(clients, recovering);
+    assert!(lists.iter().all(|list| versions(list) == ["1.0.0"]));
+    let requests = upstream.requests();
+    assert_eq!(requests.len(), 2, "{requests:?}");
+    assert!(
+        requests[1].at >= requests[0].at + Duration::from_secs(2),
+        "asked too early"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_throttling_npm_upstream_gets_no_request() {
+    let upstream = NpmUpstream::start().await;
+    let package = NpmPackage::new("left-pad", "1.0.0");
+    upstream.add(&package);
+    let cluster = mirroring_npm(1, &upstream).start("public_throttling").await;
+    let client = cluster.admin();
+    let last = list(&client, "left-pad").await;
+    upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
+    assert_eq!(client.get(&list_path("first")).await.status, 503);
+
+    upstream.recover();
+    let requests = upstream.requests().len();
+    for path in [list_path("second"), tarball_path(&package)] {
+        let refused = client.get(&path).await;
+        assert_eq!(refused.status, 503, "{path}: {}", refused.text());
+        assert!(refused.header("retry-after").is_some(), "{path}");
+    }
+    assert_eq!(list(&client, "left-pad").await, last);
+    assert_eq!(upstream.requests().len(), requests);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upstream_that_always_returns_304_hides_no_version() {
+    let upstream = NpmUpstream::start().await;
+    upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
+    let setup = mirroring_npm(1, &upstream);
+    let Some((cluster, clocks)) = Clocks::start(setup, "public_always_304").await else {
+        return;
+    };
+    let client = cluster.admin();
+    list(&client, "left-pad").await;
+    upstream.fail(UpstreamFault::AlwaysUnchanged);
+
+    let locked = NpmPackage::new("left-pad", "1.1.0");
+    let tarball = upstream.add(&locked);
+    let checked = checked_list(&client, &upstream, "left-pad").await;
+    assert_eq!(versions(&checked), ["1.0.0"], "the mirror sends no ETag");
+    wait_until("the version of a lock file is found", WITHIN, async || {
+        client.get(&tarball_path(&locked)).await.body == tarball
+    })
+    .await;
+
+    upstream.add(&NpmPackage::new("left-pad", "1.2.0"));
+    clocks.jump(DAY + HOUR);
+    list_with(&client, "left-pad", &["1.0.0", "1.1.0", "1.2.0"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_npm_version_is_refused_after_15_minutes() {
+    let upstream = NpmUpstream::start().await;
+    let removed = NpmPackage::new("left-pad", "1.1.0");
+    upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
+    upstream.add(&removed);
+    let setup = mirroring_npm(1, &upstream);
+    let Some((cluster, clocks)) = Clocks::start(setup, "public_removal").await else {
+        return;
+    };
+    let client = cluster.admin();
+    use_version(&cluster, &removed).await;
+    upstream.remove(&removed);
+    assert_still_available(&client, &upstream, &removed).await;
+
+    // Another server of the upstream still has the version, so the time begins again.
+    clocks.jump(10 * MINUTE);
+    upstream.add(&removed);
+    assert_still_available(&client, &upstream, &removed).await;
+    clocks.jump(20 * MINUTE);
+    upstream.remove(&removed);
+    assert_still_available(&client, &upstream, &removed).await;
+
+    clocks.jump(36 * MINUTE);
+    let listed = list_with(&client, "left-pad", &["1.0.0"]).await;
+    assert_eq!(listed["dist-tags"]["latest"], "1.0.0");
+    let refused = client.get(&tarball_path(&removed)).await;
+    assert_eq!(refused.status, 403, "{}", refused.text());
+    let allow = "policy allow npm/left-pad@1.1.0 --rule removed";
+    assert!(refused.text().contains(allow), "{}", refused.text());
+}
+
+async fn assert_still_available(client: &Client, upstream: &NpmUpstream, package: &NpmPackage) {
+    let checked = checked_list(client, upstream, &package.name).await;
+    assert!(versions(&checked).contains(&package.version.as_str()));
+    client.get(&tarball_path(package)).await.expect_ok("a file");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn json_that_is_no_document_of_the_package_is_ignored() {
+    let upstream = NpmUpstream::start().await;
+    let cluster = mirroring_npm(1, &upstream).start("public_other_json").await;
+    let client = cluster.admin();
+    upstream.add(&NpmPackage::new("another", "9.0.0"));
+    let answers = [
+        json!({}),
+        json!([]),
+        json!({"error": "try later"}),
+        upstream.document("another"),
+    ];
+    let checks = answers.iter().enumerate().map(async |(number, answer)| {
+        let name = format!("package-{number}");
+        upstream.add(&NpmPackage::new(&name, "1.0.0"));
+        let last = client.get(&list_path(&name)).await.expect_ok(&name);
+        upstream.reply_with_document(&name, Reply::json(200, answer));
+        checked_list(&client, &upstream, &name).await;
+        assert_eq!(
+            get_again(&client, &last, &name).await.status,
+            304,
+            "{answer}"
+        );
+    });
+    join_all(checks).await;
+}

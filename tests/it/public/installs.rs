@@ -1,0 +1,130 @@
+//! Each package manager installs public and own packages from one URL.
+
+use std::time::Duration;
+
+use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, PackageUser, wait_until};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::clients::{Office, PROGRAMS, copy_app, installed, write_app};
+use super::{ago, list, list_path, mirroring_npm, recorded};
+
+/// What the project needs, directly or not, and the version that it must get.
+const EXPECTED: [(&str, &str); 7] = [
+    ("@acme/ui", "1.0.0"),
+    ("@types/frame", "2.0.0"),
+    ("JSONStream", "1.3.0"),
+    ("frame", "2.0.0"),
+    ("in-lower-case", "1.0.0"),
+    ("left-pad", "1.1.0"),
+    ("old-kit", "0.1.0"),
+];
+/// Only a client that hangs needs longer to request its first file.
+const FIRST_FILE_WITHIN: Duration = Duration::from_secs(120);
+
+#[tokio::test(flavor = "multi_thread")]
+async fn npm_clients_install_public_packages() {
+    let upstream = NpmUpstream::start().await;
+    add_packages(&upstream);
+    let setup = mirroring_npm(3, &upstream).set("registry.read_access", "authenticated");
+    let mut cluster = setup.balanced().start("public_installs").await;
+    let Some(office) = Office::open(&cluster, "public packages").await else {
+        return;
+    };
+    let admin = cluster.admin();
+    let own = NpmPackage::new("@acme/ui", "1.0.0").field("dependencies", json!({"frame": "^2"}));
+    admin.publish_npm(&own).await.expect_ok("an own package");
+    let alice = admin.publisher("alice").await;
+
+    let leader = cluster.leader().await;
+    let installing = async {
+        for program in &PROGRAMS {
+            let user = office.user(program.name, alice.token());
+            write_app(&user, &dependencies());
+            user.ok(&format!("cd app && {}", program.resolve)).await;
+            assert_complete(&user, program.name);
+        }
+    };
+    let killing = async {
+        let has_begun = async || upstream.tarball_requests() > 0;
+        wait_until("a client needs a file", FIRST_FILE_WITHIN, has_begun).await;
+        cluster.nodes[leader].kill();
+    };
+    tokio::join!(installing, killing);
+
+    recorded(&admin, "public_file_used", EXPECTED.len() - 1).await;
+    cluster.wait_converged().await;
+    let fetched = upstream.tarball_requests();
+    for program in &PROGRAMS {
+        let job = office.user(&format!("{}-job", program.name), alice.token());
+        copy_app(&office.user(program.name, alice.token()), &job).await;
+        job.ok(&format!("cd app && {}", program.install_locked))
+            .await;
+        assert_complete(&job, program.name);
+    }
+    assert_eq!(upstream.tarball_requests(), fetched, "fetched again");
+    assert!(!upstream.has_seen("acme"), "{:?}", upstream.requests());
+    for request in upstream.requests() {
+        let token = request.headers.get("authorization");
+        assert_eq!(token, None, "the upstream sees the token of a client");
+    }
+    lists_keep_what_clients_verify(&admin, &upstream, &cluster.public_url).await;
+}
+
+fn add_packages(upstream: &NpmUpstream) {
+    for version in ["1.0.0", "1.1.0"] {
+        upstream.add(&NpmPackage::new("left-pad", version));
+    }
+    let young = NpmPackage::new("left-pad", "1.2.0");
+    upstream.add_published(&young, &ago(Duration::from_secs(60)));
+    let frame = NpmPackage::new("frame", "2.0.0").field("dependencies", json!({"left-pad": "^1"}));
+    upstream.add(&frame);
+    upstream.attest(&frame);
+    upstream.add(&NpmPackage::new("@types/frame", "2.0.0"));
+    upstream.add(&NpmPackage::new("JSONStream", "1.3.0"));
+    upstream.add(&NpmPackage::new("jsonstream", "1.0.0"));
+    // Old versions have only a SHA-1.
+    upstream.add(&NpmPackage::new("old-kit", "0.1.0"));
+    upstream.edit("old-kit", |document| {
+        let dist = document["versions"]["0.1.0"]["dist"].as_object_mut();
+        dist.expect("an object").remove("integrity");
+    });
+}
+
+/// npm cannot install two packages whose names differ only in case, unless one has an alias.
+fn dependencies() -> Value {
+    json!({
+        "@acme/ui": "^1", "@types/frame": "^2", "JSONStream": "^1", "frame": "^2", "in-lower-case": "npm:jsonstream@^1",
+        "left-pad": "latest", "old-kit": "*",
+    })
+}
+
+fn assert_complete(user: &PackageUser, program: &str) {
+    for (name, version) in EXPECTED {
+        assert_eq!(installed(user, name), version, "{program}: {name}");
+    }
+}
+
+/// Only the address of the file changes. Installations do not get what only people read.
+async fn lists_keep_what_clients_verify(client: &Client, upstream: &NpmUpstream, url: &str) {
+    let original = upstream.document("frame");
+    let full = list(client, "frame").await;
+    assert_eq!(full["readme"], original["readme"]);
+    let (path, headers) = (list_path("frame"), [("npm-command", "install")]);
+    let answer = client.try_send(Method::GET, &path, None, &headers).await;
+    let smaller = answer.expect("an answer").expect_ok(&path).json();
+    assert_eq!(smaller["readme"], Value::Null);
+
+    let original_dist = &original["versions"]["2.0.0"]["dist"];
+    for document in [full, smaller] {
+        assert_eq!(document["time"]["2.0.0"], original["time"]["2.0.0"]);
+        let dist = &document["versions"]["2.0.0"]["dist"];
+        assert_eq!(
+            dist["tarball"],
+            format!("{url}/npm/frame/-/frame-2.0.0.tgz")
+        );
+        for field in ["/integrity", "/signatures", "/attestations/provenance"] {
+            assert_eq!(dist.pointer(field), original_dist.pointer(field), "{field}");
+        }
+    }
+}

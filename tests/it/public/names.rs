@@ -1,0 +1,240 @@
+//! Each name has one owner: the company, or the public registry.
+
+use cratekeeper_tests::{Client, Cluster, NpmPackage, NpmUpstream, wait_until};
+use serde_json::json;
+
+use super::clients::{Office, installed, write_app};
+use super::{
+    WITHIN, apply, get_again, list, list_path, mirroring_npm, nodes, tarball_path, use_version,
+    versions,
+};
+use crate::images::token_for;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_publisher_takes_a_public_name() {
+    let upstream = NpmUpstream::start().await;
+    for name in ["left-pad", "@types/node", "not-requested-yet"] {
+        upstream.add(&NpmPackage::new(name, "1.0.0"));
+    }
+    let setup = mirroring_npm(3, &upstream).balanced();
+    let mut cluster = setup.start("public_names").await;
+    let admin = cluster.admin();
+    admin.publisher("mallory").await;
+    let mallory = token_for(&admin, "mallory", &["npm:*"]).await;
+    use_version(&cluster, &NpmPackage::new("left-pad", "1.0.0")).await;
+
+    let leader = cluster.leader().await;
+    cluster.nodes[leader].kill();
+    cluster.leader().await;
+    for node in nodes(&cluster) {
+        let publisher = node.with_token(mallory.token());
+        for name in [
+            "left-pad",
+            "left_pad",
+            "@types/node",
+            "@types/new",
+            "not-requested-yet",
+        ] {
+            let refused = publisher
+                .publish_npm(&NpmPackage::new(name, "99.0.0"))
+                .await;
+            assert_eq!(refused.status, 403, "{name}: {}", refused.text());
+        }
+        for name in ["left-pad", "@types/node", "not-requested-yet"] {
+            assert_eq!(versions(&list(&node, name).await), ["1.0.0"], "{name}");
+        }
+    }
+
+    let Some(office) = Office::open(&cluster, "forks of public packages").await else {
+        return;
+    };
+    let user = office.user("mallory", mallory.token());
+    let fork = json!({"name": "left-pad", "version": "1.0.1"});
+    user.write("fork/package.json", fork.to_string());
+    let advice = ["403", "You can create names that begin with `@acme/`"];
+    user.refused("cd fork && npm publish", &advice).await;
+    user.ok("cd fork && npm pkg set name=@acme/left-pad && npm publish")
+        .await;
+    write_app(&user, &json!({"left-pad": "^1", "@acme/left-pad": "^1"}));
+    user.ok("cd app && npm install").await;
+    assert_eq!(installed(&user, "left-pad"), "1.0.0");
+    assert_eq!(installed(&user, "@acme/left-pad"), "1.0.1");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_list_mixes_two_owners() {
+    let upstream = NpmUpstream::start().await;
+    let setup = mirroring_npm(3, &upstream).balanced().faulty();
+    let mut cluster = setup.start("public_owners").await;
+    a_node_that_lags_sends_no_private_name(&cluster, &upstream).await;
+    let follower = (cluster.leader().await + 1) % 3;
+    cluster.nodes[follower].kill();
+    strangers_add_nothing_to_our_names(&cluster, &upstream).await;
+    a_name_changes_its_owner_completely(&cluster, &upstream).await;
+
+    let Some(office) = Office::open(&cluster, "owners of names").await else {
+        return;
+    };
+    let user = office.user("alice", &cluster.admin_token);
+    write_app(&user, &json!({"@acme/secret-ui": "*", "ms": "*"}));
+    user.ok("cd app && npm install").await;
+    assert_eq!(installed(&user, "@acme/secret-ui"), "1.0.0");
+    assert_eq!(installed(&user, "ms"), "2.1.3");
+    a_lonely_node_sends_no_new_name(&mut cluster, &upstream).await;
+}
+
+/// The other nodes may have a package or a claim that this one has missed.
+pub(crate) async fn a_lonely_node_sends_no_new_name(cluster: &mut Cluster, upstream: &NpmUpstream) {
+    upstream.add(&NpmPackage::new("known", "1.0.0"));
+    let place = cluster.leader().await;
+    let lonely = cluster.admin_at(place);
+    list(&lonely, "known").await;
+    for other in [(place + 1) % 3, (place + 2) % 3] {
+        if cluster.nodes[other].running() {
+            cluster.nodes[other].kill();
+        }
+    }
+    // At first, the node refuses all requests, because it looks for the others.
+    wait_until("the node answers alone", WITHIN, async || {
+        let refused = lonely.get(&list_path("secret-elsewhere")).await;
+        assert!(
+            !upstream.has_seen("secret"),
+            "the upstream sees a private name"
+        );
+        assert_eq!(refused.status, 503, "{}", refused.text());
+        refused.text().contains("whether the name is private")
+    })
+    .await;
+    wait_until("the node returns what it has", WITHIN, async || {
+        lonely.get(&list_path("known")).await.status == 200
+    })
+    .await;
+}
+
+/// The names become private through the leader, and another node is asked before it has applied that.
+async fn a_node_that_lags_sends_no_private_name(cluster: &Cluster, upstream: &NpmUpstream) {
+    let place = cluster.leader().await;
+    let (leader, lagging) = (cluster.admin_at(place), (place + 1) % 3);
+    let client = cluster.admin_at(lagging);
+    for name in ["secret-package", "secret-claim"] {
+        upstream.add(&NpmPackage::new(name, "99.0.0"));
+    }
+    cluster.wait_converged().await;
+    let slow = &cluster.nodes[lagging];
+    slow.hold_up("apply-before-write=sleep(900)").await;
+
+    let own = NpmPackage::new("secret-package", "1.0.0");
+    leader.publish_npm(&own).await.expect_ok("an own package");
+    let listed = client.get(&list_path(&own.name)).await;
+    let owner = json!({"owner": "company"});
+    let claimed = leader
+        .put_json("/api/v1/namespaces/npm:secret-claim", &owner)
+        .await;
+    claimed.expect_ok("a claim");
+    let stranger = NpmPackage::new("secret-claim", "99.0.0");
+    let file = client.get(&tarball_path(&stranger)).await;
+    slow.disarm().await;
+
+    assert!(
+        !upstream.has_seen("secret"),
+        "the upstream sees a private name"
+    );
+    assert_eq!(versions(&listed.expect_ok("our list").json()), ["1.0.0"]);
+    assert_eq!(file.status, 404, "{}", file.text());
+}
+
+/// A stranger has a higher version of each name.
+async fn strangers_add_nothing_to_our_names(cluster: &Cluster, upstream: &NpmUpstream) {
+    let published = ["@acme/secret-ui", "@corp/secret-kit", "secret-tool"];
+    let unpublished = [
+        "@acme/secret-plan",
+        "@corp/secret-plan",
+        "Secret-Tool",
+        "secret-listed",
+    ];
+    let admin = cluster.admin();
+    for name in published {
+        let own = NpmPackage::new(name, "1.0.0");
+        admin.publish_npm(&own).await.expect_ok(name);
+    }
+    let policy = "private_names = [\"npm:secret-list*\"]\nrule = []\n";
+    apply(cluster, policy, &[]).await;
+    for node in nodes(cluster) {
+        for name in published.iter().chain(&unpublished) {
+            let higher = NpmPackage::new(name, "99.0.0");
+            upstream.add(&higher);
+            for path in [tarball_path(&higher), format!("{}/99.0.0", list_path(name))] {
+                assert_eq!(node.get(&path).await.status, 404, "{path}");
+            }
+        }
+        for name in published {
+            let ours = list(&node, name).await;
+            assert_eq!(versions(&ours), ["1.0.0"], "{name}");
+            assert_eq!(ours["dist-tags"]["latest"], "1.0.0", "{name}");
+        }
+        for name in unpublished {
+            assert_eq!(node.get(&list_path(name)).await.status, 404, "{name}");
+        }
+    }
+    assert!(!upstream.has_seen("secret"), "{:?}", upstream.requests());
+
+    upstream.add(&NpmPackage::new("@acme/sdk", "3.0.0"));
+    cluster
+        .command(&["namespace", "claim", "npm:@acme/sdk", "--public"])
+        .await;
+    assert_owner(cluster, "@acme/sdk", &["3.0.0"]).await;
+}
+
+/// An administrator publishes a fork under its public name, removes it, and gives the name back.
+async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUpstream) {
+    let public = NpmPackage::new("ms", "2.1.3");
+    upstream.add(&public);
+    use_version(cluster, &public).await;
+    assert_owner(cluster, "ms", &["2.1.3"]).await;
+    let admin = cluster.admin();
+    let cached = admin.get(&list_path("ms")).await;
+    let caching = cached.header("cache-control").unwrap_or_default();
+    assert!(
+        caching.contains("no-cache"),
+        "clients keep a list: {caching}"
+    );
+
+    let fork = NpmPackage::new("ms", "1.0.0");
+    admin.publish_npm(&fork).await.expect_ok("a fork");
+    assert_owner(cluster, "ms", &["1.0.0"]).await;
+    for node in nodes(cluster) {
+        let revalidated = get_again(&node, &cached, "ms").await.expect_ok("ours");
+        assert_eq!(versions(&revalidated.json()), ["1.0.0"]);
+        assert!(!can_download(&node, &public).await);
+    }
+
+    cluster
+        .command(&["package", "remove", "npm:ms", "1.0.0"])
+        .await;
+    cluster.wait_converged().await;
+    for node in nodes(cluster) {
+        let removed = node.get(&list_path("ms")).await.text();
+        assert!(!removed.contains("2.1.3"), "{removed}");
+        assert!(!can_download(&node, &public).await);
+    }
+
+    cluster
+        .command(&["namespace", "claim", "npm:ms", "--public"])
+        .await;
+    assert_owner(cluster, "ms", &["2.1.3"]).await;
+    assert!(can_download(&admin, &public).await);
+}
+
+/// Asserts that all nodes list exactly these versions.
+async fn assert_owner(cluster: &Cluster, name: &str, expected: &[&str]) {
+    cluster.wait_converged().await;
+    for node in nodes(cluster) {
+        assert_eq!(versions(&list(&node, name).await), expected, "{name}");
+    }
+}
+
+async fn can_download(client: &Client, package: &NpmPackage) -> bool {
+    let answer = client.get(&tarball_path(package)).await;
+    assert!([200, 404].contains(&answer.status), "{}", answer.text());
+    answer.status == 200
+}

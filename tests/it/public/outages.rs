@@ -1,0 +1,58 @@
+//! Builds get what the registry has, while the public registry is down, slow, or returns nonsense.
+
+use cratekeeper_tests::{NpmPackage, NpmUpstream, UpstreamFault, wait_until};
+use serde_json::json;
+
+use super::clients::{NPM, Office, PNPM, YARN_4, installed, write_app};
+use super::{WITHIN, list, list_path, mirroring_npm, nodes, use_version, versions};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn builds_continue_without_the_upstream() {
+    let upstream = NpmUpstream::start().await;
+    let setup = mirroring_npm(3, &upstream).balanced();
+    let mut cluster = setup.start("public_outages").await;
+    let Some(office) = Office::open(&cluster, "builds without the upstream").await else {
+        return;
+    };
+    let frame = NpmPackage::new("frame", "2.0.0").field("dependencies", json!({"left-pad": "^1"}));
+    for package in [frame, NpmPackage::new("left-pad", "1.0.0")] {
+        upstream.add(&package);
+        use_version(&cluster, &package).await;
+    }
+    let fetched = upstream.tarball_requests();
+
+    let rounds = [
+        (UpstreamFault::Down, NPM),
+        (UpstreamFault::Silent, PNPM),
+        (UpstreamFault::LoginPage, YARN_4),
+    ];
+    cluster.nodes[0].kill();
+    for (place, (fault, program)) in rounds.into_iter().enumerate() {
+        upstream.fail(fault);
+        // This node has nothing in its memory, and must check every list.
+        cluster.nodes[place].start_and_wait().await;
+        cluster.wait_converged().await;
+        cluster.nodes[(place + 1) % 3].kill();
+        let asked = upstream.document_requests("frame");
+        let listed = list(&cluster.admin_at(place), "frame").await;
+        assert_eq!(versions(&listed), ["2.0.0"], "{fault:?}");
+        let has_failed = async || upstream.document_requests("frame") > asked;
+        wait_until("the node meets the fault", WITHIN, has_failed).await;
+
+        let user = office.user(program.name, &cluster.admin_token);
+        write_app(&user, &json!({"frame": "^2", "left-pad": "^1"}));
+        user.ok(&format!("cd app && {}", program.resolve)).await;
+        assert_eq!(installed(&user, "frame"), "2.0.0", "{fault:?}");
+        assert_eq!(installed(&user, "left-pad"), "1.0.0", "{fault:?}");
+    }
+    assert_eq!(upstream.tarball_requests(), fetched);
+
+    // A failure of the upstream must not look like a missing package.
+    cluster.leader().await;
+    upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
+    for node in nodes(&cluster) {
+        let unknown = node.get(&list_path("never-requested")).await;
+        assert_eq!(unknown.status, 503, "{}", unknown.text());
+        assert!(unknown.header("retry-after").is_some());
+    }
+}
