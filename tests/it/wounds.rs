@@ -14,6 +14,7 @@ mod packages;
 mod past_index;
 mod power;
 mod promises;
+mod public;
 mod sign_in;
 mod space;
 mod views;
@@ -26,6 +27,8 @@ use cratekeeper_faults::WOUNDS;
 use cratekeeper_tests::{Cluster, Scratch, Setup, figure, wounded_cratekeeper};
 use futures::StreamExt;
 use futures::future::LocalBoxFuture;
+
+pub(crate) use views::file_never_goes_back;
 
 /// Time limit for the running nodes to agree on one history. They normally need a second.
 const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -65,6 +68,7 @@ fn detectors() -> Vec<&'static Detector> {
         members::DETECTORS,
         promises::DETECTORS,
         mirrors::DETECTORS,
+        public::DETECTORS,
         sign_in::DETECTORS,
         images::DETECTORS,
         packages::DETECTORS,

@@ -244,6 +244,22 @@ pub const WOUNDS: &[Named] = &[
         sentence: "The sweep deletes objects although this leader has not applied all acknowledged pushes.",
     },
     Named {
+        name: "public-name-without-a-barrier",
+        sentence: "A node sends a new npm name to the upstream before it has applied all acknowledged publishes and claims.",
+    },
+    Named {
+        name: "merge-drops-versions",
+        sentence: "An answer of the upstream replaces the document about a public package.",
+    },
+    Named {
+        name: "public-etag-without-policy",
+        sentence: "The ETag of a public list does not contain the sequence of the policy.",
+    },
+    Named {
+        name: "cleaning-ignores-a-missing-day",
+        sentence: "Public files count as unused on a day whose downloads are unknown.",
+    },
+    Named {
         name: "sweep-ignores-late-events",
         sentence: "The sweep counts an object as unused while its event can still arrive.",
     },
