@@ -17,7 +17,8 @@ pub(super) fn file(bytes: &[u8]) {
     if let Some(reason) = &updated.first_invalid {
         must_be_a_sentence(reason);
     }
-    let list = PublicAdvisories::decode(&updated.list.encode()).expect("a list can be read");
+    let list =
+        PublicAdvisories::decode(updated.list.as_ref().to_vec()).expect("a list can be read");
     assert_eq!(list, updated.list);
     assert_eq!(add(list.clone(), bytes).changed, 0);
     for shape in [Shape::List, Shape::Tree] {

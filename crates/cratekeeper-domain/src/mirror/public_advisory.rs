@@ -10,7 +10,7 @@ pub use range::AffectedRange;
 pub use report::{ChangedReport, OSV_ECOSYSTEM};
 pub use update::{AdvisoryUpdate, UpdatedAdvisories};
 
-use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
+use crate::mirror::advisory::AdvisoryKind;
 use crate::rejection::{Rejection, invalid, shown};
 pub(crate) use range::loose_version;
 
@@ -97,14 +97,6 @@ impl PublicAdvisory {
         let is_named = loose_version(version)
             .is_some_and(|parsed| self.ranges.iter().any(|it| it.fix() == Some(&parsed)));
         is_named && !self.affects(version)
-    }
-
-    /// Returns whether a rule means this advisory. A rule can also name one of its aliases.
-    pub fn is_named_by(&self, pattern: &AdvisoryPattern) -> bool {
-        match pattern {
-            AdvisoryPattern::Kind(kind) => self.kind == *kind,
-            AdvisoryPattern::Id(id) => self.id == *id || self.aliases.contains(id),
-        }
     }
 
     /// Returns the address of the full report.

@@ -83,7 +83,7 @@ impl Osv {
     /// Returns a number that grows with each change, and is equal on all nodes that have the same list. It is 0 without a list.
     pub(crate) fn revision(&self) -> u64 {
         let known = self.known.borrow();
-        known.list.as_ref().map_or(0, |list| list.revision)
+        known.list.as_ref().map_or(0, PublicAdvisories::revision)
     }
 
     pub(crate) fn has_source(&self) -> bool {
@@ -180,7 +180,7 @@ impl Osv {
             let is_later = known
                 .list
                 .as_ref()
-                .is_none_or(|it| it.revision < list.revision);
+                .is_none_or(|it| it.revision() < list.revision());
             if is_later {
                 known.list = Some(list.clone());
             }

@@ -5,6 +5,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Read;
+use std::ops::Range;
 use std::sync::Arc;
 
 use sha2::{Digest, Sha256};
@@ -16,20 +17,27 @@ use crate::limits::{OSV_LIST_BYTES_MAX, OSV_REPORT_BYTES_MAX};
 use crate::mirror::advisory::AdvisoryKind;
 use crate::rejection::{Rejection, invalid};
 
-/// Begins a stored list. The revision follows, then each block after its size, and then the SHA-256 of all that. Numbers have 8 bytes.
+/// Begins a stored list. Each block follows after its size, then the revision, and then the SHA-256 of all that. Numbers have 8 bytes.
 const MAGIC: &[u8] = b"cratekeeper advisories 1\n";
+const TRAILER_BYTES: usize = 8 + 32;
 /// A block ends with the line that reaches this size. Unpacking it takes some microseconds.
 const BLOCK_BYTES: usize = 16 * 1024;
 /// A list of short versions such as `"1"` grows to twice its size.
 const BLOCK_BYTES_MAX: u64 = 4 * OSV_REPORT_BYTES_MAX;
 const COMPRESSION_LEVEL: i32 = 1;
 
-/// Cheap to clone.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// Cheap to clone. It contains its stored form, so neither reading nor writing that needs a copy.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublicAdvisories {
-    /// A later list has a higher one.
-    pub revision: u64,
-    blocks: Arc<[Block]>,
+    bytes: Arc<Vec<u8>>,
+    index: Arc<Index>,
+    revision: u64,
+}
+
+/// What follows from the lines.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Index {
+    blocks: Vec<Block>,
     advisories: usize,
     newest_s: u64,
 }
@@ -38,7 +46,7 @@ pub struct PublicAdvisories {
 struct Block {
     /// The package of the last line.
     last: String,
-    packed: Box<[u8]>,
+    place: Range<usize>,
 }
 
 /// The fields with which a line begins.
@@ -51,10 +59,11 @@ pub(super) struct Head<'a> {
 impl PublicAdvisories {
     /// Returns the advisories about a package. Capital letters matter.
     pub fn about(&self, name: &str) -> Vec<PublicAdvisory> {
-        let start = self.blocks.partition_point(|it| it.last.as_str() < name);
+        let blocks = &self.index.blocks;
+        let start = blocks.partition_point(|it| it.last.as_str() < name);
         let (prefix, mut found) = (format!("{name}\t"), Vec::new());
-        for block in &self.blocks[start..] {
-            let text = block.text();
+        for block in &blocks[start..] {
+            let text = self.text(block);
             let lines = text.lines().filter(|line| line.starts_with(&prefix));
             found.extend(lines.filter_map(parse_line));
             if block.last != name {
@@ -66,40 +75,39 @@ impl PublicAdvisories {
 
     /// Returns the number of advisories. A report counts once for each of its packages.
     pub fn len(&self) -> usize {
-        self.advisories
+        self.index.advisories
     }
 
     pub fn is_empty(&self) -> bool {
-        self.advisories == 0
+        self.len() == 0
     }
 
     /// Returns when a report was last changed, in seconds since 1970.
     pub fn newest_s(&self) -> u64 {
-        self.newest_s
+        self.index.newest_s
     }
 
     pub fn times(&self) -> AdvisoryTimes {
-        let mut times = Vec::with_capacity(self.advisories);
+        let mut times = Vec::with_capacity(self.len());
         self.visit(|_, head| times.push((hash(head.id), head.modified_s)));
         times.sort_unstable();
         AdvisoryTimes(times)
     }
 
-    pub fn encode(&self) -> Vec<u8> {
-        let size: usize = self.blocks.iter().map(|it| it.packed.len() + 8).sum();
-        let mut bytes = Vec::with_capacity(MAGIC.len() + 8 + size + 32);
-        bytes.extend(MAGIC);
-        bytes.extend(self.revision.to_be_bytes());
-        for block in self.blocks.iter() {
-            bytes.extend((block.packed.len() as u64).to_be_bytes());
-            bytes.extend_from_slice(&block.packed);
-        }
-        let checksum = Sha256::digest(&bytes);
-        bytes.extend(checksum);
-        bytes
+    /// A later list has a higher one.
+    pub fn revision(&self) -> u64 {
+        self.revision
     }
 
-    pub fn decode(bytes: &[u8]) -> Result<PublicAdvisories, Rejection> {
+    #[must_use]
+    pub fn with_revision(self, revision: u64) -> PublicAdvisories {
+        let mut bytes = Arc::unwrap_or_clone(self.bytes);
+        bytes.truncate(bytes.len() - TRAILER_BYTES);
+        seal(bytes, self.index, revision)
+    }
+
+    /// Parses what `as_ref` returns.
+    pub fn decode(bytes: Vec<u8>) -> Result<PublicAdvisories, Rejection> {
         match decode(bytes) {
             Some(list) => Ok(list),
             None => invalid("the list of advisories is corrupt, or a later release has written it"),
@@ -108,13 +116,31 @@ impl PublicAdvisories {
 
     /// Calls a function with each line, in their order.
     pub(super) fn visit(&self, mut each: impl FnMut(&str, Head<'_>)) {
-        for block in self.blocks.iter() {
-            for line in block.text().lines() {
+        for block in &self.index.blocks {
+            for line in self.text(block).lines() {
                 if let Some(head) = Head::parse(line) {
                     each(line, head);
                 }
             }
         }
+    }
+
+    /// Each block was packed here or unpacked before, so this cannot fail.
+    fn text(&self, block: &Block) -> String {
+        unpack(&self.bytes[block.place.clone()]).unwrap_or_default()
+    }
+}
+
+impl Default for PublicAdvisories {
+    fn default() -> PublicAdvisories {
+        seal(MAGIC.to_vec(), Arc::default(), 0)
+    }
+}
+
+/// Returns the stored form.
+impl AsRef<[u8]> for PublicAdvisories {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
     }
 }
 
@@ -136,13 +162,6 @@ fn hash(id: &str) -> u64 {
     hasher.finish()
 }
 
-impl Block {
-    /// Each block was packed here or unpacked before, so this cannot fail.
-    fn text(&self) -> String {
-        unpack(&self.packed).unwrap_or_default()
-    }
-}
-
 fn unpack(packed: &[u8]) -> Option<String> {
     let mut text = String::with_capacity(2 * BLOCK_BYTES);
     let decoder = zstd::Decoder::with_buffer(packed).ok()?;
@@ -150,90 +169,104 @@ fn unpack(packed: &[u8]) -> Option<String> {
     (size.ok()? < BLOCK_BYTES_MAX as usize).then_some(text)
 }
 
-fn decode(bytes: &[u8]) -> Option<PublicAdvisories> {
-    let (content, checksum) = bytes.split_last_chunk::<32>()?;
-    if Sha256::digest(content)[..] != checksum[..] {
+fn seal(mut bytes: Vec<u8>, index: Arc<Index>, revision: u64) -> PublicAdvisories {
+    bytes.extend(revision.to_be_bytes());
+    let checksum = Sha256::digest(&bytes);
+    bytes.extend(checksum);
+    PublicAdvisories {
+        bytes: Arc::new(bytes),
+        index,
+        revision,
+    }
+}
+
+fn decode(bytes: Vec<u8>) -> Option<PublicAdvisories> {
+    let (checked, checksum) = bytes.split_last_chunk::<32>()?;
+    if Sha256::digest(checked)[..] != checksum[..] {
         return None;
     }
-    let (revision, mut rest) = content.strip_prefix(MAGIC)?.split_first_chunk()?;
-    let mut writer = ListWriter::default();
+    let (content, revision) = checked.split_last_chunk()?;
+    let (mut rest, mut index) = (content.strip_prefix(MAGIC)?, Index::default());
     while let Some((size, after)) = rest.split_first_chunk() {
         let packed;
         (packed, rest) = after.split_at_checked(u64::from_be_bytes(*size).try_into().ok()?)?;
-        for line in unpack(packed)?.lines() {
-            writer.count(&Head::parse(line)?);
-        }
-        writer.add_block(packed.into());
+        let end = content.len() - rest.len();
+        index.add(&unpack(packed)?, end - packed.len()..end)?;
     }
-    writer.finish(u64::from_be_bytes(*revision)).ok()
+    Some(PublicAdvisories {
+        revision: u64::from_be_bytes(*revision),
+        index: Arc::new(index),
+        bytes: Arc::new(bytes),
+    })
+}
+
+impl Index {
+    /// Adds a block with this text. Returns `None` if a line is invalid.
+    fn add(&mut self, text: &str, place: Range<usize>) -> Option<()> {
+        let mut last = "";
+        for line in text.lines() {
+            let head = Head::parse(line)?;
+            self.advisories += usize::from(!head.package.is_empty());
+            self.newest_s = self.newest_s.max(head.modified_s);
+            last = head.package;
+        }
+        self.blocks.push(Block {
+            last: last.to_owned(),
+            place,
+        });
+        Some(())
+    }
 }
 
 /// Writes a list from sorted lines.
-#[derive(Default)]
 pub(super) struct ListWriter {
-    blocks: Vec<Block>,
-    packed_bytes: usize,
+    bytes: Vec<u8>,
+    index: Index,
     /// Lines that are not in a block yet.
     text: String,
-    /// The package of the last line.
-    last: String,
-    advisories: usize,
-    newest_s: u64,
     has_failed: bool,
 }
 
 impl ListWriter {
+    /// A list that outgrows the expected size is copied.
+    pub(super) fn new(expected_bytes: usize) -> ListWriter {
+        let mut bytes = Vec::with_capacity(expected_bytes);
+        bytes.extend(MAGIC);
+        ListWriter {
+            bytes,
+            index: Index::default(),
+            text: String::new(),
+            has_failed: false,
+        }
+    }
+
     pub(super) fn push(&mut self, line: &str) {
-        let Some(head) = Head::parse(line) else {
-            return;
-        };
-        self.count(&head);
         self.text.push_str(line);
         self.text.push('\n');
         if self.text.len() >= BLOCK_BYTES {
-            self.pack();
+            self.has_failed |= self.pack().is_none();
         }
     }
 
     pub(super) fn finish(mut self, revision: u64) -> Result<PublicAdvisories, Rejection> {
-        if !self.text.is_empty() {
-            self.pack();
-        }
-        if self.has_failed {
+        if self.has_failed || !self.text.is_empty() && self.pack().is_none() {
             return invalid("cannot compress the list of advisories");
         }
-        if self.packed_bytes > OSV_LIST_BYTES_MAX {
+        if self.bytes.len() > OSV_LIST_BYTES_MAX {
             return invalid(format!(
                 "the list of advisories has more than {OSV_LIST_BYTES_MAX} bytes"
             ));
         }
-        Ok(PublicAdvisories {
-            revision,
-            blocks: self.blocks.into(),
-            advisories: self.advisories,
-            newest_s: self.newest_s,
-        })
+        Ok(seal(self.bytes, Arc::new(self.index), revision))
     }
 
-    fn count(&mut self, head: &Head<'_>) {
-        self.advisories += usize::from(!head.package.is_empty());
-        self.newest_s = self.newest_s.max(head.modified_s);
-        head.package.clone_into(&mut self.last);
-    }
-
-    fn pack(&mut self) {
-        match zstd::bulk::compress(self.text.as_bytes(), COMPRESSION_LEVEL) {
-            // The buffer has the size of the text, so a copy takes less memory.
-            Ok(packed) => self.add_block(packed.as_slice().into()),
-            Err(_) => self.has_failed = true,
-        }
-        self.text.clear();
-    }
-
-    fn add_block(&mut self, packed: Box<[u8]>) {
-        self.packed_bytes += packed.len();
-        let last = self.last.clone();
-        self.blocks.push(Block { last, packed });
+    fn pack(&mut self) -> Option<()> {
+        let text = std::mem::take(&mut self.text);
+        let packed = zstd::bulk::compress(text.as_bytes(), COMPRESSION_LEVEL).ok()?;
+        self.bytes.extend((packed.len() as u64).to_be_bytes());
+        let start = self.bytes.len();
+        self.bytes.extend_from_slice(&packed);
+        self.index.add(&text, start..self.bytes.len())
     }
 }
 

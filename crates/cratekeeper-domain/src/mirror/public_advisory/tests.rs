@@ -129,7 +129,6 @@ fn no_text_of_a_report_adds_a_line_to_the_list() {
     assert_eq!((known.len(), known.about("react").len()), (1, 0));
     let found = known.about("pad").remove(0);
     assert_eq!(found.aliases, ["CVE-2026-1"]);
-    assert!(found.is_named_by(&AdvisoryPattern::parse("CVE-2026-1").unwrap()));
 }
 
 #[test]
@@ -185,10 +184,10 @@ fn a_stored_list_finds_each_package_in_any_block() {
     let reports: Vec<Value> = (0..2_000)
         .map(|number| malware(&format!("MAL-{number}"), EARLY, &name(number)))
         .collect();
-    let mut known = updated(&list(&reports[1_000..]), &reports[..1_000]).list;
-    known.revision = 7;
-    let bytes = known.encode();
-    let read = PublicAdvisories::decode(&bytes).unwrap();
+    let merged = updated(&list(&reports[1_000..]), &reports[..1_000]).list;
+    let known = merged.with_revision(7);
+    let bytes = known.as_ref();
+    let read = PublicAdvisories::decode(bytes.to_vec()).unwrap();
     assert_eq!(read, known);
     assert_eq!(read.about("pad").len(), 1_000);
     for number in (1..2_000).step_by(14) {
@@ -198,7 +197,10 @@ fn a_stored_list_finds_each_package_in_any_block() {
         assert_eq!(read.about(other), [], "{other}");
     }
     for end in [0, 10, bytes.len() / 2, bytes.len() - 1] {
-        assert!(PublicAdvisories::decode(&bytes[..end]).is_err(), "{end}");
+        assert!(
+            PublicAdvisories::decode(bytes[..end].to_vec()).is_err(),
+            "{end}"
+        );
     }
 }
 

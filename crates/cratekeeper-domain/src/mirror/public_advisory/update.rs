@@ -137,7 +137,7 @@ impl AdvisoryUpdate {
         let mut sorted: Vec<&str> = changes.values().flat_map(|it| it.lines.lines()).collect();
         sorted.sort_unstable();
         let mut new_lines = sorted.into_iter().peekable();
-        let mut writer = ListWriter::default();
+        let mut writer = ListWriter::new(self.result.list.as_ref().len() + BATCH_BYTES);
         self.result.list.visit(|line, head| {
             while let Some(earlier) = new_lines.next_if(|new| *new < line) {
                 writer.push(earlier);
@@ -147,7 +147,7 @@ impl AdvisoryUpdate {
             }
         });
         new_lines.for_each(|line| writer.push(line));
-        self.result.list = writer.finish(self.result.list.revision)?;
+        self.result.list = writer.finish(self.result.list.revision())?;
         self.result.changed += changes.len();
         Ok(())
     }

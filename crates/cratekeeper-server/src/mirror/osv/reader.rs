@@ -119,13 +119,13 @@ impl<'a> Reader<'a> {
         self.status = self.osv.record.status().await?;
         let stored = self.osv.record.list().await?;
         self.stamp = stored.stamp;
-        let recorded = stored.list.as_ref().map_or(0, |list| list.revision);
+        let recorded = stored.list.as_ref().map_or(0, PublicAdvisories::revision);
         if let Some(list) = stored.list {
             self.osv.adopt(list).await;
         }
         match self.osv.list() {
-            Some(own) if own.revision > recorded => self.write(own).await,
-            Some(own) if own.revision != self.status.revision => self.announce().await,
+            Some(own) if own.revision() > recorded => self.write(own).await,
+            Some(own) if own.revision() != self.status.revision => self.announce().await,
             Some(_) | None => Ok(()),
         }
     }
@@ -177,7 +177,7 @@ impl<'a> Reader<'a> {
     }
 
     async fn record(&mut self, updated: UpdatedAdvisories) -> anyhow::Result<()> {
-        let (mut list, changed, invalid) = (updated.list, updated.changed, updated.invalid);
+        let (list, changed, invalid) = (updated.list, updated.changed, updated.invalid);
         if let Some(first) = updated.first_invalid {
             tracing::warn!(
                 invalid,
@@ -189,9 +189,9 @@ impl<'a> Reader<'a> {
             return Ok(());
         }
         // With the time, it is also later than a list that only other nodes still have.
-        list.revision = now_ms().max(list.revision.saturating_add(1));
+        let revision = now_ms().max(list.revision().saturating_add(1));
         let advisories = list.len();
-        self.write(list).await?;
+        self.write(list.with_revision(revision)).await?;
         tracing::info!(advisories, changed, "OSV advisories read");
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! The two records about advisories: their list, and a status, which is small enough that all nodes can read it often.
 
+use bytes::Bytes;
 use cratekeeper_domain::PublicAdvisories;
 use cratekeeper_store::{Shelf, ShelfError, Stamp};
 use serde::{Deserialize, Serialize};
@@ -50,7 +51,7 @@ impl Record {
         let Some(entry) = self.0.get(LIST).await? else {
             return Ok(StoredList::default());
         };
-        let decoded = spawn_blocking(move || PublicAdvisories::decode(&entry.bytes)).await;
+        let decoded = spawn_blocking(move || PublicAdvisories::decode(entry.bytes.into())).await;
         if let Ok(Err(error)) = &decoded {
             let place = self.0.describe();
             tracing::warn!(%error, place, "ignoring a list of OSV advisories; it will be replaced");
@@ -67,12 +68,14 @@ impl Record {
         list: &PublicAdvisories,
         seen: Option<&Stamp>,
     ) -> Result<Stamp, ShelfError> {
-        self.0.replace(LIST, list.encode().into(), seen).await
+        self.0
+            .replace(LIST, Bytes::from_owner(list.clone()), seen)
+            .await
     }
 
     /// Writes the list of a shelf that only this node uses.
     pub(super) async fn put(&self, list: &PublicAdvisories) -> Result<(), ShelfError> {
         self.0.tidy("").await?;
-        self.0.put(LIST, list.encode().into()).await
+        self.0.put(LIST, Bytes::from_owner(list.clone())).await
     }
 }
