@@ -32,7 +32,9 @@ async fn failure(user: &PackageUser, command: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn audits_send_no_private_name() {
     let (upstream, osv) = (NpmUpstream::start().await, database().await);
-    upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
+    for version in ["0.9.0", "1.0.0", "1.0.1"] {
+        upstream.add(&NpmPackage::new("left-pad", version));
+    }
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start("audits").await;
     let Some(office) = Office::open(&cluster, "audits").await else {
@@ -45,7 +47,7 @@ async fn audits_send_no_private_name() {
 
     for (program, audit) in AUDITS {
         let user = office.user(program.name, &cluster.admin_token);
-        write_app(&user, &json!({"left-pad": "^1", "@acme/secret": "^1"}));
+        write_app(&user, &json!({"left-pad": "1.0.0", "@acme/secret": "^1"}));
         user.ok(&format!("cd app && {}", program.resolve)).await;
         let report = failure(&user, audit).await;
         for expected in ["A flaw in left-pad", "high", "<1.0.1", FLAW] {
@@ -83,9 +85,7 @@ async fn npm_audit_fix_installs_the_fix() {
 async fn without_advisories_audits_fail_and_installs_stay_quiet() {
     let upstream = NpmUpstream::start().await;
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
-    let cluster = mirroring_npm(1, &upstream)
-        .start("audit_without_source")
-        .await;
+    let cluster = mirroring_npm(1, &upstream).start("without_osv").await;
     let Some(office) = Office::open(&cluster, "audits without advisories").await else {
         return;
     };
