@@ -21,7 +21,8 @@ pub(crate) mod space;
 mod turned_off;
 
 pub(crate) use copies::{
-    a_lost_file_is_named, a_lost_machine_gets_its_packages_back, serving_everything,
+    a_lost_file_is_named, a_lost_machine_gets_its_packages_back, lose_and_restore,
+    serving_everything,
 };
 pub(crate) use npm::{outdated_documents_change_nothing, serving_npm};
 pub(crate) use python::{

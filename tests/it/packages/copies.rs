@@ -154,7 +154,7 @@ async fn back_up(cluster: &Cluster, create: &[&str]) -> String {
 }
 
 /// Deletes the node's data and all packages, and restores the backup. Returns what the command prints.
-pub(super) async fn lose_and_restore(cluster: &mut Cluster, place: &str) -> String {
+pub(crate) async fn lose_and_restore(cluster: &mut Cluster, place: &str) -> String {
     cluster.nodes[0].wipe();
     let store = cluster.scratch.path().join("tarballs");
     std::fs::remove_dir_all(store).expect("the test's directory is writable");

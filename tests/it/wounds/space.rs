@@ -9,6 +9,7 @@ use crate::packages::all_formats::serving_all_formats;
 use crate::packages::space::{
     a_late_event_counts, only_unused_files_are_deleted, restorable_for_a_day,
 };
+use crate::public::history::only_replaceable_unused_files_are_cleaned;
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {
@@ -20,6 +21,14 @@ pub(super) const DETECTORS: &[Detector] = &[
         name: "a file that is named only between two sweeps",
         scenario: |stage| late_event(stage).boxed_local(),
         wounds: &[("sweep-ignores-late-events", "a new backup lacks a file")],
+    },
+    Detector {
+        name: "public files while days pass",
+        scenario: |stage| cleaning(stage).boxed_local(),
+        wounds: &[(
+            "cleaning-ignores-a-missing-day",
+            "a file that may be in use is cleaned",
+        )],
     },
 ];
 
@@ -34,4 +43,8 @@ async fn days_pass(stage: Stage) {
 
 async fn late_event(stage: Stage) {
     a_late_event_counts(&with_clocks(stage, restorable_for_a_day()).await).await;
+}
+
+async fn cleaning(Stage { scratch, wound }: Stage) {
+    only_replaceable_unused_files_are_cleaned(scratch, |setup| setup.wounded(wound)).await;
 }

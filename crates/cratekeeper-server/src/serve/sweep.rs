@@ -1,5 +1,6 @@
-//! Frees space in the store. Only the leader does this. Once a day, a sweep deletes objects that no image, file package or documentation names.
-//! Before that, [`cleaning`] removes blobs from an image if none of its manifests has named them for a day.
+//! Frees space in the store. Only the leader does this. Once a day, a sweep deletes objects that no image, package or documentation names.
+//! Before that, [`cleaning`] removes blobs from an image if none of its manifests has named them for a day, and [`public_files`] takes
+//! the objects from public files that no client downloads.
 //!
 //! Deletion is the only thing here that can lose data, so it has several conditions:
 //! - An object is deleted only if it was found without a name at least twice, a day apart. An upload that is in progress is named within 12
@@ -11,6 +12,7 @@ mod cleaning;
 mod deletion;
 mod leader;
 mod progress;
+mod public_files;
 #[cfg(test)]
 mod random_tests;
 mod record;
@@ -52,6 +54,11 @@ impl Timer {
 
 /// Runs until it is aborted.
 pub(super) async fn free_space(app: Arc<App>) {
+    // Cleaning asks upstreams, so the sweep must not wait for it.
+    tokio::join!(keep_sweeping(&app), public_files::keep_cleaning(&app));
+}
+
+async fn keep_sweeping(app: &App) {
     let (cluster, has_images) = (&app.cluster, app.settings.images.is_some());
     let mut ticks = interval(CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -88,7 +95,7 @@ pub(super) async fn free_space(app: Arc<App>) {
             tracing::warn!(error = %format!("{error:#}"), "cannot remove unused blobs of images");
         }
         if sweep.is_due(now_ms)
-            && let Err(error) = step::run(&app, &mut sweep).await
+            && let Err(error) = step::run(app, &mut sweep).await
             // Otherwise, the next leader continues.
             && leader_time_ms(cluster).is_some()
         {

@@ -1,0 +1,89 @@
+//! Takes the objects from files that no client needs, so that the sweep deletes them. The history keeps their checksums. A file stays unless the
+//! upstream can deliver it again. `serve/sweep/public_files.rs` chooses the files.
+
+use std::time::Duration;
+
+use cratekeeper_cluster::{Cluster, Request};
+use cratekeeper_domain::limits::USES_PER_COMMAND_MAX;
+use cratekeeper_domain::{
+    Actor, Event, PublicCommand, PublicEvent, PublicFile, PublicId, UnusedFile,
+};
+use cratekeeper_formats::npm::public::PublicVersions;
+use tokio::time::Instant;
+
+use super::PublicMirror;
+use super::documents::Need;
+use super::owner::must_be_public;
+use crate::causes::with_causes;
+
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl PublicMirror {
+    /// Cleans those of these files that the upstream still has, and returns their number.
+    pub(crate) async fn clean(
+        &self,
+        cluster: &Cluster,
+        id: &PublicId,
+        unused: &[PublicFile],
+    ) -> anyhow::Result<usize> {
+        let mut cleaned = 0;
+        for some in unused.chunks(USES_PER_COMMAND_MAX) {
+            let files = self.replaceable(cluster, id, some).await;
+            if files.is_empty() {
+                continue;
+            }
+            let request = Request::new(Actor::default(), PublicCommand::CleanPublicFiles(files));
+            let executed = cluster
+                .execute(request, Instant::now() + COMMAND_TIMEOUT)
+                .await?;
+            for event in &executed.events {
+                if let Event::Public(PublicEvent::PublicFileStored { file }) = event {
+                    self.files.has_cleaned(file.bytes);
+                    cleaned += 1;
+                }
+            }
+        }
+        Ok(cleaned)
+    }
+
+    /// Returns the files that the upstream can deliver again. Never sends a name that has become private.
+    async fn replaceable(
+        &self,
+        cluster: &Cluster,
+        id: &PublicId,
+        unused: &[PublicFile],
+    ) -> Vec<UnusedFile> {
+        let mut files = Vec::new();
+        let Ok(versions) = self.documents.versions(id, Need::Fresh).await else {
+            return files;
+        };
+        for file in unused {
+            let (Some(object), Some(url)) = (file.object, unchanged_url(&versions, file)) else {
+                continue;
+            };
+            if must_be_public(cluster, id).is_err() {
+                break;
+            }
+            match self.upstream.has_file(url).await {
+                Ok(true) => files.push(UnusedFile {
+                    package: id.clone(),
+                    name: file.name.clone(),
+                    object,
+                }),
+                Ok(false) => {}
+                Err(fault) => {
+                    let error = with_causes(&fault);
+                    tracing::debug!(package = %id, error, "cannot ask the upstream for unused files; keeping them");
+                    break;
+                }
+            }
+        }
+        files
+    }
+}
+
+/// Returns `None` if the upstream has other content for the file now.
+fn unchanged_url<'a>(versions: &'a PublicVersions, file: &PublicFile) -> Option<&'a str> {
+    let listed = versions.get(&file.version)?;
+    listed.changed.is_none().then_some(listed.url.as_str())
+}
