@@ -4,8 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, NO_TOKEN, NpmPackage, NpmUpstream, Package, Upstream,
-    Visitor, wait_until,
+    Client, Cluster, IdentityProvider, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, Package,
+    Upstream, Visitor, wait_until,
 };
 use serde_json::{Value, json};
 
@@ -33,8 +33,9 @@ async fn jobs<const N: usize>(
 fn stored_lines(cluster: &Cluster) -> Vec<String> {
     let records = cluster.scratch.path().join("tarballs/downloaded-by");
     let mut lines = Vec::new();
-    for record in fs::read_dir(records).expect("there are records") {
-        let bytes = fs::read(record.expect("a record").path()).expect("it can be read");
+    let files = (0..=90).map(|place| records.join(format!("{place:02}")));
+    for record in files.filter(|file| file.exists()) {
+        let bytes = fs::read(record).expect("it can be read");
         let text = zstd::decode_all(&bytes[..]).expect("it is compressed");
         let all = String::from_utf8_lossy(&text);
         lines.extend(all.lines().skip(1).map(str::to_owned));
@@ -72,7 +73,10 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
     let [used, audited] = ["1.0.0", "2.0.0"].map(|it| NpmPackage::new("@types/node", it));
     upstream.add(&used);
     upstream.add(&audited);
-    let setup = mirroring_npm(3, &upstream).set("issuer.gitlab", gitlab.issuer_settings());
+    let osv = OsvDatabase::start().await;
+    let setup = mirroring_npm(3, &upstream)
+        .set("policy.osv", osv.url())
+        .set("issuer.gitlab", gitlab.issuer_settings());
     let mut cluster = setup.start("public_users").await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
@@ -119,7 +123,7 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
     let (npm, crates) = (NpmUpstream::start().await, Upstream::start().await);
-    let gitlab = IdentityProvider::start().await;
+    let (gitlab, osv) = (IdentityProvider::start().await, OsvDatabase::start().await);
     let (public, own) = (
         NpmPackage::new("left-pad", "1.0.0"),
         NpmPackage::new("@acme/ui", "1.0.0"),
@@ -127,6 +131,7 @@ async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
     npm.add(&public);
     crates.add(&Package::new("mirrored", "1.0.0"));
     let setup = mirroring_npm(1, &npm)
+        .set("policy.osv", osv.url())
         .set("upstream.crates-io", crates.settings())
         .set("issuer.gitlab", gitlab.issuer_settings())
         .set("packages.formats", vec!["npm", "image"])
@@ -158,7 +163,8 @@ async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
     assert_eq!(job.get(&missing).await.status, 404);
     let mut uses = recorded(&admin, "version_used", 2).await;
     uses.extend(recorded(&admin, "public_file_used", 1).await);
-    assert!(uses.iter().all(|it| it["actor"]["login"] != "admin"));
+    let logins = uses.iter().filter_map(|it| it["actor"]["login"].as_str());
+    assert_eq!(logins.collect::<Vec<_>>(), ["builds"]);
     cluster.nodes[0].stop().await;
 
     let expected = [
