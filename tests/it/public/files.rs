@@ -1,6 +1,7 @@
 //! Downloads of public files while a part of the registry cannot do its work, and what `npm audit signatures` requests.
 
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -188,26 +189,47 @@ async fn public_files_arrive_while_the_store_is_down() {
     let newer = NpmPackage::new("left-pad", "1.1.0");
     upstream.add(&package);
     upstream.add(&newer);
-    let cluster = mirroring_npm(2, &upstream).start("public_no_store").await;
+    let starting = mirroring_npm(1, &upstream).start_with("public_no_store", |cluster| {
+        let volume = cluster.scratch.path().join("volume");
+        fs::create_dir_all(store(cluster)).expect("the directory is writable");
+        fs::rename(store(cluster), &volume).expect("the directory is writable");
+        fs::write(volume.with_file_name("no-directory"), "").expect("the directory is writable");
+        mount(cluster, "volume");
+    });
+    let mut cluster = starting.await;
+    let client = cluster.admin();
     use_version(&cluster, &package).await;
-    let elsewhere = cluster.scratch.path().join("elsewhere");
-    fs::rename(store(&cluster), &elsewhere).expect("the directory is writable");
 
-    // The second node does not have the document in memory.
-    assert_arrives(&cluster.admin_at(1), &package).await;
-    let client = cluster.admin_at(0);
+    mount(&cluster, "no-directory");
     use_version(&cluster, &newer).await;
-    fs::rename(&elsewhere, store(&cluster)).expect("the directory is writable");
+    mount(&cluster, "volume");
     wait_until("the file gets an object", WITHIN, async || {
         assert_arrives(&client, &newer).await;
         let history = client.history().await;
         history.iter().any(|it| it["type"] == "public_file_stored")
     })
     .await;
+
+    // After a restart, the document is not in memory, either.
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].start_and_wait().await;
+    mount(&cluster, "no-directory");
+    let requests = upstream.tarball_requests();
+    assert_arrives(&client, &package).await;
+    assert_eq!(upstream.tarball_requests(), requests + 1);
+
+    mount(&cluster, "volume");
     upstream.fail(UpstreamFault::Down);
     for stored in [&package, &newer] {
         assert_arrives(&client, stored).await;
     }
+}
+
+/// Makes the store a link to `target`. This is one step, because nodes would create a missing directory.
+fn mount(cluster: &Cluster, target: &str) {
+    let link = cluster.scratch.path().join("link");
+    symlink(target, &link).expect("the directory is writable");
+    fs::rename(link, store(cluster)).expect("the directory is writable");
 }
 
 #[tokio::test(flavor = "multi_thread")]
