@@ -88,7 +88,7 @@ pub(crate) async fn run(arguments: DevArguments) -> anyhow::Result<()> {
     let greeting = greeting::text(
         &directory,
         &entries,
-        &settings[0].1.http,
+        &settings[0].1,
         arguments.public_url.is_some(),
     );
     if count == 1 {

@@ -5,16 +5,17 @@ use std::path::Path;
 use cratekeeper_domain::Format;
 
 use super::directory::{Directory, NodeEntry};
-use crate::app::{HttpSettings, PackageSettings};
+use crate::app::PackageSettings;
+use crate::config::Settings;
 use crate::shell::quoted;
 
 pub(super) fn text(
     directory: &Directory,
     entries: &[NodeEntry],
-    settings: &HttpSettings,
+    settings: &Settings,
     balanced: bool,
 ) -> String {
-    let (public_url, registry) = (&settings.public_url, &settings.registry_name);
+    let (public_url, registry) = (&settings.http.public_url, &settings.http.registry_name);
     let variable = registry.to_uppercase().replace('-', "_");
     let data = directory.path().display();
     let token = directory.admin_token_file();
@@ -24,7 +25,7 @@ pub(super) fn text(
         r#"Cratekeeper is ready. Open it in a browser: {public_url}
 To sign in there, paste the token from {token}
 Its data is in {data}. Press Ctrl-C to stop it. Start it with the same --data-dir to continue.
-{nodes}{fallbacks}
+{nodes}{npm}{fallbacks}
 Try it in another terminal:
 
     export CARGO_REGISTRIES_{variable}_INDEX=sparse+{public_url}/index/
@@ -46,9 +47,20 @@ To administer it:
     cratekeeper cluster status
 "#,
         nodes = nodes(entries, balanced),
-        fallbacks = missing_fallbacks(&settings.packages),
+        npm = public_npm(settings),
+        fallbacks = missing_fallbacks(&settings.http.packages),
         path = path_line()
     )
+}
+
+/// Says how npm gets public packages from here.
+fn public_npm(settings: &Settings) -> String {
+    let mut upstreams = settings.upstreams.values();
+    if upstreams.any(|upstream| upstream.format() == Format::Npm) {
+        let url = &settings.http.public_url;
+        return format!("To get npm packages from it, run: npm config set registry {url}/npm/\n");
+    }
+    "To get public npm packages through it, start it with --upstream \"npm=$(npm config get registry)\"\n".to_owned()
 }
 
 /// Names the options without which clients that ask only this registry find no public packages. They do not show why.
