@@ -105,26 +105,28 @@ fn assert_complete(user: &PackageUser, program: &str) {
     }
 }
 
-/// Only the address of the file changes. Installations do not get what only people read.
+/// npm verifies signatures only in `npm audit signatures`, so `npm install` gets a document without them.
 async fn lists_keep_what_clients_verify(client: &Client, upstream: &NpmUpstream, url: &str) {
-    let original = upstream.document("frame");
-    let full = list(client, "frame").await;
-    assert_eq!(full["readme"], original["readme"]);
-    let (path, headers) = (list_path("frame"), [("npm-command", "install")]);
-    let answer = client.try_send(Method::GET, &path, None, &headers).await;
-    let smaller = answer.expect("an answer").expect_ok(&path).json();
-    assert_eq!(smaller["readme"], Value::Null);
+    let mut expected = upstream.document("frame");
+    let dist = &mut expected["versions"]["2.0.0"]["dist"];
+    dist["tarball"] = format!("{url}/npm/frame/-/frame-2.0.0.tgz").into();
+    dist["attestations"]["url"] = format!("{url}/npm/-/npm/v1/attestations/frame@2.0.0").into();
+    let path = list_path("frame");
+    let for_command = async |command: &str| {
+        let headers = [("npm-command", command)];
+        let answer = client.try_send(Method::GET, &path, None, &headers).await;
+        answer.expect("an answer").expect_ok(command).json()
+    };
+    assert_eq!(list(client, "frame").await, expected);
+    assert_eq!(for_command("audit").await, expected);
 
-    let original_dist = &original["versions"]["2.0.0"]["dist"];
-    for document in [full, smaller] {
-        assert_eq!(document["time"]["2.0.0"], original["time"]["2.0.0"]);
-        let dist = &document["versions"]["2.0.0"]["dist"];
-        assert_eq!(
-            dist["tarball"],
-            format!("{url}/npm/frame/-/frame-2.0.0.tgz")
-        );
-        for field in ["/integrity", "/signatures", "/attestations/provenance"] {
-            assert_eq!(dist.pointer(field), original_dist.pointer(field), "{field}");
-        }
+    let smaller = for_command("install").await;
+    assert_eq!(smaller["readme"], Value::Null);
+    for field in [
+        "/time/2.0.0",
+        "/versions/2.0.0/dist/integrity",
+        "/versions/2.0.0/dist/tarball",
+    ] {
+        assert_eq!(smaller.pointer(field), expected.pointer(field), "{field}");
     }
 }
