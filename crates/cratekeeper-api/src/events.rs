@@ -402,6 +402,14 @@ pub enum EventContent {
     PublicVersionRestored {
         version: String,
     },
+    /// A new advisory affects a version of a public package that is in use.
+    PublicVersionReported {
+        version: String,
+        /// IDs of all advisories that affect it now.
+        advisories: Vec<String>,
+        /// A rule that denies the version only because of the new ones. Null if there is none.
+        rule: Option<String>,
+    },
 }
 
 /// A file of a public package.

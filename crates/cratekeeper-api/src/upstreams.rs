@@ -17,6 +17,10 @@ pub struct Upstream {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub format: Option<String>,
+    /// Only for public packages: false if the node has no `policy.osv`, so that it learns of no malware.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = bool, required = false)]
+    pub has_advisories: Option<bool>,
     /// URL of the mirror for the configuration of clients. For cargo, it is that of the index.
     pub index: String,
     /// The `source` that its crates have in a `Cargo.lock`. Empty for other formats.

@@ -24,7 +24,7 @@ use crate::rejection::Rejection;
 pub use image::{ImageChange, ImageCommand};
 pub use neighbor_search::NeighborSearch;
 pub use package::{PackageChange, PackageCommand, VersionMark};
-pub use public::PublicCommand;
+pub use public::{PublicCommand, ReportedVersion};
 
 /// A version to publish: its validated facts, and the checksum of its tarball, which is already stored.
 #[derive(Debug, Clone, PartialEq, Eq)]

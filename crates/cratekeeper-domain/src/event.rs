@@ -385,6 +385,14 @@ pub enum PublicEvent {
     PublicVersionRemoved { version: String },
     /// The upstream lists the version again.
     PublicVersionRestored { version: String },
+    /// A new advisory affects a version in use. Verdicts do not depend on this event. It exists so that webhooks report the version once.
+    PublicVersionReported {
+        version: String,
+        /// IDs of all advisories that affect it now.
+        advisories: Vec<String>,
+        /// A rule that denies the version only because of the new ones.
+        rule: Option<String>,
+    },
 }
 
 impl Event {

@@ -29,8 +29,8 @@ pub use checksum::Checksum;
 pub use command::{
     AccessCommand, AccountCommand, BeginJob, Command, CrateCommand, Found, ImageChange,
     ImageCommand, InstallationCommand, IssueToken, NeighborSearch, OwnershipCommand, PackageChange,
-    PackageCommand, PolicyCommand, PublicCommand, Publish, RecordUses, SessionCommand, SignIn,
-    UpstreamCommand, VersionMark,
+    PackageCommand, PolicyCommand, PublicCommand, Publish, RecordUses, ReportedVersion,
+    SessionCommand, SignIn, UpstreamCommand, VersionMark,
 };
 pub use decide::{Settings, continue_restored_history, decide, issue_after_restore};
 pub use event::{

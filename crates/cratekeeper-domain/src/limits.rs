@@ -170,6 +170,8 @@ pub const LICENSES_PER_RULE_MAX: usize = 200;
 pub const USES_PER_COMMAND_MAX: usize = 200;
 /// Maximum number of removed and restored versions of a public package in one command. The events must fit into a message between nodes.
 pub const PUBLIC_REMOVALS_PER_COMMAND_MAX: usize = 1_000;
+/// The same for versions with a new advisory. Webhooks get one message for each such command.
+pub const PUBLIC_REPORTS_PER_COMMAND_MAX: usize = 1_000;
 /// cargo shows 512 characters of a refusal. It contains the name of the rule and the contact.
 pub const RULE_NAME_CHARS_MAX: usize = 50;
 /// The name of an exception can contain an upstream, a crate, a version and a rule. Refusals never contain it.

@@ -38,6 +38,10 @@ pub struct FaultyCratesPage<'a> {
     pub advisories_ms: Option<u64>,
     /// True if publishers can create packages that clients would prefer to public ones.
     pub lacks_namespaces: bool,
+    /// True if the node mirrors public packages, but has no source of advisories about them.
+    pub lacks_osv: bool,
+    /// Upstreams of public packages whose malware no rule refuses.
+    pub unprotected: Vec<String>,
     /// npm scopes that are ours only because they contain a package, such as `npm:@types`.
     pub unclaimed_scopes: BTreeSet<String>,
     /// Own packages without a namespace. An upstream would be asked for new names like theirs.
@@ -54,6 +58,7 @@ impl FaultyCratesPage<'_> {
         let rows = html! { @for (krate, owners) in self.crates { (self.row(krate, owners)) } };
         let content = html! {
             h1 { (title) }
+            (self.malware())
             @if self.lacks_namespaces {
                 p.notice.bad role="alert" {
                     "Every publisher can replace a public Python, npm, Maven, Go or Ruby package in everyone’s builds, by creating one with its name. To end that, run "
@@ -87,6 +92,24 @@ impl FaultyCratesPage<'_> {
             (self.neighbors.render("Previous", "Next"))
         };
         frame.document(title, &content)
+    }
+
+    /// Says why builds can download known malware.
+    fn malware(&self) -> Markup {
+        html! {
+            @if self.lacks_osv {
+                p.notice.bad role="alert" {
+                    "This node learns of no malware in public packages. Set " code { "policy.osv" } " in the configuration of all nodes."
+                }
+            }
+            @for upstream in &self.unprotected {
+                p.notice.bad role="alert" {
+                    "No rule refuses malware from the upstream " code { (upstream) } ". Add "
+                    code { "{ name = \"malware from " (upstream) "\", deny = { upstream = \"" (upstream) "\", advisory = \"malicious\" } }" }
+                    " with " code { "cratekeeper policy apply" } "."
+                }
+            }
+        }
     }
 
     fn unclaimed(&self) -> Markup {
@@ -175,6 +198,8 @@ mod tests {
             neighbors: Neighbors::default(),
             advisories_ms,
             lacks_namespaces: false,
+            lacks_osv: false,
+            unprotected: Vec::new(),
             unclaimed_scopes: BTreeSet::new(),
             unclaimed_packages: Vec::new(),
         };

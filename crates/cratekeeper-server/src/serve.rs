@@ -1,5 +1,6 @@
 //! Runs one node: starts all its parts in order, owns every task, and stops them in reverse order.
 
+mod advisory_watch;
 mod drain;
 mod founding;
 mod in_use;
@@ -21,7 +22,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use cratekeeper_cluster::{Cluster, NodeOptions, Restore, Start};
-use cratekeeper_domain::{TokenId, TokenText};
+use cratekeeper_domain::{Format, TokenId, TokenText};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::AdvisorySource;
 use metrics_exporter_prometheus::PrometheusHandle;
@@ -41,12 +42,12 @@ use self::removal::Removal;
 use crate::app::{App, ReadAccess};
 use crate::backup::{BackupSettings, BackupStatusCache, run_scheduled_backups};
 use crate::config::{Settings, StartSettings, TarballSettings};
-use crate::downloads::Downloads;
+use crate::downloads::{DownloadedBy, Downloads};
 use crate::existing_objects::ExistingObjects;
 use crate::http::{IMAGE_UPLOADS_MAX, index_file_at_once, router};
 use crate::issuers::Issuers;
 use crate::listen::{IndexAliases, ListenSettings, Listener, OpenConnections};
-use crate::mirror::{Mirrors, record_advisories};
+use crate::mirror::{KnownAdvisories, Mirrors, Osv, record_advisories};
 use crate::observe::LevelSwitch;
 use crate::problems::{FaultyCrates, KnownChoices};
 use crate::random::random_bytes;
@@ -232,7 +233,7 @@ impl Node {
             }
         };
         self.public.stop(finish).await;
-        record_last_uses(&self.app).await;
+        Box::pin(record_last_uses(&self.app)).await;
         if handover == Handover::Lead {
             let deadline = Instant::now() + SECOND_TRANSFER_TIMEOUT;
             if let Err(error) = self.cluster.step_aside(deadline).await {
@@ -262,7 +263,7 @@ pub(crate) async fn run(
         node = Box::pin(Node::start(settings, metrics)) => node?,
         _ = stop.asked() => bail!("stopped during startup"),
     };
-    node.run(stop, &level).await
+    Box::pin(node.run(stop, &level)).await
 }
 
 /// Whether to transfer leadership to another node before this one stops.
@@ -299,13 +300,14 @@ fn new_app(settings: &Settings, cluster: &Cluster, store: Store) -> Arc<App> {
     downloads.answer_nodes(cluster);
     Arc::new(App {
         downloads,
+        downloaded_by: Arc::new(DownloadedBy::new(store.downloader_records())),
         mirrors: Mirrors::new(
             settings.upstreams.clone(),
             cluster,
             &store,
             &http.spool_dir,
             &http.registry_name,
-            settings.advisories.is_some(),
+            known_advisories(settings, &store),
         ),
         existing_objects: ExistingObjects::default(),
         known_choices: KnownChoices::default(),
@@ -318,6 +320,15 @@ fn new_app(settings: &Settings, cluster: &Cluster, store: Store) -> Arc<App> {
         webhooks: settings.webhooks.clone(),
         settings: http,
     })
+}
+
+fn known_advisories(settings: &Settings, store: &Store) -> KnownAdvisories {
+    let mut upstreams = settings.upstreams.values();
+    let has_public = upstreams.any(|upstream| upstream.format() != Format::Crate);
+    KnownAdvisories {
+        has_source_for_crates: settings.advisories.is_some(),
+        osv: Osv::new(settings.osv.clone(), has_public, store, &settings.data_dir),
+    }
 }
 
 /// Starts everything that does not answer requests.
@@ -338,11 +349,20 @@ fn start_background(
         advisories.map(|source| tokio::spawn(record_advisories(source, cluster.clone())));
     let tasks = [
         tokio::spawn(keep_up(metrics)),
+        tokio::spawn(
+            Arc::clone(&app.mirrors.osv).maintain(cluster.clone(), app.settings.spool_dir.clone()),
+        ),
+        tokio::spawn(advisory_watch::watch(Arc::clone(app))),
         tokio::spawn(supervisor::send_reports(cluster.clone())),
         tokio::spawn(store_watch::watch(cluster.clone(), app.store.clone())),
         tokio::spawn(sweep::free_space(Arc::clone(app))),
         tokio::spawn(async move { mirroring.mirrors.maintain().await }),
-        tokio::spawn(async move { counting.downloads.keep_sharing(&counting.cluster).await }),
+        tokio::spawn(async move {
+            tokio::join!(
+                counting.downloads.keep_sharing(&counting.cluster),
+                counting.downloaded_by.keep_sharing(&counting.cluster),
+            );
+        }),
     ];
     let webhooks = app.webhooks.values();
     let webhooks =
@@ -368,8 +388,13 @@ fn founds_without_token(start: &StartSettings) -> bool {
 /// Records the last uses of mirrored versions, and the last downloads.
 async fn record_last_uses(app: &App) {
     let (last_uses, last_downloads) = tokio::join!(
-        timeout(LAST_RECORDS_TIMEOUT, app.mirrors.uses.record()),
-        timeout(LAST_RECORDS_TIMEOUT, app.downloads.share_last(&app.cluster)),
+        timeout(LAST_RECORDS_TIMEOUT, app.mirrors.record_last()),
+        timeout(LAST_RECORDS_TIMEOUT, async {
+            tokio::join!(
+                app.downloads.share_last(&app.cluster),
+                app.downloaded_by.share_last(),
+            )
+        }),
     );
     if !matches!(last_uses, Ok(Ok(()))) {
         tracing::warn!("cannot record who has just used which mirrored version");

@@ -315,6 +315,7 @@ fn from_oneof(command: Oneof) -> Result<Command, DecodeError> {
         Oneof::RecordPublicRemovals(record) => public::record_removals(record)?.into(),
         Oneof::AcceptPublicFile(accept) => public::accept_file(accept)?.into(),
         Oneof::CleanPublicFiles(clean) => public::clean_files(clean)?.into(),
+        Oneof::RecordPublicReports(record) => public::record_reports(record)?.into(),
     })
 }
 

@@ -269,6 +269,7 @@ fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError>
         EventKind::PublicFileAccepted => public::file_accepted(payload)?.into(),
         EventKind::PublicVersionRemoved => public::version_removed(payload)?.into(),
         EventKind::PublicVersionRestored => public::version_restored(payload)?.into(),
+        EventKind::PublicVersionReported => public::version_reported(payload)?.into(),
     })
 }
 

@@ -145,5 +145,6 @@ event_kinds! {
         PublicFileAccepted = "public_file_accepted",
         PublicVersionRemoved = "public_version_removed",
         PublicVersionRestored = "public_version_restored",
+        PublicVersionReported = "public_version_reported",
     }
 }

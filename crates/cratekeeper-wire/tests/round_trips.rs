@@ -10,8 +10,8 @@ use cratekeeper_domain::{
     ImageName, ImportedVersion, InstallationCommand, IssueToken, ManifestType, Mark, NameOwner,
     ObjectId, Owner, OwnershipCommand, PackageChange, PackageId, PackedLines, Pattern,
     PolicyCommand, PolicyEvent, PublicCommand, PublicId, Publish, RecordUses, Rejection,
-    RejectionKind, Role, Scope, SessionCommand, SessionId, SignIn, TokenHash, UnusedFile,
-    UpstreamCommand, UpstreamCrateId, UsedFile, UsedVersion, VersionFacts,
+    RejectionKind, ReportedVersion, Role, Scope, SessionCommand, SessionId, SignIn, TokenHash,
+    UnusedFile, UpstreamCommand, UpstreamCrateId, UsedFile, UsedVersion, VersionFacts,
 };
 use cratekeeper_wire::{
     EventKind, decode_command, decode_event, decode_image_manifest, decode_rejection,
@@ -437,6 +437,12 @@ fn every_command_about_a_public_package_survives_encoding() {
             file: fetched().name,
             checksum: Checksum([2; 32]),
         },
+        PublicCommand::RecordPublicReports(vec![ReportedVersion {
+            package: package(),
+            version: fetched().version,
+            advisories: vec!["MAL-2026-1".to_owned()],
+            rule: Some("malware".to_owned()),
+        }]),
         PublicCommand::CleanPublicFiles(vec![UnusedFile {
             package: package(),
             name: fetched().name,

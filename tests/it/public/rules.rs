@@ -1,13 +1,16 @@
 //! Administrators explain, try and change the rules for public packages, and learn which versions in use they refuse.
 
+use std::fs;
 use std::time::Duration;
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, WebhookReceiver, wait_for};
+use cratekeeper_tests::{
+    NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Outcome, Visitor, WebhookReceiver, wait_for,
+};
 use serde_json::{Value, json};
 
 use super::{
-    Clocks, MINUTE, WITHIN, ago, apply, checked_list, list, mirroring_npm, set_rules, tarball_path,
-    use_version, versions,
+    Clocks, MINUTE, WITHIN, ago, apply, checked_list, list, mirroring_npm, recorded, set_rules,
+    tarball_path, use_version, versions,
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -158,4 +161,76 @@ fn summary(message: &Value) -> Value {
         refused["rule"],
         logins.any(|it| it == "alice")
     ])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_malware_in_use_is_reported_once_by_any_leader() {
+    let (upstream, osv) = (NpmUpstream::start().await, OsvDatabase::start().await);
+    let receiver = WebhookReceiver::start().await;
+    let setup = mirroring_npm(3, &upstream)
+        .set("policy.osv", osv.url())
+        .set("webhook.security", receiver.settings());
+    let mut cluster = setup.start("public_reports").await;
+    for name in ["worm-a", "worm-b", "flawed", "later"] {
+        let package = NpmPackage::new(name, "1.0.0");
+        upstream.add(&package);
+        use_version(&cluster, &package).await;
+    }
+    let worm = vec![
+        OsvReport::malware("MAL-2026-1", "worm-a", &["1.0.0"]),
+        OsvReport::malware("MAL-2026-2", "worm-b", &[]),
+        OsvReport::malware("MAL-2026-3", "later", &["2.0.0"]),
+        OsvReport::vulnerability("GHSA-1", "flawed", "1.0.1", "HIGH"),
+    ];
+    let later = vec![OsvReport::malware("MAL-2026-3", "later", &[])];
+    for (reports, names) in [(worm, vec!["worm-a", "worm-b"]), (later, vec!["later"])] {
+        // A node that becomes the leader reads the source.
+        let leader = cluster.leader().await;
+        reports.into_iter().for_each(|report| osv.add(report));
+        cluster.nodes[leader].kill();
+        let message = wait_for("the malware is reported", WITHIN, async || {
+            let mut messages = receiver.accepted().into_iter();
+            messages.find(|it| it["data"]["refused"][0]["name"] == names[0])
+        })
+        .await;
+        assert_eq!(message["data"]["total"], names.len(), "{message}");
+        for (place, name) in names.into_iter().enumerate() {
+            let refused = &message["data"]["refused"][place];
+            assert_eq!([&refused["name"], &refused["rule"]], [name, "malware"]);
+        }
+        cluster.nodes[leader].start_and_wait().await;
+    }
+    let events = recorded(&cluster.admin(), "public_version_reported", 4).await;
+    assert_eq!(events.len(), 4, "{events:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn administrators_learn_that_npm_has_no_protection_from_malware() {
+    let upstream = NpmUpstream::start().await;
+    let cluster = mirroring_npm(1, &upstream)
+        .start("public_unprotected")
+        .await;
+    let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
+    let gap = "rule refuses malware from the upstream";
+    let file = cluster.scratch.path().join("policy.toml");
+    let run = async |arguments: &[&str]| {
+        let output = cluster.tool(arguments).output().await;
+        Outcome::from(output.expect("the binary starts")).stderr
+    };
+    for (protected, has_gap) in [("crates-io", true), ("npm", false)] {
+        let conditions = format!(r#"{{ upstream = "{protected}", advisory = "malicious" }}"#);
+        let policy = format!(r#"rule = [{{ name = "malware", deny = {conditions} }}]"#);
+        fs::write(&file, policy).expect("the test's directory is writable");
+        let applied = run(&["policy", "apply", &file.display().to_string()]).await;
+        let shown = run(&["policy", "show"]).await;
+        let page = admin
+            .get("/admin/problems")
+            .await
+            .expect_ok("Problems")
+            .text();
+        for text in [applied, shown, page] {
+            assert_eq!(text.contains(gap), has_gap, "{text}");
+            assert!(text.contains("policy.osv"), "{text}");
+        }
+    }
 }

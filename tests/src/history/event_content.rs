@@ -325,6 +325,16 @@ pub(super) fn event_content(content: EventContent) -> Result<Event, Box<dyn Erro
         EventContent::PublicVersionRestored { version } => {
             PublicEvent::PublicVersionRestored { version }.into()
         }
+        EventContent::PublicVersionReported {
+            version,
+            advisories,
+            rule,
+        } => PublicEvent::PublicVersionReported {
+            version,
+            advisories,
+            rule,
+        }
+        .into(),
         EventContent::DistTagSet { tag, version } => {
             PackageEvent::DistTagSet { tag, version }.into()
         }

@@ -46,7 +46,7 @@ pub(crate) enum Family {
     /// ID ‖ 0 ‖ version ‖ 0 ‖ name → `state.v1.PackageFileRow` · `package-file-name` ‖ 0 ‖ ID ‖ 0 ‖ name ‖ 0 ‖ version → nothing, not for Maven.
     ///
     /// `public-file` ‖ 0 ‖ stored ID of a public package ‖ 0 ‖ name → `state.v1.PublicFileRow` · `public-removed` ‖ 0 ‖ stored ID ‖ 0 ‖ version →
-    /// nothing. See `public_rows.rs`.
+    /// nothing · `public-reported` ‖ 0 ‖ stored ID ‖ 0 ‖ version → IDs of advisories, one in each line. See `public_rows.rs`.
     Meta,
     /// sequence → record, the bytes that are hashed. Never changed, never deleted.
     Events,
@@ -266,6 +266,14 @@ pub(crate) fn public_file(package: &PublicId, name: &str) -> Vec<u8> {
 pub(crate) fn public_removed(package: &PublicId, version: &str) -> Vec<u8> {
     named(
         "public-removed",
+        &format!("{}\0{version}", package.stored()),
+    )
+}
+
+/// Like [`public_removed`].
+pub(crate) fn public_reported(package: &PublicId, version: &str) -> Vec<u8> {
+    named(
+        "public-reported",
         &format!("{}\0{version}", package.stored()),
     )
 }

@@ -4,7 +4,9 @@ use cratekeeper_domain::{PublicFile, PublicId, PublicPackage, StreamId};
 
 use super::database::Database;
 use super::error::StorageError;
-use super::families::{Family, PUBLIC_FILES, numbered, prefix, public_file, public_removed};
+use super::families::{
+    Family, PUBLIC_FILES, numbered, prefix, public_file, public_removed, public_reported,
+};
 use super::folded::Folded;
 use super::moment::Moment;
 use super::package_values::corrupt;
@@ -28,6 +30,11 @@ pub(super) fn package(database: &Database, id: &PublicId) -> Result<Folded, Stor
     })?;
     moment.visit(Family::Meta, &public_removed(id, ""), |version, _| {
         package.removed.insert(text(version)?.to_owned());
+        Ok(())
+    })?;
+    moment.visit(Family::Meta, &public_reported(id, ""), |version, row| {
+        let ids = text(row)?.lines().map(str::to_owned).collect();
+        package.reported.insert(text(version)?.to_owned(), ids);
         Ok(())
     })?;
     let sequence = moment.number(Family::Streams, &numbered(&stream, position))?;
@@ -91,6 +98,6 @@ pub(crate) fn files(
     Ok(files)
 }
 
-fn text(key: &[u8]) -> Result<&str, StorageError> {
-    std::str::from_utf8(key).map_err(|_| corrupt("a key"))
+fn text(bytes: &[u8]) -> Result<&str, StorageError> {
+    std::str::from_utf8(bytes).map_err(|_| corrupt("a text"))
 }

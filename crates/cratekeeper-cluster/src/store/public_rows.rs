@@ -6,7 +6,7 @@ use cratekeeper_wire::{decode_fetched_file, encode_fetched_file};
 use prost::Message;
 
 use super::error::StorageError;
-use super::families::{Family, public_file, public_removed};
+use super::families::{Family, public_file, public_removed, public_reported};
 use super::staged::Staged;
 use super::values::decode;
 
@@ -25,6 +25,15 @@ pub(super) fn project_public(
         }
         PublicEvent::PublicVersionRestored { version } => {
             staged.delete(Family::Meta, &public_removed(id, version));
+            return Ok(());
+        }
+        PublicEvent::PublicVersionReported {
+            version,
+            advisories,
+            ..
+        } => {
+            let lines = advisories.join("\n").into_bytes();
+            staged.put(Family::Meta, &public_reported(id, version), lines);
             return Ok(());
         }
     };

@@ -45,6 +45,13 @@ fn event() -> impl Strategy<Value = PublicEvent> {
         version
             .clone()
             .prop_map(|version| PublicEvent::PublicVersionRemoved { version }),
+        (version.clone(), vec("MAL-[12]", 1..3)).prop_map(|(version, advisories)| {
+            PublicEvent::PublicVersionReported {
+                version,
+                advisories,
+                rule: None,
+            }
+        }),
         version.prop_map(|version| PublicEvent::PublicVersionRestored { version }),
     ]
 }

@@ -27,6 +27,17 @@ pub enum PublicCommand {
     },
     /// Takes the objects from these files, so that the sweep deletes them.
     CleanPublicFiles(Vec<UnusedFile>),
+    /// Records the advisories of those versions in use that have a new one.
+    RecordPublicReports(Vec<ReportedVersion>),
+}
+
+/// See [`PublicEvent::PublicVersionReported`](crate::PublicEvent::PublicVersionReported).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReportedVersion {
+    pub package: PublicId,
+    pub version: String,
+    pub advisories: Vec<String>,
+    pub rule: Option<String>,
 }
 
 impl From<PublicCommand> for Command {
@@ -56,6 +67,9 @@ impl PublicCommand {
             PublicCommand::AcceptPublicFile { package, .. } => vec![own(package)],
             PublicCommand::CleanPublicFiles(files) => {
                 files.iter().map(|it| own(&it.package)).collect()
+            }
+            PublicCommand::RecordPublicReports(versions) => {
+                versions.iter().map(|it| own(&it.package)).collect()
             }
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Caller, Decision, Settings, forbidden, missing};
 use crate::checksum::Checksum;
-use crate::command::PublicCommand;
+use crate::command::{PublicCommand, ReportedVersion};
 use crate::event::{Actor, Event, PublicEvent};
 use crate::limits::{
     FILE_NAME_CHARS_MAX, LICENSE_CHARS_MAX, PUBLIC_REMOVALS_PER_COMMAND_MAX, is_line,
@@ -47,6 +47,9 @@ pub(super) fn decide(
         ) => record_removals(package, removed, restored, view),
         (PublicCommand::CleanPublicFiles(files), None) => {
             Ok(files.iter().filter_map(|it| clean(it, view)).collect())
+        }
+        (PublicCommand::RecordPublicReports(versions), None) => {
+            Ok(versions.iter().filter_map(|it| report(it, view)).collect())
         }
     }
 }
@@ -174,6 +177,19 @@ fn clean(unused: &UnusedFile, view: &View) -> Option<(StreamId, Event)> {
     };
     (known.object == Some(unused.object))
         .then(|| PublicEvent::PublicFileStored { file }.in_stream(&unused.package))
+}
+
+fn report(reported: &ReportedVersion, view: &View) -> Option<(StreamId, Event)> {
+    let (known, version) = (view.public(&reported.package)?, &reported.version);
+    let mut advisories = reported.advisories.iter();
+    let is_news = known.used_versions().contains(version.as_str())
+        && advisories.any(|id| !known.has_report(version, id));
+    let event = PublicEvent::PublicVersionReported {
+        version: version.clone(),
+        advisories: reported.advisories.clone(),
+        rule: reported.rule.clone(),
+    };
+    is_news.then(|| event.in_stream(&reported.package))
 }
 
 #[cfg(test)]
@@ -312,6 +328,28 @@ mod tests {
         assert_snapshot!(registry.ask_itself(removals("pad", &["1"], &[])), @"nothing to do");
         assert_snapshot!(registry.ask_itself(removals("pad", &[], &["1"])), @r#"public:npm/npm:pad PublicVersionRestored { version: "1" }"#);
         assert!(registry.view.public(&id("pad")).unwrap().removed.is_empty());
+    }
+
+    #[test]
+    fn each_advisory_of_a_version_in_use_is_recorded_once() {
+        let mut registry = Registry::with(&[]);
+        record(&mut registry, [used("pad", "a", None)]);
+        let mut is_recorded = |version: &str, advisories: &[&str]| {
+            let reported = ReportedVersion {
+                package: id("pad"),
+                version: version.to_owned(),
+                advisories: advisories.iter().map(ToString::to_string).collect(),
+                rule: None,
+            };
+            let events = registry.ask_itself(PublicCommand::RecordPublicReports(vec![reported]));
+            events.contains("PublicVersionReported")
+        };
+        assert!(!is_recorded("2.0.0", &["MAL-1"]));
+        assert!(is_recorded("1.0.0", &["MAL-1"]));
+        assert!(!is_recorded("1.0.0", &["MAL-1"]));
+        assert!(is_recorded("1.0.0", &["GHSA-1", "MAL-1"]));
+        // A new leader can have an older list.
+        assert!(!is_recorded("1.0.0", &["MAL-1"]));
     }
 
     #[test]

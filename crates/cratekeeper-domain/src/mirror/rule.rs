@@ -115,7 +115,7 @@ impl Rule {
             && (self.advisory() == Some(&malware) || self.is_about_removals())
     }
 
-    pub(crate) fn is_about_removals(&self) -> bool {
+    pub fn is_about_removals(&self) -> bool {
         self.conditions.contains(&Condition::RemovedUpstream)
     }
 

@@ -74,6 +74,9 @@ fn of_public(event: &PublicEvent) -> Vec<(&'static str, String)> {
             details
         }
         PublicEvent::PublicFileAccepted { checksum, .. } => vec![("SHA-256", checksum.to_string())],
+        PublicEvent::PublicVersionReported { advisories, .. } => {
+            vec![("Advisories", advisories.join(", "))]
+        }
         PublicEvent::PublicVersionRemoved { .. } | PublicEvent::PublicVersionRestored { .. } => {
             Vec::new()
         }

@@ -25,5 +25,9 @@ pub(super) fn of_public(event: &PublicEvent, author: Option<&Login>, package: &M
         PublicEvent::PublicVersionRestored { version } => html! {
             "The upstream lists " (package) " " (version) " again"
         },
+        PublicEvent::PublicVersionReported { version, rule, .. } => html! {
+            "A new advisory affects " (package) " " (version)
+            @if let Some(rule) = rule { ", so the rule “" (rule) "” refuses it" }
+        },
     }
 }

@@ -3,6 +3,7 @@
 mod exceptions;
 mod explain;
 mod problems;
+mod unprotected;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -92,6 +93,10 @@ async fn show(api: &Api, output: Output) -> anyhow::Result<()> {
         Output::Json => print::json(&policy),
         Output::Text => line(toml_text(&parse(&policy)?)?.trim_end()),
     }
+    // `--json` also works for a policy with conditions of a later release.
+    if let Ok(known) = parse(&policy) {
+        unprotected::warn(&known, api).await;
+    }
     Ok(())
 }
 
@@ -132,6 +137,7 @@ async fn apply(path: &Path, dry_run: bool, api: &Api, output: Output) -> anyhow:
             note("nothing was changed, because this was a dry run");
         }
     });
+    unprotected::warn(&new, api).await;
     Ok(())
 }
 

@@ -73,9 +73,11 @@ impl EventType {
             Event::Crate(CrateEvent::DocsStored { .. }) => EventType::DocsStored,
             Event::Ownership(OwnershipEvent::OwnerAdded { .. }) => EventType::OwnerAdded,
             Event::Ownership(OwnershipEvent::OwnerRemoved { .. }) => EventType::OwnerRemoved,
-            Event::Policy(_) | Event::Public(PublicEvent::PublicVersionRemoved { .. }) => {
-                EventType::VersionRefused
-            }
+            Event::Policy(_)
+            | Event::Public(
+                PublicEvent::PublicVersionRemoved { .. }
+                | PublicEvent::PublicVersionReported { .. },
+            ) => EventType::VersionRefused,
             _ => return None,
         };
         Some(kind)

@@ -1,9 +1,10 @@
-//! Finds the mirrored versions in use that a change of the policy or a removal has refused, such as those that turned out to be malware.
+//! Finds the mirrored versions in use that a change of the policy, a removal or an advisory has refused, such as those that turned out to be malware.
 
 use std::sync::Arc;
 
 use cratekeeper_api::{NewlyRefused, Replayed};
 use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
 use cratekeeper_domain::{
     Event, PackageId, Policy, PublicEvent, Recorded, StreamId, StreamState, UpstreamCrateId,
 };
@@ -12,6 +13,7 @@ use serde::Serialize;
 use super::Webhook;
 use crate::app::App;
 use crate::mirror::newly_refused;
+use crate::mirror::public::newly_refused::Denied;
 
 /// Maximum number of versions in a message, and of the accounts that use one of them. So no message has more than 20 KB.
 const VERSIONS_MAX: usize = 10;
@@ -53,13 +55,16 @@ pub(super) fn refused_by(
             }
             app.public_uses().removed(id, version, recorded.time_ms)?
         }
-        _ => {
-            // The last event stands for the whole change, because a new policy can replace a rule by others.
+        (_, event) => {
+            // The last event stands for the whole change. A new policy can replace a rule by others, and a worm infects hundreds of packages.
             let next = app.cluster.events(recorded.sequence, 1)?;
             if next.iter().any(|next| next.request == recorded.request) {
                 return Ok(None);
             }
-            refused_by_policy(app, webhook, recorded)?
+            match event {
+                Event::Public(_) => refused_by_advisories(app, webhook, recorded)?,
+                _ => refused_by_policy(app, webhook, recorded)?,
+            }
         }
     };
     let refused = replayed.refused.into_iter().map(|mut version| {
@@ -76,6 +81,30 @@ pub(super) fn refused_by(
         total: replayed.total,
     };
     Ok(Some(all).filter(|all| all.total > 0))
+}
+
+/// The events have the rules, because a new leader may not have these advisories yet.
+fn refused_by_advisories(
+    app: &App,
+    webhook: &Webhook,
+    last: &Recorded,
+) -> Result<Replayed, ReadError> {
+    let events_max = PUBLIC_REPORTS_PER_COMMAND_MAX;
+    let after = last.sequence.saturating_sub(events_max as u64);
+    let events = app.cluster.events(after, events_max)?.into_iter();
+    let of_change = events.filter(|it| it.request == last.request);
+    let denied = of_change.filter_map(|it| match (it.stream, it.event) {
+        (
+            StreamId::Public(id),
+            Event::Public(PublicEvent::PublicVersionReported { version, rule, .. }),
+        ) if webhook.includes(id.package()) => Some(Denied {
+            id,
+            version,
+            rule: rule?,
+        }),
+        _ => None,
+    });
+    Ok(app.public_uses().listed(denied.collect(), VERSIONS_MAX))
 }
 
 /// Reads all events of the policy, and those of all mirrored crates in use.

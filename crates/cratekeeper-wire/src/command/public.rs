@@ -1,7 +1,9 @@
 //! Commands about public packages ⇄ protobuf.
 
 use bytes::Bytes;
-use cratekeeper_domain::{Checksum, ObjectId, PublicCommand, PublicId, UnusedFile, UsedFile};
+use cratekeeper_domain::{
+    Checksum, ObjectId, PublicCommand, PublicId, ReportedVersion, UnusedFile, UsedFile,
+};
 
 use crate::DecodeError;
 use crate::event::image::encode_object;
@@ -38,6 +40,10 @@ pub(super) fn to_oneof(command: &PublicCommand) -> Oneof {
             let files = unused.iter().map(encode_unused).collect();
             Oneof::CleanPublicFiles(pb::CleanPublicFiles { files })
         }
+        PublicCommand::RecordPublicReports(reported) => {
+            let versions = reported.iter().map(encode_reported).collect();
+            Oneof::RecordPublicReports(pb::RecordPublicReports { versions })
+        }
     }
 }
 
@@ -53,6 +59,15 @@ fn encode_unused(unused: &UnusedFile) -> pb::UnusedFile {
         package: unused.package.stored(),
         name: unused.name.clone(),
         object: encode_object(Some(unused.object)),
+    }
+}
+
+fn encode_reported(reported: &ReportedVersion) -> pb::ReportedVersion {
+    pb::ReportedVersion {
+        package: reported.package.stored(),
+        version: reported.version.clone(),
+        advisories: reported.advisories.clone(),
+        rule: reported.rule.clone(),
     }
 }
 
@@ -100,5 +115,23 @@ fn decode_unused(unused: pb::UnusedFile) -> Result<UnusedFile, DecodeError> {
         package: PublicId::parse_stored(&unused.package)?,
         name: unused.name,
         object: ObjectId(bytes(&unused.object, "object")?),
+    })
+}
+
+pub(super) fn record_reports(
+    record: pb::RecordPublicReports,
+) -> Result<PublicCommand, DecodeError> {
+    let versions = record.versions.into_iter().map(decode_reported);
+    Ok(PublicCommand::RecordPublicReports(
+        versions.collect::<Result<_, _>>()?,
+    ))
+}
+
+fn decode_reported(reported: pb::ReportedVersion) -> Result<ReportedVersion, DecodeError> {
+    Ok(ReportedVersion {
+        package: PublicId::parse_stored(&reported.package)?,
+        version: reported.version,
+        advisories: reported.advisories,
+        rule: reported.rule,
     })
 }

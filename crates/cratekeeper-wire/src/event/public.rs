@@ -32,6 +32,16 @@ pub(super) fn encode(event: &PublicEvent) -> Vec<u8> {
             let version = version.clone();
             pb::PublicVersionRestored { version }.encode_to_vec()
         }
+        PublicEvent::PublicVersionReported {
+            version,
+            advisories,
+            rule,
+        } => pb::PublicVersionReported {
+            version: version.clone(),
+            advisories: advisories.clone(),
+            rule: rule.clone(),
+        }
+        .encode_to_vec(),
     }
 }
 
@@ -61,6 +71,15 @@ pub(super) fn version_removed(payload: &[u8]) -> Result<PublicEvent, DecodeError
 pub(super) fn version_restored(payload: &[u8]) -> Result<PublicEvent, DecodeError> {
     let version = pb::PublicVersionRestored::decode(payload)?.version;
     Ok(PublicEvent::PublicVersionRestored { version })
+}
+
+pub(super) fn version_reported(payload: &[u8]) -> Result<PublicEvent, DecodeError> {
+    let reported = pb::PublicVersionReported::decode(payload)?;
+    Ok(PublicEvent::PublicVersionReported {
+        version: reported.version,
+        advisories: reported.advisories,
+        rule: reported.rule,
+    })
 }
 
 pub fn encode_fetched_file(file: &FetchedFile) -> pb::FetchedFile {

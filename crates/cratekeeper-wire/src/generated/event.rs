@@ -583,7 +583,7 @@ pub struct DistTagSet {
     #[prost(string, optional, tag = "2")]
     pub version: ::core::option::Option<::prost::alloc::string::String>,
 }
-/// A client has downloaded a file of a public package for the first time. Written from feature level 14 on, like the next four.
+/// A client has downloaded a file of a public package for the first time. Written from feature level 14 on, like the next five.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PublicFileUsed {
     #[prost(message, optional, tag = "1")]
@@ -615,6 +615,18 @@ pub struct PublicVersionRemoved {
 pub struct PublicVersionRestored {
     #[prost(string, tag = "1")]
     pub version: ::prost::alloc::string::String,
+}
+/// A new advisory affects a version in use.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PublicVersionReported {
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+    /// IDs of all advisories that affect it now.
+    #[prost(string, repeated, tag = "2")]
+    pub advisories: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// A rule that denies the version only because of the new ones.
+    #[prost(string, optional, tag = "3")]
+    pub rule: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// A file of a public package.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

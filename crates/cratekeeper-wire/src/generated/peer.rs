@@ -3,7 +3,7 @@
 pub struct Command {
     #[prost(
         oneof = "command::Command",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62"
     )]
     pub command: ::core::option::Option<command::Command>,
 }
@@ -16,7 +16,7 @@ pub mod command {
     }
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
     pub struct UsedFile {
-        /// ID of a public package, such as `npm/npm:react`, like the next three.
+        /// ID of a public package, such as `npm/npm:react`, like the next four.
         #[prost(string, tag = "1")]
         pub package: ::prost::alloc::string::String,
         #[prost(message, optional, tag = "2")]
@@ -54,6 +54,22 @@ pub mod command {
     pub struct CleanPublicFiles {
         #[prost(message, repeated, tag = "1")]
         pub files: ::prost::alloc::vec::Vec<UnusedFile>,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct ReportedVersion {
+        #[prost(string, tag = "1")]
+        pub package: ::prost::alloc::string::String,
+        #[prost(string, tag = "2")]
+        pub version: ::prost::alloc::string::String,
+        #[prost(string, repeated, tag = "3")]
+        pub advisories: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+        #[prost(string, optional, tag = "4")]
+        pub rule: ::core::option::Option<::prost::alloc::string::String>,
+    }
+    #[derive(Clone, PartialEq, ::prost::Message)]
+    pub struct RecordPublicReports {
+        #[prost(message, repeated, tag = "1")]
+        pub versions: ::prost::alloc::vec::Vec<ReportedVersion>,
     }
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
     pub struct ClaimNamespace {
@@ -562,6 +578,8 @@ pub mod command {
         AcceptPublicFile(AcceptPublicFile),
         #[prost(message, tag = "61")]
         CleanPublicFiles(CleanPublicFiles),
+        #[prost(message, tag = "62")]
+        RecordPublicReports(RecordPublicReports),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

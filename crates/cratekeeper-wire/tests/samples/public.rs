@@ -49,7 +49,17 @@ pub(super) fn events() -> Vec<(&'static str, Event)> {
         ),
         (
             "public_version_restored",
-            PublicEvent::PublicVersionRestored { version },
+            PublicEvent::PublicVersionRestored {
+                version: version.clone(),
+            },
+        ),
+        (
+            "public_version_reported",
+            PublicEvent::PublicVersionReported {
+                version,
+                advisories: vec!["MAL-2026-1".to_owned()],
+                rule: Some("malware".to_owned()),
+            },
         ),
     ];
     events.map(|(name, event)| (name, event.into())).into()

@@ -1,7 +1,8 @@
 //! Which rules apply to public packages, and what their conditions must look like.
 
-use super::{Condition, PRIVATE_NAMES, Rule};
+use super::{Condition, Effect, PRIVATE_NAMES, Rule};
 use crate::limits::VERSION_CHARS_MAX;
+use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
 use crate::mirror::public_advisory::Severity;
 use crate::name::{Format, PublicId};
 use crate::rejection::{Rejection, invalid, shown};
@@ -48,6 +49,23 @@ impl Rule {
             Condition::Version(_) => self.has_names() || self.is_only_for_public_packages(),
             _ => true,
         })
+    }
+
+    /// Returns whether the rule denies all known malware of an upstream with public packages.
+    pub fn denies_malware_of(&self, upstream: &str, now_ms: u64) -> bool {
+        let malware = AdvisoryPattern::Kind(AdvisoryKind::Malicious);
+        let is_general = |condition: &Condition| match condition {
+            Condition::Upstream(name) => name.as_str() == upstream,
+            Condition::Package(pattern) => pattern.as_str() == "npm:*",
+            // Malware is always critical.
+            Condition::Advisory(_) | Condition::Severity(_) => true,
+            _ => false,
+        };
+        self.effect == Effect::Deny
+            && !self.watch
+            && self.until_ms.is_none_or(|end| now_ms < end)
+            && self.advisory() == Some(&malware)
+            && self.conditions.iter().all(is_general)
     }
 
     pub(crate) fn is_only_for_public_packages(&self) -> bool {
@@ -126,6 +144,29 @@ mod tests {
             let deny = rule("a", Effect::Deny, &conditions);
             let reached = (deny.is_about(&krate), deny.is_about_public(&id));
             assert_eq!(reached, (crates, packages), "{conditions:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_general_rule_protects_an_upstream_from_malware() {
+        let malware = || Condition::Advisory(AdvisoryPattern::Kind(AdvisoryKind::Malicious));
+        let upstream = |name| Condition::Upstream(UpstreamName::parse(name).unwrap());
+        for (other, protects) in [
+            (upstream("npm"), true),
+            (package("npm:*"), true),
+            (upstream("crates-io"), false),
+            (crate_condition("*"), false),
+            (package("npm:@types/*"), false),
+        ] {
+            let deny = rule("a", Effect::Deny, &[malware(), other]);
+            assert_eq!(deny.denies_malware_of("npm", 5), protects, "{deny:?}");
+        }
+        let [mut hiding, mut watching, mut ended] =
+            [(); 3].map(|()| rule("a", Effect::Deny, &[malware()]));
+        assert!(ended.denies_malware_of("npm", 5));
+        (hiding.effect, watching.watch, ended.until_ms) = (Effect::Hide, true, Some(5));
+        for weak in [hiding, watching, ended] {
+            assert!(!weak.denies_malware_of("npm", 5), "{weak:?}");
         }
     }
 

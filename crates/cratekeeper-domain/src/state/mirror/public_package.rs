@@ -13,6 +13,8 @@ pub struct PublicPackage {
     pub files: BTreeMap<String, PublicFile>,
     /// The versions that the upstream has removed.
     pub removed: BTreeSet<String>,
+    /// For versions in use, the IDs of the advisories that affected them when the last new one appeared.
+    pub reported: BTreeMap<String, Vec<String>>,
 }
 
 /// A file that a client has downloaded.
@@ -39,6 +41,12 @@ impl PublicPackage {
         files.map(|file| file.version.as_str()).collect()
     }
 
+    /// Returns whether the history knows that this advisory affects the version.
+    pub fn has_report(&self, version: &str, advisory: &str) -> bool {
+        let known = self.reported.get(version);
+        known.is_some_and(|ids| ids.iter().any(|id| id == advisory))
+    }
+
     /// Reads and changes only the file or the version that the event names.
     pub fn fold(&mut self, event: &PublicEvent, time_ms: u64) {
         match event {
@@ -61,6 +69,13 @@ impl PublicPackage {
             }
             PublicEvent::PublicVersionRestored { version } => {
                 self.removed.remove(version);
+            }
+            PublicEvent::PublicVersionReported {
+                version,
+                advisories,
+                ..
+            } => {
+                self.reported.insert(version.clone(), advisories.clone());
             }
         }
     }

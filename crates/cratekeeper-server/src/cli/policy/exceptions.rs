@@ -104,6 +104,12 @@ impl Mirrored {
                 rule.name,
             );
         }
+        // OSV has one such report for each package.
+        if let Some(report) = rules.iter().find(|name| name.starts_with("MAL-")) {
+            bail!(
+                "{report} will also name later malware in this package. Choose a version, such as `npm/axios@1.14.0`"
+            );
+        }
         Ok(())
     }
 }
@@ -364,6 +370,12 @@ mod tests {
         assert_snapshot!(conditions(&["npm/@types/node"]), @r#"{"upstream":"npm","crate":"@types/node"}"#);
         assert_snapshot!(conditions(&["npm/@a/b@1.0.0beta", "--rule", "removed"]), @r#"{"upstream":"npm","crate":"@a/b","version":"=1.0.0beta"}"#);
         assert!(allowed(&["npm/@a/b", "--rule", "removed"]).is_err());
+    }
+
+    #[test]
+    fn a_report_about_malware_is_accepted_only_for_one_version() {
+        assert!(allowed(&["npm/pad", "--rule", "MAL-2026-1"]).is_err());
+        assert!(allowed(&["npm/pad@1.0.0", "--rule", "MAL-2026-1"]).is_ok());
     }
 
     fn json_text(rule: &Rule) -> String {

@@ -45,7 +45,7 @@ pub(crate) async fn list(State(app): State<Arc<App>>, _reader: Reader) -> Json<U
     let public_url = &app.settings.public_url;
     let of_crates = app.mirrors.all().map(|it| crates_to_api(it, public_url));
     let public = app.mirrors.all_public();
-    let of_others = public.map(|it| public_to_api(it, public_url));
+    let of_others = public.map(|it| public_to_api(it, &app));
     let mut upstreams: Vec<Upstream> = of_crates.chain(of_others).collect();
     upstreams.sort_by(|one, other| one.name.cmp(&other.name));
     Json(UpstreamList { upstreams })
@@ -65,11 +65,12 @@ fn crates_to_api(mirror: &Mirror, public_url: &str) -> Upstream {
     }
 }
 
-fn public_to_api(mirror: &PublicMirror, public_url: &str) -> Upstream {
-    let upstream = &mirror.upstream;
+fn public_to_api(mirror: &PublicMirror, app: &App) -> Upstream {
+    let (upstream, public_url) = (&mirror.upstream, &app.settings.public_url);
     let format = upstream.format().as_str();
     Upstream {
         format: Some(format.to_owned()),
+        has_advisories: Some(app.mirrors.osv.has_source()),
         index: format!("{public_url}/{format}/"),
         ..state_to_api(&mirror.name, upstream.is_offline(), &upstream.health())
     }
@@ -80,6 +81,7 @@ fn state_to_api(name: &UpstreamName, offline: bool, health: &Health) -> Upstream
     Upstream {
         name: name.to_string(),
         format: None,
+        has_advisories: None,
         index: String::new(),
         source: String::new(),
         offline,

@@ -21,6 +21,7 @@ use crate::http::limits::SEARCH_RESULTS_MAX;
 use crate::http::request::look_through::{look_through, not_prepared};
 use crate::http::request::lookup::packages;
 use crate::http::request::query::parameter;
+use crate::http::time::now_ms;
 use crate::problems::Examiner;
 
 /// Number of crates on a page. Some have several problems.
@@ -115,6 +116,12 @@ async fn page(
         neighbors,
         advisories_ms: Examiner::new(&visit.app, None)?.advisories_ms(),
         lacks_namespaces: !is_own && lacks_namespaces(&visit.app),
+        lacks_osv: !is_own && lacks_osv(&visit.app),
+        unprotected: if is_own {
+            Vec::new()
+        } else {
+            unprotected(&visit.app)?
+        },
         unclaimed_scopes: unclaimed.scopes,
         unclaimed_packages: unclaimed.packages,
     };
@@ -125,6 +132,21 @@ fn lacks_namespaces(app: &App) -> bool {
     let mut formats = app.settings.packages.formats.iter();
     formats.any(|it| !matches!(it, Format::Crate | Format::Image))
         && !app.cluster.access().requires_namespaces
+}
+
+fn lacks_osv(app: &App) -> bool {
+    app.mirrors.all_public().next().is_some() && !app.mirrors.osv.has_source()
+}
+
+/// Returns the upstreams of public packages whose malware no rule refuses.
+fn unprotected(app: &App) -> Result<Vec<String>, ReadError> {
+    let policy = app.cluster.policy()?;
+    let is_unprotected = |upstream: &String| {
+        let mut rules = policy.rules.values();
+        !rules.any(|rule| rule.denies_malware_of(upstream, now_ms()))
+    };
+    let upstreams = app.mirrors.all_public().map(|it| it.name.to_string());
+    Ok(upstreams.filter(is_unprotected).collect())
 }
 
 async fn unclaimed(visit: &Visit) -> Result<Unclaimed, ApiError> {

@@ -1,11 +1,12 @@
-//! Finds the versions of public packages that are in use, and that a change of the policy or a removal refuses. These functions read the store,
-//! so they must run on a thread that may block.
+//! Finds the versions of public packages that are in use, and that a change of the policy, a removal or an advisory refuses. These functions
+//! read the store, so they must run on a thread that may block.
 
 use std::sync::Arc;
 
 use cratekeeper_api::{NewlyRefused, Replayed};
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Policy, PublicId, Verdict};
+use cratekeeper_domain::{Policy, PublicId, ReportedVersion, Rule, Verdict};
+use cratekeeper_formats::npm::public::PublicVersions;
 use tokio::runtime::Handle;
 
 use super::owner::is_public;
@@ -21,10 +22,10 @@ pub(crate) struct PublicUses<'a> {
 }
 
 /// A version in use that no one can download.
-struct Denied {
-    id: PublicId,
-    version: String,
-    rule: String,
+pub(crate) struct Denied {
+    pub(crate) id: PublicId,
+    pub(crate) version: String,
+    pub(crate) rule: String,
 }
 
 impl PublicUses<'_> {
@@ -52,24 +53,82 @@ impl PublicUses<'_> {
                 refused.extend(after.into_iter().filter(is_new));
             }
         }
-        replayed.total += refused.len();
-        refused.truncate(listed_max.saturating_sub(replayed.refused.len()));
-        replayed.refused.extend(self.with_users(refused));
+        let space = listed_max.saturating_sub(replayed.refused.len());
+        let added = self.listed(refused, space);
+        replayed.total += added.total;
+        replayed.refused.extend(added.refused);
         Ok(())
     }
 
-    /// Returns a version that the upstream has removed, if it is in use and refused now.
+    /// Returns a version that the upstream has removed, if it is in use and refused for that reason. Malware has had its message before.
     pub(crate) fn removed(
         &self,
         id: &PublicId,
         version: &str,
         now_ms: u64,
     ) -> Result<Replayed, ReadError> {
-        let mut denied = self.denied(id, &self.cluster.policy()?, now_ms)?;
-        denied.retain(|it| it.version == version);
-        Ok(Replayed {
-            total: denied.len(),
-            refused: self.with_users(denied),
+        let policy = self.cluster.policy()?;
+        let is_reason = |name: &str| policy.rules.get(name).is_some_and(Rule::is_about_removals);
+        let mut denied = self.denied(id, &policy, now_ms)?;
+        denied.retain(|it| it.version == version && is_reason(&it.rule));
+        Ok(self.listed(denied, 1))
+    }
+
+    /// Returns the versions in use that have an advisory which the history lacks. Those that it newly refuses come first.
+    pub(crate) fn unreported(&self, now_ms: u64) -> Result<Vec<ReportedVersion>, ReadError> {
+        let (policy, mut reports) = (self.cluster.policy()?, Vec::new());
+        for id in self.cluster.public_packages()? {
+            if self.mirrors.osv.about(&id).is_empty() {
+                continue;
+            }
+            let Some(verdicts) = self.verdicts(&id, &policy)? else {
+                continue;
+            };
+            let affected = verdicts.unreported();
+            let versions = self.versions(&id, &verdicts, &affected);
+            let report = |version| verdicts.report(versions.as_deref(), version, now_ms);
+            reports.extend(affected.into_iter().map(report));
+        }
+        reports.sort_by_key(|it| it.rule.is_none());
+        Ok(reports)
+    }
+
+    /// Counts the versions, and finds the users of the first ones.
+    pub(crate) fn listed(&self, mut denied: Vec<Denied>, listed_max: usize) -> Replayed {
+        let total = denied.len();
+        denied.truncate(listed_max);
+        let refused = self.with_users(denied);
+        Replayed { refused, total }
+    }
+
+    /// Returns `None` if the name is ours now, or if its upstream is gone.
+    fn verdicts(
+        &self,
+        id: &PublicId,
+        policy: &Arc<Policy>,
+    ) -> Result<Option<PublicVerdicts>, ReadError> {
+        let has_mirror = self.mirrors.public_named(id.upstream().as_str()).is_some();
+        if !has_mirror || !is_public(self.cluster, id.package())? {
+            return Ok(None);
+        }
+        PublicVerdicts::under(Arc::clone(policy), self.cluster, &self.mirrors.osv, id).map(Some)
+    }
+
+    /// Reads the document, if the verdict on one of these versions needs it.
+    fn versions(
+        &self,
+        id: &PublicId,
+        verdicts: &PublicVerdicts,
+        judged: &[&str],
+    ) -> Option<Arc<PublicVersions>> {
+        let mirror = self.mirrors.public_named(id.upstream().as_str())?;
+        if !judged.iter().any(|it| verdicts.needs_versions(it)) {
+            return None;
+        }
+        let recorded = Handle::current().block_on(mirror.documents.recorded(id));
+        recorded.unwrap_or_else(|error| {
+            tracing::warn!(package = %id, %error, "cannot read the document, so the list of refused versions may be incomplete");
+            None
         })
     }
 
@@ -79,23 +138,11 @@ impl PublicUses<'_> {
         policy: &Arc<Policy>,
         now_ms: u64,
     ) -> Result<Vec<Denied>, ReadError> {
-        let mirror = self.mirrors.public_named(id.upstream().as_str());
-        let is_served = is_public(self.cluster, id.package())?;
-        let Some(mirror) = mirror.filter(|_| is_served) else {
+        let Some(verdicts) = self.verdicts(id, policy)? else {
             return Ok(Vec::new());
         };
-        let verdicts =
-            PublicVerdicts::under(Arc::clone(policy), self.cluster, &self.mirrors.osv, id)?;
-        let used = verdicts.recorded.used_versions();
-        let mut versions = None;
-        if used.iter().any(|version| verdicts.needs_versions(version)) {
-            match Handle::current().block_on(mirror.documents.recorded(id)) {
-                Ok(recorded) => versions = recorded,
-                Err(error) => {
-                    tracing::warn!(package = %id, %error, "cannot read the document, so the list of refused versions may be incomplete")
-                }
-            }
-        }
+        let used = Vec::from_iter(verdicts.recorded.used_versions());
+        let versions = self.versions(id, &verdicts, &used);
         let denied =
             |version: &str| match verdicts.judge(versions.as_deref(), version, now_ms).verdict {
                 Verdict::Denied { rule, .. } => Some(Denied {

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    MirroredFacts, Policy, PublicAdvisory, PublicFacts, PublicId, PublicPackage, PublicPolicy,
-    Verdict,
+    Effect, MirroredFacts, Policy, PublicAdvisory, PublicFacts, PublicId, PublicPackage,
+    PublicPolicy, ReportedVersion, Verdict,
 };
 use cratekeeper_formats::npm::public::{PublicVersion, PublicVersions, Standing, Standings};
 
@@ -51,6 +51,8 @@ struct Judge<'a> {
     versions: Option<&'a PublicVersions>,
     /// Time of the first version with an attestation.
     attested_ms: Option<u64>,
+    /// The same without prereleases. They often have a pipeline of their own, so they say nothing about releases.
+    attested_release_ms: Option<u64>,
     now_ms: u64,
 }
 
@@ -154,6 +156,46 @@ impl PublicVerdicts {
         judge.explain(&judge.facts_of(version))
     }
 
+    /// Returns the versions in use that have an advisory which the history lacks.
+    pub(super) fn unreported(&self) -> Vec<&str> {
+        let has_news = |version: &&str| {
+            let mut advisories = self.advisories.iter();
+            advisories.any(|it| !self.recorded.has_report(version, &it.id) && it.affects(version))
+        };
+        let used = self.recorded.used_versions().into_iter();
+        used.filter(has_news).collect()
+    }
+
+    /// Returns what the history must learn about one of them.
+    pub(super) fn report(
+        &self,
+        versions: Option<&PublicVersions>,
+        version: &str,
+        now_ms: u64,
+    ) -> ReportedVersion {
+        let judge = self.at(versions, now_ms);
+        let facts = judge.facts_of(version);
+        let advisories = self.advisories.iter();
+        let earlier = advisories.filter(|it| self.recorded.has_report(version, &it.id));
+        let earlier_policy = self.policy.about_public(&self.id, earlier);
+        let before = earlier_policy.refused_by(&facts, now_ms);
+        let denies = |name: &String| {
+            let rule = self.policy.rules.get(name);
+            rule.is_some_and(|it| it.effect == Effect::Deny)
+        };
+        let mut refusing = judge.policy.refused_by(&facts, now_ms).into_iter();
+        ReportedVersion {
+            package: self.id.clone(),
+            version: version.to_owned(),
+            advisories: judge
+                .policy
+                .advisories(version)
+                .map(str::to_owned)
+                .collect(),
+            rule: refusing.find(|name| denies(name) && !before.contains(name)),
+        }
+    }
+
     /// Returns the license that the history has for a version. `None` unless the version is in use.
     fn used_license(&self, version: &str) -> Option<&str> {
         let mut files = self.recorded.files.values();
@@ -163,11 +205,13 @@ impl PublicVerdicts {
     fn at<'a>(&'a self, versions: Option<&'a PublicVersions>, now_ms: u64) -> Judge<'a> {
         let listed = versions.into_iter().flat_map(|it| &it.versions);
         let attested = listed.filter(|version| version.has_attestation);
+        let releases = attested.clone().filter(|it| !is_prerelease(&it.version));
         Judge {
             verdicts: self,
             policy: self.policy.about_public(&self.id, &self.advisories),
             versions,
             attested_ms: attested.map(|it| it.published_ms.unwrap_or(0)).min(),
+            attested_release_ms: releases.map(|it| it.published_ms.unwrap_or(0)).min(),
             now_ms,
         }
     }
@@ -181,7 +225,12 @@ impl<'a> Judge<'a> {
     fn facts(&self, version: &'a str, listed: Option<&'a PublicVersion>) -> MirroredFacts<'a, str> {
         let published_ms = listed.and_then(|it| it.published_ms);
         let declared = listed.map(|it| it.license.as_deref().unwrap_or_default());
-        let follows_attested = self.attested_ms.is_some() && self.attested_ms < published_ms;
+        let attested_ms = if is_prerelease(version) {
+            self.attested_ms
+        } else {
+            self.attested_release_ms
+        };
+        let follows_attested = attested_ms.is_some() && attested_ms < published_ms;
         MirroredFacts {
             version,
             published_ms,
@@ -232,6 +281,10 @@ impl<'a> Judge<'a> {
             license: facts.license.map(str::to_owned),
         }
     }
+}
+
+fn is_prerelease(version: &str) -> bool {
+    version.contains('-')
 }
 
 #[cfg(test)]

@@ -52,6 +52,15 @@ fn public_event(event: &PublicEvent) -> EventContent {
         PublicEvent::PublicVersionRestored { version } => EventContent::PublicVersionRestored {
             version: version.clone(),
         },
+        PublicEvent::PublicVersionReported {
+            version,
+            advisories,
+            rule,
+        } => EventContent::PublicVersionReported {
+            version: version.clone(),
+            advisories: advisories.clone(),
+            rule: rule.clone(),
+        },
     }
 }
 

@@ -276,3 +276,34 @@ fn the_lower_versions_of_a_list_share_one_text() {
     assert!(has("1.0.1", "npm/@acme/pad@VERSION "));
     assert_eq!(package.standing("1.0.1", 0), package.standing("1.0.0", 0));
 }
+
+#[test]
+fn the_attestation_of_a_prerelease_says_nothing_about_releases() {
+    let mut package = Package::new(&[("1.0.0-rc.1", 90), ("1.0.0-rc.2", 80), ("1.0.0", 70)]);
+    package.versions.versions[0].has_attestation = true;
+    package.add_rule("a", Effect::Deny, &[Condition::ProvenanceDropped]);
+    assert_eq!(package.refused(), ["1.0.0-rc.2"]);
+}
+
+#[test]
+fn a_report_names_a_rule_only_if_that_newly_denies_the_version() {
+    let mut package = Package::new(&[("1.0.0", 50), ("1.0.1", 50)]);
+    package.download("1.0.0");
+    package.verdicts.recorded.removed.insert("1.0.0".to_owned());
+    let low = [Condition::Severity(Severity::Low)];
+    package.add_rule("flawed", Effect::Hide, &low);
+    for (id, severity, rule) in [
+        ("A-1", Some(Severity::High), None),
+        ("MAL-1", None, Some("malware")),
+        ("MAL-2", None, None),
+    ] {
+        package.advise(id, severity, "*");
+        let verdicts = &mut package.verdicts;
+        assert_eq!(verdicts.unreported(), ["1.0.0"]);
+        let reported = verdicts.report(None, "1.0.0", NOW_MS);
+        assert_eq!(reported.rule.as_deref(), rule, "{id}");
+        let known = &mut verdicts.recorded.reported;
+        known.insert(reported.version, reported.advisories);
+        assert!(verdicts.unreported().is_empty());
+    }
+}
