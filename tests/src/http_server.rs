@@ -42,6 +42,8 @@ enum Content {
     Bytes(Bytes),
     /// The connection is closed after these bytes.
     Broken(Bytes),
+    /// The head is sent immediately, and these bytes after a notification.
+    Late(Bytes, Arc<Notify>),
     /// The body never ends.
     Endless,
     /// The connection stays open, but nothing is sent.
@@ -134,6 +136,14 @@ impl Reply {
         }
     }
 
+    /// A response whose body only follows after a notification.
+    pub fn late_body(body: impl Into<Bytes>, notified: &Arc<Notify>) -> Reply {
+        Reply {
+            content: Content::Late(body.into(), Arc::clone(notified)),
+            ..Reply::status(200)
+        }
+    }
+
     /// A response with spaces that never ends.
     pub fn endless() -> Reply {
         Reply {
@@ -180,6 +190,13 @@ impl Reply {
                     Err(std::io::ErrorKind::BrokenPipe.into())
                 });
                 StreamBody::new(iter([Ok(Frame::data(bytes))]).chain(failure)).boxed_unsync()
+            }
+            Content::Late(bytes, notified) => {
+                let frame = once(async move {
+                    notified.notified().await;
+                    Ok::<_, std::io::Error>(Frame::data(bytes))
+                });
+                StreamBody::new(frame).boxed_unsync()
             }
             Content::Endless => {
                 let spaces = Bytes::from(vec![b' '; 1 << 16]);

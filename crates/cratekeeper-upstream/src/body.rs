@@ -46,12 +46,13 @@ impl Upstream {
                 return Err(Fault::Unusable(problem.to_owned()));
             }
         };
-        let body = timeout(limits.timeout, receive(&mut answer.response, bytes_max))
-            .await
+        let received = timeout(limits.timeout, receive(&mut answer.response, bytes_max)).await;
+        let url = answer.response.url();
+        let body = received
             .map_err(|_| {
-                self.note_failure(format!("no complete file within {:?}", limits.timeout))
+                self.note_failure_of(url, format!("no complete file within {:?}", limits.timeout))
             })?
-            .map_err(|error| self.note_failure(error.without_url()))?
+            .map_err(|error| self.note_failure_of(url, error.without_url()))?
             .ok_or_else(|| limits.too_large())?;
         self.note_answer();
         Ok(DocumentBody {

@@ -9,7 +9,7 @@ use cratekeeper_domain::{CRATES_IO, Format, decode_text};
 use hyper_util::client::proxy::matcher::Matcher;
 use parking_lot::Mutex;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue, LOCATION, RETRY_AFTER};
-use reqwest::{ClientBuilder, Method, Proxy, Response, StatusCode};
+use reqwest::{ClientBuilder, Proxy, Response, StatusCode};
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 use url::{Host, Url};
@@ -155,31 +155,22 @@ impl Upstream {
         url: Url,
         headers: HeaderMap,
     ) -> Result<Answer, Fault> {
-        self.send(Method::GET, slots, url, headers).await
-    }
-
-    /// The same with another method.
-    pub(crate) async fn send(
-        &self,
-        method: Method,
-        slots: &Slots,
-        url: Url,
-        headers: HeaderMap,
-    ) -> Result<Answer, Fault> {
         let slot = self.slot(slots).await?;
         let is_withheld =
             self.shared.token_file.is_some() && !self.shared.hosts.is_configured(&url);
         let withheld_from = is_withheld.then(|| url.origin().ascii_serialization());
-        let (response, with_token) = timeout(HEAD_TIMEOUT, self.follow(&method, url, &headers))
+        let failed = |cause: String| self.note_failure_of(&url, cause);
+        let following = self.follow(url.clone(), &headers);
+        let (response, with_token) = timeout(HEAD_TIMEOUT, following)
             .await
-            .map_err(|_| self.note_failure(format!("no response within {HEAD_TIMEOUT:?}")))??;
+            .map_err(|_| failed(format!("no response within {HEAD_TIMEOUT:?}")))??;
         let status = response.status();
         if status == StatusCode::TOO_MANY_REQUESTS {
             return Err(self.note_throttling(&response));
         }
         // To repeat a call that the upstream does not have would be useless.
         if status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED {
-            return Err(self.note_failure(format!("the upstream returned {status}")));
+            return Err(failed(format!("the upstream returned {status}")));
         }
         // Other statuses are the whole answer.
         if status != StatusCode::OK {
@@ -215,12 +206,7 @@ impl Upstream {
     }
 
     /// Returns the first response that is not a redirect, and whether it answers a request with the token.
-    async fn follow(
-        &self,
-        method: &Method,
-        mut url: Url,
-        headers: &HeaderMap,
-    ) -> Result<(Response, bool), Fault> {
+    async fn follow(&self, mut url: Url, headers: &HeaderMap) -> Result<(Response, bool), Fault> {
         let named = url.origin();
         let mut token = self.token(&url).await?;
         for _ in 0..=REDIRECTS_MAX {
@@ -229,9 +215,7 @@ impl Upstream {
                 Some(Route::Public) => &self.shared.public,
                 None => return Err(Fault::forbidden(&url)),
             };
-            let mut request = client
-                .request(method.clone(), url.clone())
-                .headers(headers.clone());
+            let mut request = client.get(url.clone()).headers(headers.clone());
             // Only the first request carries the token. The target of a redirect never gets it.
             let sent = token.take();
             let with_token = sent.is_some();
@@ -289,7 +273,7 @@ impl Upstream {
             }
             cause = inner.source();
         }
-        self.note_failure(error.without_url())
+        self.note_failure_of(url, error.without_url())
     }
 
     /// Records a working upstream. An index file counts when it is complete, so that a stalling upstream causes an outage, too.
@@ -300,10 +284,17 @@ impl Upstream {
     /// Records a request without a usable answer, and returns the fault for it.
     pub(crate) fn note_failure(&self, cause: impl Into<Cause>) -> Fault {
         self.shared.health.lock().note_failure(Instant::now());
-        Fault::Unavailable {
-            retry_after: PROBE_INTERVAL,
-            cause: cause.into(),
+        unavailable(cause.into())
+    }
+
+    /// The same for a failure that may only concern this URL. Requests for public packages are repeated, so each URL counts once.
+    pub(crate) fn note_failure_of(&self, url: &Url, cause: impl Into<Cause>) -> Fault {
+        if self.format() == Format::Crate {
+            return self.note_failure(cause);
         }
+        let mut health = self.shared.health.lock();
+        health.note_failure_of(url, Instant::now());
+        unavailable(cause.into())
     }
 
     fn note_throttling(&self, response: &Response) -> Fault {
@@ -333,6 +324,13 @@ impl Answer {
             ),
         };
         Fault::Unusable(format!("the upstream returned {status}{advice}"))
+    }
+}
+
+fn unavailable(cause: Cause) -> Fault {
+    Fault::Unavailable {
+        retry_after: PROBE_INTERVAL,
+        cause,
     }
 }
 

@@ -52,15 +52,28 @@ impl DocumentBody {
 impl Upstream {
     /// Reads the full document of a package, because the abbreviated one lacks times and licenses. `etag` is the one of the last answer.
     pub async fn document(&self, name: &str, etag: Option<&str>) -> Result<DocumentAnswer, Fault> {
+        self.announced_document(name, etag, || {}).await
+    }
+
+    /// Like [`Upstream::document`], and calls `announce` when a document begins to arrive.
+    pub async fn announced_document(
+        &self,
+        name: &str,
+        etag: Option<&str>,
+        announce: impl FnOnce(),
+    ) -> Result<DocumentAnswer, Fault> {
         let condition = etag.and_then(|etag| HeaderValue::from_str(etag).ok());
         // Some registries only understand the spelling that npm sends.
         let path = name.replace('/', "%2f");
         let answer = self.get_json(&path, condition.as_ref()).await?;
         match answer.response.status().as_u16() {
-            200 => Ok(DocumentAnswer::Document {
-                etag: etag_of(&answer),
-                body: self.receive_body(answer, &DOCUMENT).await?,
-            }),
+            200 => {
+                announce();
+                Ok(DocumentAnswer::Document {
+                    etag: etag_of(&answer),
+                    body: self.receive_body(answer, &DOCUMENT).await?,
+                })
+            }
             304 if condition.is_some() => Ok(DocumentAnswer::NotModified),
             404 | 410 | 451 => Ok(DocumentAnswer::Missing),
             _ => Err(answer.refused()),
@@ -147,6 +160,17 @@ mod tests {
         insta::assert_snapshot!(refused().await, @"the upstream returned 304 Not Modified");
         upstream.answer(|_| packed(b"").endless());
         insta::assert_snapshot!(refused().await, @"the upstream's document is too large");
+    }
+
+    #[tokio::test]
+    async fn one_package_that_keeps_failing_is_no_outage() {
+        let upstream = TestUpstream::start(|_| Reply::new(500, "")).await;
+        let client = upstream.npm_client();
+        for name in ["a"; 10].into_iter().chain(["b", "c", "d", "e"]) {
+            assert_eq!(client.health().pause(), Duration::ZERO);
+            client.document(name, None).await.unwrap_err();
+        }
+        assert_eq!(client.health().failures, 5);
     }
 
     #[tokio::test]

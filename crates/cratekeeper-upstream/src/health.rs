@@ -5,6 +5,7 @@ use std::time::{Duration, SystemTime};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 use tokio::time::Instant;
+use url::Url;
 
 /// Time between two requests during an outage.
 pub(crate) const PROBE_INTERVAL: Duration = Duration::from_secs(5);
@@ -21,6 +22,8 @@ pub struct Health {
     /// Requests without a usable answer since then. Those that end during a pause do not count.
     pub failures: u32,
     not_before: Option<Instant>,
+    /// The first URLs that have failed since the last usable answer.
+    failed: Vec<Url>,
 }
 
 impl Health {
@@ -51,8 +54,24 @@ impl Health {
         if self.failures >= FAILURES_MAX {
             self.not_before = None;
         }
+        self.note_contact();
+    }
+
+    fn note_contact(&mut self) {
         self.failures = 0;
+        self.failed.clear();
         self.last_contact = Some(SystemTime::now());
+    }
+
+    /// Like [`Health::note_failure`], but one URL that keeps failing does not start an outage.
+    pub(crate) fn note_failure_of(&mut self, url: &Url, now: Instant) {
+        if self.failures < FAILURES_MAX && self.pause_at(now).is_zero() {
+            if self.failed.contains(url) {
+                return;
+            }
+            self.failed.push(url.clone());
+        }
+        self.note_failure(now);
     }
 
     /// Records a request without a usable answer.
@@ -70,8 +89,7 @@ impl Health {
     pub(crate) fn note_throttling(&mut self, now: Instant, wanted: Option<Duration>) -> Duration {
         let pause = wanted.unwrap_or(PROBE_INTERVAL).min(THROTTLE_MAX);
         self.not_before = self.not_before.max(Some(now + pause));
-        self.failures = 0;
-        self.last_contact = Some(SystemTime::now());
+        self.note_contact();
         self.pause_at(now)
     }
 }

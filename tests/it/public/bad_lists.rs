@@ -1,10 +1,12 @@
 //! Upstreams whose documents are missing, outdated or unusable.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, Reply, UpstreamFault, wait_until};
 use futures::future::join_all;
 use serde_json::json;
+use tokio::sync::Notify;
 
 use super::{
     Clocks, DAY, HOUR, MINUTE, WITHIN, checked_list, get_again, list, list_path, list_with,
@@ -76,6 +78,50 @@ async fn a_first_request_outlasts_a_short_outage() {
         requests[1].at >= requests[0].at + Duration::from_secs(2),
         "asked too early"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_first_request_outlasts_a_429_without_a_pause() {
+    let upstream = NpmUpstream::start().await;
+    upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
+    let cluster = mirroring_npm(1, &upstream).start("public_no_pause").await;
+    let client = cluster.admin();
+    upstream.fail(UpstreamFault::Throttling { seconds: 0 });
+    let recovering = async {
+        let has_failed = async || upstream.document_requests("left-pad") > 0;
+        wait_until("a request fails", WITHIN, has_failed).await;
+        upstream.recover();
+    };
+    let (listed, ()) = tokio::join!(list(&client, "left-pad"), recovering);
+    assert_eq!(versions(&listed), ["1.0.0"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clients_wait_for_a_document_that_is_arriving() {
+    let upstream = NpmUpstream::start().await;
+    let mut cluster = mirroring_npm(1, &upstream).start("public_arriving").await;
+    let client = cluster.admin();
+    for name in ["large", "silent"] {
+        upstream.add(&NpmPackage::new(name, "1.0.0"));
+        list(&client, name).await;
+    }
+    // After a restart, all checks are due.
+    cluster.nodes[0].kill();
+    cluster.nodes[0].start_and_wait().await;
+    upstream.add(&NpmPackage::new("large", "1.1.0"));
+    let arrival = Arc::new(Notify::new());
+    let late = Reply::late_body(upstream.document("large").to_string(), &arrival);
+    upstream.reply_with_document("large", late);
+    upstream.reply_with_document("silent", Reply::silence());
+    let delaying = async {
+        let is_asked = async || upstream.document_requests("large") > 1;
+        wait_until("the check begins", WITHIN, is_asked).await;
+        // This takes as long as clients wait for an upstream that sends nothing.
+        assert_eq!(versions(&list(&client, "silent").await), ["1.0.0"]);
+        arrival.notify_one();
+    };
+    let (listed, ()) = tokio::join!(list(&client, "large"), delaying);
+    assert_eq!(versions(&listed), ["1.0.0", "1.1.0"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -156,6 +202,28 @@ async fn a_removed_npm_version_is_refused_after_15_minutes() {
     assert_eq!(refused.status, 403, "{}", refused.text());
     let allow = "policy allow npm/left-pad@1.1.0 --rule removed";
     assert!(refused.text().contains(allow), "{}", refused.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_answer_to_another_node_delays_a_removal() {
+    let upstream = NpmUpstream::start().await;
+    let doubted = NpmPackage::new("left-pad", "1.1.0");
+    upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
+    upstream.add(&doubted);
+    let setup = mirroring_npm(3, &upstream);
+    let Some((cluster, clocks)) = Clocks::start(setup, "public_disputed").await else {
+        return;
+    };
+    let (first, second) = (cluster.admin_at(0), cluster.admin_at(1));
+    use_version(&cluster, &doubted).await;
+    list(&first, "left-pad").await;
+    upstream.remove(&doubted);
+    assert_still_available(&first, &upstream, &doubted).await;
+    upstream.add(&doubted);
+    checked_list(&second, &upstream, "left-pad").await;
+    upstream.remove(&doubted);
+    clocks.jump(16 * MINUTE);
+    assert_still_available(&first, &upstream, &doubted).await;
 }
 
 async fn assert_still_available(client: &Client, upstream: &NpmUpstream, package: &NpmPackage) {

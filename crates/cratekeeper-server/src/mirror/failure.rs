@@ -12,6 +12,8 @@ use crate::exception_command::exception_command;
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// cargo shows 512 characters of an answer, which also contains the JSON around the message.
 const MESSAGE_BYTES_MAX: usize = 450;
+const SILENT: &str =
+    "the upstream does not answer, and this mirror has no copy. Try again in a moment.";
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
@@ -107,10 +109,13 @@ impl MirrorFailure {
     fn silent(retry_after: Duration, what: &str, upstream: &UpstreamName) -> MirrorFailure {
         MirrorFailure {
             kind: FailureKind::Unavailable { retry_after },
-            message: format!(
-                "cannot get {what} from {upstream}: the upstream does not answer, and this mirror has no copy. Try again in a moment."
-            ),
+            message: format!("cannot get {what} from {upstream}: {SILENT}"),
         }
+    }
+
+    /// Returns whether it is the upstream that does not answer, and not a part of this registry.
+    pub(super) fn is_silence(&self) -> bool {
+        self.message.ends_with(SILENT)
     }
 
     /// A part of this registry has failed.

@@ -9,11 +9,12 @@ mod records;
 mod retractions;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{PublicId, UpstreamName};
-use cratekeeper_formats::npm::public::PublicVersions;
+use cratekeeper_formats::npm::public::{Integrity, PublicVersions};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
 use parking_lot::Mutex;
@@ -34,10 +35,22 @@ use records::Records;
 
 /// Maximum wait of a client that has no alternative. Load balancers often give up after 30 seconds.
 const WAIT_MAX: Duration = Duration::from_secs(25);
-/// Minimum time between two attempts of such a client.
+/// Time between the first two attempts of such a client. It doubles up to the maximum.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(4);
+/// Maximum wait for a document that has begun to arrive, if there is an older one. That can be weeks old, and lack what other new lists need.
+const ARRIVAL_WAIT_MAX: Duration = Duration::from_secs(10);
 
 type CheckResult = Result<Arc<Document>, MirrorFailure>;
+
+/// How far a check is.
+#[derive(Default)]
+enum Progress {
+    #[default]
+    Asking,
+    Arriving,
+    Done(CheckResult),
+}
 
 /// What a copy must be like. If there is none, the upstream is asked in any case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,12 +81,14 @@ pub(crate) struct Documents(Arc<Shared>);
 
 struct Shared {
     checker: Checker,
-    running: SharedTasks<(PublicId, Question), Option<CheckResult>>,
+    running: SharedTasks<(PublicId, Question), Progress>,
     /// When the upstream last answered which question. A restart costs one conditional request for each document.
     recent: Mutex<Recent<(PublicId, Question), Instant>>,
     /// For packages with a changed file: when this node last read the record, and the sequence of the package then.
     readings: Mutex<Recent<PublicId, (Instant, Option<u64>)>>,
     silence: Silence,
+    /// Number of checks that the upstream has answered.
+    answered: AtomicU64,
 }
 
 impl Documents {
@@ -96,6 +111,7 @@ impl Documents {
             recent: Mutex::default(),
             readings: Mutex::default(),
             silence: Silence::default(),
+            answered: AtomicU64::default(),
         }))
     }
 
@@ -169,9 +185,14 @@ impl Documents {
     }
 
     /// Makes the changed file of a version the one that lists name. Call it before the history gets the event, with which other nodes notice it.
-    pub(crate) async fn accept(&self, id: &PublicId, version: &str) -> Result<(), MirrorFailure> {
+    pub(crate) async fn accept(
+        &self,
+        id: &PublicId,
+        version: &str,
+        checked: Integrity,
+    ) -> Result<(), MirrorFailure> {
         must_be_public(&self.0.checker.cluster, id)?;
-        self.0.checker.accept(id, version).await
+        self.0.checker.accept(id, version, checked).await
     }
 
     /// Repeats the checks of packages from which the upstream has taken something back, and tidies the records. Never returns.
@@ -229,21 +250,19 @@ impl Documents {
             ));
         }
         let deadline = Instant::now() + WAIT_MAX;
+        let mut interval = RETRY_INTERVAL;
         loop {
             if self.was_answered(id, question, MISSING_FOR) {
                 return Err(missing(id));
             }
             let left = || deadline.saturating_duration_since(Instant::now());
             let result = self.wait(id, question, left()).await;
-            let health = self.0.checker.upstream.health();
-            let is_down = health.failures > 0 || !health.pause().is_zero();
-            let pause = health.pause().max(RETRY_INTERVAL);
+            let pause = self.0.checker.upstream.health().pause().max(interval);
             match &result {
-                Err(failure) if is_unavailable(failure) && is_down && pause < left() => {
-                    sleep(pause).await;
-                }
+                Err(failure) if failure.is_silence() && pause < left() => sleep(pause).await,
                 _ => return result,
             }
+            interval = RETRY_INTERVAL_MAX.min(2 * interval);
         }
     }
 
@@ -257,13 +276,24 @@ impl Documents {
         if self.was_answered(id, Question::IfChanged, fresh_for) {
             return (known, Origin::Cache);
         }
-        let (patience, started) = (self.0.silence.patience(), Instant::now());
-        if let Ok(checked) = self.wait(id, Question::IfChanged, patience).await {
-            return (checked, Origin::Upstream);
+        let answered = || self.0.answered.load(Ordering::Relaxed);
+        let (patience, answered_before) = (self.0.silence.patience(), answered());
+        let mut reports = self.join(id, Question::IfChanged);
+        if patience.is_zero() {
+            return (known, Origin::Stale);
         }
-        // A client that did not wait knows nothing new.
-        if !patience.is_zero() && patience <= started.elapsed() {
-            self.0.silence.begin();
+        let beginning = reports.wait_for(|it| !matches!(it, Progress::Asking));
+        let has_begun = timeout(patience, beginning).await.is_ok();
+        let result = if has_begun {
+            result_within(reports, ARRIVAL_WAIT_MAX).await
+        } else {
+            None
+        };
+        match result {
+            Some(Ok(checked)) => return (checked, Origin::Upstream),
+            // If others were answered in the meantime, only this package is slow.
+            None if answered() == answered_before => self.0.silence.begin(),
+            None | Some(Err(_)) => {}
         }
         (known, Origin::Stale)
     }
@@ -297,20 +327,18 @@ impl Documents {
 
     /// Waits for the running check, or starts one. It continues if it takes longer than `patience`.
     async fn wait(&self, id: &PublicId, question: Question, patience: Duration) -> CheckResult {
-        let mut reports = self.join(id, question);
-        let reported = timeout(patience, reports.wait_for(Option::is_some)).await;
-        // If the task has panicked, the log has the reason.
-        let result = reported.ok().and_then(|report| report.ok()?.clone());
+        let result = result_within(self.join(id, question), patience).await;
         result.unwrap_or_else(|| Err(MirrorFailure::late(id.name(), id.upstream())))
     }
 
-    fn join(&self, id: &PublicId, question: Question) -> watch::Receiver<Option<CheckResult>> {
+    fn join(&self, id: &PublicId, question: Question) -> watch::Receiver<Progress> {
         let (shared, id) = (Arc::clone(&self.0), id.clone());
         let key = (id.clone(), question);
         self.0.running.join(key, |reports| async move {
-            let result = shared.checker.check(&id, question).await;
+            let announce = || drop(reports.send_replace(Progress::Arriving));
+            let result = shared.checker.check(&id, question, announce).await;
             shared.note(&id, question, &result);
-            reports.send_replace(Some(result));
+            reports.send_replace(Progress::Done(result));
         })
     }
 }
@@ -325,6 +353,7 @@ impl Shared {
             (Err(_), _) => return,
         };
         self.silence.end();
+        self.answered.fetch_add(1, Ordering::Relaxed);
         let mut recent = self.recent.lock();
         for question in answered {
             recent.insert((id.clone(), question), Instant::now());
@@ -336,6 +365,15 @@ fn missing(id: &PublicId) -> MirrorFailure {
     MirrorFailure::missing(id.name(), id.upstream())
 }
 
-fn is_unavailable(failure: &MirrorFailure) -> bool {
-    matches!(failure.kind, FailureKind::Unavailable { .. })
+/// Also returns `None` if the check has panicked. The log has the reason.
+async fn result_within(
+    mut reports: watch::Receiver<Progress>,
+    patience: Duration,
+) -> Option<CheckResult> {
+    let ending = reports.wait_for(|it| matches!(it, Progress::Done(_)));
+    let report = timeout(patience, ending).await.ok()?.ok()?;
+    match &*report {
+        Progress::Done(result) => Some(result.clone()),
+        Progress::Asking | Progress::Arriving => None,
+    }
 }

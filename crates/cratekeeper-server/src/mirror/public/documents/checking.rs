@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Actor, PublicCommand, PublicId};
+use cratekeeper_formats::npm::public::Integrity;
 use cratekeeper_upstream::{DocumentAnswer, Upstream};
 use parking_lot::Mutex;
 
@@ -63,11 +64,12 @@ struct Received<'a> {
 }
 
 impl Checker {
-    /// Returns the document after the answer of the upstream.
+    /// Returns the document after the answer of the upstream. Calls `announce` when a document begins to arrive.
     pub(super) async fn check(
         &self,
         id: &PublicId,
         question: Question,
+        announce: impl FnOnce(),
     ) -> Result<Arc<Document>, MirrorFailure> {
         let known = match question {
             Question::Nameless => return Err(self.ask_without_name(id).await),
@@ -87,7 +89,7 @@ impl Checker {
             .filter(|_| question == Question::IfChanged)
             .filter(|it| wall_clock_ms().abs_diff(it.whole_ms) < WHOLE_INTERVAL_MS)
             .and_then(|it| it.etag.as_deref());
-        let answer = self.ask(id, id.name(), etag).await?;
+        let answer = self.ask(id, id.name(), etag, announce).await?;
         let history = self.cluster.public_package(id);
         let recorded = history.map_err(|error| failed(id, &with_causes(&error)))?;
         let received = Received {
@@ -98,18 +100,28 @@ impl Checker {
         };
         let record = self.record(&received, known).await?;
         let lasting = record.answers.retractions.lasting(received.now_ms);
-        if lasting != Lasting::default() {
+        if lasting != Lasting::default() && self.is_undisputed(id, &record).await {
             self.record_lasting(id, lasting).await;
         }
         Ok(Arc::clone(&record.document))
     }
 
-    /// Makes the changed file of a version the one that the document names.
-    pub(super) async fn accept(&self, id: &PublicId, version: &str) -> Result<(), MirrorFailure> {
+    /// Makes the changed file of a version the one that the document names, if it is still the one that was checked.
+    pub(super) async fn accept(
+        &self,
+        id: &PublicId,
+        version: &str,
+        checked: Integrity,
+    ) -> Result<(), MirrorFailure> {
         for _ in 0..ATTEMPTS_MAX {
             let Some(known) = self.records.load(id).await?.record else {
                 return Ok(());
             };
+            let listed = known.document.versions.get(version);
+            let changed = listed.and_then(|it| it.changed.as_ref());
+            if changed.is_some_and(|it| it.integrity != checked) {
+                return Err(failed(id, &"the upstream has just changed the file again"));
+            }
             let (package, accepted) = (id.clone(), version.to_owned());
             let accepting = heavy(move || with_accepted(&package, &known, &accepted));
             let result = accepting.await.map_err(|error| failed(id, &error))?;
@@ -138,8 +150,9 @@ impl Checker {
         id: &PublicId,
         name: &str,
         etag: Option<&str>,
+        announce: impl FnOnce(),
     ) -> Result<DocumentAnswer, MirrorFailure> {
-        let asking = self.upstream.document(name, etag);
+        let asking = self.upstream.announced_document(name, etag, announce);
         let subject = id.to_string();
         let answer = self.measures.request(What::Index, &subject, asking).await;
         answer.map_err(|fault| MirrorFailure::of_fault(&fault, id.name(), id.upstream()))
@@ -149,7 +162,7 @@ impl Checker {
     async fn ask_without_name(&self, id: &PublicId) -> MirrorFailure {
         let asking = async {
             pass_barrier(&self.cluster, id).await?;
-            self.ask(id, NO_NAME, None).await
+            self.ask(id, NO_NAME, None, || {}).await
         };
         match asking.await {
             Ok(DocumentAnswer::Missing) => MirrorFailure::missing(id.name(), id.upstream()),
@@ -201,6 +214,13 @@ impl Checker {
             open.ignore_missing();
         }
         answers.retractions = open;
+    }
+
+    /// Returns whether the store has the same retractions. An unchanged answer reads no record, but another node may have got another answer.
+    async fn is_undisputed(&self, id: &PublicId, ours: &Record) -> bool {
+        let loaded = self.records.load(id).await.ok();
+        let shared = loaded.and_then(|it| it.record);
+        shared.is_none_or(|it| it.answers.retractions == ours.answers.retractions)
     }
 
     /// Adds removals and their reversals to the history. If that fails, the next check repeats it.

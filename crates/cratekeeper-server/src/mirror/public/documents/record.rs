@@ -116,7 +116,8 @@ impl Document {
         let packed = if body.is_gzip {
             Bytes::copy_from_slice(&body.bytes)
         } else {
-            Bytes::copy_from_slice(&gzip(&body.bytes).map_err(Unreadable::of)?)
+            let small = gzip_within(&body.bytes, PUBLIC_PACKED_BYTES_MAX);
+            Bytes::copy_from_slice(&small.map_err(Unreadable::of)?)
         };
         // What cannot be read again must not replace the record.
         if packed.len() > PUBLIC_PACKED_BYTES_MAX || body.bytes.len() > PUBLIC_DOCUMENT_BYTES_MAX {
@@ -140,8 +141,17 @@ impl Document {
     }
 }
 
-fn gzip(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+/// The fast level needs more space than the upstream does. So it alone would stop the updates of the largest documents.
+fn gzip_within(bytes: &[u8], bytes_max: usize) -> std::io::Result<Vec<u8>> {
+    let fast = gzip(bytes, Compression::fast())?;
+    if fast.len() <= bytes_max {
+        return Ok(fast);
+    }
+    gzip(bytes, Compression::best())
+}
+
+fn gzip(bytes: &[u8], level: Compression) -> std::io::Result<Vec<u8>> {
+    let mut encoder = GzEncoder::new(Vec::new(), level);
     encoder.write_all(bytes)?;
     encoder.finish()
 }
@@ -186,5 +196,20 @@ impl Record {
     pub(super) fn bytes(&self) -> usize {
         let named = self.answers.omitted.len();
         self.document.packed.len() + self.document.versions.bytes() + named * VERSION_BYTES
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cratekeeper_domain::Checksum;
+
+    use super::*;
+
+    #[test]
+    fn a_document_at_the_limit_is_packed_more_tightly() {
+        let hashes = (0..=u8::MAX).map(|number| Checksum::of(&[number]).to_string());
+        let json = serde_json::to_vec(&Vec::from_iter(hashes)).unwrap();
+        let fast = gzip_within(&json, usize::MAX).unwrap().len();
+        assert!(gzip_within(&json, fast - 1).unwrap().len() < fast);
     }
 }
