@@ -62,6 +62,40 @@ async fn no_publisher_takes_a_public_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn neither_a_team_nor_a_fork_opens_a_public_scope() {
+    let upstream = NpmUpstream::start().await;
+    let used = NpmPackage::new("@babel/core", "1.0.0");
+    upstream.add(&used);
+    let cluster = mirroring_npm(1, &upstream).start("public_scopes").await;
+    let admin = cluster.admin();
+    admin.publisher("alice").await;
+    let alice = token_for(&admin, "alice", &["npm:*"]).await;
+    cluster.command(&["team", "create", "shop"]).await;
+    cluster.command(&["team", "add", "shop", "alice"]).await;
+    use_version(&cluster, &used).await;
+    let publish = async |client: &Client, name: &str, version: &str| {
+        client.publish_npm(&NpmPackage::new(name, version)).await
+    };
+    let claim = async |name: &str| cluster.command(&["namespace", "claim", name]).await;
+
+    claim("npm:@babel/ours").await;
+    let fork = publish(&alice, "@babel/ours", "1.0.0").await;
+    fork.expect_ok("a fork");
+    for (name, scope) in [("@shop/core", "npm:@shop"), ("@babel/core", "npm:@babel")] {
+        let refused = publish(&alice, name, "99.0.0").await;
+        assert_eq!(refused.status, 403, "{name}: {}", refused.text());
+        assert!(refused.text().contains(&format!("claim {scope}")));
+        claim(scope).await;
+        publish(&alice, name, "99.0.0").await.expect_ok(name);
+    }
+
+    // A scope that was ours before needs no claim.
+    for (client, name) in [(&admin, "@corp/first"), (&alice, "@corp/second")] {
+        publish(client, name, "1.0.0").await.expect_ok(name);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn no_list_mixes_two_owners() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(3, &upstream).balanced().faulty();

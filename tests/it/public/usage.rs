@@ -115,8 +115,10 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
         cluster.command(&claim).await
     };
     let warning = "builds would no longer get npm/@types/node: downloaded by gitlab:shop/api, alice, clients without a name\n";
-    let displacing = dry_run("npm:@types").await;
-    assert!(displacing.ends_with(warning), "{displacing}");
+    for name in ["npm:@types", "npm:@types/ours"] {
+        let displacing = dry_run(name).await;
+        assert!(displacing.ends_with(warning), "{displacing}");
+    }
     assert!(!dry_run("npm:@other").await.contains("no longer"));
 }
 

@@ -131,7 +131,7 @@ fn not_here(request: &PackageRequest, name: &str) -> ApiError {
     let (name, url) = (shown(name), request.url());
     if request.app.mirrors.public(Format::Npm).is_some() {
         return ApiError::missing(format!(
-            "there is no npm package `{name}` in this registry, and this name is not that of a public one. Check the name, and that your token can read the package"
+            "there is no npm package `{name}` in this registry. It cannot come from the public registry, because the name or its scope is private here, or invalid. Check the name, and that your token can read the package"
         ));
     }
     ApiError::missing(format!(

@@ -36,16 +36,20 @@ pub(super) async fn find(
     Ok((packages.collect(), others))
 }
 
-/// Returns the packages in use that are public now, and would be ours.
+/// Returns the packages in use that are public now, and would be ours. A part of an npm scope takes the rest with its first package.
 fn in_use(app: &App, patterns: &[Pattern]) -> Result<Vec<PublicId>, ApiError> {
     let (mut access, policy) = (Access::clone(&app.cluster.access()), app.cluster.policy()?);
     for pattern in patterns {
         access.claim(pattern.clone(), NameOwner::Company);
     }
+    let has_claim_in = |scope: &str| patterns.iter().any(|it| it.as_str().starts_with(scope));
     let mut found = Vec::new();
     for id in app.cluster.public_packages()? {
-        let namespace = access.namespace_of(id.package(), &policy);
-        if namespace.is_some_and(|(pattern, _)| patterns.contains(pattern))
+        let is_claimed = match access.namespace_of(id.package(), &policy) {
+            Some((pattern, _)) => patterns.contains(pattern),
+            None => id.package().npm_scope().is_some_and(has_claim_in),
+        };
+        if is_claimed
             && is_public(&app.cluster, id.package())?
             && !app.cluster.public_package(&id)?.package.files.is_empty()
         {

@@ -17,6 +17,7 @@ use crate::http::error::{ApiError, NPM_NOTICE};
 use crate::http::files::request::PackageRequest;
 use crate::http::files::upload::{admit, publish, receive};
 use crate::http::request::body::{read_json, read_up_to};
+use crate::http::request::lookup::public_packages::must_leave_public_scope;
 use crate::http::request::lookup::{catch_up, package, visible_parts};
 
 const PROVENANCE_DROPPED: &str = "The registry has published the package without its provenance statement, because it does not store those. Turn off `provenance`.";
@@ -70,7 +71,11 @@ async fn refusal_of_tarball(
     request: &PackageRequest,
     id: &PackageId,
 ) -> Result<Option<ApiError>, ApiError> {
-    let Err(refused) = admit(request, Some(id)).await else {
+    let admitting = async {
+        let caller = admit(request, Some(id)).await?;
+        must_leave_public_scope(&request.app, caller, id).await
+    };
+    let Err(refused) = admitting.await else {
         return Ok(None);
     };
     let command = request.headers.get("npm-command");

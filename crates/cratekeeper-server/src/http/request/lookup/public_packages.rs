@@ -1,11 +1,14 @@
-//! Finds the upstream of a name that is not ours. Handlers send no other names to an upstream.
+//! Finds the upstream of a name that is not ours. Handlers send no other names to an upstream, and publishers cannot take such a name.
 
 use std::sync::Arc;
 
-use cratekeeper_domain::{Format, PackageId, PublicId, Visibility};
+use cratekeeper_domain::{Format, Namespace, PackageId, PublicId, Scope, Visibility};
 
+use super::catch_up;
 use crate::app::App;
 use crate::http::error::ApiError;
+use crate::http::request::caller::Caller;
+use crate::http::request::look_through::look_through;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::owner::{is_public, is_public_among, must_be_enabled};
 
@@ -50,4 +53,48 @@ pub(crate) fn seems_public(
 ) -> Result<bool, ApiError> {
     let can_see = |other: &PackageId| app.cluster.can_see_package(visibility, other);
     Ok(visibility.can_hide() && is_public_among(&app.cluster, id, can_see)?)
+}
+
+/// Rejects a new package that would take an npm scope from the public registry. The leader does not know the upstreams, so it allows one without a
+/// namespace if the scope has the name of a team, or contains a package such as a fork.
+pub(crate) async fn must_leave_public_scope(
+    app: &Arc<App>,
+    caller: &Caller,
+    id: &PackageId,
+) -> Result<(), ApiError> {
+    let mirror = app.mirrors.public(id.format());
+    let public = mirror.and_then(|mirror| mirror.id(id.name()));
+    let is_mirrored = public.is_some_and(|it| must_be_enabled(&app.cluster, &it).is_ok());
+    if !is_mirrored || caller.require(Scope::Admin, None).is_ok() || !is_unclaimed(app, id)? {
+        return Ok(());
+    }
+    // Someone may just have claimed it through another node.
+    catch_up(app).await?;
+    let (shared, new) = (Arc::clone(app), id.clone());
+    let looking = look_through(move || {
+        let is_wanted = is_public(&shared.cluster, &new)? || uses_public_scope(&shared, &new)?;
+        Ok(is_wanted && is_unclaimed(&shared, &new)?)
+    });
+    if !looking.await? {
+        return Ok(());
+    }
+    let scope = Namespace::suggested_for(id);
+    Err(ApiError::forbidden(format!(
+        "no namespace contains `{id}`, and it could replace public packages of its scope in all builds. If the scope belongs to your company, ask an administrator to run `cratekeeper namespace claim {scope}`"
+    )))
+}
+
+/// Returns whether a name has neither a namespace nor a package.
+fn is_unclaimed(app: &App, id: &PackageId) -> Result<bool, ApiError> {
+    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    Ok(access.namespace_of(id, &policy).is_none() && app.cluster.package_parts(id, &[])?.is_none())
+}
+
+/// Returns whether the history has a public package in the scope of this name.
+fn uses_public_scope(app: &App, id: &PackageId) -> Result<bool, ApiError> {
+    let Some(scope) = id.npm_scope() else {
+        return Ok(false);
+    };
+    let mut known = app.cluster.public_packages()?.into_iter();
+    Ok(known.any(|public| public.package().npm_scope() == Some(scope)))
 }
