@@ -199,7 +199,7 @@ impl Disk {
         Ok(())
     }
 
-    fn is_there(&self) -> Stored<()> {
+    pub(crate) fn is_there(&self) -> Stored<()> {
         let mark = if self.claimed.load(Ordering::Acquire) {
             self.root.join(CLAIM)
         } else {

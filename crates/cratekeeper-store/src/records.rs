@@ -33,7 +33,7 @@ impl Store {
 
     /// Returns the records about who has downloaded what.
     pub fn downloader_records(&self) -> Shelf {
-        self.records(DOWNLOADER_RECORDS)
+        self.mounted_records(DOWNLOADER_RECORDS)
     }
 
     /// Returns the records that say how far the receivers of webhooks are.
@@ -43,19 +43,27 @@ impl Store {
 
     /// Returns the records about all public packages, such as their advisories.
     pub fn public_records(&self) -> Shelf {
-        self.records(PUBLIC_RECORDS)
+        self.mounted_records(PUBLIC_RECORDS)
     }
 
     /// Returns one of the folders with the documents of an upstream. Each is a shelf, because a directory replaces only one entry at a time.
     pub fn document_records(&self, upstream: &UpstreamName, folder: u8) -> Shelf {
-        self.records(&format!(
+        self.mounted_records(&format!(
             "{PUBLIC_RECORDS}/documents/{upstream}/{folder:02x}"
         ))
     }
 
+    /// For records that must not begin again in an empty mount point: clients would get other lists, and the mount would hide what was written.
+    fn mounted_records(&self, directory: &str) -> Shelf {
+        match self {
+            Store::Disk(disk) => Shelf::inside(disk.path(directory), Some(disk)),
+            Store::S3(_) => self.records(directory),
+        }
+    }
+
     fn records(&self, directory: &str) -> Shelf {
         match self {
-            Store::Disk(disk) => Shelf::inside(disk.path(directory)),
+            Store::Disk(disk) => Shelf::inside(disk.path(directory), None),
             Store::S3(s3) => Shelf::within(&s3.bucket, directory),
         }
     }

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use crate::blocking::Calls;
 use crate::bucket::Bucket;
 use crate::bucket::options::S3Options;
+use crate::disk::Disk;
 use crate::entry::{Entry, Replaced, Stamp};
 use crate::error::Cause;
 use directory::Directory;
@@ -50,10 +51,10 @@ impl Shelf {
         Shelf(Place::Directory(directory))
     }
 
-    /// Returns a shelf inside a store.
-    pub(crate) fn inside(root: PathBuf) -> Shelf {
+    /// Returns a shelf inside a store. With `mounted`, calls fail while that store is not mounted.
+    pub(crate) fn inside(root: PathBuf, mounted: Option<&Disk>) -> Shelf {
         static RECORDS: Calls = Calls::new();
-        let directory = Directory::new(root, USUAL_MODE, &RECORDS);
+        let directory = Directory::new(root, USUAL_MODE, &RECORDS).only_in(mounted);
         Shelf(Place::Directory(directory))
     }
 

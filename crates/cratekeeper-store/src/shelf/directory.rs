@@ -5,11 +5,13 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 
 use crate::blocking::{Calls, READ_WITHIN, WRITE_WITHIN};
+use crate::disk::Disk;
 use crate::entry::{Entry, Replaced, Stamp};
 use crate::error::{At, Cause};
 use crate::leftovers::{LEFTOVER_AGE, UNFINISHED, remove_leftovers};
@@ -23,6 +25,8 @@ pub(crate) struct Directory {
     /// Mode of the directory if it is created.
     mode: u32,
     calls: &'static Calls,
+    /// If it is set, calls fail while this store is not mounted.
+    store: Option<Arc<Disk>>,
 }
 
 impl Directory {
@@ -31,12 +35,20 @@ impl Directory {
             root: Arc::from(root),
             mode,
             calls,
+            store: None,
+        }
+    }
+
+    pub(super) fn only_in(self, store: Option<&Disk>) -> Directory {
+        Directory {
+            store: store.cloned().map(Arc::new),
+            ..self
         }
     }
 
     pub(super) async fn get(&self, name: &str) -> Result<Option<Entry>, Cause> {
         let path = self.root.join(name);
-        self.calls.run(READ_WITHIN, move || read(&path)).await?
+        self.run(READ_WITHIN, move || read(&path)).await
     }
 
     pub(super) async fn put(&self, name: &str, bytes: Bytes) -> Result<(), Cause> {
@@ -91,7 +103,20 @@ impl Directory {
         &self,
         work: impl FnOnce() -> Result<T, Cause> + Send + 'static,
     ) -> Result<T, Cause> {
-        self.calls.run(WRITE_WITHIN, work).await?
+        self.run(WRITE_WITHIN, work).await
+    }
+
+    async fn run<T: Send + 'static>(
+        &self,
+        within: Duration,
+        work: impl FnOnce() -> Result<T, Cause> + Send + 'static,
+    ) -> Result<T, Cause> {
+        let store = self.store.clone();
+        let guarded = move || {
+            store.as_deref().map_or(Ok(()), Disk::is_there)?;
+            work()
+        };
+        self.calls.run(within, guarded).await?
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
