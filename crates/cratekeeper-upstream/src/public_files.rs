@@ -1,6 +1,5 @@
 //! Requests files of public packages, at the URLs that their documents name.
 
-use reqwest::Method;
 use reqwest::header::HeaderMap;
 use url::Url;
 
@@ -18,22 +17,6 @@ impl Upstream {
         match answer.response.status().as_u16() {
             200 => self.transfer(answer),
             404 | 410 | 451 => Err(Fault::Missing),
-            _ => Err(answer.refused()),
-        }
-    }
-
-    /// Returns whether the upstream still has a file, without downloading it.
-    pub async fn has_file(&self, url: &str) -> Result<bool, Fault> {
-        let (slots, target) = (&self.shared.tarballs, self.file_url(url)?);
-        let answer = self
-            .send(Method::HEAD, slots, target, HeaderMap::new())
-            .await?;
-        match answer.response.status().as_u16() {
-            200 => {
-                self.note_answer();
-                Ok(true)
-            }
-            404 | 410 | 451 => Ok(false),
             _ => Err(answer.refused()),
         }
     }
@@ -71,11 +54,6 @@ mod tests {
         .await;
         let client = upstream.npm_client();
         let url = |status: u16| format!("{}/{status}", upstream.url());
-        assert!(client.has_file(&url(200)).await.unwrap());
-        assert!(upstream.requests()[0].starts_with("HEAD /200 "));
-        assert!(!client.has_file(&url(404)).await.unwrap());
-        assert!(client.has_file(&url(403)).await.is_err());
-
         let transfer = client.file(&url(200)).await.unwrap();
         let chunks: Vec<Bytes> = transfer.stream.try_collect().await.unwrap();
         assert_eq!(chunks.concat(), b"tarball");
@@ -95,7 +73,6 @@ mod tests {
             client.file(&private.url()).await,
             Err(Fault::Unusable(_))
         ));
-        assert!(client.has_file(&private.url()).await.is_err());
         assert_eq!(private.requests().len(), 0);
     }
 

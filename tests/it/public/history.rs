@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cratekeeper_tests::{
-    Client, NpmPackage, NpmUpstream, Scratch, Setup, UpstreamFault, figure, wait_until,
+    Client, NpmPackage, NpmUpstream, Reply, Scratch, Setup, UpstreamFault, figure, wait_until,
 };
 use time::{Date, Duration, OffsetDateTime, Time};
 
@@ -98,9 +98,10 @@ pub(crate) async fn only_replaceable_unused_files_are_cleaned(
         return figure("cleaning of public files", reason);
     };
     let admin = &registry.admin;
-    let names = ["used", "unused", "gone", "changed", "claimed"];
-    let [used, unused, gone, ..] = use_packages(admin, &upstream, names).await;
+    let names = ["used", "unused", "gone", "swapped", "changed", "claimed"];
+    let [used, unused, gone, swapped, ..] = use_packages(admin, &upstream, names).await;
     upstream.remove(&gone);
+    upstream.reply_with_tarball(&swapped, Reply::body("not in its document"));
     upstream.add(&NpmPackage::new("changed", "1.0.0").field("description", "other content"));
     registry
         .cluster

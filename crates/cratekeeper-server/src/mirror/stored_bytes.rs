@@ -22,6 +22,8 @@ pub(super) struct StoredBytes {
     upstream: String,
     bytes_max: u64,
     count: Mutex<Count>,
+    /// Held during an exchange. Two at a time could add the same bytes twice.
+    exchanging: tokio::sync::Mutex<()>,
     gauge: Gauge,
 }
 
@@ -50,6 +52,7 @@ impl StoredBytes {
             upstream,
             bytes_max,
             count: Mutex::default(),
+            exchanging: tokio::sync::Mutex::default(),
         }
     }
 
@@ -91,6 +94,7 @@ impl StoredBytes {
     }
 
     async fn exchange(&self) -> Result<(), ShelfError> {
+        let _turn = self.exchanging.lock().await;
         let object = self.records.get(&self.upstream).await?;
         let known = object.as_ref().map_or(0, |object| number(&object.bytes));
         let added = self.count.lock().added;

@@ -14,7 +14,6 @@ use tokio::time::Instant;
 use super::PublicMirror;
 use super::documents::Need;
 use super::owner::must_be_public;
-use crate::causes::with_causes;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -64,25 +63,21 @@ impl PublicMirror {
             if must_be_public(cluster, id).is_err() {
                 break;
             }
-            match self.upstream.has_file(url).await {
-                Ok(true) => files.push(UnusedFile {
+            // Caches of the upstream can deliver a removed version for a while.
+            let removed = cluster.is_public_version_removed(id, &file.version);
+            if matches!(removed, Ok(false)) && self.files.is_at(&self.upstream, url, file).await {
+                files.push(UnusedFile {
                     package: id.clone(),
                     name: file.name.clone(),
                     object,
-                }),
-                Ok(false) => {}
-                Err(fault) => {
-                    let error = with_causes(&fault);
-                    tracing::debug!(package = %id, error, "cannot ask the upstream for unused files; keeping them");
-                    break;
-                }
+                });
             }
         }
         files
     }
 }
 
-/// Returns `None` if the upstream has other content for the file now.
+/// Returns `None` if the upstream is known to have other content for the file now.
 fn unchanged_url<'a>(versions: &'a PublicVersions, file: &PublicFile) -> Option<&'a str> {
     let listed = versions.get(&file.version)?;
     listed.changed.is_none().then_some(listed.url.as_str())

@@ -9,9 +9,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, ExecuteError};
-use cratekeeper_domain::{FetchedFile, PublicId, UpstreamName};
+use cratekeeper_domain::{FetchedFile, PublicFile, PublicId, UpstreamName};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
+use tokio::sync::watch;
 
 use super::PublicMirror;
 use super::uses::{FileId, Uses};
@@ -70,6 +71,18 @@ impl Files {
         found.map_err(|error| MirrorFailure::here(&error, name, id.upstream()))
     }
 
+    /// Returns whether the upstream delivers exactly this file. Only its bytes show that: a document can be old, or may have had another hash
+    /// from its beginning.
+    pub(super) async fn is_at(&self, upstream: &Upstream, url: &str, file: &PublicFile) -> bool {
+        let (request, unread) = (
+            upstream.file(url),
+            GrowingFile::new(watch::Sender::default()),
+        );
+        let receiving = self.receiver.receive(&file.name, request, &unread, |_| {});
+        let received = Box::pin(receiving).await;
+        received.is_ok_and(|content| content.checksum == file.checksum)
+    }
+
     /// Call this with the size of files whose objects have lost their names.
     pub(crate) fn has_cleaned(&self, bytes: u64) {
         self.stored.subtract(bytes);
@@ -91,13 +104,15 @@ impl Files {
         self.uses.record().await
     }
 
-    /// Records what waits, and then the files that are still being stored. For a node that stops.
+    /// Records what waits, then the files that are still being stored, and then the used space. For a node that stops.
     pub(crate) async fn record_last(&self) -> Result<(), ExecuteError> {
         self.uses.record().await?;
         for growth in self.running.all() {
             drop(Follower::new(growth).finished().await);
         }
-        self.uses.record().await
+        self.uses.record().await?;
+        self.stored.share().await;
+        Ok(())
     }
 }
 
