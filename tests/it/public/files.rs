@@ -7,14 +7,17 @@ use std::sync::Arc;
 
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
-    Client, Cluster, NpmPackage, NpmUpstream, Reply, UpstreamFault, wait_until,
+    Client, Cluster, NpmPackage, NpmUpstream, Reply, S3Server, Scratch, UpstreamFault, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 
-use super::{WITHIN, checked_list, list, mirroring_npm, recorded, tarball_path, use_version};
+use super::{
+    WITHIN, checked_list, list, list_path, mirroring_npm, recorded, set_rules, tarball_path,
+    use_version,
+};
 
 const USED: &str = "public_file_used";
 const STORED_BYTES: &str = "cratekeeper_upstream_stored_bytes{upstream=\"npm\"}";
@@ -225,6 +228,109 @@ async fn public_files_arrive_while_the_store_is_down() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn no_list_begins_again_in_an_empty_mount_point() {
+    let (upstream, package) = (NpmUpstream::start().await, pad());
+    upstream.add(&package);
+    let starting = mirroring_npm(1, &upstream).start_with("public_unmounted", |cluster| {
+        let volume = cluster.scratch.path().join("volume");
+        fs::create_dir_all(store(cluster)).expect("the directory is writable");
+        fs::rename(store(cluster), &volume).expect("the directory is writable");
+        fs::create_dir(volume.with_file_name("empty")).expect("the directory is writable");
+        mount(cluster, "volume");
+    });
+    let mut cluster = starting.await;
+    let client = cluster.admin();
+    use_version(&cluster, &package).await;
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].start_and_wait().await;
+
+    mount(&cluster, "empty");
+    assert_eq!(client.get(&list_path(&package.name)).await.status, 503);
+    assert_arrives(&client, &package).await;
+    cluster.nodes[0].stop().await;
+    for records in ["public", "downloaded-by"] {
+        assert!(!store(&cluster).join(records).exists(), "{records}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_download_checks_a_document_without_parsing_it() {
+    let upstream = NpmUpstream::start().await;
+    let package = NpmPackage::new("react", "1.0.0");
+    upstream.add(&package);
+    let mut cluster = mirroring_npm(1, &upstream).start("public_unparsed").await;
+    let client = cluster.admin();
+    use_version(&cluster, &package).await;
+    let path = store(&cluster).join("public/documents/npm/27/react");
+    let record = || fs::read(&path).expect("the record is readable");
+
+    // A node that parsed this record would call it corrupt, and send no ETag.
+    cluster.nodes[0].stop().await;
+    let sound = record();
+    fs::write(&path, &sound[..sound.len() - 10]).expect("the store is writable");
+    cluster.nodes[0].start_and_wait().await;
+    let before = upstream.requests().len();
+    assert_arrives(&client, &package).await;
+    let is_asked = async || upstream.requests().len() > before;
+    wait_until("the document is checked", WITHIN, is_asked).await;
+    let check = upstream.requests().remove(before);
+    assert!(check.headers.contains_key("if-none-match"));
+
+    cluster.nodes[0].stop().await;
+    fs::write(&path, &sound).expect("the store is writable");
+    upstream.add(&NpmPackage::new("react", "1.1.0"));
+    cluster.nodes[0].start_and_wait().await;
+    assert_arrives(&client, &package).await;
+    wait_until("the answer is merged", WITHIN, async || record() != sound).await;
+    assert_eq!(upstream.requests().len(), before + 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rules_decide_about_a_stored_file_after_its_list_is_lost() {
+    let upstream = NpmUpstream::start().await;
+    let package = pad().field("scripts", json!({"install": "node build.js"}));
+    let unpublished = NpmPackage::new("unpublished", "1.0.0");
+    let bytes = upstream.add(&package).len() + upstream.add(&unpublished).len();
+    let mut cluster = mirroring_npm(1, &upstream).start("public_lost_list").await;
+    let client = cluster.admin();
+    use_version(&cluster, &package).await;
+    use_version(&cluster, &unpublished).await;
+    let rules = json!([{"name": "scripts", "deny": {"install_scripts": true}}]);
+    set_rules(&client, rules).await;
+    cluster.nodes[0].stop().await;
+    let counted = fs::read_to_string(store(&cluster).join("mirrors/npm")).ok();
+
+    fs::remove_dir_all(store(&cluster).join("public/documents")).expect("the store is writable");
+    upstream.reply_with_document(&unpublished.name, Reply::status(404));
+    cluster.nodes[0].start_and_wait().await;
+    assert_eq!(client.get(&tarball_path(&package)).await.status, 403);
+    assert_arrives(&client, &unpublished).await;
+    assert_eq!(counted, Some(bytes.to_string()), "a stop forgets no space");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bucket_keeps_public_lists_and_files() {
+    let (upstream, scratch) = (NpmUpstream::start().await, Scratch::new("public_bucket"));
+    let s3 = S3Server::start(&scratch).await;
+    let setup = mirroring_npm(1, &upstream).store(s3.store());
+    let mut cluster = setup.start_in(scratch).await;
+    let client = cluster.admin();
+    // The keys of their records contain `@`, `+` and `~`.
+    let packages = [large(), NpmPackage::new("JSONStream", "1.0.0")];
+    for package in &packages {
+        upstream.add(package);
+        use_version(&cluster, package).await;
+    }
+    cluster.nodes[0].stop().await;
+    upstream.fail(UpstreamFault::Down);
+    cluster.nodes[0].start_and_wait().await;
+    for package in &packages {
+        assert_eq!(list(&client, &package.name).await["name"], package.name);
+        assert_arrives(&client, package).await;
+    }
+}
+
 /// Makes the store a link to `target`. This is one step, because nodes would create a missing directory.
 fn mount(cluster: &Cluster, target: &str) {
     let link = cluster.scratch.path().join("link");
@@ -294,6 +400,33 @@ async fn only_the_public_file_that_was_checked_is_accepted() {
 
     assert_eq!(accept(&admin, received).await, 200);
     assert_arrives(&admin, &changed).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_public_file_that_changes_during_its_check_is_not_accepted() {
+    let (upstream, package) = (NpmUpstream::start().await, pad());
+    upstream.add(&package);
+    let cluster = mirroring_npm(1, &upstream)
+        .start("public_accept_race")
+        .await;
+    let admin = cluster.admin();
+    let before = list(&admin, &package.name).await;
+    let checked = upstream.add(&pad().file("fix.js", "42"));
+    let body = json!({"checksum": Checksum::of(&checked).to_string()});
+    let release = Arc::new(Notify::new());
+    upstream.reply_with_tarball(&package, Reply::body(checked).after(&release));
+
+    let path = "/api/v1/upstreams/npm/crates/left-pad/1.0.0/checksum";
+    let (answer, ()) = tokio::join!(admin.put_json(path, &body), async {
+        let is_asked = async || upstream.tarball_requests() > 0;
+        wait_until("the file is being checked", WITHIN, is_asked).await;
+        upstream.add(&pad().file("steal.js", "tokens"));
+        checked_list(&admin, &upstream, &package.name).await;
+        release.notify_one();
+    });
+    assert_eq!(answer.status, 503, "{}", answer.text());
+    let after = list(&admin, &package.name).await;
+    assert_eq!(after["versions"], before["versions"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

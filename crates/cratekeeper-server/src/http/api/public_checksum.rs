@@ -34,7 +34,10 @@ pub(super) async fn accept(
     }
     // Otherwise, the first use of the old file could be recorded afterwards.
     mirror.files.record_waiting().await?;
-    mirror.documents.accept(&id, &path.version).await?;
+    let documents = &mirror.documents;
+    documents
+        .accept(&id, &path.version, current.integrity)
+        .await?;
     let recorded = app.cluster.public_file(&id, &current.name)?;
     if let Some(old) = recorded.filter(|it| it.checksum != checksum) {
         let command = PublicCommand::AcceptPublicFile {

@@ -18,10 +18,10 @@ use crate::http::files::request::PackageRequest;
 use crate::http::response::caching::freshness;
 use crate::http::response::etag;
 use crate::http::time::now_ms;
-use crate::mirror::MirrorFailure;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
 use crate::mirror::public::verdicts::PublicVerdicts;
+use crate::mirror::{FailureKind, MirrorFailure};
 
 /// A file that the rules allow.
 struct Allowed {
@@ -79,7 +79,7 @@ async fn allow_known(
     mirror.documents.check_soon(id);
     let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
     let versions = if verdicts.needs_versions(&known.version) {
-        Box::pin(mirror.documents.recorded(id)).await?
+        Box::pin(any_versions(mirror, id)).await?
     } else {
         None
     };
@@ -89,6 +89,20 @@ async fn allow_known(
         version: known.version.clone(),
         known: Some(known),
     })
+}
+
+/// Waits for the upstream only if the record is lost, as after a restore. Returns `None` if no one has a document any more.
+async fn any_versions(
+    mirror: &PublicMirror,
+    id: &PublicId,
+) -> Result<Option<Arc<PublicVersions>>, MirrorFailure> {
+    if let Some(recorded) = mirror.documents.recorded(id).await? {
+        return Ok(Some(recorded));
+    }
+    match mirror.documents.versions(id, Need::Fresh).await {
+        Err(failure) if failure.kind == FailureKind::Missing => Ok(None),
+        asked => asked.map(Some),
+    }
 }
 
 /// Builds with a lock file request files of packages whose document no one has needed yet.
