@@ -12,6 +12,7 @@ pub(crate) mod history;
 mod installs;
 mod lists;
 mod malware;
+mod mistakes;
 pub(crate) mod names;
 pub(crate) mod older_lists;
 mod osv;

@@ -6,7 +6,7 @@ mod packages;
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{
-    Closeness, Format, Owner, PackageId, SearchOrder, TeamName, UpstreamName,
+    Closeness, Format, Owner, PackageId, PublicId, SearchOrder, TeamName, UpstreamName,
 };
 use maud::{Markup, html};
 
@@ -43,6 +43,8 @@ pub struct SearchPage<'a> {
     pub teams: &'a [&'a TeamName],
     /// The mirror that may have a crate with the name in the query, although no build has used it yet.
     pub unused_in: Option<&'a UpstreamName>,
+    /// The public package that would have the name in the query. A search does not know whether it exists.
+    pub public: Option<&'a PublicId>,
     /// If the page lists all packages and there are none: those without a version that can be used.
     pub unusable: &'a [PackageId],
 }
@@ -153,6 +155,12 @@ impl SearchPage<'_> {
                         p {
                             "Check the spelling, or use other words. A search looks at names, keywords, categories and descriptions."
                             @if let Some(address) = self.without_filters() { " Or " a href=(address) { "search without filters" } "." }
+                        }
+                    }
+                    @if let Some(id) = self.public {
+                        p {
+                            "A search does not find public npm packages. "
+                            a href={ "/upstream/" (id) } rel="nofollow" { "Check whether builds can use “" (id.name()) "” from " (id.upstream()) } "."
                         }
                     }
                     (self.unusable())
@@ -329,6 +337,7 @@ mod tests {
             matches: &Matches(matches.to_vec()),
             teams: &[&samples::team("smiths")],
             unused_in: Some(&upstream).filter(|_| query == "rockets"),
+            public: None,
             unusable,
         };
         let login = samples::login("carol");

@@ -163,7 +163,7 @@ enum Command {
     /// Show and manage mirrors of other registries.
     #[command(subcommand)]
     Upstream(upstreams::UpstreamCommand),
-    /// Show and change the rules for mirrored crates.
+    /// Show and change the rules for mirrored packages.
     #[command(subcommand)]
     Policy(policy::PolicyCommand),
     /// Show and manage the nodes of the cluster.

@@ -8,6 +8,7 @@ use tokio::time::Instant;
 
 use crate::client::Upstream;
 use crate::config_json::{Downloads, Known};
+use crate::documents::DocumentAnswer;
 use crate::fault::Fault;
 
 /// Age at which `config.json` is read again.
@@ -16,10 +17,9 @@ const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 
 impl Upstream {
     /// Reads `config.json` and checks that the node may send requests to the download host. For operators who check a configuration.
-    /// An npm registry has no such file, and gets the request of `npm ping`.
     pub async fn check(&self) -> Result<(), Fault> {
         if self.format() != Format::Crate {
-            return self.small_json("-/ping").await.map(drop);
+            return self.check_npm().await;
         }
         let downloads = self.read_downloads().await?;
         let url = downloads.url("example", "1.0.0", &Checksum([0; 32]))?;
@@ -27,6 +27,17 @@ impl Upstream {
             Some(_) => Ok(()),
             None => Err(Fault::forbidden(&url)),
         }
+    }
+
+    /// Sends the request of `npm ping`. Some registries return 404 for it, as a wrong URL does, so these must have a well-known package.
+    async fn check_npm(&self) -> Result<(), Fault> {
+        if self.small_json("-/ping").await?.is_none()
+            && matches!(self.document("ms", None).await?, DocumentAnswer::Missing)
+        {
+            let problem = "the upstream returned 404 for `npm ping` and for the package `ms`. Set `index` to what `npm config get registry` prints";
+            return Err(Fault::Unusable(problem.to_owned()));
+        }
+        Ok(())
     }
 
     /// Reads `config.json` unless it is known, and so opens a connection. Then the first index file and the first tarball arrive sooner.

@@ -63,7 +63,9 @@ impl Options {
             ),
         };
         let mut url = url.ok_or_else(|| {
-            let problem = format!("invalid upstream index {text:?}: expected {expected}");
+            let or_npm =
+                web_url(text).map_or("", |_| ", or `format = \"npm\"` for an npm registry");
+            let problem = format!("invalid upstream index {text:?}: expected {expected}{or_npm}");
             InvalidOption::new("index", problem)
         })?;
         if has_credentials(&url) {
@@ -208,7 +210,7 @@ mod tests {
 
         let refused = |index: &str| url(index).unwrap_err();
         assert_snapshot!(refused("crates.io/"), @r#"invalid upstream index "crates.io/": expected "crates.io" or "sparse+https://…/""#);
-        assert_snapshot!(refused("https://example.com/"), @r#"invalid upstream index "https://example.com/": expected "crates.io" or "sparse+https://…/""#);
+        assert_snapshot!(refused("https://example.com/"), @r#"invalid upstream index "https://example.com/": expected "crates.io" or "sparse+https://…/", or `format = "npm"` for an npm registry"#);
         assert_snapshot!(refused("sparse+https://me:secret@example.com/"), @"the upstream index contains a user name or a password. Put the token into a file, and name it in `token_file`");
         for index in ["", "sparse+", "sparse+file:///index/", "sparse+https://"] {
             assert_eq!(refused(index).key, "index", "{index}");

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
-    Browser, Client, Cluster, ENTER, NpmPackage, Package, Reply, Setup, Upstream, Visitor,
-    WebhookReceiver,
+    Browser, Client, Cluster, ENTER, NpmPackage, NpmUpstream, Package, Reply, Setup, Upstream,
+    Visitor, WebhookReceiver,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -77,6 +77,8 @@ const PUBLIC: &[(&str, &str)] = &[
         "/upstream/crates-io/rockets/diff/1.1.0...1.2.0",
     ),
     ("search-mirrored", "/search?q=rockets"),
+    ("public-refused", "/upstream/npm/@types/diff"),
+    ("public-usable", "/upstream/npm/@types/diff?version=1.0.0"),
     ("image", "/packages/image:forge/server"),
     (
         "image-older",
@@ -141,11 +143,15 @@ pub(super) async fn pages() -> &'static [Seen] {
 }
 
 async fn visit_all() -> Vec<Seen> {
-    let upstream = Upstream::start().await;
+    let (upstream, npm) = (Upstream::start().await, NpmUpstream::start().await);
+    for version in ["1.0.0", "2.0.0"] {
+        npm.add(&NpmPackage::new("@types/diff", version));
+    }
     let issuer = toml::toml! { url = "https://gitlab.example.com" };
     let chat = WebhookReceiver::start().await;
     chat.reply(Some(Reply::status(503)));
     let setup = mirroring(1, &upstream)
+        .set("upstream.npm", npm.settings())
         .set("issuer.gitlab", issuer)
         .set("webhook.chat", chat.chat_settings())
         .set("packages.formats", [&["image"], &FORMATS[..]].concat());
@@ -175,7 +181,7 @@ async fn visit_all() -> Vec<Seen> {
     tour.seen
 }
 
-/// Downloads a mirrored crate. Then a rule refuses one of its versions.
+/// Downloads a mirrored crate. Then rules refuse one of its versions, and one of a public package.
 async fn use_rockets(cluster: &Cluster, upstream: &Upstream) {
     let (client, versions) = (cluster.admin(), ["1.0.0", "1.1.0"]);
     for version in ["1.0.0", "1.1.0", "1.2.0"] {
@@ -186,7 +192,11 @@ async fn use_rockets(cluster: &Cluster, upstream: &Upstream) {
         client.get(&path).await.expect_ok("a mirrored crate");
     }
     let refused = json!({ "crate": "rockets", "version": "<1.1" });
-    let rules = json!([{ "name": "they explode", "deny": refused }]);
+    let untested = json!({ "package": "npm:@types/diff", "version": ">=2" });
+    let rules = json!([
+        { "name": "they explode", "deny": refused },
+        { "name": "not tested yet", "hide": untested },
+    ]);
     set_rules(&client, rules).await;
 }
 

@@ -151,7 +151,7 @@ fn explanation(scope: Scope, packages: &str, members_only: bool) -> String {
         Scope::ChangeOwners => format!("add and remove owners of your {packages}"),
         Scope::Read if members_only => format!("read {packages}; cargo always needs this here"),
         Scope::ReadMatching => format!("read only the {packages} below"),
-        Scope::Policy => "change the rules for mirrored crates".to_owned(),
+        Scope::Policy => "change the rules for mirrored packages".to_owned(),
         Scope::Docs => "store documentation of all crates".to_owned(),
         Scope::Read => {
             format!("read {packages}; only needed if this registry stops being public")

@@ -15,7 +15,7 @@ use crate::words::with_code;
 /// What everyone with the right role may do.
 const GENERAL: [(Scope, &str); 3] = [
     (Scope::PublishNew, "publish new crates"),
-    (Scope::Policy, "change the rules for mirrored crates"),
+    (Scope::Policy, "change the rules for mirrored packages"),
     (Scope::Admin, "administer the registry"),
 ];
 const OF_A_PACKAGE: [(Scope, &str); 4] = [

@@ -145,7 +145,7 @@ mod tests {
 
         Mirror other registries:
           upstream     Show and manage mirrors of other registries
-          policy       Show and change the rules for mirrored crates
+          policy       Show and change the rules for mirrored packages
 
         Operate a registry:
           cluster      Show and manage the nodes of the cluster

@@ -36,7 +36,7 @@ pub(super) enum UpstreamCommand {
         #[arg(value_name = "NAME/CRATE@VERSION")]
         mirrored: MirroredVersion,
     },
-    /// Store everything that lock files need, so that builds work while an upstream is down.
+    /// Store all crates that lock files need, so that builds work while an upstream is down.
     Prefetch {
         /// Mirror that has the packages of crates.io. Default: the one that gets them from there, or that is called `crates-io`.
         #[arg(long, value_name = "NAME")]
@@ -45,7 +45,7 @@ pub(super) enum UpstreamCommand {
         #[arg(value_name = "CARGO.LOCK", required = true)]
         lock_files: Vec<PathBuf>,
     },
-    /// Write what has changed in the mirrors, and the tarballs, to a file for a closed network. Needs an admin token.
+    /// Write what has changed in the mirrors of crates, and the tarballs, to a file for a closed network. Needs an admin token.
     Export(ExportArguments),
     /// Import a file that `upstream export` has written in another registry. Needs an admin token.
     Import {
@@ -103,6 +103,13 @@ impl fmt::Display for MirroredVersion {
     }
 }
 
+/// Separates the name of a mirror from the rest. In `@types/node` and `npm:@types/node`, the slash ends a scope instead.
+pub(super) fn split_upstream(text: &str) -> Result<(&str, &str), &'static str> {
+    text.split_once('/')
+        .filter(|(upstream, _)| !upstream.contains(['@', ':']))
+        .ok_or("expected the name of a mirror and a slash first, as in `crates-io/serde@1.0.0` or `npm/@types/node@20.0.0`")
+}
+
 /// Separates a name from its version. The `@` of a scope, as in `@types/node`, belongs to the name.
 pub(super) fn split_version(text: &str) -> Option<(&str, &str)> {
     text.rsplit_once('@').filter(|(name, _)| !name.is_empty())
@@ -112,21 +119,17 @@ impl FromStr for MirroredVersion {
     type Err = String;
 
     fn from_str(text: &str) -> Result<MirroredVersion, String> {
-        let parts = text.split_once('/').and_then(|(upstream, rest)| {
-            let (krate, version) = split_version(rest)?;
-            Some([upstream, krate, version].map(str::to_owned))
-        });
-        match parts {
-            Some([upstream, krate, version]) => Ok(MirroredVersion {
-                upstream,
-                krate,
-                version,
-            }),
-            None if text.contains('/') => Err(format!(
+        let (upstream, rest) = split_upstream(text)?;
+        let (krate, version) = split_version(rest).ok_or_else(|| {
+            format!(
                 "add a version, such as `{text}@1.0.0`; the page `/upstream/{text}` of your registry lists all of them"
-            )),
-            None => Err("expected something like `crates-io/serde@1.0.0`".to_owned()),
-        }
+            )
+        })?;
+        Ok(MirroredVersion {
+            upstream: upstream.to_owned(),
+            krate: krate.to_owned(),
+            version: version.to_owned(),
+        })
     }
 }
 

@@ -554,7 +554,7 @@ impl Default for Upstream {
     }
 }
 
-/// The policy for mirrored crates. Its rules are not part of the configuration: `cratekeeper policy apply` changes them.
+/// The policy for mirrored packages. Its rules are not part of the configuration: `cratekeeper policy apply` changes them.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Policy {

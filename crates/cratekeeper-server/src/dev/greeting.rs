@@ -58,7 +58,15 @@ fn public_npm(settings: &Settings) -> String {
     let mut upstreams = settings.upstreams.values();
     if upstreams.any(|upstream| upstream.format() == Format::Npm) {
         let url = &settings.http.public_url;
-        return format!("To get npm packages from it, run: npm config set registry {url}/npm/\n");
+        let malware = match settings.osv {
+            Some(_) => "",
+            None => {
+                "To refuse known malware and answer `npm audit`, start it with --set policy.osv=URL\n"
+            }
+        };
+        return format!(
+            "To get npm packages from it, run: npm config set registry {url}/npm/\n{malware}"
+        );
     }
     "To get public npm packages through it, start it with --upstream \"npm=$(npm config get registry)\"\n".to_owned()
 }

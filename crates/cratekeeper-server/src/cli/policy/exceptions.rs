@@ -5,14 +5,14 @@ use std::str::FromStr;
 
 use anyhow::{bail, ensure};
 use clap::Args;
-use cratekeeper_api::{Conditions, Policy, Rule};
+use cratekeeper_api::{Conditions, Policy, Rule, UpstreamList};
 use cratekeeper_domain::{AdvisoryPattern, PRIVATE_NAMES, Pattern, Requirement, Version};
 
 use super::{PATH, current};
 use crate::cli::Output;
 use crate::cli::expiry::{self, Expiry};
 use crate::cli::print::{self, line, note};
-use crate::cli::upstreams::{MirroredVersion, split_version};
+use crate::cli::upstreams::{MirroredVersion, split_upstream, split_version};
 use crate::client::{Api, parse};
 use crate::exception_command::exception_command;
 use crate::http::{parse_private_names, parse_rules};
@@ -56,9 +56,7 @@ impl FromStr for Mirrored {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Mirrored, String> {
-        let (upstream, krate) = text
-            .split_once('/')
-            .ok_or("expected something like `crates-io/ring@0.17.14`")?;
+        let (upstream, krate) = split_upstream(text)?;
         let (krate, version) = match split_version(krate) {
             Some((krate, _)) if krate.ends_with('*') => {
                 return Err("a version needs the full name of its crate".to_owned());
@@ -182,6 +180,7 @@ pub(super) async fn allow(
             ));
         }
     });
+    report_unknown_mirrors(&arguments.mirrored, api).await;
     for mirrored in &arguments.mirrored {
         report_other_rules(&mirrored.text, api).await;
     }
@@ -231,6 +230,22 @@ fn added(
         }));
     }
     Ok(added)
+}
+
+/// Only warns, because an exception can precede its mirror. Reports nothing if the token may not list the mirrors.
+async fn report_unknown_mirrors(allowed: &[Mirrored], api: &Api) {
+    let answer = api.get(&["upstreams"]).await;
+    let Ok(list) = answer.and_then(|it| parse::<UpstreamList>(&it)) else {
+        return;
+    };
+    for Mirrored { text, conditions } in allowed {
+        let mut names = list.upstreams.iter().map(|it| &it.name);
+        if !names.any(|name| conditions.upstream.as_ref() == Some(name)) {
+            note(format!(
+                "warning: `{text}` names no mirror of this registry, so the exception has no effect; `cratekeeper upstream list` shows all"
+            ));
+        }
+    }
 }
 
 /// Reports if other rules still refuse a version, or one that it needs.

@@ -17,6 +17,7 @@ use crate::client::{Api, Unreachable, parse};
 
 /// Maximum number of tarballs that are requested at the same time.
 const REQUESTS_MAX: usize = 16;
+const NPM_LOCK_FILES: [&str; 3] = ["package-lock.json", "pnpm-lock.yaml", "yarn.lock"];
 
 /// The mirrors of the registry.
 struct Mirrors {
@@ -44,6 +45,11 @@ pub(super) async fn prefetch(
     let mirrors = Mirrors::new(by_source.collect(), crates_io)?;
     let mut needed = Needed::default();
     for path in lock_files {
+        ensure!(
+            !NPM_LOCK_FILES.iter().any(|name| path.ends_with(name)),
+            "cannot prefetch {}: this command only reads `Cargo.lock`. To store npm packages, install the project through the registry with an empty cache, as with `npm ci --ignore-scripts --cache \"$(mktemp -d)\"`",
+            path.display()
+        );
         needed.add(read_lock_file(path)?, &mirrors);
     }
     for source in &needed.other_sources {

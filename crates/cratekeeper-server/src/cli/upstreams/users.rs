@@ -17,7 +17,15 @@ pub(super) async fn users(
 ) -> anyhow::Result<()> {
     if is_public_package(wanted, api).await {
         let path = [&wanted.path()[..], &["users"]].concat();
-        print::answer_as(output, &api.get(&path).await?, projects_and_people)
+        let answer = api.get(&path).await?;
+        print::answer_as(output, &answer, projects_and_people)?;
+        // After a typing mistake, an empty list would look like good news.
+        if parse::<VersionUsers>(&answer)?.users.is_empty()
+            && let Err(error) = wanted.get(api).await
+        {
+            note(format!("warning: {error}"));
+        }
+        Ok(())
     } else {
         print::answer_as(output, &wanted.get(api).await?, first_uses)
     }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use axum::response::Response;
 use cratekeeper_cluster::{CrateSummary, FoundCrates, VersionSummary};
 use cratekeeper_domain::{
-    Closeness, CrateName, CrateVerdicts, Format, PackageId, SearchOrder, SearchQuery, TeamName,
-    UpstreamCrateId, UpstreamName, Visibility,
+    Closeness, CrateName, CrateVerdicts, Format, PackageId, PublicId, SearchOrder, SearchQuery,
+    TeamName, UpstreamCrateId, UpstreamName, Visibility,
 };
 use cratekeeper_pages::{
     CrateList, DownloadCount, ListedCrate, Neighbors, SearchPage, SearchResult, SearchResults,
@@ -64,6 +64,10 @@ async fn page(visit: &Visit, uri: &Uri) -> Result<String, ApiError> {
         None | Some(Format::Crate) => unused_in(visit, &words, &results)?,
         Some(_) => None,
     };
+    let public = match format {
+        None | Some(Format::Npm) => public_named(app, &words, &results),
+        Some(_) => None,
+    };
     let unusable = if all.total == 0 && words.trim().is_empty() {
         packages::unusable(visit, format).await?
     } else {
@@ -78,6 +82,7 @@ async fn page(visit: &Visit, uri: &Uri) -> Result<String, ApiError> {
         matches: &matches,
         teams: &teams,
         unused_in: unused_in.as_ref(),
+        public: public.as_ref(),
         unusable: &unusable,
     };
     Ok(page.render(&visit.frame()))
@@ -90,6 +95,17 @@ fn with_mirrored(visit: &Visit, text: &str) -> SearchQuery {
     let mirrors = visit.app.mirrors.all().filter(|_| shows_all_crates);
     query.upstreams = mirrors.map(|mirror| mirror.name.clone()).collect();
     query
+}
+
+/// Returns the public package with this name, unless a result has it. This does not check who owns the name, which could reveal a hidden package.
+fn public_named(app: &App, name: &str, results: &SearchResults) -> Option<PublicId> {
+    let id = app.mirrors.public(Format::Npm)?.id(name)?;
+    let is_wanted = |result: &SearchResult| match result {
+        SearchResult::Crate(krate) => krate.name == name,
+        SearchResult::Package(package) => package.id == *id.package(),
+    };
+    let is_found = results.neighbors.before.is_some() || results.found.iter().any(is_wanted);
+    (!is_found).then_some(id)
 }
 
 /// Returns the mirror that may have a crate with this name, although no build has used it yet. This only reads the policy: a search sends no

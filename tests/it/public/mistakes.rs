@@ -1,0 +1,61 @@
+//! After a usual mistake, the message says what to do, and nothing looks like a success.
+
+use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Visitor, cratekeeper};
+use tokio::process::Command;
+
+use super::{list, mirroring_npm};
+
+/// Runs a command that succeeds, and returns its error output.
+async fn notes(cluster: &Cluster, arguments: &[&str]) -> String {
+    let mut command = Command::new(cratekeeper());
+    command
+        .args(arguments)
+        .args(["--server", &cluster.public_url])
+        .env("CRATEKEEPER_TOKEN", &cluster.admin_token);
+    let output = command.output().await.expect("the binary starts");
+    let notes = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(output.status.success(), "{arguments:?}: {notes}");
+    notes
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn usual_mistakes_with_public_packages_get_advice() {
+    let upstream = NpmUpstream::start().await;
+    let cluster = mirroring_npm(1, &upstream).start("public_mistakes").await;
+    let refused = async |arguments: &[&str], advice: &str| {
+        let error = cluster.refused_command(arguments).await;
+        assert!(error.contains(advice), "{arguments:?}: {error}");
+    };
+    // An upstream without packages looks like a wrong URL.
+    let file = cluster.nodes[0].config().display().to_string();
+    let check = ["config", "check", "--online", "--config", &file];
+    refused(&check, "Set `index`").await;
+    upstream.add(&NpmPackage::new("ms", "1.0.0"));
+    cluster.command(&check).await;
+
+    for text in ["ms@1.0.0", "npm:ms@1.0.0", "@a/b@1.0.0", "npm:@a/b@1.0.0"] {
+        let example = "`npm/@types/node@20.0.0`";
+        refused(&["policy", "explain", text], example).await;
+        refused(&["policy", "allow", text, "--reason", "x"], example).await;
+    }
+    refused(&["upstream", "prefetch", "a/package-lock.json"], "npm ci").await;
+
+    list(&cluster.admin(), "ms").await;
+    for (text, is_wrong) in [("npm/ms@1.0.0", false), ("npn/ms@1.0.0", true)] {
+        let allowed = notes(&cluster, &["policy", "allow", text, "--reason", "x"]).await;
+        assert_eq!(allowed.contains("has no effect"), is_wrong, "{allowed}");
+    }
+    for (text, is_wrong) in [("npm/ms@1.0.0", false), ("npm/sm@1.0.0", true)] {
+        let users = notes(&cluster, &["upstream", "users", text]).await;
+        assert_eq!(users.contains("check the spelling"), is_wrong, "{users}");
+    }
+
+    let visitor = Visitor::new(&cluster.public_url);
+    let search = visitor.get("/search?q=@corp/plan").await;
+    let page = search.expect_ok("a search").text();
+    assert!(
+        page.contains(r#"href="/upstream/npm/@corp/plan""#),
+        "{page}"
+    );
+    assert!(!upstream.has_seen("corp"));
+}
