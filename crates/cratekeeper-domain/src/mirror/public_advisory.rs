@@ -79,6 +79,11 @@ impl std::fmt::Display for Severity {
 }
 
 impl PublicAdvisory {
+    /// Returns the severity for rules and audits. A report without a rating counts as high.
+    pub fn rating(&self) -> Severity {
+        self.severity.unwrap_or(Severity::High)
+    }
+
     pub fn affects(&self, version: &str) -> bool {
         self.range_of(version).is_some()
     }

@@ -82,7 +82,7 @@ impl Report for PublicAdvisory {
     }
 
     fn severity(&self) -> Option<Severity> {
-        self.severity
+        Some(self.rating())
     }
 
     fn affects(&self, version: &str) -> bool {

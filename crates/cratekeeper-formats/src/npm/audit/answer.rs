@@ -148,7 +148,7 @@ impl Hit<'_> {
             "url": advisory.url(),
             "title": title,
             // npm assumes the same if an advisory has no rating.
-            "severity": advisory.severity.unwrap_or(Severity::High).as_str(),
+            "severity": advisory.rating().as_str(),
             "vulnerable_versions": self.range.to_string(),
             "cwe": advisory.weaknesses,
             "cvss": { "score": 0, "vectorString": null },

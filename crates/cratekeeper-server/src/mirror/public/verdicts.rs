@@ -49,6 +49,8 @@ struct Judge<'a> {
     verdicts: &'a PublicVerdicts,
     policy: PublicPolicy<'a>,
     versions: Option<&'a PublicVersions>,
+    /// Time of the first version that the upstream still has. So a name that someone has registered again is new.
+    created_ms: Option<u64>,
     /// Time of the first version with an attestation.
     attested_ms: Option<u64>,
     /// The same without prereleases. They often have a pipeline of their own, so they say nothing about releases.
@@ -204,12 +206,16 @@ impl PublicVerdicts {
 
     fn at<'a>(&'a self, versions: Option<&'a PublicVersions>, now_ms: u64) -> Judge<'a> {
         let listed = versions.into_iter().flat_map(|it| &it.versions);
+        let removed = &self.recorded.removed;
+        let remaining = listed.clone().filter(|it| !removed.contains(&it.version));
+        let first_ms = remaining.map(|it| it.published_ms).min().flatten();
         let attested = listed.filter(|version| version.has_attestation);
         let releases = attested.clone().filter(|it| !is_prerelease(&it.version));
         Judge {
             verdicts: self,
             policy: self.policy.about_public(&self.id, &self.advisories),
             versions,
+            created_ms: first_ms.or(versions.and_then(|it| it.created_ms)),
             attested_ms: attested.map(|it| it.published_ms.unwrap_or(0)).min(),
             attested_release_ms: releases.map(|it| it.published_ms.unwrap_or(0)).min(),
             now_ms,
@@ -237,7 +243,7 @@ impl<'a> Judge<'a> {
             removed: self.verdicts.recorded.removed.contains(version),
             license: self.verdicts.used_license(version).or(declared),
             public: PublicFacts {
-                created_ms: self.versions.and_then(|it| it.created_ms),
+                created_ms: self.created_ms,
                 has_install_scripts: listed.is_some_and(|it| it.has_install_scripts),
                 has_dropped_provenance: follows_attested
                     && listed.is_some_and(|it| !it.has_attestation),

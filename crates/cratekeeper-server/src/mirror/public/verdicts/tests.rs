@@ -236,6 +236,30 @@ fn each_condition_matches_its_versions() {
 }
 
 #[test]
+fn a_vulnerability_without_a_rating_counts_as_high() {
+    let mut package = Package::new(&[("1.0.0", 50)]);
+    package.advise("A-1", Some(Severity::Low), "*");
+    package.verdicts.advisories[0].severity = None;
+    for (least, refused) in [(Severity::High, 1), (Severity::Critical, 0)] {
+        let rule = package.add_rule("a", Effect::Deny, &[]);
+        rule.conditions = vec![Condition::Severity(least)];
+        assert_eq!(package.refused().len(), refused, "{least}");
+    }
+}
+
+#[test]
+fn a_name_that_was_registered_again_is_new() {
+    let mut package = Package::new(&[("1.0.0", 900), ("2.0.0", 50)]);
+    package.add_rule("a", Effect::Deny, &[Condition::NewPackage(100 * HOUR_MS)]);
+    assert!(package.refused().is_empty());
+    package.verdicts.recorded.removed.insert("1.0.0".to_owned());
+    assert_eq!(package.refused(), ["1.0.0", "2.0.0"]);
+    // The first document that the mirror reads can have the old `created`, too.
+    package.versions.versions.remove(0);
+    assert_eq!(package.refused(), ["2.0.0"]);
+}
+
+#[test]
 fn an_accepted_vulnerability_does_not_count_for_its_severity() {
     let mut package = Package::new(&[("1.0.0", 50)]);
     package.add_rule(
