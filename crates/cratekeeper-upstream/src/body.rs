@@ -10,7 +10,8 @@ use tokio::time::timeout;
 
 use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
-use crate::index::receive;
+use crate::health::PROBE_INTERVAL;
+use crate::room::{Held, Room};
 
 pub(crate) struct BodyLimits {
     /// What errors call the body.
@@ -32,6 +33,7 @@ impl Upstream {
         &self,
         mut answer: Answer,
         limits: &BodyLimits,
+        room: Option<&Room>,
     ) -> Result<DocumentBody, Fault> {
         let encoding = answer
             .response
@@ -46,19 +48,36 @@ impl Upstream {
                 return Err(Fault::Unusable(problem.to_owned()));
             }
         };
-        let received = timeout(limits.timeout, receive(&mut answer.response, bytes_max)).await;
-        let url = answer.response.url();
-        let body = received
-            .map_err(|_| {
-                self.note_failure_of(url, format!("no complete file within {:?}", limits.timeout))
-            })?
-            .map_err(|error| self.note_failure_of(url, error.without_url()))?
-            .ok_or_else(|| limits.too_large())?;
+        let (url, mut body) = (answer.response.url().clone(), Held::default());
+        let receiving = async {
+            let broken = |error: reqwest::Error| self.note_failure_of(&url, error.without_url());
+            while let Some(chunk) = answer.response.chunk().await.map_err(broken)? {
+                if body.as_ref().len() + chunk.len() > bytes_max {
+                    return Err(limits.too_large());
+                }
+                body.push(&chunk, room).ok_or_else(no_room)?;
+            }
+            Ok(())
+        };
+        timeout(limits.timeout, receiving).await.map_err(|_| {
+            self.note_failure_of(
+                &url,
+                format!("no complete file within {:?}", limits.timeout),
+            )
+        })??;
         self.note_answer();
         Ok(DocumentBody {
-            bytes: body.into(),
+            bytes: body.into_bytes(),
             is_gzip,
         })
+    }
+}
+
+/// This says nothing about the health of the upstream.
+fn no_room() -> Fault {
+    Fault::Unavailable {
+        retry_after: PROBE_INTERVAL,
+        cause: "other documents occupy all memory for answers".into(),
     }
 }
 

@@ -17,10 +17,12 @@ use url::{Host, Url};
 use crate::addresses::{NotPublic, PublicResolver};
 use crate::config_json::KnownDownloads;
 use crate::connections::Connections;
+use crate::documents::DOCUMENTS_BYTES_MAX;
 use crate::fault::{Cause, Fault, Postponed};
 use crate::health::{Health, PROBE_INTERVAL, retry_after};
 use crate::hosts::{Hosts, Route};
 use crate::options::{InvalidOption, Options};
+use crate::room::Room;
 use crate::slots::{INDEX_FILES_MAX, Slot, Slots, TARBALLS_MAX, WAITING_MAX};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -53,6 +55,7 @@ pub(crate) struct Shared {
     health: Mutex<Health>,
     pub(crate) index_files: Slots,
     pub(crate) tarballs: Slots,
+    pub(crate) documents: Room,
 }
 
 /// A response whose body is still being received.
@@ -100,6 +103,7 @@ impl Upstream {
             health: Mutex::default(),
             index_files: Slots::new(INDEX_FILES_MAX),
             tarballs: Slots::new(TARBALLS_MAX),
+            documents: Room::new(DOCUMENTS_BYTES_MAX),
         };
         Ok(Upstream {
             shared: Arc::new(shared),

@@ -13,6 +13,9 @@ use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
 use crate::index::{conditional, etag_of};
 
+/// Maximum size of all bodies that callers have not dropped yet. The largest one leaves room for others.
+pub(crate) const DOCUMENTS_BYTES_MAX: usize = PUBLIC_DOCUMENT_BYTES_MAX + PUBLIC_PACKED_BYTES_MAX;
+
 const DOCUMENT: BodyLimits = BodyLimits {
     noun: "document",
     bytes_max: PUBLIC_DOCUMENT_BYTES_MAX,
@@ -69,9 +72,10 @@ impl Upstream {
         match answer.response.status().as_u16() {
             200 => {
                 announce();
+                let room = Some(&self.shared.documents);
                 Ok(DocumentAnswer::Document {
                     etag: etag_of(&answer),
-                    body: self.receive_body(answer, &DOCUMENT).await?,
+                    body: self.receive_body(answer, &DOCUMENT, room).await?,
                 })
             }
             304 if condition.is_some() => Ok(DocumentAnswer::NotModified),
@@ -88,7 +92,7 @@ impl Upstream {
             404 | 405 | 410 | 451 | 501 => return Ok(None),
             _ => return Err(answer.refused()),
         }
-        let body = self.receive_body(answer, &SMALL_JSON).await?;
+        let body = self.receive_body(answer, &SMALL_JSON, None).await?;
         let json = body.unpack_within(&SMALL_JSON)?;
         if serde_json::from_slice::<IgnoredAny>(&json).is_err() {
             let problem = "the upstream returned something else than JSON";
@@ -120,6 +124,7 @@ mod tests {
     use flate2::write::GzEncoder;
 
     use super::*;
+    use crate::room::Held;
     use crate::test_upstream::{Reply, TestUpstream};
 
     fn packed(bytes: &[u8]) -> Reply {
@@ -160,6 +165,23 @@ mod tests {
         insta::assert_snapshot!(refused().await, @"the upstream returned 304 Not Modified");
         upstream.answer(|_| packed(b"").endless());
         insta::assert_snapshot!(refused().await, @"the upstream's document is too large");
+    }
+
+    #[tokio::test]
+    async fn documents_that_wait_share_one_limit() {
+        let upstream = TestUpstream::start(|_| Reply::new(200, "{}")).await;
+        let client = upstream.npm_client();
+        let mut others = Held::default();
+        let almost_all = vec![0; DOCUMENTS_BYTES_MAX - 3];
+        others
+            .push(&almost_all, Some(&client.shared.documents))
+            .unwrap();
+        let waiting = client.document("a", None).await.unwrap();
+        let refused = client.document("b", None).await.unwrap_err();
+        assert!(matches!(refused, Fault::Unavailable { .. }), "{refused}");
+        assert_eq!(client.health().failures, 0);
+        drop(waiting);
+        client.document("b", None).await.unwrap();
     }
 
     #[tokio::test]

@@ -63,7 +63,7 @@ impl Upstream {
 
     /// Receives and unpacks a file of the index.
     pub(crate) async fn body(&self, answer: Answer) -> Result<Bytes, Fault> {
-        let body = self.receive_body(answer, &INDEX_FILE).await?;
+        let body = self.receive_body(answer, &INDEX_FILE, None).await?;
         if !body.is_gzip {
             return Ok(body.bytes);
         }

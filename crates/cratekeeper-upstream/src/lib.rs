@@ -17,6 +17,7 @@ mod index;
 mod options;
 mod osv;
 mod public_files;
+mod room;
 mod slots;
 mod tarball;
 #[cfg(test)]

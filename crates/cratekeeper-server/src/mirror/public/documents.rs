@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{PublicId, UpstreamName};
+use cratekeeper_domain::{Checksum, PublicId, UpstreamName};
 use cratekeeper_formats::npm::public::{Integrity, PublicVersions};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
@@ -22,6 +22,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::owner::{must_be_enabled, must_be_public};
+use crate::blocking::spawn_blocking;
 use crate::mirror::REPEAT_INTERVAL;
 use crate::mirror::checks::{FRESH_FOR, MISSING_FOR, Silence, UPDATE_FRESH_FOR};
 use crate::mirror::failure::{FailureKind, MirrorFailure};
@@ -40,6 +41,9 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(4);
 /// Maximum wait for a document that has begun to arrive, if there is an older one. That can be weeks old, and lack what other new lists need.
 const ARRIVAL_WAIT_MAX: Duration = Duration::from_secs(10);
+/// Number of packages in use whose answers show whether the upstream is sound, and how many of them are checked in one round.
+const SAMPLE_MAX: usize = 1_000;
+const SAMPLE_PER_ROUND_MAX: usize = 200;
 
 type CheckResult = Result<Arc<Document>, MirrorFailure>;
 
@@ -80,8 +84,11 @@ impl Need<'_> {
 pub(crate) struct Documents(Arc<Shared>);
 
 struct Shared {
+    name: UpstreamName,
     checker: Checker,
     running: SharedTasks<(PublicId, Question), Progress>,
+    /// Checks of documents that are not in memory, and that no client waits for.
+    unread: SharedTasks<PublicId, ()>,
     /// When the upstream last answered which question. A restart costs one conditional request for each document.
     recent: Mutex<Recent<(PublicId, Question), Instant>>,
     /// For packages with a changed file: when this node last read the record, and the sequence of the package then.
@@ -100,6 +107,7 @@ impl Documents {
         measures: &Arc<Measures>,
     ) -> Documents {
         Documents(Arc::new(Shared {
+            name: name.clone(),
             checker: Checker {
                 upstream: upstream.clone(),
                 cluster: cluster.clone(),
@@ -108,6 +116,7 @@ impl Documents {
                 brake: Mutex::default(),
             },
             running: SharedTasks::new(),
+            unread: SharedTasks::new(),
             recent: Mutex::default(),
             readings: Mutex::default(),
             silence: Silence::default(),
@@ -170,9 +179,18 @@ impl Documents {
 
     /// Starts a check if one is due, and does not wait for it. Builds with a lock file read no documents, but must notice removals.
     pub(crate) fn check_soon(&self, id: &PublicId) {
-        if !self.was_answered(id, Question::IfChanged, FRESH_FOR) {
-            drop(self.join(id, Question::IfChanged));
+        if self.was_answered(id, Question::IfChanged, FRESH_FOR) {
+            return;
         }
+        if self.0.checker.records.in_memory(id).is_some() {
+            drop(self.join(id, Question::IfChanged));
+            return;
+        }
+        let (shared, id) = (Arc::clone(&self.0), id.clone());
+        self.0.unread.join(id.clone(), |_| async move {
+            let result = shared.checker.check_unread(&id).await;
+            shared.note(&id, Question::IfChanged, &result);
+        });
     }
 
     /// Asks the upstream now, and fails without its answer.
@@ -200,6 +218,9 @@ impl Documents {
         let repeating = async {
             loop {
                 sleep(REPEAT_INTERVAL).await;
+                if self.0.checker.brake.lock().needs_answers() {
+                    self.check_sample().await;
+                }
                 for id in self.0.checker.doubted() {
                     // The log has the reason of a failure, and the next round repeats the check.
                     let _result = self.wait(&id, Question::IfChanged, WAIT_MAX).await;
@@ -207,6 +228,25 @@ impl Documents {
             }
         };
         tokio::join!(repeating, self.0.checker.records.keep_tidy());
+    }
+
+    /// Gives the brake answers about other packages. On a quiet mirror, clients cause too few.
+    async fn check_sample(&self) {
+        let shared = Arc::clone(&self.0);
+        let sampling = spawn_blocking(move || {
+            // After a failure, the next round tries again.
+            let mut used = shared.checker.cluster.public_packages().unwrap_or_default();
+            used.retain(|id| *id.upstream() == shared.name);
+            // Neighbors in the alphabet often fail together.
+            used.sort_by_cached_key(|id| Checksum::of(id.name().as_bytes()).0);
+            used.truncate(SAMPLE_MAX);
+            used
+        });
+        let sample = sampling.await.unwrap_or_default();
+        let is_due = |id: &&PublicId| !self.was_answered(id, Question::IfChanged, FRESH_FOR);
+        for id in sample.iter().filter(is_due).take(SAMPLE_PER_ROUND_MAX) {
+            self.check_soon(id);
+        }
     }
 
     /// Returns the record of a public package for a client that has seen this revision.
@@ -345,7 +385,7 @@ impl Documents {
 
 impl Shared {
     /// Remembers that the upstream has answered. A first question counts only if the package is missing, because it has a record otherwise.
-    fn note(&self, id: &PublicId, question: Question, result: &CheckResult) {
+    fn note<T>(&self, id: &PublicId, question: Question, result: &Result<T, MirrorFailure>) {
         let answered = match (result, question) {
             (Ok(_), Question::Whole) => vec![Question::Whole, Question::IfChanged],
             (Ok(_), _) => vec![Question::IfChanged],

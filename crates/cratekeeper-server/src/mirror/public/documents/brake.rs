@@ -3,15 +3,17 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use cratekeeper_domain::PublicId;
 use cratekeeper_domain::limits::{
     RETRACTED_CRATES_MAX, RETRACTED_CRATES_WITHIN_MS, RETRACTION_LASTS_MS,
 };
+use cratekeeper_domain::{PublicId, UpstreamName};
 
 use super::retractions::Retractions;
 
 /// A sound upstream has this many complete packages for each one that misses versions.
 const COMPLETE_PER_INCOMPLETE_MIN: usize = 10;
+/// After this time, it is enough that most packages are complete. On a small mirror, one worm can reach more than a tenth of them.
+const MAJORITY_AFTER_MS: u64 = 60 * 60 * 1000;
 /// Maximum number of packages that are checked again. If this many miss versions, the upstream is broken in any case.
 const DOUBTED_MAX: usize = 500;
 
@@ -24,27 +26,32 @@ pub(super) struct Brake {
     removals_ms: HashMap<PublicId, u64>,
     /// When a package last missed no version.
     complete_ms: HashMap<PublicId, u64>,
+    /// Since when so many packages miss versions that their share decides.
+    many_since_ms: Option<u64>,
     is_engaged: bool,
 }
 
 impl Brake {
     /// Adds the retractions of an answer. Returns whether missing versions must be ignored.
     pub(super) fn ignores(&mut self, id: &PublicId, open: &Retractions, now_ms: u64) -> bool {
-        self.doubted.remove(id);
+        let missed_before = self.doubted.remove(id) == Some(true);
         if !open.is_empty() && self.doubted.len() < DOUBTED_MAX {
             self.doubted.insert(id.clone(), open.misses_versions());
         }
-        if !open.misses_versions() {
+        if open.misses_versions() {
+            self.complete_ms.remove(id);
+        } else {
             self.complete_ms.insert(id.clone(), now_ms);
-            return false;
         }
-        self.complete_ms.remove(id);
-        let is_broken = self.is_broken(now_ms);
-        if is_broken && !self.is_engaged {
-            tracing::error!(upstream = %id.upstream(), "an upstream has taken back versions of too many packages; nothing counts as removed until it has them again");
+        if open.misses_versions() || missed_before {
+            self.decide(id.upstream(), now_ms);
         }
-        self.is_engaged = is_broken;
-        is_broken
+        open.misses_versions() && self.is_engaged
+    }
+
+    /// Returns whether the decision depends on answers about other packages.
+    pub(super) fn needs_answers(&self) -> bool {
+        self.many_since_ms.is_some() && self.doubted.len() < DOUBTED_MAX
     }
 
     pub(super) fn note_removal(&mut self, id: &PublicId, now_ms: u64) {
@@ -63,12 +70,27 @@ impl Brake {
         self.doubted.keys().cloned().collect()
     }
 
-    fn is_broken(&mut self, now_ms: u64) -> bool {
+    fn decide(&mut self, upstream: &UpstreamName, now_ms: u64) {
         self.expire(now_ms);
         let missing = self.doubted.values().filter(|misses| **misses).count();
         let incomplete = missing + self.removals_ms.len();
-        let tolerated = self.complete_ms.len() / COMPLETE_PER_INCOMPLETE_MIN;
-        tolerated.clamp(RETRACTED_CRATES_MAX, DOUBTED_MAX - 1) < incomplete
+        let complete = self.complete_ms.len();
+        let are_many = missing > 0 && incomplete > RETRACTED_CRATES_MAX;
+        self.many_since_ms = are_many.then(|| self.many_since_ms.unwrap_or(now_ms));
+        let is_broken = self.many_since_ms.is_some_and(|since_ms| {
+            let tolerated = if now_ms.saturating_sub(since_ms) < MAJORITY_AFTER_MS {
+                complete / COMPLETE_PER_INCOMPLETE_MIN
+            } else {
+                complete
+            };
+            tolerated.min(DOUBTED_MAX - 1) < incomplete
+        });
+        if is_broken && !self.is_engaged {
+            tracing::error!(%upstream, incomplete, complete, "an upstream has taken back versions of too many packages; nothing counts as removed until enough others are complete");
+        } else if self.is_engaged && !is_broken {
+            tracing::warn!(%upstream, incomplete, complete, "an upstream has enough complete packages again; removals count from now on");
+        }
+        self.is_engaged = is_broken;
     }
 
     /// When a removal has lasted long enough, no answer from before it counts any more.
@@ -121,6 +143,21 @@ mod tests {
     }
 
     #[test]
+    fn after_an_hour_a_majority_of_complete_packages_is_enough() {
+        let mut brake = Brake::default();
+        answer(&mut brake, 0..20, true, 0);
+        assert!(!brake.needs_answers());
+        answer(&mut brake, 20..30, true, 0);
+        answer(&mut brake, 30..100, false, 59);
+        assert_eq!(answer(&mut brake, 0..30, true, 59), 30);
+        assert_eq!(answer(&mut brake, 0..30, true, 60), 0);
+        assert!(brake.needs_answers());
+        assert_eq!(answer(&mut brake, 0..30, true, 75), 30);
+        answer(&mut brake, 0..30, false, 76);
+        assert!(!brake.needs_answers() && !brake.is_engaged);
+    }
+
+    #[test]
     fn recorded_removals_count_for_an_hour() {
         let mut brake = Brake::default();
         (0..20).for_each(|number| brake.note_removal(&id(number), 0));
@@ -133,5 +170,6 @@ mod tests {
         let mut brake = Brake::default();
         answer(&mut brake, 0..2 * DOUBTED_MAX, true, 0);
         assert_eq!(brake.doubted(0).len(), DOUBTED_MAX);
+        assert!(!brake.needs_answers());
     }
 }

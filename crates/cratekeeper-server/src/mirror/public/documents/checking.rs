@@ -13,9 +13,9 @@ use parking_lot::Mutex;
 
 use super::brake::Brake;
 use super::merging::{with_accepted, with_document, without_document};
-use super::record::{Document, Record};
+use super::record::{Answers, Document, Record};
 use super::records::Records;
-use super::retractions::Lasting;
+use super::retractions::{Lasting, Retractions};
 use crate::causes::with_causes;
 use crate::mirror::execute;
 use crate::mirror::failure::MirrorFailure;
@@ -87,9 +87,43 @@ impl Checker {
         let last = known.as_ref().map(|record| &record.answers);
         let etag = last
             .filter(|_| question == Question::IfChanged)
-            .filter(|it| wall_clock_ms().abs_diff(it.whole_ms) < WHOLE_INTERVAL_MS)
-            .and_then(|it| it.etag.as_deref());
+            .and_then(usable_etag);
         let answer = self.ask(id, id.name(), etag, announce).await?;
+        self.apply(id, answer, known).await
+    }
+
+    /// Like [`Checker::check`] with an ETag, if no one needs the document. Reads it only if something has changed.
+    pub(super) async fn check_unread(&self, id: &PublicId) -> Result<(), MirrorFailure> {
+        let Some(etag) = self.settled_etag(id).await else {
+            return self.check(id, Question::IfChanged, || {}).await.map(drop);
+        };
+        must_be_public(&self.cluster, id)?;
+        let answer = self.ask(id, id.name(), Some(&etag), || {}).await?;
+        if answer == DocumentAnswer::NotModified {
+            let none = Retractions::default();
+            self.brake.lock().ignores(id, &none, wall_clock_ms());
+            return Ok(());
+        }
+        let known = self.records.get(id).await?;
+        self.apply(id, answer, known).await.map(drop)
+    }
+
+    /// Returns the ETag of a record, if an unchanged document would change neither the record nor the history.
+    async fn settled_etag(&self, id: &PublicId) -> Option<String> {
+        let answers = self.records.answers(id).await?;
+        let removed = self.cluster.public_package(id).ok()?.package.removed;
+        let is_settled = answers.retractions.is_empty() && answers.omitted == removed;
+        let etag = usable_etag(&answers).filter(|_| is_settled);
+        etag.map(str::to_owned)
+    }
+
+    /// Adds an answer to the record, and the retractions that have lasted to the history.
+    async fn apply(
+        &self,
+        id: &PublicId,
+        answer: DocumentAnswer,
+        known: Option<Arc<Record>>,
+    ) -> Result<Arc<Document>, MirrorFailure> {
         let history = self.cluster.public_package(id);
         let recorded = history.map_err(|error| failed(id, &with_causes(&error)))?;
         let received = Received {
@@ -297,6 +331,11 @@ async fn merged(
         record.answers.whole_ms = now_ms;
     }
     Ok((record, changed))
+}
+
+fn usable_etag(answers: &Answers) -> Option<&str> {
+    let is_recent = wall_clock_ms().abs_diff(answers.whole_ms) < WHOLE_INTERVAL_MS;
+    answers.etag.as_deref().filter(|_| is_recent)
 }
 
 fn says_the_same(known: &Record, next: &Record) -> bool {

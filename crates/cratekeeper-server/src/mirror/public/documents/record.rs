@@ -156,6 +156,27 @@ fn gzip(bytes: &[u8], level: Compression) -> std::io::Result<Vec<u8>> {
     encoder.finish()
 }
 
+/// Returns the first line of a record, and its document.
+fn split(bytes: &Bytes) -> Result<(FirstLine<Answers>, DocumentBody), Unreadable> {
+    let line_end = bytes.iter().position(|byte| *byte == b'\n');
+    let end = line_end.ok_or_else(|| Unreadable("the record is incomplete".to_owned()))?;
+    let line = serde_json::from_slice(&bytes[..end]).map_err(Unreadable::of)?;
+    Ok((line, packed(&bytes.slice(end + 1..))))
+}
+
+impl Answers {
+    /// Reads them from a record, without its document.
+    pub(super) fn decode(record: &Bytes) -> Result<Answers, Unreadable> {
+        Ok(split(record)?.0.answers)
+    }
+
+    /// Returns their size in memory.
+    pub(super) fn bytes(&self) -> usize {
+        let etag_bytes = self.etag.as_ref().map_or(0, String::len);
+        size_of::<Answers>() + etag_bytes + self.omitted.len() * VERSION_BYTES
+    }
+}
+
 impl Record {
     pub(super) fn encode(&self) -> Result<Bytes, serde_json::Error> {
         let mut bytes = serde_json::to_vec(&FirstLine {
@@ -173,11 +194,7 @@ impl Record {
         bytes: &Bytes,
         known: Option<Arc<Document>>,
     ) -> Result<Record, Unreadable> {
-        let line_end = bytes.iter().position(|byte| *byte == b'\n');
-        let end = line_end.ok_or_else(|| Unreadable("the record is incomplete".to_owned()))?;
-        let FirstLine { revision, answers } =
-            serde_json::from_slice(&bytes[..end]).map_err(Unreadable::of)?;
-        let body = packed(&bytes.slice(end + 1..));
+        let (FirstLine { revision, answers }, body) = split(bytes)?;
         let document = match known {
             Some(known) if known.revision == revision && known.packed == body.bytes => known,
             _ => {
@@ -194,8 +211,7 @@ impl Record {
 
     /// Returns its size in memory.
     pub(super) fn bytes(&self) -> usize {
-        let named = self.answers.omitted.len();
-        self.document.packed.len() + self.document.versions.bytes() + named * VERSION_BYTES
+        self.document.packed.len() + self.document.versions.bytes() + self.answers.bytes()
     }
 }
 

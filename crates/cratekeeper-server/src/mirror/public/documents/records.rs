@@ -9,7 +9,7 @@ use cratekeeper_store::{Shelf, ShelfError, Stamp, Store};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use super::record::Record;
+use super::record::{Answers, Record};
 use crate::causes::with_causes;
 use crate::kept::Kept;
 use crate::mirror::failure::MirrorFailure;
@@ -18,6 +18,8 @@ use crate::mirror::shared_tasks::SharedTasks;
 
 /// Maximum size of all records in memory. Those of a typical web application need a third of it.
 const KEPT_BYTES_MAX: usize = 96 << 20;
+/// The same for their first lines. That is enough for 50,000 packages.
+const ANSWERS_BYTES_MAX: usize = 20 << 20;
 const TIDY_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 const NO_STORE: &str = "the tarball store of this registry does not answer";
 
@@ -31,6 +33,7 @@ struct Shared {
     upstream: UpstreamName,
     store: Store,
     kept: Mutex<Kept<PublicId, Arc<Record>>>,
+    answers: Mutex<Kept<PublicId, Answers>>,
     loading: SharedTasks<PublicId, Option<Found>>,
 }
 
@@ -47,12 +50,25 @@ impl Records {
             upstream: upstream.clone(),
             store: store.clone(),
             kept: Mutex::new(Kept::new(KEPT_BYTES_MAX)),
+            answers: Mutex::new(Kept::new(ANSWERS_BYTES_MAX)),
             loading: SharedTasks::new(),
         }))
     }
 
     pub(super) fn in_memory(&self, id: &PublicId) -> Option<Arc<Record>> {
         self.0.kept.lock().get(id)
+    }
+
+    /// Returns the answers in a record, and parses no document. Returns `None` after any failure, which [`Records::get`] reports.
+    pub(super) async fn answers(&self, id: &PublicId) -> Option<Answers> {
+        if let Some(answers) = self.0.answers.lock().get(id) {
+            return Some(answers);
+        }
+        let (shelf, name) = self.place(id);
+        let entry = shelf.get(&name).await.ok()??;
+        let answers = Answers::decode(&entry.bytes).ok()?;
+        self.keep_answers(id, &answers);
+        Some(answers)
     }
 
     /// Returns the record from memory, or else from the store.
@@ -131,10 +147,16 @@ impl Records {
                 && record.document.revision < other.document.revision
         };
         kept.get(id).filter(is_newer).unwrap_or_else(|| {
+            self.keep_answers(id, &record.answers);
             let shared = Arc::new(record);
             kept.insert(id.clone(), Arc::clone(&shared), bytes);
             shared
         })
+    }
+
+    fn keep_answers(&self, id: &PublicId, answers: &Answers) {
+        let mut kept = self.0.answers.lock();
+        kept.insert(id.clone(), answers.clone(), answers.bytes());
     }
 
     /// Removes what crashes have left behind, once a day. Never returns.
