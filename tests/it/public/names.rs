@@ -219,7 +219,7 @@ async fn strangers_add_nothing_to_our_names(cluster: &Cluster, upstream: &NpmUps
     assert_owner(cluster, "@acme/sdk", &["3.0.0"]).await;
 }
 
-/// An administrator publishes a fork under its public name, removes it, and gives the name back.
+/// An administrator claims a public name, publishes a fork, removes it, and gives the name back.
 async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUpstream) {
     let public = NpmPackage::new("ms", "2.1.3");
     upstream.add(&public);
@@ -234,6 +234,10 @@ async fn a_name_changes_its_owner_completely(cluster: &Cluster, upstream: &NpmUp
     );
 
     let fork = NpmPackage::new("ms", "1.0.0");
+    let unclaimed = admin.publish_npm(&fork).await;
+    assert_eq!(unclaimed.status, 403, "builds use this name");
+    assert!(unclaimed.text().contains("namespace claim npm:ms"));
+    cluster.command(&["namespace", "claim", "npm:ms"]).await;
     admin.publish_npm(&fork).await.expect_ok("a fork");
     assert_owner(cluster, "ms", &["1.0.0"]).await;
     for node in nodes(cluster) {

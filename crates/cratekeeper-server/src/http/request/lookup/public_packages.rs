@@ -56,7 +56,8 @@ pub(crate) fn seems_public(
 }
 
 /// Rejects a new package that would take an npm scope from the public registry. The leader does not know the upstreams, so it allows one without a
-/// namespace if the scope has the name of a team, or contains a package such as a fork.
+/// namespace if the scope has the name of a team, or contains a package such as a fork. Administrators need a namespace only if builds use
+/// what the package would replace.
 pub(crate) async fn must_leave_public_scope(
     app: &Arc<App>,
     caller: &Caller,
@@ -65,14 +66,16 @@ pub(crate) async fn must_leave_public_scope(
     let mirror = app.mirrors.public(id.format());
     let public = mirror.and_then(|mirror| mirror.id(id.name()));
     let is_mirrored = public.is_some_and(|it| must_be_enabled(&app.cluster, &it).is_ok());
-    if !is_mirrored || caller.require(Scope::Admin, None).is_ok() || !is_unclaimed(app, id)? {
+    if !is_mirrored || !is_unclaimed(app, id)? {
         return Ok(());
     }
     // Someone may just have claimed it through another node.
     catch_up(app).await?;
     let (shared, new) = (Arc::clone(app), id.clone());
+    let is_admin = caller.require(Scope::Admin, None).is_ok();
     let looking = look_through(move || {
-        let is_wanted = is_public(&shared.cluster, &new)? || uses_public_scope(&shared, &new)?;
+        let is_wanted =
+            (!is_admin && is_public(&shared.cluster, &new)?) || replaces_used(&shared, &new)?;
         Ok(is_wanted && is_unclaimed(&shared, &new)?)
     });
     if !looking.await? {
@@ -80,7 +83,7 @@ pub(crate) async fn must_leave_public_scope(
     }
     let scope = Namespace::suggested_for(id);
     Err(ApiError::forbidden(format!(
-        "no namespace contains `{id}`, and it could replace public packages of its scope in all builds. If the scope belongs to your company, ask an administrator to run `cratekeeper namespace claim {scope}`"
+        "no namespace contains `{id}`, and it could replace public packages in all builds. Use a name in your own scope. If this one belongs to your company, an administrator can run `cratekeeper namespace claim {scope}`"
     )))
 }
 
@@ -90,11 +93,11 @@ fn is_unclaimed(app: &App, id: &PackageId) -> Result<bool, ApiError> {
     Ok(access.namespace_of(id, &policy).is_none() && app.cluster.package_parts(id, &[])?.is_none())
 }
 
-/// Returns whether the history has a public package in the scope of this name.
-fn uses_public_scope(app: &App, id: &PackageId) -> Result<bool, ApiError> {
-    let Some(scope) = id.npm_scope() else {
-        return Ok(false);
-    };
+/// Returns whether the history has a public package with this name, or in its scope.
+fn replaces_used(app: &App, id: &PackageId) -> Result<bool, ApiError> {
+    let scope = id.npm_scope();
+    let is_replaced =
+        |other: &PackageId| other == id || (scope.is_some() && other.npm_scope() == scope);
     let mut known = app.cluster.public_packages()?.into_iter();
-    Ok(known.any(|public| public.package().npm_scope() == Some(scope)))
+    Ok(known.any(|public| is_replaced(public.package())))
 }
