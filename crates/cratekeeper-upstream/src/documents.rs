@@ -234,7 +234,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_token_without_a_scheme_is_a_bearer_token() {
-        let upstream = TestUpstream::start(|_| Reply::new(404, "")).await;
+        let upstream = TestUpstream::start(|_| Reply::new(200, "{}")).await;
         let scratch = tempfile::tempdir().unwrap();
         let mut options = upstream.npm_options();
         options.token_file = Some(scratch.path().join("token"));
