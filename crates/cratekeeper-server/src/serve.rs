@@ -286,7 +286,7 @@ pub(crate) async fn simulate(
     let restore = restore(&store);
     let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
     let app = new_app(&settings, &cluster, store);
-    let (freeing, stopped) = (sweep::free_space(Arc::clone(&app)), stop.clone());
+    let (freeing, stopped) = (Box::pin(sweep::free_space(Arc::clone(&app))), stop.clone());
     tokio::spawn(async move { stopped.run_until_cancelled(freeing).await });
     let router = router(app, BackupStatusCache::new(None), stop.clone());
     let serving = listener.serve(router, stop);
