@@ -16,6 +16,8 @@ use crate::{Frame, Neighbors};
 const PROBLEMS_SHOWN_MAX: usize = 3;
 /// Of crates with many owners, only some are listed.
 const OWNERS_MAX: usize = 3;
+/// Number of packages without a namespace that are listed.
+const UNCLAIMED_MAX: usize = 50;
 
 #[derive(Debug)]
 pub struct FaultyCratesPage<'a> {
@@ -36,8 +38,14 @@ pub struct FaultyCratesPage<'a> {
     pub advisories_ms: Option<u64>,
     /// True if publishers can create packages that clients would prefer to public ones.
     pub lacks_namespaces: bool,
+    /// True if the node mirrors public packages, but has no source of advisories about them.
+    pub lacks_osv: bool,
+    /// Upstreams of public packages whose malware no rule refuses.
+    pub unprotected: Vec<String>,
     /// npm scopes that are ours only because they contain a package, such as `npm:@types`.
     pub unclaimed_scopes: BTreeSet<String>,
+    /// Own packages without a namespace. An upstream would be asked for new names like theirs.
+    pub unclaimed_packages: Vec<String>,
 }
 
 impl FaultyCratesPage<'_> {
@@ -50,6 +58,7 @@ impl FaultyCratesPage<'_> {
         let rows = html! { @for (krate, owners) in self.crates { (self.row(krate, owners)) } };
         let content = html! {
             h1 { (title) }
+            (self.malware())
             @if self.lacks_namespaces {
                 p.notice.bad role="alert" {
                     "Every publisher can replace a public Python, npm, Maven, Go or Ruby package in everyone’s builds, by creating one with its name. To end that, run "
@@ -66,6 +75,7 @@ impl FaultyCratesPage<'_> {
                     ". If it is public, claim your packages in it, and then the scope with " code { "--public" } "."
                 }
             }
+            @if !self.unclaimed_packages.is_empty() { (self.unclaimed()) }
             p {
                 "Crates are listed here if their newest version has a known problem, or needs something that has one. "
                 @if let Some(time_ms) = self.advisories_ms { "The newest advisory is from " (day_of(frame.now_ms, time_ms)) "." }
@@ -82,6 +92,38 @@ impl FaultyCratesPage<'_> {
             (self.neighbors.render("Previous", "Next"))
         };
         frame.document(title, &content)
+    }
+
+    /// Says why builds can download known malware.
+    fn malware(&self) -> Markup {
+        html! {
+            @if self.lacks_osv {
+                p.notice.bad role="alert" {
+                    "This node learns of no malware in public packages. Set " code { "policy.osv" } " in the configuration of all nodes."
+                }
+            }
+            @for upstream in &self.unprotected {
+                p.notice.bad role="alert" {
+                    "No rule refuses malware from the upstream " code { (upstream) } ". Add "
+                    code { "{ name = \"malware from " (upstream) "\", deny = { upstream = \"" (upstream) "\", advisory = \"malicious\" } }" }
+                    " with " code { "cratekeeper policy apply" } "."
+                }
+            }
+        }
+    }
+
+    fn unclaimed(&self) -> Markup {
+        let more = self.unclaimed_packages.len().saturating_sub(UNCLAIMED_MAX);
+        html! {
+            p.notice {
+                "These packages have no namespace, so builds look for new packages with similar names in the public registry: "
+                @for id in self.unclaimed_packages.iter().take(UNCLAIMED_MAX) { code { (id) } " " }
+                @if more > 0 { "and " (counted(more as u64, "other package")) }
+                br;
+                "A stranger could register such a name first. Claim the beginnings that belong to your company, and try it first: "
+                code { "cratekeeper namespace claim 'npm:PREFIX-*' --dry-run" }
+            }
+        }
     }
 
     /// Links to each kind of problem that some crate has.
@@ -156,7 +198,10 @@ mod tests {
             neighbors: Neighbors::default(),
             advisories_ms,
             lacks_namespaces: false,
+            lacks_osv: false,
+            unprotected: Vec::new(),
             unclaimed_scopes: BTreeSet::new(),
+            unclaimed_packages: Vec::new(),
         };
         page.render(&Frame::EXAMPLE)
     }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{CRATES_IO, decode_text};
+use cratekeeper_domain::{CRATES_IO, Format, decode_text};
 use hyper_util::client::proxy::matcher::Matcher;
 use parking_lot::Mutex;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue, LOCATION, RETRY_AFTER};
@@ -17,10 +17,12 @@ use url::{Host, Url};
 use crate::addresses::{NotPublic, PublicResolver};
 use crate::config_json::KnownDownloads;
 use crate::connections::Connections;
+use crate::documents::DOCUMENTS_BYTES_MAX;
 use crate::fault::{Cause, Fault, Postponed};
 use crate::health::{Health, PROBE_INTERVAL, retry_after};
 use crate::hosts::{Hosts, Route};
 use crate::options::{InvalidOption, Options};
+use crate::room::Room;
 use crate::slots::{INDEX_FILES_MAX, Slot, Slots, TARBALLS_MAX, WAITING_MAX};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,11 +37,13 @@ pub struct Upstream {
 }
 
 pub(crate) struct Shared {
+    format: Format,
     pub(crate) index: Url,
     pub(crate) hosts: Hosts,
     pub(crate) token_file: Option<PathBuf>,
     pub(crate) tarball_bytes_max: u64,
     stored_bytes_max: u64,
+    unused_days: u32,
     is_offline: bool,
     /// From the last `config.json`.
     pub(crate) downloads: KnownDownloads,
@@ -51,6 +55,7 @@ pub(crate) struct Shared {
     health: Mutex<Health>,
     pub(crate) index_files: Slots,
     pub(crate) tarballs: Slots,
+    pub(crate) documents: Room,
 }
 
 /// A response whose body is still being received.
@@ -83,11 +88,13 @@ impl Upstream {
         let (configured, proxies) = with_proxy(builder(), options.proxy_url()?, &index)?;
         let public = builder().no_proxy().dns_resolver(PublicResolver);
         let shared = Shared {
+            format: options.format,
             hosts: Hosts::new(origins, proxies),
             index,
             token_file: options.token_file.clone(),
             tarball_bytes_max: options.tarball_bytes_max,
             stored_bytes_max: options.stored_bytes_max,
+            unused_days: options.unused_days,
             is_offline: options.offline,
             downloads: KnownDownloads::default(),
             configured: build(configured)?,
@@ -96,10 +103,15 @@ impl Upstream {
             health: Mutex::default(),
             index_files: Slots::new(INDEX_FILES_MAX),
             tarballs: Slots::new(TARBALLS_MAX),
+            documents: Room::new(DOCUMENTS_BYTES_MAX),
         };
         Ok(Upstream {
             shared: Arc::new(shared),
         })
+    }
+
+    pub fn format(&self) -> Format {
+        self.shared.format
     }
 
     /// Returns what this node knows about the upstream. Sends no requests.
@@ -121,8 +133,16 @@ impl Upstream {
         self.shared.stored_bytes_max
     }
 
-    /// Returns the `source` that packages of this registry have in a `Cargo.lock`.
+    /// See [`Options::unused_days`].
+    pub fn unused_days(&self) -> u32 {
+        self.shared.unused_days
+    }
+
+    /// Returns the `source` that packages of this registry have in a `Cargo.lock`. For other formats, it is the URL of the registry.
     pub fn lock_source(&self) -> String {
+        if self.format() != Format::Crate {
+            return self.shared.index.to_string();
+        }
         let index = format!("sparse+{}", self.shared.index);
         if index == crates_index::sparse::URL {
             format!("registry+{CRATES_IO}")
@@ -143,16 +163,18 @@ impl Upstream {
         let is_withheld =
             self.shared.token_file.is_some() && !self.shared.hosts.is_configured(&url);
         let withheld_from = is_withheld.then(|| url.origin().ascii_serialization());
-        let (response, with_token) = timeout(HEAD_TIMEOUT, self.follow(url, &headers))
+        let failed = |cause: String| self.note_failure_of(&url, cause);
+        let following = self.follow(url.clone(), &headers);
+        let (response, with_token) = timeout(HEAD_TIMEOUT, following)
             .await
-            .map_err(|_| self.note_failure(format!("no response within {HEAD_TIMEOUT:?}")))??;
+            .map_err(|_| failed(format!("no response within {HEAD_TIMEOUT:?}")))??;
         let status = response.status();
         if status == StatusCode::TOO_MANY_REQUESTS {
             return Err(self.note_throttling(&response));
         }
         // To repeat a call that the upstream does not have would be useless.
         if status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED {
-            return Err(self.note_failure(format!("the upstream returned {status}")));
+            return Err(failed(format!("the upstream returned {status}")));
         }
         // Other statuses are the whole answer.
         if status != StatusCode::OK {
@@ -233,9 +255,13 @@ impl Upstream {
             Fault::Unusable(format!("cannot read the token file {file_name}: {error}"))
         })?;
         let text = decode_text(&text).unwrap_or_default();
-        let token = HeaderValue::from_str(text.trim())
+        let line = text.trim();
+        // cargo sends a token as it is. npm adds a scheme, and people copy the token without it.
+        let needs_scheme = self.format() != Format::Crate && !line.contains(' ');
+        let scheme = if needs_scheme { "Bearer " } else { "" };
+        let token = HeaderValue::from_str(&format!("{scheme}{line}"))
             .ok()
-            .filter(|token| !token.is_empty());
+            .filter(|_| !line.is_empty());
         let mut token = token.ok_or_else(|| {
             Fault::Unusable(format!("{file_name} contains no token on a single line"))
         })?;
@@ -251,7 +277,7 @@ impl Upstream {
             }
             cause = inner.source();
         }
-        self.note_failure(error.without_url())
+        self.note_failure_of(url, error.without_url())
     }
 
     /// Records a working upstream. An index file counts when it is complete, so that a stalling upstream causes an outage, too.
@@ -262,10 +288,17 @@ impl Upstream {
     /// Records a request without a usable answer, and returns the fault for it.
     pub(crate) fn note_failure(&self, cause: impl Into<Cause>) -> Fault {
         self.shared.health.lock().note_failure(Instant::now());
-        Fault::Unavailable {
-            retry_after: PROBE_INTERVAL,
-            cause: cause.into(),
+        unavailable(cause.into())
+    }
+
+    /// The same for a failure that may only concern this URL. Requests for public packages are repeated, so each URL counts once.
+    pub(crate) fn note_failure_of(&self, url: &Url, cause: impl Into<Cause>) -> Fault {
+        if self.format() == Format::Crate {
+            return self.note_failure(cause);
         }
+        let mut health = self.shared.health.lock();
+        health.note_failure_of(url, Instant::now());
+        unavailable(cause.into())
     }
 
     fn note_throttling(&self, response: &Response) -> Fault {
@@ -295,6 +328,13 @@ impl Answer {
             ),
         };
         Fault::Unusable(format!("the upstream returned {status}{advice}"))
+    }
+}
+
+fn unavailable(cause: Cause) -> Fault {
+    Fault::Unavailable {
+        retry_after: PROBE_INTERVAL,
+        cause,
     }
 }
 

@@ -3,6 +3,7 @@
 mod exceptions;
 mod explain;
 mod problems;
+mod unprotected;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -41,11 +42,11 @@ pub(super) enum PolicyCommand {
     },
     /// Explain whether a mirrored version can be used, and which rules decide about it.
     Explain {
-        /// Version in a mirror, such as `crates-io/serde@1.0.0`.
+        /// Version in a mirror, such as `crates-io/serde@1.0.0` or `npm/axios@1.14.1`.
         #[arg(value_name = "NAME/CRATE@VERSION")]
         mirrored: MirroredVersion,
     },
-    /// Allow mirrored crates or versions that a rule refuses.
+    /// Allow mirrored crates, public packages or versions that a rule refuses.
     Allow(AllowArguments),
     /// End exceptions that `policy allow` has added.
     Disallow(DisallowArguments),
@@ -92,6 +93,10 @@ async fn show(api: &Api, output: Output) -> anyhow::Result<()> {
         Output::Json => print::json(&policy),
         Output::Text => line(toml_text(&parse(&policy)?)?.trim_end()),
     }
+    // `--json` also works for a policy with conditions of a later release.
+    if let Ok(known) = parse(&policy) {
+        unprotected::warn(&known, api).await;
+    }
     Ok(())
 }
 
@@ -132,6 +137,7 @@ async fn apply(path: &Path, dry_run: bool, api: &Api, output: Output) -> anyhow:
             note("nothing was changed, because this was a dry run");
         }
     });
+    unprotected::warn(&new, api).await;
     Ok(())
 }
 

@@ -1,14 +1,19 @@
-//! Finds the mirrored versions in use that a change of the policy has refused, such as those that turned out to be malware.
+//! Finds the mirrored versions in use that a change of the policy, a removal or an advisory has refused, such as those that turned out to be malware.
 
 use std::sync::Arc;
 
-use cratekeeper_api::NewlyRefused;
+use cratekeeper_api::{NewlyRefused, Replayed};
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{PackageId, Policy, Recorded, StreamId, StreamState, UpstreamCrateId};
+use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
+use cratekeeper_domain::{
+    Event, PackageId, Policy, PublicEvent, Recorded, StreamId, StreamState, UpstreamCrateId,
+};
 use serde::Serialize;
 
 use super::Webhook;
+use crate::app::App;
 use crate::mirror::newly_refused;
+use crate::mirror::public::newly_refused::Denied;
 
 /// Maximum number of versions in a message, and of the accounts that use one of them. So no message has more than 20 KB.
 const VERSIONS_MAX: usize = 10;
@@ -32,42 +37,97 @@ pub(super) struct RefusedVersion {
     pub(super) version: NewlyRefused,
     /// Number of all accounts that have used the version.
     pub(super) logins_total: usize,
+    /// True for a public package, false for a crate.
+    #[serde(skip)]
+    pub(super) is_public: bool,
 }
 
-/// `None` if nothing was refused, or if the next event belongs to the same change. The last one stands for the whole change, because a new policy
-/// can replace a rule by others. Reads all events of the policy, and those of all mirrored crates in use, so it blocks for a while.
+/// `None` if nothing was refused. Blocks for a while.
 pub(super) fn refused_by(
-    cluster: &Cluster,
+    app: &App,
     webhook: &Webhook,
     recorded: &Recorded,
 ) -> Result<Option<Refused>, ReadError> {
-    let next = cluster.events(recorded.sequence, 1)?;
-    if next.iter().any(|next| next.request == recorded.request) {
-        return Ok(None);
-    }
+    let replayed = match (&recorded.stream, &recorded.event) {
+        (StreamId::Public(id), Event::Public(PublicEvent::PublicVersionRemoved { version })) => {
+            if !webhook.includes(id.package()) {
+                return Ok(None);
+            }
+            app.public_uses().removed(id, version, recorded.time_ms)?
+        }
+        (_, event) => {
+            // The last event stands for the whole change. A new policy can replace a rule by others, and a worm infects hundreds of packages.
+            let next = app.cluster.events(recorded.sequence, 1)?;
+            if next.iter().any(|next| next.request == recorded.request) {
+                return Ok(None);
+            }
+            match event {
+                Event::Public(_) => refused_by_advisories(app, webhook, recorded)?,
+                _ => refused_by_policy(app, webhook, recorded)?,
+            }
+        }
+    };
+    let refused = replayed.refused.into_iter().map(|mut version| {
+        let logins_total = version.logins.len();
+        version.logins.truncate(LOGINS_MAX);
+        RefusedVersion {
+            is_public: app.mirrors.public_named(&version.upstream).is_some(),
+            version,
+            logins_total,
+        }
+    });
+    let all = Refused {
+        refused: refused.collect(),
+        total: replayed.total,
+    };
+    Ok(Some(all).filter(|all| all.total > 0))
+}
+
+/// The events have the rules, because a new leader may not have these advisories yet.
+fn refused_by_advisories(
+    app: &App,
+    webhook: &Webhook,
+    last: &Recorded,
+) -> Result<Replayed, ReadError> {
+    let events_max = PUBLIC_REPORTS_PER_COMMAND_MAX;
+    let after = last.sequence.saturating_sub(events_max as u64);
+    let events = app.cluster.events(after, events_max)?.into_iter();
+    let of_change = events.filter(|it| it.request == last.request);
+    let denied = of_change.filter_map(|it| match (it.stream, it.event) {
+        (
+            StreamId::Public(id),
+            Event::Public(PublicEvent::PublicVersionReported { version, rule, .. }),
+        ) if webhook.includes(id.package()) => Some(Denied {
+            id,
+            version,
+            rule: rule?,
+        }),
+        _ => None,
+    });
+    Ok(app.public_uses().listed(denied.collect(), VERSIONS_MAX))
+}
+
+/// Reads all events of the policy, and those of all mirrored crates in use.
+fn refused_by_policy(app: &App, webhook: &Webhook, last: &Recorded) -> Result<Replayed, ReadError> {
+    let (cluster, time_ms) = (&app.cluster, last.time_ms);
     let is_selected = |krate: &UpstreamCrateId| {
         let id = PackageId::parse(krate.lower_name());
         webhook.packages.is_empty() || id.is_ok_and(|id| webhook.includes(&id))
     };
     let mut crates = cluster.used_crates()?;
     crates.retain(is_selected);
-    let [before, after] = around(cluster, recorded)?;
-    let policies = [&before, &after];
-    let time_ms = recorded.time_ms;
-    let replayed = newly_refused(cluster, &crates, policies, time_ms, VERSIONS_MAX)?;
-    let refused = replayed.refused.into_iter().map(|mut version| {
-        let logins_total = version.logins.len();
-        version.logins.truncate(LOGINS_MAX);
-        RefusedVersion {
-            version,
-            logins_total,
-        }
-    });
-    let refused = Refused {
-        refused: refused.collect(),
-        total: replayed.total,
-    };
-    Ok(Some(refused).filter(|refused| refused.total > 0))
+    let mut packages = cluster.public_packages()?;
+    packages.retain(|id| webhook.includes(id.package()));
+    let [before, after] = around(cluster, last)?.map(Arc::new);
+    let mut replayed = newly_refused(cluster, &crates, [&before, &after], time_ms, VERSIONS_MAX)?;
+    app.public_uses().add_newly_refused(
+        &mut replayed,
+        &packages,
+        [&before, &after],
+        time_ms,
+        VERSIONS_MAX,
+    )?;
+    Ok(replayed)
 }
 
 /// Returns the policy before the change that ends with this event, and after it.

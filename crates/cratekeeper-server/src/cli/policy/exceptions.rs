@@ -1,25 +1,25 @@
-//! `cratekeeper policy allow` and `disallow`: exceptions from the rules for mirrored crates. Each is a rule of its own, named after what it
-//! allows, such as `crates-io/ring@0.17.14: licenses`.
+//! `cratekeeper policy allow` and `disallow`: exceptions from the rules for mirrored crates and public packages. Each is a rule of its own,
+//! named after what it allows, such as `crates-io/ring@0.17.14: licenses`.
 
 use std::str::FromStr;
 
 use anyhow::{bail, ensure};
 use clap::Args;
-use cratekeeper_api::{Conditions, Policy, Rule};
-use cratekeeper_domain::{AdvisoryPattern, PRIVATE_NAMES, Pattern, Version};
+use cratekeeper_api::{Conditions, Policy, Rule, UpstreamList};
+use cratekeeper_domain::{AdvisoryPattern, PRIVATE_NAMES, Pattern, Requirement, Version};
 
 use super::{PATH, current};
 use crate::cli::Output;
 use crate::cli::expiry::{self, Expiry};
 use crate::cli::print::{self, line, note};
-use crate::cli::upstreams::MirroredVersion;
+use crate::cli::upstreams::{MirroredVersion, split_upstream, split_version};
 use crate::client::{Api, parse};
 use crate::exception_command::exception_command;
 use crate::http::{parse_private_names, parse_rules};
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AllowArguments {
-    /// A version, a crate, or with `--rule` also a prefix such as `crates-io/acme-*`; may be repeated.
+    /// A version such as `npm/axios@1.14.1`, a crate or package, or with `--rule` also a prefix such as `crates-io/acme-*`; may be repeated.
     #[arg(value_name = "NAME/CRATE[@VERSION]", required = true)]
     mirrored: Vec<Mirrored>,
     /// A rule that does not apply, `private_names`, or the ID of an accepted advisory; may be repeated. Default: all rules except those against
@@ -44,7 +44,8 @@ pub(in crate::cli) struct DisallowArguments {
     rules: Vec<String>,
 }
 
-/// What an exception is about: a version, all versions of a crate, or all crates with a prefix.
+/// What an exception is about: a version, all versions of a crate, or all crates with a prefix. Only the registry knows the format of an
+/// upstream, so it turns `crate` into `package` where that is necessary.
 #[derive(Debug, Clone)]
 struct Mirrored {
     text: String,
@@ -55,10 +56,8 @@ impl FromStr for Mirrored {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Mirrored, String> {
-        let (upstream, krate) = text
-            .split_once('/')
-            .ok_or("expected something like `crates-io/ring@0.17.14`")?;
-        let (krate, version) = match krate.split_once('@') {
+        let (upstream, krate) = split_upstream(text)?;
+        let (krate, version) = match split_version(krate) {
             Some((krate, _)) if krate.ends_with('*') => {
                 return Err("a version needs the full name of its crate".to_owned());
             }
@@ -91,8 +90,7 @@ impl Mirrored {
             names_of_rules(policy),
         );
         // `crates-io/ring@1` is about all versions that begin with 1.
-        let version = text.split_once('@').map(|(_, version)| version);
-        if version.is_some_and(|version| Version::parse(version).is_ok()) {
+        if conditions.version.as_deref().is_some_and(is_one_version) {
             return Ok(());
         }
         let against_malware = parse_rules(policy)?
@@ -104,8 +102,20 @@ impl Mirrored {
                 rule.name,
             );
         }
+        // OSV has one such report for each package.
+        if let Some(report) = rules.iter().find(|name| name.starts_with("MAL-")) {
+            bail!(
+                "{report} will also name later malware in this package. Choose a version, such as `npm/axios@1.14.0`"
+            );
+        }
         Ok(())
     }
+}
+
+/// Returns whether a condition such as `=1.2.3` names a single version. Public packages also have versions that no requirement can name.
+fn is_one_version(condition: &str) -> bool {
+    Version::parse(condition.trim_start_matches('=')).is_ok()
+        || Requirement::parse(condition).is_err()
 }
 
 /// `policy apply` keeps rules with a slash in their names.
@@ -170,6 +180,7 @@ pub(super) async fn allow(
             ));
         }
     });
+    report_unknown_mirrors(&arguments.mirrored, api).await;
     for mirrored in &arguments.mirrored {
         report_other_rules(&mirrored.text, api).await;
     }
@@ -219,6 +230,22 @@ fn added(
         }));
     }
     Ok(added)
+}
+
+/// Only warns, because an exception can precede its mirror. Reports nothing if the token may not list the mirrors.
+async fn report_unknown_mirrors(allowed: &[Mirrored], api: &Api) {
+    let answer = api.get(&["upstreams"]).await;
+    let Ok(list) = answer.and_then(|it| parse::<UpstreamList>(&it)) else {
+        return;
+    };
+    for Mirrored { text, conditions } in allowed {
+        let mut names = list.upstreams.iter().map(|it| &it.name);
+        if !names.any(|name| conditions.upstream.as_ref() == Some(name)) {
+            note(format!(
+                "warning: `{text}` names no mirror of this registry, so the exception has no effect; `cratekeeper upstream list` shows all"
+            ));
+        }
+    }
 }
 
 /// Reports if other rules still refuse a version, or one that it needs.
@@ -288,7 +315,11 @@ fn protection(ended: &Rule, policy: &Policy) -> Option<String> {
 
 /// Returns whether an exception is about `mirrored`, or a version of it, and about one of the rules, if there are any.
 fn ends(exception: &Rule, mirrored: &str, rules: &[String]) -> bool {
-    let rest = exception.name.strip_prefix(mirrored);
+    // After `npm/`, an `@` begins a scope.
+    let rest = exception
+        .name
+        .strip_prefix(mirrored)
+        .filter(|_| !mirrored.ends_with('/'));
     let is_about =
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(": ") || rest.starts_with('@'));
     let mut names = exception.overrides.iter();
@@ -343,6 +374,23 @@ mod tests {
                 .len(),
             2
         );
+    }
+
+    #[test]
+    fn the_scope_of_a_package_is_no_version() {
+        let conditions = |arguments: &[&str]| {
+            let added = allowed(arguments).expect("an exception").remove(0);
+            serde_json::to_string(&added.allow).expect("plain data")
+        };
+        assert_snapshot!(conditions(&["npm/@types/node"]), @r#"{"upstream":"npm","crate":"@types/node"}"#);
+        assert_snapshot!(conditions(&["npm/@a/b@1.0.0beta", "--rule", "removed"]), @r#"{"upstream":"npm","crate":"@a/b","version":"=1.0.0beta"}"#);
+        assert!(allowed(&["npm/@a/b", "--rule", "removed"]).is_err());
+    }
+
+    #[test]
+    fn a_report_about_malware_is_accepted_only_for_one_version() {
+        assert!(allowed(&["npm/pad", "--rule", "MAL-2026-1"]).is_err());
+        assert!(allowed(&["npm/pad@1.0.0", "--rule", "MAL-2026-1"]).is_ok());
     }
 
     fn json_text(rule: &Rule) -> String {

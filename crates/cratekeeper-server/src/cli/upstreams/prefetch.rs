@@ -17,6 +17,7 @@ use crate::client::{Api, Unreachable, parse};
 
 /// Maximum number of tarballs that are requested at the same time.
 const REQUESTS_MAX: usize = 16;
+const NPM_LOCK_FILES: [&str; 3] = ["package-lock.json", "pnpm-lock.yaml", "yarn.lock"];
 
 /// The mirrors of the registry.
 struct Mirrors {
@@ -39,10 +40,16 @@ pub(super) async fn prefetch(
     output: Output,
 ) -> anyhow::Result<()> {
     let list: UpstreamList = parse(&api.get(&["upstreams"]).await?)?;
-    let by_source = list.upstreams.into_iter().map(|it| (it.source, it.name));
+    let of_crates = list.upstreams.into_iter().filter(|it| it.format.is_none());
+    let by_source = of_crates.map(|it| (it.source, it.name));
     let mirrors = Mirrors::new(by_source.collect(), crates_io)?;
     let mut needed = Needed::default();
     for path in lock_files {
+        ensure!(
+            !NPM_LOCK_FILES.iter().any(|name| path.ends_with(name)),
+            "cannot prefetch {}: this command only reads `Cargo.lock`. To store npm packages, install the project through the registry with an empty cache, as with `npm ci --ignore-scripts --cache \"$(mktemp -d)\"`",
+            path.display()
+        );
         needed.add(read_lock_file(path)?, &mirrors);
     }
     for source in &needed.other_sources {

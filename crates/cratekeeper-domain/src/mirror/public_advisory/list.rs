@@ -1,0 +1,334 @@
+//! The list of all advisories about npm packages. There are hundreds of thousands, so it stays compressed in memory, and a search unpacks only a block.
+//!
+//! Each line is about one report and one package, and has these fields, with tabs between them: package, ID, time of the last change, kind,
+//! severity, ranges, aliases, weaknesses and summary. Lines are sorted. A withdrawn report has a line without a package, so that an older state of it is recognized.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Read;
+use std::ops::Range;
+use std::sync::Arc;
+
+use sha2::{Digest, Sha256};
+
+use super::range::AffectedRange;
+use super::report::{ChangedReport, Report};
+use super::{PublicAdvisory, Severity};
+use crate::limits::{OSV_LIST_BYTES_MAX, OSV_REPORT_BYTES_MAX};
+use crate::mirror::advisory::AdvisoryKind;
+use crate::rejection::{Rejection, invalid};
+
+/// Begins a stored list. Each block follows after its size, then the revision, and then the SHA-256 of all that. Numbers have 8 bytes.
+const MAGIC: &[u8] = b"cratekeeper advisories 1\n";
+const TRAILER_BYTES: usize = 8 + 32;
+/// A block ends with the line that reaches this size. Unpacking it takes some microseconds.
+const BLOCK_BYTES: usize = 16 * 1024;
+/// A list of short versions such as `"1"` grows to twice its size.
+const BLOCK_BYTES_MAX: u64 = 4 * OSV_REPORT_BYTES_MAX;
+const COMPRESSION_LEVEL: i32 = 1;
+
+/// Cheap to clone. It contains its stored form, so neither reading nor writing that needs a copy.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PublicAdvisories {
+    bytes: Arc<Vec<u8>>,
+    index: Arc<Index>,
+    revision: u64,
+}
+
+/// What follows from the lines.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Index {
+    blocks: Vec<Block>,
+    advisories: usize,
+    newest_s: u64,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+struct Block {
+    /// The package of the last line.
+    last: String,
+    place: Range<usize>,
+}
+
+/// The fields with which a line begins.
+pub(super) struct Head<'a> {
+    package: &'a str,
+    pub(super) id: &'a str,
+    pub(super) modified_s: u64,
+}
+
+impl PublicAdvisories {
+    /// Returns the advisories about a package. Capital letters matter.
+    pub fn about(&self, name: &str) -> Vec<PublicAdvisory> {
+        let blocks = &self.index.blocks;
+        let start = blocks.partition_point(|it| it.last.as_str() < name);
+        let (prefix, mut found) = (format!("{name}\t"), Vec::new());
+        for block in &blocks[start..] {
+            let text = self.text(block);
+            let lines = text.lines().filter(|line| line.starts_with(&prefix));
+            found.extend(lines.filter_map(parse_line));
+            if block.last != name {
+                break;
+            }
+        }
+        found
+    }
+
+    /// Returns the number of advisories. A report counts once for each of its packages.
+    pub fn len(&self) -> usize {
+        self.index.advisories
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Returns when a report was last changed, in seconds since 1970.
+    pub fn newest_s(&self) -> u64 {
+        self.index.newest_s
+    }
+
+    pub fn times(&self) -> AdvisoryTimes {
+        let mut times = Vec::with_capacity(self.len());
+        self.visit(|_, head| times.push((hash(head.id), head.modified_s)));
+        times.sort_unstable();
+        AdvisoryTimes(times)
+    }
+
+    /// A later list has a higher one.
+    pub fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    #[must_use]
+    pub fn with_revision(self, revision: u64) -> PublicAdvisories {
+        let mut bytes = Arc::unwrap_or_clone(self.bytes);
+        bytes.truncate(bytes.len() - TRAILER_BYTES);
+        seal(bytes, self.index, revision)
+    }
+
+    /// Parses what `as_ref` returns.
+    pub fn decode(bytes: Vec<u8>) -> Result<PublicAdvisories, Rejection> {
+        match decode(bytes) {
+            Some(list) => Ok(list),
+            None => invalid("the list of advisories is corrupt, or a later release has written it"),
+        }
+    }
+
+    /// Calls a function with each line, in their order.
+    pub(super) fn visit(&self, mut each: impl FnMut(&str, Head<'_>)) {
+        for block in &self.index.blocks {
+            for line in self.text(block).lines() {
+                if let Some(head) = Head::parse(line) {
+                    each(line, head);
+                }
+            }
+        }
+    }
+
+    /// Each block was packed here or unpacked before, so this cannot fail.
+    fn text(&self, block: &Block) -> String {
+        unpack(&self.bytes[block.place.clone()]).unwrap_or_default()
+    }
+}
+
+impl Default for PublicAdvisories {
+    fn default() -> PublicAdvisories {
+        seal(MAGIC.to_vec(), Arc::default(), 0)
+    }
+}
+
+/// Returns the stored form.
+impl AsRef<[u8]> for PublicAdvisories {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+/// When each report of a list was last changed. It has hashes instead of IDs, which would take four times the memory.
+pub struct AdvisoryTimes(Vec<(u64, u64)>);
+
+impl AdvisoryTimes {
+    /// Returns whether the list has neither this state of a report nor a later one.
+    pub fn lacks(&self, report: &ChangedReport) -> bool {
+        let id = hash(&report.id);
+        let at = self.0.partition_point(|it| *it < (id, report.modified_s));
+        self.0.get(at).is_none_or(|(known, _)| *known != id)
+    }
+}
+
+fn hash(id: &str) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    id.hash(&mut hasher);
+    hasher.finish()
+}
+
+fn unpack(packed: &[u8]) -> Option<String> {
+    let mut text = String::with_capacity(2 * BLOCK_BYTES);
+    let decoder = zstd::Decoder::with_buffer(packed).ok()?;
+    let size = decoder.take(BLOCK_BYTES_MAX).read_to_string(&mut text);
+    (size.ok()? < BLOCK_BYTES_MAX as usize).then_some(text)
+}
+
+fn seal(mut bytes: Vec<u8>, index: Arc<Index>, revision: u64) -> PublicAdvisories {
+    bytes.extend(revision.to_be_bytes());
+    let checksum = Sha256::digest(&bytes);
+    bytes.extend(checksum);
+    PublicAdvisories {
+        bytes: Arc::new(bytes),
+        index,
+        revision,
+    }
+}
+
+fn decode(bytes: Vec<u8>) -> Option<PublicAdvisories> {
+    let (checked, checksum) = bytes.split_last_chunk::<32>()?;
+    if Sha256::digest(checked)[..] != checksum[..] {
+        return None;
+    }
+    let (content, revision) = checked.split_last_chunk()?;
+    let (mut rest, mut index) = (content.strip_prefix(MAGIC)?, Index::default());
+    while let Some((size, after)) = rest.split_first_chunk() {
+        let packed;
+        (packed, rest) = after.split_at_checked(u64::from_be_bytes(*size).try_into().ok()?)?;
+        let end = content.len() - rest.len();
+        index.add(&unpack(packed)?, end - packed.len()..end)?;
+    }
+    Some(PublicAdvisories {
+        revision: u64::from_be_bytes(*revision),
+        index: Arc::new(index),
+        bytes: Arc::new(bytes),
+    })
+}
+
+impl Index {
+    /// Adds a block with this text. Returns `None` if a line is invalid.
+    fn add(&mut self, text: &str, place: Range<usize>) -> Option<()> {
+        let mut last = "";
+        for line in text.lines() {
+            let head = Head::parse(line)?;
+            self.advisories += usize::from(!head.package.is_empty());
+            self.newest_s = self.newest_s.max(head.modified_s);
+            last = head.package;
+        }
+        self.blocks.push(Block {
+            last: last.to_owned(),
+            place,
+        });
+        Some(())
+    }
+}
+
+/// Writes a list from sorted lines.
+pub(super) struct ListWriter {
+    bytes: Vec<u8>,
+    index: Index,
+    /// Lines that are not in a block yet.
+    text: String,
+    has_failed: bool,
+}
+
+impl ListWriter {
+    /// A list that outgrows the expected size is copied.
+    pub(super) fn new(expected_bytes: usize) -> ListWriter {
+        let mut bytes = Vec::with_capacity(expected_bytes);
+        bytes.extend(MAGIC);
+        ListWriter {
+            bytes,
+            index: Index::default(),
+            text: String::new(),
+            has_failed: false,
+        }
+    }
+
+    pub(super) fn push(&mut self, line: &str) {
+        self.text.push_str(line);
+        self.text.push('\n');
+        if self.text.len() >= BLOCK_BYTES {
+            self.has_failed |= self.pack().is_none();
+        }
+    }
+
+    pub(super) fn finish(mut self, revision: u64) -> Result<PublicAdvisories, Rejection> {
+        if self.has_failed || !self.text.is_empty() && self.pack().is_none() {
+            return invalid("cannot compress the list of advisories");
+        }
+        if self.bytes.len() > OSV_LIST_BYTES_MAX {
+            return invalid(format!(
+                "the list of advisories has more than {OSV_LIST_BYTES_MAX} bytes"
+            ));
+        }
+        Ok(seal(self.bytes, Arc::new(self.index), revision))
+    }
+
+    fn pack(&mut self) -> Option<()> {
+        let text = std::mem::take(&mut self.text);
+        let packed = zstd::bulk::compress(text.as_bytes(), COMPRESSION_LEVEL).ok()?;
+        self.bytes.extend((packed.len() as u64).to_be_bytes());
+        let start = self.bytes.len();
+        self.bytes.extend_from_slice(&packed);
+        self.index.add(&text, start..self.bytes.len())
+    }
+}
+
+impl Head<'_> {
+    fn parse(line: &str) -> Option<Head<'_>> {
+        let mut fields = line.split('\t');
+        Some(Head {
+            package: fields.next()?,
+            id: fields.next()?,
+            modified_s: fields.next()?.parse().ok()?,
+        })
+    }
+}
+
+/// Returns the lines of a report, sorted, with line breaks between them.
+pub(super) fn lines_of(report: &Report) -> String {
+    let (id, modified_s) = (&report.id, report.modified_s);
+    if report.advisories.is_empty() {
+        return format!("\t{id}\t{modified_s}");
+    }
+    let lines = report.advisories.iter().map(|(package, advisory)| {
+        let ranges: Vec<String> = advisory.ranges.iter().map(AffectedRange::stored).collect();
+        format!(
+            "{package}\t{id}\t{modified_s}\t{}\t{}\t{}\t{}\t{}\t{}",
+            advisory.kind.as_str(),
+            advisory.severity.map_or("", Severity::as_str),
+            ranges.join(" "),
+            advisory.aliases.join(" "),
+            advisory.weaknesses.join(" "),
+            advisory.summary,
+        )
+    });
+    lines.collect::<Vec<String>>().join("\n")
+}
+
+/// Ignores further fields, which a later release may add.
+fn parse_line(line: &str) -> Option<PublicAdvisory> {
+    let fields: Vec<&str> = line.split('\t').collect();
+    let [
+        _,
+        id,
+        _,
+        kind,
+        severity,
+        ranges,
+        aliases,
+        weaknesses,
+        summary,
+    ] = *fields.first_chunk()?;
+    let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
+    let stored_ranges = ranges.split(' ');
+    Some(PublicAdvisory {
+        id: id.to_owned(),
+        aliases: words(aliases),
+        kind: AdvisoryKind::ALL
+            .into_iter()
+            .find(|it| it.as_str() == kind)?,
+        severity: Severity::parse(severity).ok(),
+        summary: summary.to_owned(),
+        weaknesses: words(weaknesses),
+        ranges: stored_ranges
+            .filter_map(AffectedRange::parse_stored)
+            .collect(),
+    })
+}
