@@ -107,8 +107,8 @@ scenario!(
     "mirror",
     Mistake {
         file: "templates/_config.tpl",
-        right: r#"{{- with .Values.policy.advisories }}{{ $_ := set $config "policy""#,
-        wrong: r#"{{- with .Values.policy.advisory }}{{ $_ := set $config "policy""#,
+        right: "{{- range $key, $source := .Values.policy }}",
+        wrong: "{{- range $key, $source := .Values.policies }}",
         noticed: "malware is refused",
     }
 );
