@@ -22,7 +22,20 @@ pub static STYLE: Asset = Asset {
     stem: "pages-",
     extension: ".css",
     content_type: "text/css; charset=utf-8",
-    text: include_str!("pages.css"),
+    text: concat!(
+        include_str!("style/base.css"),
+        include_str!("style/frame.css"),
+        include_str!("style/parts.css"),
+        include_str!("style/setup.css"),
+        include_str!("style/start.css"),
+        include_str!("style/search.css"),
+        include_str!("style/package.css"),
+        include_str!("style/tabs.css"),
+        include_str!("style/readme.css"),
+        include_str!("style/code.css"),
+        include_str!("style/public.css"),
+        include_str!("style/people.css"),
+    ),
     path: LazyLock::new(|| STYLE.hashed()),
 };
 

@@ -1,4 +1,4 @@
-//! Colors Rust code. The colors of the classes are in `pages.css`.
+//! Colors Rust code. The colors of the classes are in `style/code.css`.
 
 use std::fmt::Write;
 

@@ -43,14 +43,25 @@ pub struct Visitor<'a> {
 impl Frame<'_> {
     /// Returns the whole document. `title` names the page, and is empty on the home page.
     pub(crate) fn document(&self, title: &str, content: &Markup) -> String {
-        let host = self.host();
+        let search = html! { @if self.may_read() { (self.search_box("Search")) } };
+        self.framed(title, &search, content)
+    }
+
+    /// Returns a document that begins with a large search box, instead of the one in the header.
+    pub(crate) fn document_with_search(&self, title: &str, hint: &str, content: &Markup) -> String {
+        let content = html! { (self.search_box(hint)) (content) };
+        self.framed(title, &Markup::default(), &content)
+    }
+
+    fn framed(&self, title: &str, search: &Markup, content: &Markup) -> String {
+        let name = self.registry;
         let document = html! {
             (DOCTYPE)
             html lang="en" {
                 head {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";
-                    title { @if title.is_empty() { (host) } @else { (title) " · " (host) } }
+                    title { @if title.is_empty() { (name) } @else { (title) " · " (name) } }
                     link rel="icon" href=(assets::ICON.path()) type="image/svg+xml";
                     link rel="stylesheet" href=(assets::STYLE.path());
                     script src=(assets::SCRIPT.path()) defer {}
@@ -60,7 +71,7 @@ impl Frame<'_> {
                 }
                 body {
                     a.skip href="#content" { "Skip to content" }
-                    (self.header(host))
+                    (self.header(search))
                     @if let Some(warning) = self.warning {
                         p.notice.warning role="status" { (warning) }
                     }
@@ -83,25 +94,31 @@ impl Frame<'_> {
         host.starts_with("127.") || host.starts_with("localhost")
     }
 
-    /// Host of the registry, which people use as its name.
+    /// Host of the registry, with its port.
     pub(crate) fn host(&self) -> &str {
         let url = self.public_url;
         url.split_once("://").map_or(url, |(_scheme, host)| host)
     }
 
-    fn header(&self, host: &str) -> Markup {
+    fn search_box(&self, hint: &str) -> Markup {
+        html! {
+            form.find role="search" action="/search" {
+                input type="search" name="q" value=(self.search) placeholder=(hint) aria-label="Search packages"
+                    autocomplete="off" spellcheck="false";
+                button aria-label="Search" {
+                    svg width="18" height="18" viewBox="0 0 20 20" aria-hidden="true" { circle cx="8.5" cy="8.5" r="6" {} path d="m13 13 5 5" {} }
+                }
+            }
+        }
+    }
+
+    fn header(&self, search: &Markup) -> Markup {
         html! {
             header.bar {
-                a.brand href="/" { (host) }
-                @if self.may_read() {
-                    form.find role="search" action="/search" {
-                        input type="search" name="q" value=(self.search) placeholder="Search packages" aria-label="Search packages"
-                            autocomplete="off" spellcheck="false";
-                        button { "Search" }
-                    }
-                }
+                a.brand href="/" { (self.registry) }
+                (search)
                 @if self.visitor.is_some_and(|visitor| visitor.admin) {
-                    nav.admin aria-label="Administration" {
+                    nav.places aria-label="Administration" {
                         a href="/admin/cluster" { "Cluster" }
                         a href="/admin/history" { "History" }
                         a href="/admin/accounts" { "Accounts" }
@@ -131,7 +148,7 @@ impl Frame<'_> {
             footer.foot {
                 span { "Cratekeeper " (self.release) }
                 @if self.may_read() {
-                    a href="/me" { "Set up cargo" }
+                    a href="/setup" { "Set up a computer" }
                     a href="/api/openapi.json" { "API" }
                     a href=(feed_of_page(self.here)) { "Feed" }
                 }

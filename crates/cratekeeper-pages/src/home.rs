@@ -4,7 +4,8 @@ use cratekeeper_domain::Format;
 use maud::{Markup, html};
 
 use crate::crate_list::cards;
-use crate::search::{format_address, title_of};
+use crate::formats::title_of;
+use crate::search::format_address;
 use crate::setup::{cargo_configuration, cargo_login, first_publish, first_token};
 use crate::words::counted;
 use crate::{Frame, ListedCrate};

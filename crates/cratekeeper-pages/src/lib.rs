@@ -17,6 +17,7 @@ mod event_sentence;
 mod faulty_crates;
 mod feed;
 mod file_content;
+mod formats;
 mod frame;
 mod home;
 mod invitation;
@@ -34,6 +35,7 @@ mod readme;
 mod readme_tests;
 mod refused_form;
 mod repository_files;
+mod rows;
 #[cfg(test)]
 mod samples;
 mod search;

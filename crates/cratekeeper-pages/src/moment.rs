@@ -1,4 +1,4 @@
-//! Times as people read them: the day, or how long ago it was if that is less than a day.
+//! Times as people read them: the day, or how long ago it was if that is at most three weeks.
 
 use maud::{Markup, html};
 use time::OffsetDateTime;
@@ -10,6 +10,7 @@ use crate::words::counted;
 const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
+const RECENT: u64 = 22 * DAY;
 pub(crate) const DAY_MS: u64 = 1000 * DAY;
 
 /// Shows a past time, such as `5 minutes ago` or `Nov 21, 2026`.
@@ -17,6 +18,7 @@ pub(crate) fn ago(now_ms: u64, time_ms: u64) -> Markup {
     let text = match now_ms.saturating_sub(time_ms) / 1000 {
         0..MINUTE => "just now".to_owned(),
         seconds @ MINUTE..DAY => format!("{} ago", duration(seconds)),
+        seconds @ DAY..RECENT => format!("{} ago", counted(seconds / DAY, "day")),
         _ => day(time_ms),
     };
     moment(time_ms, &text)
@@ -96,13 +98,13 @@ mod tests {
     const NOW_MS: u64 = 1_795_262_400_000;
 
     #[test]
-    fn only_times_within_a_day_are_relative() {
+    fn only_the_last_three_weeks_are_relative() {
         let text = |time: Markup| {
             let html = time.into_string();
             let (_, text) = html.split_once('>').expect("a tag");
             text.trim_end_matches("</time>").to_owned()
         };
-        let past = [0, 59, 60, 7199, 7200, DAY - 1, DAY, 800 * DAY]
+        let past = [0, 59, 60, 7199, 7200, DAY - 1, DAY, RECENT - 1, RECENT]
             .map(|seconds| text(ago(NOW_MS, NOW_MS - 1000 * seconds)));
         assert_eq!(
             past,
@@ -113,8 +115,9 @@ mod tests {
                 "1 hour ago",
                 "2 hours ago",
                 "23 hours ago",
-                "Nov 20, 2026",
-                "Sep 12, 2024"
+                "1 day ago",
+                "21 days ago",
+                "Oct 30, 2026"
             ]
         );
         let future = [30, 90, 3599, 7200, 12 * HOUR - 1, DAY - 1, 56 * DAY]

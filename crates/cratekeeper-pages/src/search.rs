@@ -12,6 +12,7 @@ use maud::{Markup, html};
 
 use crate::Frame;
 use crate::addresses::{encode_value, package_page};
+use crate::formats::title_of;
 use crate::mirrored::add_mirrored;
 use crate::owners::owner;
 use crate::package::setup;
@@ -120,19 +121,6 @@ impl Matches {
 pub(crate) fn format_address(words: &str, format: Format) -> String {
     let query = format!("{words} format:{}", format.word());
     search_address(query.trim(), SearchOrder::default()) + "1"
-}
-
-/// Returns the name of a format in a list of formats.
-pub(crate) fn title_of(format: Format) -> &'static str {
-    match format {
-        Format::Crate => "Crates",
-        Format::Image => "Images",
-        Format::Npm => "npm",
-        Format::Pypi => "Python",
-        Format::Maven => "Maven",
-        Format::Go => "Go",
-        Format::Gem => "Ruby",
-    }
 }
 
 impl SearchPage<'_> {

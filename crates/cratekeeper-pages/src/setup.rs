@@ -4,7 +4,8 @@ use cratekeeper_domain::Format;
 use maud::{Markup, html};
 
 use crate::Frame;
-use crate::search::{format_address, title_of};
+use crate::formats::title_of;
+use crate::search::format_address;
 
 /// A block of text with a button that copies it. `name` says what it is.
 pub(crate) fn copyable(name: &str, text: &str) -> Markup {
