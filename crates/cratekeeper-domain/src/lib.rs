@@ -60,12 +60,13 @@ pub use name::{
     UpstreamCrateId, UpstreamName, index_path, name_at_index_path, typed_name,
 };
 pub use package::{
-    Mark, NeededPackage, OtherHashes, PackageFile, PackageNeeds, PythonVersion, UNNAMED_BUILD,
+    Fit, Mark, NeededPackage, OtherHashes, PackageFile, PackageNeeds, PythonVersion, UNNAMED_BUILD,
     distinct_part, gem_segments, version_numbers,
 };
 pub use rejection::{Rejection, RejectionKind, reject_versions, shown};
 pub use search::{
-    Closeness, Match, SearchFilters, SearchOrder, SearchQuery, SearchedTexts, searched_name,
+    Closeness, Match, Popularity, SearchFilters, SearchOrder, SearchQuery, SearchedTexts,
+    searched_name,
 };
 pub use state::{
     Access, Account, AdmittedNode, Choices, CrateVerdicts, Credential, Fault, FaultyCrate,

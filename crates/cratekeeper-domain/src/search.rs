@@ -1,6 +1,6 @@
 //! Matches and ranks crates for a search. Compares a query with the texts of one crate at a time.
 //!
-//! `everyday_tests.rs` measures changes to the ranking. Keep a change only if all three lists of searches gain or stay equal.
+//! `everyday_tests.rs` measures changes to the ranking. Keep a change only if all lists of searches gain or stay equal.
 
 #[cfg(test)]
 mod everyday_tests;
@@ -21,7 +21,9 @@ pub use filters::SearchFilters;
 use words::{Stem, Word, has_two_typos, is_typo, words};
 
 /// More than all words together can have with any use.
-const EXACT_NAME_SCORE: u32 = 1_000_000;
+const SIMILAR_NAME_SCORE: u32 = 10_000_000;
+/// More than a similar name can have with any use.
+const EXACT_NAME_SCORE: u32 = 100 * SIMILAR_NAME_SCORE;
 /// The crate has the name of one of several words, as `zip` has for `zip files`.
 const WHOLE_NAME_SCORE: u32 = 32;
 const NAME_WORD_SCORE: u32 = 12;
@@ -57,7 +59,7 @@ pub struct SearchQuery {
     pub formats: Vec<Format>,
     /// Also find the mirrored crates of these registries, by their names.
     pub upstreams: Vec<UpstreamName>,
-    /// Recent downloads of packages, by ID as published. They count like dependents.
+    /// Recent downloads of packages, by ID as published.
     pub downloads: Arc<BTreeMap<String, u32>>,
 }
 
@@ -105,6 +107,15 @@ pub enum Closeness {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Match {
     score: u32,
+}
+
+/// How much a package is used.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Popularity {
+    /// Packages that name it, also for their tests.
+    pub dependents: u32,
+    /// Recent downloads.
+    pub downloads: u32,
 }
 
 /// The texts of a crate that are searched, in lower case.
@@ -194,12 +205,18 @@ impl SearchQuery {
         if found == 0 && closeness == Closeness::SomeWords {
             return None;
         }
+        // `acme-kitt` means `acme-kit`, however much other packages of acme are used.
+        if 1 < self.words.len() && is_typo(searched, name) {
+            return Some(Match {
+                score: SIMILAR_NAME_SCORE,
+            });
+        }
         // The beginning of a name that is still being typed, such as `serde-js`.
         if 1 < self.words.len() && krate.name.starts_with(&self.name) {
             sum += WHOLE_NAME_SCORE;
         }
         // Each word that is found makes the others count more.
-        let score = sum * found;
+        let score = sum * found * found;
         let is_part = self.is_part_of_another(krate.name);
         Some(Match {
             score: if is_part { score.div_ceil(2) } else { score },
@@ -241,20 +258,27 @@ impl SearchQuery {
         self.downloads.get(id).copied().unwrap_or_default()
     }
 
-    /// Returns by what matches are sorted, the greatest first. Equal ones are in order of name. `uses` is the number of dependents and recent
-    /// downloads.
-    pub fn sort_key(&self, found: Match, uses: u32, updated_ms: u64) -> (u64, u64) {
+    /// Returns by what matches are sorted, the greatest first. Equal ones are in order of name.
+    pub fn sort_key(&self, found: Match, used: Popularity, updated_ms: u64) -> (u64, u64) {
+        let uses = used.dependents.saturating_add(used.downloads);
         match self.order {
-            SearchOrder::Relevance => {
-                // The cube makes steps of a third out of whole ones. With the addition, a good match that no one uses comes before a bad one.
-                let weight = (u128::from(uses) + 2).pow(3).ilog2() + 2;
-                (u64::from(found.score) * u64::from(weight), u64::from(uses))
-            }
+            SearchOrder::Relevance => (u64::from(found.score) * used.weight(), uses.into()),
             SearchOrder::Use => (uses.into(), 0),
             SearchOrder::LeastUse => ((u32::MAX - uses).into(), u64::MAX - updated_ms),
             SearchOrder::Updated => (updated_ms, 0),
             SearchOrder::Name => (0, 0),
         }
+    }
+}
+
+impl Popularity {
+    /// Returns by what the score of a match is multiplied. Someone has chosen each dependency, but builds also download everything that
+    /// it needs in turn. So twice as many dependents count nine times as much as twice as many downloads.
+    fn weight(self) -> u64 {
+        // The cube makes steps of a third out of whole ones.
+        let chosen = (u128::from(self.dependents) + 2).pow(3).ilog2();
+        let downloaded = (u64::from(self.downloads) + 1).ilog2();
+        u64::from(3 * chosen + downloaded)
     }
 }
 

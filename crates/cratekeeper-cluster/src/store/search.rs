@@ -2,18 +2,18 @@
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap, HashMap, HashSet};
+use std::collections::{BTreeMap, BinaryHeap, HashSet};
 
 use cratekeeper_domain::{
-    CanonicalName, Closeness, CrateName, Format, Match, Owner, SearchOrder, SearchQuery,
-    SearchedTexts, Version, Visibility, searched_name,
+    CanonicalName, Closeness, CrateName, Format, Match, Owner, Popularity, SearchOrder,
+    SearchQuery, SearchedTexts, Version, Visibility, searched_name,
 };
 
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, search_dependent, search_row};
 use super::search_rows::{self, SearchRow, is_dev};
-use super::search_texts::Texts;
+use super::search_texts::{DependentCount, Dependents, Texts};
 use super::staged::Staged;
 use super::values::stored;
 use crate::api::{Dependent, FoundCrates};
@@ -148,9 +148,11 @@ impl<'a> Search<'a> {
                     }
                     SearchOrder::Relevance | SearchOrder::Use | SearchOrder::Name => 0,
                 };
-                let dependents = self.uses.of(name);
-                let uses = dependents.saturating_add(query.downloads_of(row.name));
-                let key = query.sort_key(found, uses, updated_ms);
+                let used = Popularity {
+                    dependents: self.uses.of(name).all,
+                    downloads: query.downloads_of(row.name),
+                };
+                let key = query.sort_key(found, used, updated_ms);
                 best.add(format, found, key, || row.name.to_owned());
             }
         }
@@ -189,8 +191,11 @@ impl<'a> Search<'a> {
             if let Some(found) = self.query.compare(&searched, closeness) {
                 // Their use is not known, so they come last.
                 let is_last = self.query.order == SearchOrder::LeastUse;
-                let uses = if is_last { u32::MAX } else { 0 };
-                let key = self.query.sort_key(found, uses, 0);
+                let used = Popularity {
+                    dependents: 0,
+                    downloads: if is_last { u32::MAX } else { 0 },
+                };
+                let key = self.query.sort_key(found, used, 0);
                 best.add(Format::Crate, found, key, || krate.to_string());
             }
         }
@@ -214,7 +219,7 @@ impl<'a> Search<'a> {
 /// Numbers of dependents, without those that are hidden from the client. Otherwise the order of results would reveal them.
 struct Uses<'a> {
     texts: &'a Texts,
-    hidden: HashMap<&'a str, u32>,
+    hidden: Dependents,
 }
 
 impl<'a> Uses<'a> {
@@ -222,22 +227,23 @@ impl<'a> Uses<'a> {
         texts: &'a Texts,
         visibility: Option<&Visibility>,
     ) -> Result<Uses<'a>, StorageError> {
-        let mut hidden = HashMap::new();
+        let mut hidden = Dependents::default();
         if visibility.is_some() {
             for (name, row) in texts.iter(Format::Crate) {
                 if hides(&SearchRow::split(row)?, name, visibility)? {
-                    for needed in texts.needed_by(name) {
-                        *hidden.entry(needed).or_default() += 1;
-                    }
+                    hidden.add(texts.needs(name));
                 }
             }
         }
         Ok(Uses { texts, hidden })
     }
 
-    fn of(&self, canonical: &str) -> u32 {
-        let hidden = self.hidden.get(canonical).copied().unwrap_or_default();
-        self.texts.dependents(canonical).saturating_sub(hidden)
+    fn of(&self, canonical: &str) -> DependentCount {
+        let (known, hidden) = (self.texts.dependents(canonical), self.hidden.of(canonical));
+        DependentCount {
+            all: known.all.saturating_sub(hidden.all),
+            to_build: known.to_build.saturating_sub(hidden.to_build),
+        }
     }
 }
 
@@ -350,7 +356,7 @@ pub(crate) fn dependents(
         };
         let row = SearchRow::split(row)?;
         if !hides(&row, dependent, visibility)? {
-            found.push((uses.of(dependent), is_dev(&value), row));
+            found.push((uses.of(dependent).to_build, is_dev(&value), row));
         }
     }
     // This keeps the order of names where the numbers are equal.
@@ -376,7 +382,7 @@ pub(crate) fn count_dependents(
     visibility: Option<&Visibility>,
 ) -> Result<usize, StorageError> {
     if visibility.is_none() {
-        return Ok(texts.dependents(name.as_str()) as usize);
+        return Ok(texts.dependents(name.as_str()).to_build as usize);
     }
     let mut count = 0;
     for name in &needing(database, name)? {

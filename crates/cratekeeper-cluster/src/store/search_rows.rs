@@ -401,9 +401,9 @@ fn needs(facts: &VersionFacts) -> String {
     marked.collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the crates in the row of `needs` that are not only for development.
-pub(super) fn needed_to_build(needs: &str) -> impl Iterator<Item = &str> {
-    list(needs).filter(|needed| !needed.starts_with(DEV))
+/// Returns the crates in the row of `needs`, each with whether it is needed only for development.
+pub(super) fn needed(needs: &str) -> impl Iterator<Item = (&str, bool)> {
+    list(needs).map(|name| (name.trim_start_matches(DEV), name.starts_with(DEV)))
 }
 
 /// True if the value of a dependency's row marks it as needed only for development.

@@ -261,6 +261,9 @@ fn the_most_used_crate_comes_first() {
         write(name, published(name, "1.10.0", &[]));
     }
     assert_eq!(found(), ["json_old", "the_json"]);
+    let for_tests = [("the-json", DependencyKind::Dev)];
+    write("first", published("first", "1.11.0", &for_tests));
+    assert_eq!(found(), ["the_json", "json_old"]);
 }
 
 #[test]

@@ -17,7 +17,7 @@ use super::generation::Generation;
 use super::image_queries;
 use super::package_search;
 use super::queries::recorded_crates;
-use super::search_rows::{SearchRow, needed_to_build};
+use super::search_rows::{SearchRow, needed};
 use super::values::stored;
 
 /// What a search reads. It is read from the database at the first search.
@@ -87,11 +87,45 @@ pub(crate) struct Texts {
     crates: BTreeMap<Box<str>, Known>,
     /// All other packages that have a usable version or a tag, by ID.
     others: BTreeMap<Box<str>, Known>,
-    /// Number of crates that need another one for more than development, by its canonical name.
-    dependents: HashMap<Box<str>, u32>,
+    dependents: Dependents,
     /// Mirrored crates with the name that an own crate would have.
     mirrored: BTreeMap<UpstreamCrateId, Box<str>>,
     generation: Option<u64>,
+}
+
+/// Numbers of crates that need another one, by its canonical name.
+#[derive(Default)]
+pub(super) struct Dependents(HashMap<Box<str>, DependentCount>);
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct DependentCount {
+    pub(super) all: u32,
+    /// Those that need it for more than development.
+    pub(super) to_build: u32,
+}
+
+impl Dependents {
+    /// Counts a crate with this row of needs.
+    pub(super) fn add(&mut self, needs: &str) {
+        for (name, only_dev) in needed(needs) {
+            let count = self.0.entry(name.into()).or_default();
+            count.all += 1;
+            count.to_build += u32::from(!only_dev);
+        }
+    }
+
+    fn remove(&mut self, needs: &str) {
+        for (name, only_dev) in needed(needs) {
+            if let Some(count) = self.0.get_mut(name) {
+                count.all -= 1;
+                count.to_build -= u32::from(!only_dev);
+            }
+        }
+    }
+
+    pub(super) fn of(&self, canonical: &str) -> DependentCount {
+        self.0.get(canonical).copied().unwrap_or_default()
+    }
 }
 
 /// A package that has a version.
@@ -175,9 +209,7 @@ impl Texts {
         };
         let needs = database.get(Family::Meta, &search_needs(canonical))?;
         let needs = String::from_utf8(needs.unwrap_or_default()).unwrap_or_default();
-        for needed in needed_to_build(&needs) {
-            *self.dependents.entry(needed.into()).or_default() += 1;
-        }
+        self.dependents.add(&needs);
         let known = Known {
             row: row.joined().into(),
             needs: needs.into(),
@@ -188,13 +220,8 @@ impl Texts {
     }
 
     fn remove(&mut self, canonical: &str) {
-        let Some(known) = self.like(canonical).remove(canonical) else {
-            return;
-        };
-        for needed in needed_to_build(&known.needs) {
-            if let Some(count) = self.dependents.get_mut(needed) {
-                *count -= 1;
-            }
+        if let Some(known) = self.like(canonical).remove(canonical) {
+            self.dependents.remove(&known.needs);
         }
     }
 
@@ -275,16 +302,12 @@ impl Texts {
             .map(|(krate, name)| (krate, &**name))
     }
 
-    /// Returns how many crates need this one for more than development.
-    pub(super) fn dependents(&self, canonical: &str) -> u32 {
-        self.dependents.get(canonical).copied().unwrap_or_default()
+    pub(super) fn dependents(&self, canonical: &str) -> DependentCount {
+        self.dependents.of(canonical)
     }
 
-    /// Returns the crates that a crate needs for more than development.
-    pub(super) fn needed_by(&self, canonical: &str) -> impl Iterator<Item = &str> {
-        let known = self.crates.get(canonical);
-        known
-            .into_iter()
-            .flat_map(|known| needed_to_build(&known.needs))
+    /// Returns the row with what a crate needs.
+    pub(super) fn needs(&self, canonical: &str) -> &str {
+        self.crates.get(canonical).map_or("", |known| &known.needs)
     }
 }

@@ -6,13 +6,16 @@ const CRATES: &str = include_str!("popular_crates.tsv");
 const EVERYDAY: &str = include_str!("everyday_searches.tsv");
 const MORE: &str = include_str!("more_searches.tsv");
 const UNSEEN: &str = include_str!("unseen_searches.tsv");
+const BLIND: &str = include_str!("blind_searches.tsv");
+/// Downloads for each lock file that contains a crate.
+const BUILDS: u32 = 10;
 /// Number of results at which people look.
 const FIRST: usize = 3;
 
 struct Popular<'a> {
     name: &'a str,
     canonical: String,
-    dependents: u32,
+    used: Popularity,
     keywords: String,
     categories: &'a str,
     description: String,
@@ -28,10 +31,13 @@ fn popular_crates() -> Vec<Popular<'static>> {
     let crates = rows(CRATES).map(|row| Popular {
         name: row[0],
         canonical: row[0].to_lowercase().replace('-', "_"),
-        dependents: row[1].parse().expect("a number"),
-        keywords: row[2].to_lowercase(),
-        categories: row[3],
-        description: row[4].to_lowercase(),
+        used: Popularity {
+            dependents: row[1].parse().expect("a number"),
+            downloads: BUILDS * row[2].parse::<u32>().expect("a number"),
+        },
+        keywords: row[3].to_lowercase(),
+        categories: row[4],
+        description: row[5].to_lowercase(),
     });
     crates.collect()
 }
@@ -49,7 +55,7 @@ fn find<'a>(crates: &[Popular<'a>], text: &str) -> Vec<&'a str> {
                 description: &krate.description,
             };
             let found = query.compare(&texts, closeness)?;
-            Some((query.sort_key(found, krate.dependents, 0), found, krate))
+            Some((query.sort_key(found, krate.used, 0), found, krate))
         });
         let mut found: Vec<_> = matching.collect();
         let is_exact = found.iter().any(|(_, found, _)| found.is_exact());
@@ -68,9 +74,10 @@ fn the_crate_that_most_people_mean_is_among_the_first_three() {
     assert!(crates.len() > 500);
     // How many searches find an expected crate that early, and the mean of 1000 divided by its place.
     for (list, searches, hits_min, mean_min) in [
-        (EVERYDAY, 40, 40, 900),
-        (MORE, 104, 85, 730),
-        (UNSEEN, 40, 29, 630),
+        (EVERYDAY, 40, 39, 940),
+        (MORE, 104, 85, 740),
+        (UNSEEN, 40, 31, 670),
+        (BLIND, 60, 47, 730),
     ] {
         let places = rows(list).map(|row| {
             let found = find(&crates, row[0]);

@@ -24,10 +24,17 @@ const fn krate(
     }
 }
 
+fn used_by(dependents: u32) -> Popularity {
+    Popularity {
+        dependents,
+        downloads: 0,
+    }
+}
+
 /// Returns the names of the matching crates, best first, then by name.
 fn found(text: &str, closeness: Closeness) -> Vec<&'static str> {
     let query = SearchQuery::parse(text);
-    let key = |krate| Some(query.sort_key(query.compare(krate, closeness)?, 0, 0));
+    let key = |krate| Some(query.sort_key(query.compare(krate, closeness)?, used_by(0), 0));
     let mut found: Vec<_> = CRATES
         .iter()
         .filter_map(|it| Some((key(it)?, it)))
@@ -102,7 +109,7 @@ fn parts_of_a_crate_come_after_it() {
     let key = |name, text| {
         let query = SearchQuery::parse(text);
         let found = query.compare(&krate(name, "anvil", ""), Closeness::AllWords);
-        query.sort_key(found.expect("a match"), 0, 0)
+        query.sort_key(found.expect("a match"), used_by(0), 0)
     };
     assert!(key("forge_macros", "anvil") < key("forge", "anvil"));
     assert!(key("anvil_macros", "anvil") < key("anvil_macros", "anvil macros"));
@@ -115,7 +122,7 @@ fn use_counts_but_an_exact_name_is_first() {
     let query = SearchQuery::parse("json");
     let key = |krate: &SearchedTexts<'_>, dependents| {
         let found = query.compare(krate, Closeness::AllWords).expect("a match");
-        query.sort_key(found, dependents, 0)
+        query.sort_key(found, used_by(dependents), 0)
     };
     let exact = key(&krate("json", "", ""), 0);
     let used = key(&krate("serde_json", "", ""), 23);
@@ -130,7 +137,7 @@ fn use_counts_but_an_exact_name_is_first() {
         let found = query
             .compare(&CRATES[4], Closeness::AllWords)
             .expect("a match");
-        query.sort_key(found, dependents, time)
+        query.sort_key(found, used_by(dependents), time)
     };
     assert!(order(SearchOrder::Use, 1, 9) < order(SearchOrder::Use, 2, 1));
     assert!(order(SearchOrder::Updated, 9, 1) < order(SearchOrder::Updated, 1, 2));
@@ -140,6 +147,35 @@ fn use_counts_but_an_exact_name_is_first() {
         order(SearchOrder::Name, 9, 1),
         order(SearchOrder::Name, 1, 2)
     );
+}
+
+#[test]
+fn a_few_dependents_count_more_than_many_downloads() {
+    let query = SearchQuery::parse("json");
+    let found = query.compare(&CRATES[4], Closeness::AllWords);
+    let key = |dependents, downloads| {
+        let used = Popularity {
+            dependents,
+            downloads,
+        };
+        query.sort_key(found.expect("a match"), used, 0)
+    };
+    assert!(key(0, 0) < key(0, 1) && key(0, 1) < key(0, 1000) && key(0, 1000) < key(5, 10));
+}
+
+#[test]
+fn a_similar_name_comes_after_the_exact_one_and_before_all_others() {
+    let query = SearchQuery::parse("acme-kitt");
+    let most = Popularity {
+        dependents: u32::MAX,
+        downloads: u32::MAX,
+    };
+    let key = |name, used| {
+        let found = query.compare(&krate(name, "kitt", ""), Closeness::SomeWords);
+        query.sort_key(found.expect("a match"), used, 0)
+    };
+    assert!(key("acme_http", most) < key("acme_kit", used_by(0)));
+    assert!(key("acme_kit", most) < key("acme_kitt", used_by(0)));
 }
 
 #[test]
