@@ -51,7 +51,7 @@ const EXIT_CODES: &str = "Exit codes: 0 success; 1 rejected or failed; 2 invalid
 /// Heading in `--help` of the options that choose a registry. It separates them from those of the command.
 const REGISTRY: &str = "Registry";
 
-/// A private cargo registry that stays up: replicated by Raft, tarballs in S3, no external database.
+/// A private registry for Rust, JavaScript, Python, Java, Go, Ruby and container images.
 #[derive(Debug, Parser)]
 #[command(name = "cratekeeper", version, propagate_version = true, after_long_help = EXIT_CODES)]
 pub(crate) struct Arguments {
@@ -134,7 +134,7 @@ enum Command {
     /// Manage the tokens of an account.
     #[command(subcommand)]
     Token(tokens::TokenCommand),
-    /// Manage teams, which own crates together.
+    /// Manage teams, which own packages together.
     #[command(subcommand)]
     Team(team::TeamCommand),
     /// Manage the owners of a package.

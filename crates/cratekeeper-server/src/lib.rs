@@ -1,4 +1,4 @@
-//! `cratekeeper`: a private, highly available cargo registry. `cli` parses the command line, and `serve` starts a node. This is a
+//! `cratekeeper`: a private, highly available package registry. `cli` parses the command line, and `serve` starts a node. This is a
 //! library so that simulations can start nodes. Everything else uses [`main`].
 
 mod app;

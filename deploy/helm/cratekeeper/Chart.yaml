@@ -1,14 +1,20 @@
 apiVersion: v2
 name: cratekeeper
-description: A private cargo registry that stays up, replicated by Raft, with tarballs in S3 and without an external database
+description: A private registry for Rust, JavaScript, Python, Java, Go, Ruby and container images, without an external database
 type: application
 version: 0.4.0
 appVersion: "0.4.0"
 kubeVersion: ">=1.30.0-0"
 keywords:
+  - registry
   - cargo
   - rust
-  - registry
+  - npm
+  - python
+  - maven
+  - go
+  - ruby
+  - oci
   - raft
   - high-availability
 maintainers:

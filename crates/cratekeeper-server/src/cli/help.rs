@@ -115,7 +115,7 @@ mod tests {
         let help = command.render_help().to_string();
         let (overview, _) = help.split_once("Options:").expect("options");
         insta::assert_snapshot!(overview, @"
-        A private cargo registry that stays up: replicated by Raft, tarballs in S3, no external database
+        A private registry for Rust, JavaScript, Python, Java, Go, Ruby and container images
 
         Usage: cratekeeper [OPTIONS] <COMMAND>
 
@@ -129,7 +129,7 @@ mod tests {
         Manage people and access:
           account      Manage the accounts of people and machines
           token        Manage the tokens of an account
-          team         Manage teams, which own crates together
+          team         Manage teams, which own packages together
           owner        Manage the owners of a package
           trust        Let pipelines build and publish without a stored token
           namespace    Decide who can create packages whose names begin with your company's, and keep public names public
