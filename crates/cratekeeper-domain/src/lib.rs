@@ -1,5 +1,5 @@
-//! The rules of a cargo registry as pure functions: parse, decide (command → events), fold (events → state), render (state → bytes
-//! for cargo). No I/O, clock, randomness or environment: everything from outside is passed as an argument.
+//! The rules of a package registry as pure functions: parse, decide (command → events), fold (events → state), render (state → bytes
+//! for clients). No I/O, clock, randomness or environment: everything from outside is passed as an argument.
 
 mod access;
 mod checksum;
