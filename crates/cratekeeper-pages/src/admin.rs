@@ -3,12 +3,13 @@
 mod account;
 mod accounts;
 mod cluster;
+mod cluster_state;
 mod event_details;
 mod history;
+mod history_filter;
 mod invitation;
 mod limits;
 mod rights;
-mod teams;
 mod trusts;
 mod webhooks;
 
@@ -17,30 +18,29 @@ use maud::{Markup, html};
 pub use account::AccountRightsPage;
 pub use accounts::AccountsPage;
 pub use cluster::{ClusterHealth, ClusterPage, LastBackup, MirrorRow, NodeRole, NodeRow};
-pub use history::{HistoryFilter, HistoryPage, ListedEvent};
+pub use cluster_state::ClusterState;
+pub use history::{HistoryPage, ListedEvent};
+pub use history_filter::{EventGroup, HistoryFilter, Period};
 pub use invitation::NewInvitation;
 pub use limits::LimitsPage;
 pub use rights::PackageOwnership;
-pub use teams::TeamsPage;
 pub use trusts::TrustsPage;
 pub use webhooks::{WebhookRow, WebhooksPage};
 
+pub(crate) use invitation::invitation_form;
 pub(crate) use limits::readers_field;
-pub(crate) use teams::groups_field;
 
 /// The pages about who may do what.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum AccessTab {
     Accounts,
-    Teams,
     Trusts,
     Limits,
 }
 
 impl AccessTab {
-    const ALL: [(AccessTab, &str, &str); 4] = [
+    const ALL: [(AccessTab, &str, &str); 3] = [
         (AccessTab::Accounts, "Accounts", "/admin/accounts"),
-        (AccessTab::Teams, "Teams", "/admin/teams"),
         (AccessTab::Trusts, "Pipelines", "/admin/trusts"),
         (AccessTab::Limits, "Reading limits", "/admin/limits"),
     ];

@@ -1,8 +1,11 @@
 //! The frame around every page: head, header with the search box, and footer.
 
+mod header;
+
 use cratekeeper_domain::Login;
 use maud::{DOCTYPE, Markup, html};
 
+use crate::ClusterState;
 use crate::addresses::encode_value;
 use crate::assets;
 use crate::feed::feed_of_page;
@@ -30,6 +33,8 @@ pub struct Frame<'a> {
     pub search: &'a str,
     /// Shown above every page, for example while this node has no contact with a majority.
     pub warning: Option<&'a str>,
+    /// Only administrators see it. `None` if it is unknown, or too old.
+    pub cluster: Option<&'a ClusterState>,
     pub now_ms: u64,
 }
 
@@ -83,7 +88,7 @@ impl Frame<'_> {
         document.into_string()
     }
 
-    /// True if this visitor may see crates.
+    /// True if this visitor may see packages.
     pub(crate) fn may_read(&self) -> bool {
         !self.members_only || self.visitor.is_some()
     }
@@ -107,29 +112,6 @@ impl Frame<'_> {
                     autocomplete="off" spellcheck="false";
                 button aria-label="Search" {
                     svg width="18" height="18" viewBox="0 0 20 20" aria-hidden="true" { circle cx="8.5" cy="8.5" r="6" {} path d="m13 13 5 5" {} }
-                }
-            }
-        }
-    }
-
-    fn header(&self, search: &Markup) -> Markup {
-        html! {
-            header.bar {
-                a.brand href="/" { (self.registry) }
-                (search)
-                @if self.visitor.is_some_and(|visitor| visitor.admin) {
-                    nav.places aria-label="Administration" {
-                        a href="/admin/cluster" { "Cluster" }
-                        a href="/admin/history" { "History" }
-                        a href="/admin/accounts" { "Accounts" }
-                        a href="/admin/problems" { "Problems" }
-                    }
-                }
-                nav.account aria-label="Account" {
-                    @match self.visitor {
-                        Some(visitor) => a href="/me" { (visitor.login) },
-                        None => a href=(self.sign_in_address()) { "Sign in" }
-                    }
                 }
             }
         }
@@ -171,6 +153,7 @@ impl Frame<'static> {
         here: "/me",
         search: "",
         warning: None,
+        cluster: None,
         now_ms: 1_795_262_400_000,
     };
 }

@@ -64,7 +64,7 @@ if (live) {
   let paused = false;
   const show = () => { button.textContent = paused ? 'Refresh automatically' : 'Pause refresh'; };
   button.type = 'button';
-  button.className = 'small';
+  button.className = 'small refresh';
   button.addEventListener('click', () => { paused = !paused; show(); });
   show();
   const old = document.createElement('p');
@@ -83,10 +83,13 @@ if (live) {
       }
       const page = new DOMParser().parseFromString(await response.text(), 'text/html');
       live.replaceChildren(...page.querySelector('[data-refresh]').childNodes);
+      document.querySelector('.health')?.replaceChildren(...page.querySelector('.health').childNodes);
       old.remove();
     } catch {
       // The node may be restarting. The next attempt follows.
       if (!old.isConnected) live.before(old);
+      const state = document.querySelector('.health .dot');
+      if (state) Object.assign(state, { className: 'dot', textContent: 'Cluster' });
     }
   }, 1000 * Number(live.dataset.refresh));
 }

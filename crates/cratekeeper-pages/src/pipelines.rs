@@ -3,7 +3,6 @@
 use cratekeeper_domain::{Claims, Job, TrustedJobs, TrustedPipeline};
 use maud::{Markup, html};
 
-use crate::addresses::account;
 use crate::changes::ask_first;
 use crate::moment::ago;
 use crate::refused_form::form_name;
@@ -11,6 +10,65 @@ use crate::words::{crates_in_words, scopes_in_words};
 
 /// Commits are recognized by their beginning.
 const COMMIT_CHARS: usize = 10;
+
+/// A CI system whose pipelines owners can add without an administrator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CiKind {
+    GitHub,
+    GitLab,
+}
+
+impl CiKind {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            CiKind::GitHub => "GitHub",
+            CiKind::GitLab => "GitLab",
+        }
+    }
+
+    /// Returns the name of the claim about the file of a pipeline.
+    pub fn file_claim(self) -> &'static str {
+        match self {
+            CiKind::GitHub => "workflow_ref",
+            CiKind::GitLab => "ci_config_ref_uri",
+        }
+    }
+}
+
+/// A pipeline as owners describe it in the form.
+#[derive(Debug, PartialEq, Eq)]
+pub struct PipelineFields<'a> {
+    pub repository: &'a str,
+    /// Empty for all files of the repository.
+    pub file: &'a str,
+    pub only_protected: bool,
+}
+
+impl<'a> PipelineFields<'a> {
+    /// Returns `None` if the form cannot express these claims.
+    pub fn of(kind: CiKind, claims: &'a Claims) -> Option<PipelineFields<'a>> {
+        let (source, before_file) = match kind {
+            CiKind::GitHub => ("repository", "/.github/workflows/"),
+            CiKind::GitLab => ("project_path", "//"),
+        };
+        let mut fields = PipelineFields {
+            repository: claims.get(source)?,
+            file: "",
+            only_protected: false,
+        };
+        for (name, value) in claims.iter().filter(|(name, _)| *name != source) {
+            if name == kind.file_claim() {
+                let (place, file) = value.strip_suffix("@*")?.split_once(before_file)?;
+                fields.file = place.ends_with(fields.repository).then_some(file)?;
+            } else if kind == CiKind::GitLab && name == "ref_protected" && value == "true" {
+                fields.only_protected = true;
+            } else {
+                return None;
+            }
+        }
+        Some(fields)
+    }
+}
 
 /// Names a run: `job 4711, commit 1a2b3c`. `None` if the CI system has named neither.
 pub(crate) fn run(job: &Job) -> Option<String> {
@@ -36,21 +94,45 @@ pub(crate) fn trust_item(trusted: &TrustedJobs, may_remove: bool, now_ms: u64) -
     let trust = &trusted.trust;
     html! {
         div {
-            span.name { (account(trust.login.as_str())) }
-            @for claim in claims_in_words(&trust.claims) { " " code { (claim) } }
+            a.name href={ "/users/" (trust.login) } { (trust.login) }
+            p { @for claim in claims_in_words(&trust.claims) { code { (claim) } " " } }
             div.more {
                 span { (trust.issuer) }
                 span { (scopes_in_words(&trust.scopes)) }
                 span { (crates_in_words(&trust.crates)) }
-                span {
-                    "trusted " (ago(now_ms, trusted.since_ms))
-                    @if let Some(by) = &trusted.by { " by " (account(by.as_str())) }
-                }
+                (origin(trusted, now_ms))
                 span { "ID " (trust.id) }
             }
         }
         @if may_remove { (removal(trust)) }
     }
+}
+
+/// The same in the words of the form, for the owners of a package.
+pub(crate) fn pipeline_item(
+    kind: CiKind,
+    trusted: &TrustedJobs,
+    may_remove: bool,
+    now_ms: u64,
+) -> Markup {
+    let Some(fields) = PipelineFields::of(kind, &trusted.trust.claims) else {
+        return trust_item(trusted, may_remove, now_ms);
+    };
+    html! {
+        div {
+            strong { (fields.repository) } " " span.version { "on " (kind.name()) }
+            div.more {
+                span { @if fields.file.is_empty() { "all workflows and files" } @else { (fields.file) } }
+                @if fields.only_protected { span { "only protected branches and tags" } }
+                (origin(trusted, now_ms))
+            }
+        }
+        @if may_remove { (removal(&trusted.trust)) }
+    }
+}
+
+fn origin(trusted: &TrustedJobs, now_ms: u64) -> Markup {
+    html! { span { "added " (ago(now_ms, trusted.since_ms)) @if let Some(by) = &trusted.by { " by " (by) } } }
 }
 
 fn removal(trust: &TrustedPipeline) -> Markup {
@@ -73,8 +155,31 @@ fn removal(trust: &TrustedPipeline) -> Markup {
 #[cfg(test)]
 mod tests {
     use cratekeeper_domain::TrustId;
+    use cratekeeper_domain::pipeline::{github, gitlab};
 
     use super::*;
+
+    #[test]
+    fn claims_lead_back_to_the_fields_of_the_form() {
+        let fields = |file, only_protected| PipelineFields {
+            repository: "acme/ui",
+            file,
+            only_protected,
+        };
+        let claims =
+            gitlab("https://gitlab.example.com", "acme/ui", "ci/a.yml", true).expect("claims");
+        assert_eq!(
+            PipelineFields::of(CiKind::GitLab, &claims),
+            Some(fields("ci/a.yml", true))
+        );
+        let claims = github("acme/ui", "a.yml", None).expect("claims");
+        assert_eq!(
+            PipelineFields::of(CiKind::GitHub, &claims),
+            Some(fields("a.yml", false))
+        );
+        let claims = github("acme/ui", "a.yml", Some("release")).expect("claims");
+        assert_eq!(PipelineFields::of(CiKind::GitHub, &claims), None);
+    }
 
     #[test]
     fn a_run_is_named_as_far_as_it_is_known() {

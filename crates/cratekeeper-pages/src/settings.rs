@@ -1,27 +1,27 @@
 //! The owners, pipelines and readers of a package, for owners and administrators.
 
+mod job;
 mod pipelines;
 mod readers;
 
-use cratekeeper_domain::{Format, Owner, PackageId, ReadingLimit, TrustedJobs};
+use cratekeeper_domain::{Format, Owner, ReadingLimit, TrustedJobs};
 use maud::{Markup, html};
 
 use crate::badge::badge_to_copy;
 use crate::changes::notice;
-use crate::krate::CrateTab;
-use crate::owners::owner;
 use crate::package::PackageTab;
 use crate::refused_form::form_name;
+use crate::rows::{Row, avatar};
 use crate::words::sentence;
-use crate::{CrateHead, Frame, Neighbors, PackageHead, RefusedForm};
+use crate::{CiKind, Frame, Neighbors, PackageHead, RefusedForm};
 
 #[derive(Debug)]
 pub struct SettingsPage<'a> {
-    pub head: SettingsHead,
+    pub head: PackageHead,
     pub owners: Vec<OwnerRow>,
     /// The owner that the visitor has just removed.
     pub removed_owner: Option<Owner>,
-    /// Name of another form that has just removed something.
+    /// Name of another form that has just changed something.
     pub done: &'a str,
     /// Number of owners on all pages.
     pub owners_total: usize,
@@ -35,13 +35,6 @@ pub struct SettingsPage<'a> {
     /// Why the visitor may not change settings, if so.
     pub refusal: Option<String>,
     pub refused: &'a RefusedForm,
-}
-
-/// What every page about the package begins with.
-#[derive(Debug)]
-pub enum SettingsHead {
-    Crate(Box<CrateHead>),
-    Package(PackageHead),
 }
 
 #[derive(Debug)]
@@ -58,44 +51,28 @@ pub struct OwnerRow {
 pub struct CiSystem<'a> {
     /// URL of the issuer.
     pub issuer: &'a str,
-    /// Such as `GitLab`.
-    pub name: &'a str,
-}
-
-impl SettingsHead {
-    fn render(&self, frame: &Frame<'_>) -> Markup {
-        match self {
-            SettingsHead::Crate(head) => head.render(frame, CrateTab::Settings),
-            SettingsHead::Package(head) => head.render(PackageTab::Settings),
-        }
-    }
-
-    fn id(&self) -> PackageId {
-        match self {
-            SettingsHead::Crate(head) => head.name.id(),
-            SettingsHead::Package(head) => head.id.clone(),
-        }
-    }
+    pub kind: CiKind,
 }
 
 impl SettingsPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let content = html! {
-            (self.head.render(frame))
             @if let Some(refusal) = &self.refusal { p.notice { (sentence(refusal)) } }
-            div.columns {
-                section { h2 { "Owners" } (self.owners()) }
-                section { h2 { "Pipelines" } (self.pipelines(frame)) }
-                section { h2 { "Readers" } (self.readers(frame)) }
-                section { h2 { "Badge" } (self.badge(frame)) }
+            div.split {
+                (self.pipelines(frame))
+                div.pile {
+                    section.card { h2 { "Owners" } (self.owners()) }
+                    section.card { h2 { "Readers" } (self.readers(frame)) }
+                    section.card { h2 { "Badge" } (self.badge(frame)) }
+                }
             }
         };
-        frame.document(&format!("Settings of {}", self.head.id().name()), &content)
+        self.head.document(frame, PackageTab::Settings, &content)
     }
 
     fn badge(&self, frame: &Frame<'_>) -> Markup {
         let is_public = !frame.members_only && self.limit.is_none();
-        badge_to_copy(frame, &self.head.id(), is_public)
+        badge_to_copy(frame, &self.head.id, is_public)
     }
 
     fn may_change(&self) -> bool {
@@ -104,19 +81,19 @@ impl SettingsPage<'_> {
 
     /// Returns `crate` or `image`.
     fn noun(&self) -> &'static str {
-        self.head.id().format().noun()
+        self.head.id.format().noun()
     }
 
     fn owners(&self) -> Markup {
         let list = html! {
-            ul.cards.tokens { @for owner in &self.owners { li { (self.item(owner)) } } }
+            ul.rows { @for owner in &self.owners { (self.row(owner)) } }
         };
-        let rights = match self.head.id().format() {
+        let rights = match self.head.id.format() {
             Format::Image => "push and remove tags",
             _ => "publish and yank versions",
         };
         html! {
-            p { "Owners " (rights) ", and choose the other owners. All members of a team that is an owner have the same rights." }
+            p.muted { "Owners " (rights) ", and choose the other owners. So can all members of a team that is an owner." }
             @if let (Some(removed), true) = (&self.removed_owner, self.may_change()) {
                 (notice(
                     &html! { strong { (removed) " is no longer an owner." } },
@@ -124,39 +101,44 @@ impl SettingsPage<'_> {
                 ))
             }
             (self.refused.reason("remove-owner"))
-            @if self.may_change() { form method="post" { (form_name("remove-owner")) (list) } }
+            @if self.may_change() { form.list method="post" { (form_name("remove-owner")) (list) } }
             @else { (list) }
             (self.neighbors.render("Previous", "Next"))
             @if self.may_change() { (self.addition()) }
         }
     }
 
-    fn item(&self, row: &OwnerRow) -> Markup {
-        html! {
-            div {
-                span.name { (owner(&row.owner)) }
-                @if row.disabled { " " span.badge.bad { "disabled" } }
-                @if let Some(name) = &row.name { div.more { (name) } }
-            }
-            @if self.may_change() {
-                @if self.owners_total == 1 { span.muted { "the last owner" } }
-                @else { button.quiet.danger name="owner" value=(row.owner) aria-label={ "Remove " (row.owner) } { "Remove" } }
-            }
+    fn row(&self, row: &OwnerRow) -> Row {
+        let (place, name) = match &row.owner {
+            Owner::Account(login) => ("users", login.as_str()),
+            Owner::Team(team) => ("teams", team.as_str()),
+        };
+        Row {
+            picture: avatar(name),
+            address: format!("/{place}/{name}"),
+            name: html! { (row.owner) },
+            after: html! { @if row.disabled { span.badge.bad { "disabled" } } },
+            text: html! { @if let Some(name) = &row.name { (name) } },
+            end: html! {
+                @if self.may_change() {
+                    @if self.owners_total == 1 { span.end { "the last owner" } }
+                    @else { button.quiet.danger name="owner" value=(row.owner) aria-label={ "Remove " (row.owner) } { "Remove" } }
+                }
+            },
         }
     }
 
     fn addition(&self) -> Markup {
         html! {
-            h3 { "Add an owner" }
             (self.refused.reason("add-owner"))
             form.line method="post" {
                 (form_name("add-owner"))
                 label {
-                    "Login of the account, or team:NAME" br;
+                    "Login of the account, or team:NAME"
                     input name="owner" value=[self.refused.typed("add-owner", "owner")] required autocomplete="off" autocapitalize="none"
                         spellcheck="false";
                 }
-                button.main { "Add owner" }
+                button { "Add owner" }
             }
         }
     }
@@ -176,7 +158,7 @@ mod tests {
             disabled: false,
         });
         SettingsPage {
-            head: SettingsHead::Crate(Box::new(head())),
+            head: head(),
             owners: rows.collect(),
             removed_owner: Owner::parse("carol").ok(),
             done: "distrust",
@@ -185,7 +167,7 @@ mod tests {
             pipelines: &[],
             ci_systems: &[CiSystem {
                 issuer: "https://gitlab.example.com",
-                name: "GitLab",
+                kind: CiKind::GitLab,
             }],
             only_jobs_publish: false,
             limit: None,
@@ -215,7 +197,7 @@ mod tests {
         assert!(one.contains("the last owner") && !one.contains(&remove("alice")));
         let two = render(&page(&["alice", "team:platform"], &none), false);
         assert!(two.contains(&remove("team:platform")) && two.contains("A &amp; B"));
-        assert!(two.contains(r#"<a href="/teams/platform">team:platform</a>"#));
+        assert!(two.contains(r#"href="/teams/platform">team:platform</a>"#));
         assert!(two.contains("carol is no longer an owner."));
         assert!(two.contains("The pipeline is removed."));
         assert!(
@@ -266,7 +248,7 @@ mod tests {
     fn images_have_the_same_settings() {
         let none = RefusedForm::default();
         let image = SettingsPage {
-            head: SettingsHead::Package(PackageHead::example()),
+            head: PackageHead::example("image:platform/api"),
             ..page(&["alice", "bob"], &none)
         };
         let text = render(&image, true);

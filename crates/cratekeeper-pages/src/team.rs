@@ -1,118 +1,160 @@
-//! `/teams/{name}`: the members, groups and crates of a team. Administrators change it here.
+//! `/teams/{name}`: the packages, members and groups of a team. Administrators change it here.
 
-use cratekeeper_domain::{Format, Login, Team, TeamName};
+mod inviting;
+mod list;
+
+use cratekeeper_domain::{Login, Team, TeamName};
 use maud::{Markup, html};
 
-use crate::addresses::account;
-use crate::admin::groups_field;
-use crate::changes::notice;
+pub use inviting::{Administrator, Inviting};
+pub use list::TeamsPage;
+pub(crate) use list::team_row;
+
+use crate::changes::{ask_first, notice};
 use crate::refused_form::form_name;
-use crate::words::counted;
-use crate::{CrateList, Frame, Matches, Neighbors, RefusedForm};
+use crate::rows::{Row, avatar};
+use crate::user::{owned_packages, profile};
+use crate::words::number;
+use crate::{Frame, Neighbors, PackageList, RefusedForm};
+
+/// Number of groups that the page names.
+const GROUPS_NAMED_MAX: usize = 8;
+/// A form with more would make the page too large.
+const GROUPS_BYTES_MAX: usize = 2_000;
 
 #[derive(Debug)]
 pub struct TeamPage<'a> {
     pub name: &'a TeamName,
     pub team: &'a Team,
     /// Members that an administrator has added, as far as they are on this page.
-    pub members: &'a [&'a Login],
+    pub members: &'a [Member],
     pub neighbors: Neighbors,
     /// The member that the visitor has just removed.
     pub removed_member: Option<Login>,
-    pub crates: &'a CrateList,
-    /// Number of packages of each format that the team owns.
-    pub matches: &'a Matches,
-    /// True if people can sign in without a token. Only then, teams can have groups.
-    pub with_provider: bool,
+    pub packages: &'a PackageList,
+    /// `None` for visitors who are signed out.
+    pub inviting: Option<&'a Inviting>,
     pub refused: &'a RefusedForm,
+}
+
+#[derive(Debug)]
+pub struct Member {
+    pub login: Login,
+    pub name: Option<String>,
 }
 
 impl TeamPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let administers = frame.visitor.is_some_and(|visitor| visitor.admin);
-        let content = html! {
-            div.head { h1 { (self.name) " " span.version { "team" } } }
-            div.columns {
-                section {
-                    h2 { "Members" }
-                    (self.members(administers))
-                    @if administers { (self.changes()) }
-                }
-                section {
-                    h2 { (counted(self.crates.total as u64, "crate")) }
-                    (self.matches.tabs(&format!("owner:team:{}", self.name), Format::Crate))
-                    @if self.crates.total == 0 {
-                        p {
-                            "An owner of a crate can add this team: "
-                            code { "cargo owner --registry " (frame.registry) " --add team:" (self.name) " CRATE" }
-                        }
-                    } @else { (self.crates.render(frame.now_ms)) }
-                }
-            }
+        let name = self.name;
+        let none = html! {
+            "The team owns no packages yet. An owner of a package can add " code { "team:" (name) } " under " strong { "Settings" } "."
         };
-        frame.document(&format!("Team {}", self.name), &content)
-    }
-
-    fn members(&self, administers: bool) -> Markup {
-        let groups = &self.team.groups;
-        let members = html! {
-            ul.tags {
-                @for login in self.members {
-                    li {
-                        (account(login.as_str()))
-                        @if administers { " " button.small name="login" value=(login) aria-label={ "Remove " (login) } { "Remove" } }
+        let content = html! {
+            div.heading {
+                (profile(name.as_str(), name.as_str(), &html! { "Team" }))
+                @if self.inviting.is_some() { a.button.jump href="#invite" { "Invite a colleague" } }
+            }
+            div.split {
+                (owned_packages(self.packages, &format!("team:{name}"), &none, frame.now_ms))
+                div.pile {
+                    (self.members(frame.administers()))
+                    @if let Some(inviting) = self.inviting {
+                        (inviting.card(frame, &[(name, self.team)], Some(name)))
+                        @if frame.administers() { (self.changes(inviting.with_provider)) }
                     }
                 }
             }
         };
+        frame.document(&format!("Team {name}"), &content)
+    }
+
+    fn members(&self, administers: bool) -> Markup {
+        let (count, groups) = (self.team.members.len(), &self.team.groups);
+        let rows = html! { @if count > 0 { ul.rows { @for member in self.members { (member.row(administers)) } } } };
         html! {
-            @if self.team.members.is_empty() && groups.is_empty() { p { "The team has no members." } }
-            @if let (Some(removed), true) = (&self.removed_member, administers) {
-                (notice(
-                    &html! { strong { (removed) " is no longer a member." } },
-                    Some(&html! { (form_name("add-member")) button name="login" value=(removed) { "Undo" } }),
-                ))
-            }
-            (self.refused.reason("remove-member"))
-            // Without an address, a form is sent to the address of the page.
-            @if administers { form method="post" { (form_name("remove-member")) (members) } }
-            @else { (members) }
-            (self.neighbors.render("Previous members", "More members"))
-            @if !groups.is_empty() {
-                p { "Everyone in these groups of the sign-in provider is a member, too:" }
-                ul.tags { @for group in groups { li { span { (group) } } } }
+            section.card {
+                h2 { "Members " @if count > 0 { small { (number(count as u64)) } } }
+                @if count == 0 && groups.is_empty() { p { "The team has no members." } }
+                @if let (Some(removed), true) = (&self.removed_member, administers) {
+                    (notice(
+                        &html! { strong { (removed) " is no longer a member." } },
+                        Some(&html! { (form_name("add-member")) button name="login" value=(removed) { "Undo" } }),
+                    ))
+                }
+                (self.refused.reason("remove-member"))
+                // Without an address, a form is sent to the address of the page.
+                @if administers { form.list method="post" { (form_name("remove-member")) (rows) } } @else { (rows) }
+                (self.neighbors.render("Previous", "More members"))
+                @if !groups.is_empty() {
+                    p.muted { "Everyone in these groups of the sign-in provider is a member:" }
+                    ul.tags { @for group in groups.iter().take(GROUPS_NAMED_MAX) { li { span { (group) } } } }
+                    @if groups.len() > GROUPS_NAMED_MAX { p.muted { "And " (groups.len() - GROUPS_NAMED_MAX) " more." } }
+                }
+                @if administers { (self.addition()) }
             }
         }
     }
 
-    fn changes(&self) -> Markup {
-        let groups = self.team.groups.iter().map(String::as_str);
-        let groups = groups.collect::<Vec<_>>().join("\n");
+    fn addition(&self) -> Markup {
         html! {
-            h3 { "Add a member" }
             (self.refused.reason("add-member"))
             form.line method="post" {
                 (form_name("add-member"))
                 label {
-                    "Login of the account" br;
+                    "Login of the account"
                     input name="login" value=[self.refused.typed("add-member", "login")] required autocomplete="off"
                         autocapitalize="none" spellcheck="false";
                 }
-                button.main { "Add member" }
+                button { "Add member" }
             }
-            @if self.with_provider || !groups.is_empty() {
+        }
+    }
+
+    fn changes(&self, with_provider: bool) -> Markup {
+        let groups = Vec::from_iter(self.team.groups.iter().map(String::as_str)).join("\n");
+        let removal = html! { form method="post" { (form_name("remove")) button.danger { "Remove " (self.name) } } };
+        html! {
+            section.card.manage {
+                h2 { "Change the team" }
                 (self.refused.reason("groups"))
-                form.stack method="post" {
-                    (form_name("groups"))
-                    (groups_field(self.refused.typed("groups", "groups").unwrap_or(&groups)))
-                    button { "Save groups" }
+                @if groups.len() > GROUPS_BYTES_MAX {
+                    p { "The team has too many groups for this page. Change them with " code { "cratekeeper team create" } "." }
+                } @else if with_provider || !groups.is_empty() {
+                    form.stack method="post" {
+                        (form_name("groups"))
+                        (groups_field(self.refused.typed("groups", "groups").unwrap_or(&groups)))
+                        button { "Save groups" }
+                    }
                 }
-            }
-            details open[self.refused.typed("remove", "change").is_some()] {
-                summary { "Remove the team" }
-                p { "Its members lose their rights to its crates. The name can never be used again." }
                 (self.refused.reason("remove"))
-                form method="post" { (form_name("remove")) button.danger { "Remove " (self.name) } }
+                (ask_first("Remove the team", "", "Its members lose their rights to its packages. The name can never be used again.", &removal))
+            }
+        }
+    }
+}
+
+impl Member {
+    fn row(&self, is_removable: bool) -> Row {
+        let login = &self.login;
+        Row {
+            picture: avatar(login.as_str()),
+            address: format!("/users/{login}"),
+            name: html! { (login) },
+            text: html! { @if let Some(name) = &self.name { (name) } },
+            end: html! { @if is_removable { button.quiet.danger name="login" value=(login) aria-label={ "Remove " (login) } { "Remove" } } },
+            ..Row::default()
+        }
+    }
+}
+
+/// The field for the groups whose members belong to a team.
+fn groups_field(groups: &str) -> Markup {
+    html! {
+        label {
+            "Groups"
+            textarea name="groups" rows="3" spellcheck="false" { (groups) }
+            small {
+                "Groups of the sign-in provider, one in each line. Their members join the team when they sign in the next time."
             }
         }
     }
@@ -124,28 +166,25 @@ mod tests {
     use crate::{Visitor, samples};
 
     fn render(admin: bool) -> String {
-        let mut access = samples::with_team("platform", &["alice", "bob"]);
+        let mut access = samples::with_team("platform", &["bob"]);
         let (name, mut team) = access.teams.pop_first().expect("a team");
         team.groups.insert("rust-dev".to_owned());
-        let members: Vec<&Login> = team.members.keys().collect();
-        let crates = CrateList::example(Vec::new());
         let page = TeamPage {
             name: &name,
             team: &team,
-            members: &members,
+            members: &[Member {
+                login: samples::login("bob"),
+                name: Some("Bob <3".to_owned()),
+            }],
             neighbors: Neighbors::default(),
             removed_member: Some(samples::login("carol")),
-            crates: &crates,
-            matches: &Matches(vec![(Format::Crate, 0), (Format::Image, 1)]),
-            with_provider: true,
+            packages: &PackageList::example(Vec::new()),
+            inviting: Some(&Inviting::example(true)),
             refused: &RefusedForm::default(),
         };
-        let login = samples::login("alice");
+        let login = &samples::login("alice");
         page.render(&Frame {
-            visitor: Some(Visitor {
-                login: &login,
-                admin,
-            }),
+            visitor: Some(Visitor { login, admin }),
             ..Frame::EXAMPLE
         })
     }
@@ -154,10 +193,9 @@ mod tests {
     fn everyone_sees_the_members_and_only_administrators_change_them() {
         for admin in [true, false] {
             let html = render(admin);
-            assert!(html.contains(r#"<a href="/users/bob">bob</a>"#));
+            assert!(html.contains(r#"href="/users/bob">bob</a>"#) && html.contains("Bob &lt;3"));
             assert!(html.contains("<span>rust-dev</span>"));
-            assert!(html.contains("--add team:platform CRATE"));
-            assert!(html.contains(r#"Images <span class="count">1</span>"#));
+            assert!(html.contains("can add <code>team:platform</code>"));
             assert_eq!(html.contains(r#"name="login" value="bob""#), admin);
             assert_eq!(html.contains(">rust-dev</textarea>"), admin);
             assert_eq!(html.contains("carol is no longer a member."), admin);

@@ -1,67 +1,91 @@
-//! `/users/{login}`: an account, its teams and its crates.
+//! `/users/{login}`: an account, its packages and its teams.
 
-use cratekeeper_domain::{Account, Format, Login, SearchOrder, TeamName};
-use maud::html;
+use cratekeeper_domain::{Account, Login, Team, TeamName};
+use maud::{Markup, html};
 
 use crate::account::role_in_words;
-use crate::addresses::teams;
-use crate::search::search_address;
-use crate::words::counted;
-use crate::{CrateList, Frame, Matches};
+use crate::rows::avatar;
+use crate::team::team_row;
+use crate::words::number;
+use crate::{Frame, PackageList};
+
+/// Number of teams that the page lists.
+const TEAMS_SHOWN_MAX: usize = 12;
 
 #[derive(Debug)]
 pub struct UserPage<'a> {
     pub login: &'a Login,
     pub name: Option<&'a str>,
-    pub teams: &'a [&'a TeamName],
+    pub teams: &'a [(&'a TeamName, &'a Team)],
     /// Only for administrators.
     pub account: Option<&'a Account>,
-    /// Crates that the account owns.
-    pub crates: &'a CrateList,
-    /// Number of packages of each format that it owns.
-    pub matches: &'a Matches,
+    /// Packages that the account itself owns.
+    pub packages: &'a PackageList,
 }
 
 impl UserPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let login = self.login.as_str();
+        let is_own = frame.visitor.is_some_and(|it| it.login == self.login);
+        // Only administrators learn whether there is an account without packages and teams.
+        if !is_own && self.account.is_none() && self.teams.is_empty() && self.packages.total == 0 {
+            let content = html! { h1 { (login) } p { "There is no account " (login) " that owns packages." } };
+            return frame.document(login, &content);
+        }
         let name = self.name.filter(|name| !name.is_empty());
+        let about = html! {
+            @if name.is_some() { (login) } @else { "Account" }
+            @if let Some(account) = self.account {
+                " · Role: " (role_in_words(account))
+                @if account.disabled { " " span.badge.bad { "disabled" } }
+            }
+        };
+        let none = html! { (login) " owns no packages" @if !self.teams.is_empty() { ", apart from those of the teams" } "." };
         let content = html! {
-            section.narrow {
-                div.head {
-                    h1 {
-                        (name.unwrap_or(login))
-                        @if name.is_some() { " " span.version { (login) } }
-                    }
-                }
-                @if let Some(account) = self.account {
-                    p {
-                        "Role: " (role_in_words(account)) " "
-                        @if account.disabled { span.badge.bad { "disabled" } " " }
-                        a href={ "/admin/accounts/" (login) } { "Rights and settings" }
-                    }
-                }
-                @if !self.teams.is_empty() { p { "Teams: " (teams(self.teams)) } }
-                (self.matches.tabs(&format!("owner:{login}"), Format::Crate))
-                @if 0 == self.crates.total {
-                    // Only administrators learn whether there is an account without crates.
-                    @if 0 < self.matches.total() {
-                        p {
-                            (login) " owns no crates, but "
-                            a href=(search_address(&format!("owner:{login}"), SearchOrder::default()) + "1") {
-                                (counted(self.matches.total() as u64, "other package"))
-                            }
-                            "."
-                        }
-                    } @else if self.account.is_some() || !self.teams.is_empty() { p { (login) " owns no crates." } }
-                    @else { p { "There is no account " (login) " that owns crates." } }
-                } @else {
-                    h2 { (counted(self.crates.total as u64, "crate")) }
-                    (self.crates.render(frame.now_ms))
-                }
+            div.heading {
+                (profile(login, name.unwrap_or(login), &about))
+                @if self.account.is_some() { a.button href={ "/admin/accounts/" (login) } { "Rights and settings" } }
+                @else if is_own { a.button href="/teams#invite" { "Invite a colleague" } }
+            }
+            div.split {
+                (owned_packages(self.packages, login, &none, frame.now_ms))
+                (self.teams())
             }
         };
         frame.document(login, &content)
+    }
+
+    fn teams(&self) -> Markup {
+        let hidden = self.teams.len().saturating_sub(TEAMS_SHOWN_MAX);
+        html! {
+            section.card {
+                h2 { "Teams" }
+                @if self.teams.is_empty() { p.muted { (self.login) " is in no team." } }
+                @else { ul.rows { @for (name, team) in self.teams.iter().take(TEAMS_SHOWN_MAX) { (team_row(name, team)) } } }
+                @if hidden > 0 { p.muted { "And " (hidden) " more." } }
+            }
+        }
+    }
+}
+
+/// The title of the page about an account or a team, whose login or name is `id`.
+pub(crate) fn profile(id: &str, title: &str, about: &Markup) -> Markup {
+    html! { div.profile { (avatar(id)) div { h1 { (title) } p { (about) } } } }
+}
+
+/// The card with the packages of an account or a team, in all formats. It shows `none` if there are none.
+pub(crate) fn owned_packages(
+    packages: &PackageList,
+    owner: &str,
+    none: &Markup,
+    now_ms: u64,
+) -> Markup {
+    html! {
+        section.card.owned {
+            h2 { "Packages " @if packages.total > 0 { small { (number(packages.total as u64)) } } }
+            @if packages.total == 0 { p.muted { (none) } }
+            @else { (packages.matches.links(&format!("owner:{owner}"))) (packages.render(now_ms)) }
+        }
     }
 }
 
@@ -70,21 +94,20 @@ mod tests {
     use cratekeeper_domain::Role;
 
     use super::*;
-    use crate::{ListedCrate, samples};
+    use crate::{ListedPackage, samples};
 
-    fn render(for_admin: bool, crates: Vec<ListedCrate>) -> String {
+    fn render(for_admin: bool, packages: Vec<ListedPackage>) -> String {
         let account = Account {
             disabled: true,
             ..samples::account("alice", Role::Publisher, &[])
         };
-        let crates = CrateList::example(crates);
+        let access = samples::with_team("platform", &["alice"]);
         let page = UserPage {
             login: &account.login,
             name: Some("Alice <3"),
-            teams: &[&samples::team("platform")],
+            teams: &Vec::from_iter(&access.teams),
             account: for_admin.then_some(&account),
-            crates: &crates,
-            matches: &Matches(vec![(Format::Crate, crates.total), (Format::Npm, 3)]),
+            packages: &PackageList::example(packages),
         };
         page.render(&Frame::EXAMPLE)
     }
@@ -93,11 +116,10 @@ mod tests {
     fn only_administrators_see_the_role() {
         for admin in [true, false] {
             let html = render(admin, Vec::new());
-            assert!(html.contains("Alice &lt;3") && html.contains("alice owns no crates, but "));
-            assert!(html.contains(">3 other packages</a>"), "{html}");
+            assert!(html.contains("Alice &lt;3") && html.contains("alice owns no packages"));
             assert_eq!(html.contains("publisher"), admin);
             assert_eq!(html.contains("disabled"), admin);
-            assert!(html.contains(r#"Teams: <a href="/teams/platform">platform</a>"#));
+            assert!(html.contains(r#"href="/teams/platform">platform</a>"#));
         }
     }
 
@@ -108,18 +130,17 @@ mod tests {
             name: None,
             teams: &[],
             account: None,
-            crates: &CrateList::example(Vec::new()),
-            matches: &Matches(vec![(Format::Crate, 0), (Format::Npm, 0)]),
+            packages: &PackageList::example(Vec::new()),
         };
         let html = page.render(&Frame::EXAMPLE);
-        assert!(html.contains("There is no account eve that owns crates."));
+        assert!(html.contains("There is no account eve that owns packages."));
     }
 
     #[test]
-    fn the_crates_of_an_account_are_counted() {
-        let html = render(false, vec![ListedCrate::example("anvils", &["alice"])]);
-        assert!(html.contains("<h2>1 crate</h2>") && html.contains("/crates/anvils"));
-        let others = r#"<a href="/search?q=owner%3Aalice%20format%3Anpm&amp;page=1">npm <span class="count">3</span></a>"#;
-        assert!(html.contains(others), "{html}");
+    fn packages_of_all_formats_are_in_one_list() {
+        let packages = ["anvils", "npm:@acme/ui"].map(|id| ListedPackage::example(id, &["alice"]));
+        let html = render(false, packages.into());
+        assert!(html.contains("Packages <small>2</small>"));
+        assert!(html.contains("/crates/anvils") && html.contains("/packages/npm:@acme/ui"));
     }
 }

@@ -103,7 +103,7 @@ impl TrustedPipeline {
     }
 
     /// Returns whether a job could match both pipelines.
-    pub(crate) fn overlaps(&self, other: &TrustedPipeline) -> bool {
+    pub fn overlaps(&self, other: &TrustedPipeline) -> bool {
         let fits = |(name, value): (&String, &String)| {
             let expected = other.claims.get(name);
             expected.is_none_or(|it| Claim::new(name, &other.claims).overlap(value, it))

@@ -11,6 +11,7 @@ use crate::addresses::{package_page, package_settings, teams};
 use crate::changes::notice;
 use crate::moment::{ago, until};
 use crate::refused_form::form_name;
+use crate::user::profile;
 use crate::words::with_code;
 use crate::{Frame, Neighbors, RefusedForm};
 
@@ -41,25 +42,27 @@ impl AccountRightsPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let login = &self.account.login;
         let content = html! {
-            div.head {
-                h1 {
-                    (login)
-                    @if let Some(name) = &self.account.name { " " span.version { (name) } }
+            div.heading {
+                (profile(login.as_str(), login.as_str(), &html! {
+                    (self.account.name.as_deref().unwrap_or("Account"))
                     @if self.account.disabled { " " span.badge.bad { "disabled" } }
-                }
+                }))
+                a.button href={ "/users/" (login) } { "Packages and teams" }
             }
             (AccessTab::Accounts.render())
             @if let Some(invitation) = self.invitation { (invitation.render(frame)) }
             (self.change_notice())
-            div.columns {
-                section { h2 { "Account" } (self.facts(frame.now_ms)) }
-                section { h2 { "Change" } (self.changes(frame.now_ms)) }
-            }
-            section {
-                h2 { "Tokens" }
-                (self.refused.reason("revoke"))
-                @if self.account.tokens.values().all(|token| token.revoked) { p { "This account has no tokens." } }
-                @else { (token_list(self.account, SeenBy::Administrator, None, frame.now_ms)) }
+            div.split {
+                div.pile {
+                    section.card.standing { h2 { "Account" } (self.facts(frame.now_ms)) }
+                    section.card {
+                        h2 { "Tokens" }
+                        (self.refused.reason("revoke"))
+                        @if self.account.tokens.values().all(|token| token.revoked) { p { "This account has no tokens." } }
+                        @else { (token_list(self.account, SeenBy::Administrator, None, frame.now_ms)) }
+                    }
+                }
+                section.card { h2 { "Change" } (self.changes(frame.now_ms)) }
             }
             (self.rights())
         };
@@ -183,7 +186,7 @@ impl AccountRightsPage<'_> {
     fn rights(&self) -> Markup {
         let rights = Rights::of(self.account, self.access);
         html! {
-            section #rights {
+            section.card #rights {
                 h2 { "Rights" }
                 ul { @for right in rights.general() { li { (with_code(&right)) } } }
                 form.line {
@@ -264,7 +267,7 @@ mod tests {
             r#"<a href="/packages/npm:@acme/ui?tab=settings">npm:@acme/ui</a>"#,
             r#"name="change" value="enable""#,
             "This account has no tokens.",
-            "cannot publish new crates: the account <code>bob</code> is disabled",
+            "cannot publish new packages: the account <code>bob</code> is disabled",
             "You cannot do this.",
         ] {
             assert!(html.contains(part), "{part}: {html}");

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{Access, Account, TokenId};
-use maud::{Markup, html};
+use maud::html;
 
 use super::AccessTab;
 use super::invitation::{NewInvitation, invitation_form};
-use crate::krate::table;
 use crate::moment::ago;
+use crate::rows::{Row, avatar};
 use crate::{Frame, Neighbors, RefusedForm};
 
 #[derive(Debug)]
@@ -29,48 +29,55 @@ pub struct AccountsPage<'a> {
 
 impl AccountsPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let columns = ["Login", "Role", "Last sign-in"];
-        let rows = html! { @for account in self.accounts { (row(account, frame.now_ms)) } };
         let content = html! {
-            h1 { "Accounts" }
+            div.heading { h1 { "Accounts" } a.button.jump href="#invite" { "Invite a colleague" } }
             (AccessTab::Accounts.render())
             @if let Some(invitation) = self.invitation { (invitation.render(frame)) }
-            @else { p { a.button.main href="#invite" { "Invite someone" } } }
-            form.line.filters action="/admin/accounts" {
-                label {
-                    "Login begins with"
-                    input name="login" value=(self.beginning) autocomplete="off" autocapitalize="none" spellcheck="false";
+            div.split {
+                div.card {
+                    form.line action="/admin/accounts" {
+                        label {
+                            "Login begins with"
+                            input name="login" value=(self.beginning) autocomplete="off" autocapitalize="none" spellcheck="false";
+                        }
+                        button { "Filter" }
+                    }
+                    @if self.accounts.is_empty() {
+                        p { "No account matches. " a href="/admin/accounts" { "Show all accounts" } }
+                    } @else { ul.rows.accounts { @for account in self.accounts { (row(account, frame.now_ms)) } } }
+                    (self.neighbors.render("First accounts", "More accounts"))
                 }
-                button { "Filter" }
+                section.card #invite {
+                    h2 { "Invite a colleague" }
+                    @if self.with_provider {
+                        p { "People with a company account do not need this: their first sign-in creates the account." }
+                    }
+                    (invitation_form(self.access, None, self.next, self.refused))
+                }
             }
-            @if self.accounts.is_empty() {
-                p { "No account matches. " a href="/admin/accounts" { "Show all accounts" } }
-            } @else { (table("Accounts", &columns, &rows)) }
-            (self.neighbors.render("First accounts", "More accounts"))
-            (invitation_form(self.access, self.with_provider, self.next, self.refused))
         };
         frame.document("Accounts", &content)
     }
 }
 
-fn row(account: &Account, now_ms: u64) -> Markup {
+fn row(account: &Account, now_ms: u64) -> Row {
     let login = &account.login;
-    html! {
-        tr {
-            th scope="row" {
-                a href={ "/admin/accounts/" (login) } { (login) }
-                @if account.disabled { " " span.badge.bad { "disabled" } }
-                @else if account.open_invitations(now_ms).next().is_some() { " " span.badge { "invited" } }
+    Row {
+        picture: avatar(login.as_str()),
+        address: format!("/admin/accounts/{login}"),
+        name: html! { (login) },
+        after: html! {
+            @if account.disabled { span.badge.bad { "disabled" } }
+            @else if account.open_invitations(now_ms).next().is_some() { span.badge { "invited" } }
+        },
+        text: html! {
+            @match account.signed_in_at_ms {
+                Some(time_ms) => { "Last sign-in: " (ago(now_ms, time_ms)) }
+                // The tokens of such an account are never suspended, so an administrator should know it.
+                None => "Uses tokens only",
             }
-            td { (account.role) }
-            td {
-                @match account.signed_in_at_ms {
-                    Some(time_ms) => (ago(now_ms, time_ms)),
-                    // The tokens of such an account are never suspended, so an administrator should know it.
-                    None => span.muted { "Never. Uses tokens only" },
-                }
-            }
-        }
+        },
+        end: html! { span.end { (account.role) } },
     }
 }
 
@@ -106,11 +113,11 @@ mod tests {
         };
         let html = page.render(&frame);
         let (alice, ci) = html.split_once("/admin/accounts/ci").expect("two accounts");
-        assert!(alice.contains("<td>publisher</td>") && alice.contains("1 minute ago"));
-        assert!(ci.contains("disabled") && ci.contains("Never. Uses tokens only"));
+        assert!(alice.contains(">publisher<") && alice.contains("1 minute ago"));
+        assert!(ci.contains("disabled") && ci.contains("Uses tokens only"));
         assert!(html.contains(r#"value="&quot;&gt;&lt;b&gt;""#));
         assert!(html.contains(r#"<a href="/admin/accounts" aria-current="page">Accounts</a>"#));
-        assert!(html.contains(r#"<option value="platform">platform</option>"#));
+        assert!(html.contains("<option>platform</option>"));
     }
 
     #[test]

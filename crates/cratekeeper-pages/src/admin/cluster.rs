@@ -4,8 +4,9 @@ use maud::{Markup, html};
 
 use crate::Frame;
 use crate::moment::{ago, exact, until};
-use crate::words::{counted, plural, sentence, size};
+use crate::words::{counted, number, plural, sentence, size};
 
+const GB: u64 = 1_000_000_000;
 const BACK_UP: &str = "cratekeeper backup create --to /srv/backup --data-dir /var/lib/cratekeeper \\
     --config /etc/cratekeeper/cratekeeper.toml";
 const RESTORE: &str = "mv /var/lib/cratekeeper /var/lib/cratekeeper.old
@@ -53,6 +54,8 @@ pub struct NodeRow {
     /// Number of log entries that the node still has to apply.
     pub lag: Option<u64>,
     pub free_disk_bytes: Option<u64>,
+    /// Size of that disk. Nodes do not report it to each other, so only the node that answers has one.
+    pub disk_bytes: Option<u64>,
     /// `None` also if the node has no certificate.
     pub certificate_expires_at_ms: Option<u64>,
     pub ready: Option<bool>,
@@ -77,6 +80,8 @@ pub struct LastBackup {
     pub finished_at_ms: Option<u64>,
     /// Sequence number of the newest event in the backup.
     pub sequence: Option<u64>,
+    /// Age from which on a newer backup should exist.
+    pub overdue_after_ms: u64,
     /// Why the last backup is unknown.
     pub problem: Option<String>,
 }
@@ -99,30 +104,24 @@ impl ClusterPage {
         let content = html! {
             h1 { "Cluster" }
             div data-refresh="5" {
-                (self.banner())
-                p {
-                    @match self.nodes.iter().find(|node| node.leader) {
-                        Some(leader) => { "Leader: " strong { (leader.name) } }
-                        None => "No leader",
-                    }
-                    ", term " (self.term)
-                }
-                h2 { "Nodes" }
-                ul.cards.nodes {
-                    @for node in &self.nodes { (node.render(frame.now_ms)) }
-                }
-                div.columns {
-                    section { h2 { "Last backup" } (self.last_backup(frame.now_ms)) }
-                    section { h2 { "Snapshot" } (self.newest_snapshot()) }
-                    @if !self.mirrors.is_empty() {
-                        section {
-                            h2 { "Mirrors" }
-                            @for mirror in &self.mirrors { (mirror.render(frame.now_ms)) }
+                (self.banner(frame.now_ms))
+                div.split {
+                    div.pile {
+                        (self.all_nodes(frame.now_ms))
+                        @if !self.mirrors.is_empty() {
+                            section.card {
+                                h2 { "Mirrors" }
+                                ul.rows { @for mirror in &self.mirrors { (mirror.render(frame.now_ms)) } }
+                            }
                         }
                     }
-                    section {
-                        h2 { "Webhooks" }
-                        p { a href="/admin/webhooks" { (counted(self.webhooks as u64, "receiver")) " of events" } }
+                    div.pile {
+                        section.card { h2 { "Last backup" } (self.last_backup(frame.now_ms)) }
+                        section.card { h2 { "Snapshot" } (self.newest_snapshot()) }
+                        section.card {
+                            h2 { "Webhooks" }
+                            p { a href="/admin/webhooks" { (counted(self.webhooks as u64, "receiver")) " of events" } }
+                        }
                     }
                 }
                 p.muted {
@@ -134,16 +133,41 @@ impl ClusterPage {
         frame.document("Cluster", &content)
     }
 
-    /// One of three states, with what it means and what to do.
-    fn banner(&self) -> Markup {
+    fn all_nodes(&self, now_ms: u64) -> Markup {
+        html! {
+            section.card {
+                h2 {
+                    "Nodes "
+                    small {
+                        @match self.nodes.iter().find(|node| node.leader) {
+                            Some(leader) => { "Leader: " (leader.name) }
+                            None => "No leader",
+                        }
+                        ", term " (self.term)
+                    }
+                }
+                ul.nodes { @for node in &self.nodes { (node.render(now_ms)) } }
+            }
+        }
+    }
+
+    /// The state, with what it means and what to do.
+    fn banner(&self, now_ms: u64) -> Markup {
+        let (state, trouble) = (self.state(now_ms), self.backup_trouble(now_ms));
         match self.health {
             ClusterHealth::Healthy => html! {
-                div.notice.good { p { strong { "Healthy. " } (self.findings.join(" ")) } }
+                div class={ "notice " (state.class()) } {
+                    p { strong { (state.words()) ". " } @if let Some((_, advice)) = trouble { (sentence(advice)) } @else { (self.findings.join(" ")) } }
+                    @if trouble.is_some() { p { (self.findings.join(" ")) } }
+                }
             },
             ClusterHealth::Degraded => html! {
-                div.notice {
-                    p { strong { "Degraded. " } "The registry works, but needs attention:" }
-                    ul { @for finding in &self.findings { li { (sentence(finding)) } } }
+                div class={ "notice " (state.class()) } {
+                    p { strong { (state.words()) ". " } "The registry works, but needs attention:" }
+                    ul {
+                        @for finding in &self.findings { li { (sentence(finding)) } }
+                        @if let Some((_, advice)) = trouble { li { (sentence(advice)) } }
+                    }
                 }
             },
             ClusterHealth::NoMajority => html! {
@@ -158,7 +182,7 @@ impl ClusterPage {
 
     fn last_backup(&self, now_ms: u64) -> Markup {
         let Some(backup) = &self.backup else {
-            return html! { p { "This node has no automatic backups: " code { "backup.to" } " is not configured." } };
+            return html! { p { span.state.warn { "None. " } code { "backup.to" } " is not configured." } };
         };
         let newer = backup
             .sequence
@@ -167,12 +191,13 @@ impl ClusterPage {
         html! {
             p {
                 @if let Some(problem) = &backup.problem {
-                    span.badge.bad { "unknown" } " " (sentence(problem))
+                    span.state.warn { "Unknown. " } (sentence(problem))
                 } @else if let Some(time_ms) = backup.finished_at_ms {
+                    @if self.backup_trouble(now_ms).is_some() { span.state.warn { "Overdue: " } }
                     (ago(now_ms, time_ms))
                     @if let Some(newer) = newer { ", " (counted(newer, "newer event")) }
                 } @else {
-                    "There is none yet."
+                    span.state.warn { "There is none yet." }
                 }
             }
             p.muted { code { (backup.location) } }
@@ -191,15 +216,25 @@ impl ClusterPage {
 impl MirrorRow {
     fn render(&self, now_ms: u64) -> Markup {
         html! {
-            p {
-                strong { (self.name) } " "
+            li {
+                div.about {
+                    strong { (self.name) }
+                    p {
+                        @match self.last_contact_ms {
+                            Some(time_ms) => { "Last answer: " (ago(now_ms, time_ms)) }
+                            None if self.is_offline => "Serves only what it has stored",
+                            None if self.failures > 0 => "No answer since this node started",
+                            // Builds may well use the mirror: other nodes answer them, or the store has what they need.
+                            None => "Not asked since this node started",
+                        }
+                    }
+                }
                 @match (self.failures, self.last_contact_ms) {
                     _ if self.is_offline => span.badge { "offline" },
-                    (0, None) => span.badge { "not used yet" },
+                    (0, None) => span.badge { "idle" },
                     (0, Some(_)) => span.badge.good { "answers" },
                     _ => span.badge.bad { "does not answer" },
                 }
-                @if let Some(time_ms) = self.last_contact_ms { " Last answer: " (ago(now_ms, time_ms)) }
             }
         }
     }
@@ -215,12 +250,11 @@ impl NodeRow {
         };
         html! {
             li {
-                h3 { (self.name) " " (self.readiness()) " " span.version { "ID " (self.id) } }
+                h3 { (self.name) " " span.version { (role) ", ID " (self.id) } " " (self.readiness()) }
                 dl {
-                    div { dt { "Role" } dd { (role) } }
+                    div { dt { "Disk" } dd { (self.free_disk()) } }
                     div { dt { "Release" } dd { (self.release.as_deref().unwrap_or("unknown")) } }
                     div { dt { "Lag" } dd { (self.lag_in_words()) } }
-                    div { dt { "Free disk" } dd { (self.free_disk()) } }
                     div { dt { "Certificate" } dd { (self.certificate(now_ms)) } }
                 }
             }
@@ -231,6 +265,7 @@ impl NodeRow {
         match self.ready {
             _ if self.draining => html! { span.badge { "stopping" } },
             Some(true) => html! { span.badge.good { "ready" } },
+            Some(false) if self.is_down() => html! { span.badge.bad { "down" } },
             Some(false) => html! { span.badge.bad { "not ready" } },
             None => html! { span.badge { "unknown" } },
         }
@@ -244,9 +279,22 @@ impl NodeRow {
         }
     }
 
-    fn free_disk(&self) -> String {
-        self.free_disk_bytes
-            .map_or_else(|| "unknown".to_owned(), size)
+    fn free_disk(&self) -> Markup {
+        let Some(free) = self.free_disk_bytes else {
+            return html! { "unknown" };
+        };
+        let Some(all) = self.disk_bytes.filter(|all| *all > 0) else {
+            return html! { (size(free)) " free" };
+        };
+        let used = 100 - (free.saturating_mul(100) / all).min(100);
+        html! {
+            // The alert about the disk has the same limit.
+            span.state.warn[used > 90] {
+                @if free < 10 * GB { (size(free)) " of " (size(all)) } @else { (number(free / GB)) " of " (number(all / GB)) " GB" }
+                " free"
+                svg.gauge aria-hidden="true" { rect width={ (used) "%" } height="100%" {} }
+            }
+        }
     }
 
     /// A node that reports its disk also reports its certificate, if it has one.
@@ -284,6 +332,7 @@ fn recovery() -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ClusterState;
     use crate::moment::DAY_MS;
 
     const NOW_MS: u64 = Frame::EXAMPLE.now_ms;
@@ -297,7 +346,8 @@ mod tests {
             this_node: id == 2,
             release: Some("0.3.0".to_owned()),
             lag: Some(0),
-            free_disk_bytes: Some(12_345_678_900),
+            free_disk_bytes: Some(41_345_678_900),
+            disk_bytes: (id == 2).then_some(270 * GB),
             certificate_expires_at_ms: Some(NOW_MS + 90 * DAY_MS),
             ready: Some(true),
             draining: false,
@@ -328,9 +378,9 @@ mod tests {
                 findings,
                 ..cluster(vec![node(1)])
             };
-            cluster.banner().into_string()
+            cluster.banner(NOW_MS).into_string()
         };
-        assert!(banner(ClusterHealth::Healthy).contains("<strong>Healthy. </strong>"));
+        assert!(banner(ClusterHealth::Healthy).contains(r#"warn"><p><strong>No backup. <"#));
         let degraded = banner(ClusterHealth::Degraded);
         assert!(
             degraded.contains("<li>Node-3 is not connected.</li>"),
@@ -338,6 +388,54 @@ mod tests {
         );
         assert!(!degraded.contains("cratekeeper restore"));
         assert!(banner(ClusterHealth::NoMajority).contains("cratekeeper restore --from"));
+    }
+
+    #[test]
+    fn only_a_cluster_with_a_recent_backup_is_healthy() {
+        let state = |finished_at_ms, problem: Option<&str>| {
+            let backup = LastBackup {
+                location: "/srv/backup".to_owned(),
+                finished_at_ms,
+                sequence: None,
+                overdue_after_ms: DAY_MS,
+                problem: problem.map(str::to_owned),
+            };
+            let cluster = ClusterPage {
+                backup: Some(backup),
+                ..cluster(vec![node(1)])
+            };
+            cluster.state(NOW_MS).words().to_owned()
+        };
+        assert_eq!(state(Some(NOW_MS - DAY_MS), None), "Healthy");
+        assert_eq!(state(Some(NOW_MS - DAY_MS - 1), None), "Backup overdue");
+        assert_eq!(state(None, None), "No backup");
+        assert_eq!(state(None, Some("access denied")), "Backup unknown");
+    }
+
+    #[test]
+    fn a_node_that_is_down_matters_more_than_a_backup() {
+        let state = |ready, lag| {
+            let second = NodeRow {
+                ready,
+                lag,
+                ..node(2)
+            };
+            let cluster = ClusterPage {
+                health: ClusterHealth::Degraded,
+                ..cluster(vec![node(1), second])
+            };
+            cluster.state(NOW_MS)
+        };
+        let down = ClusterState::Failure("node-2 is down".to_owned());
+        assert_eq!(state(Some(false), None), down);
+        assert_eq!(state(Some(false), Some(9)).words(), "Degraded");
+        assert_eq!(state(None, None).words(), "Degraded");
+    }
+
+    #[test]
+    fn free_space_is_compared_with_the_disk_if_that_is_known() {
+        assert!(node(2).free_disk().0.contains("41 of 270 GB free"));
+        assert_eq!(node(1).free_disk().0, "41.3 GB free");
     }
 
     #[test]
@@ -360,8 +458,8 @@ mod tests {
             };
             mirror.render(NOW_MS).into_string()
         };
-        assert!(shown(false, 0, None).contains("not used yet"));
-        assert!(shown(false, 0, Some(NOW_MS)).contains("answers</span> Last answer: <time"));
+        assert!(shown(false, 0, None).contains("Not asked since this node started"));
+        assert!(shown(false, 0, Some(NOW_MS)).contains("Last answer: <time"));
         assert!(shown(false, 3, Some(NOW_MS)).contains("does not answer"));
         assert!(shown(true, 0, None).contains("offline"));
     }
@@ -374,6 +472,7 @@ mod tests {
                     location: "s3://backups/crates".to_owned(),
                     finished_at_ms,
                     sequence,
+                    overdue_after_ms: DAY_MS,
                     problem: problem.map(str::to_owned),
                 }),
                 ..cluster(vec![node(1)])

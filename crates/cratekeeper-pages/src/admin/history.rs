@@ -5,15 +5,13 @@ use maud::{Markup, html};
 
 use super::event_details::details;
 use crate::event_sentence::{Names, event_sentence, is_first_publish, is_part_of_publish};
-use crate::moment::{ago, exact};
+use crate::moment::{DAY_MS, day, exact, rfc3339};
 use crate::pipelines::run;
-use crate::{Frame, Neighbors};
+use crate::{Frame, HistoryFilter, Neighbors};
 
 #[derive(Debug)]
 pub struct HistoryPage<'a> {
     pub filter: &'a HistoryFilter,
-    /// Names of all event types.
-    pub types: &'a [&'a str],
     /// Newest first.
     pub events: &'a [ListedEvent],
     /// Addresses of the newest events, unless this page shows them, and of older events.
@@ -22,20 +20,6 @@ pub struct HistoryPage<'a> {
     pub searched_back_to_ms: Option<u64>,
     /// Address of a file with all events that match the filter.
     pub download: &'a str,
-}
-
-/// The filter as the visitor entered it. Empty texts match every event.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct HistoryFilter {
-    /// Login of the author.
-    pub account: String,
-    /// ID of a package, such as `anvils` or `image:platform/api`.
-    pub krate: String,
-    /// Name of an event type.
-    pub kind: String,
-    /// First and last day, such as `2026-12-31`.
-    pub from: String,
-    pub to: String,
 }
 
 #[derive(Debug)]
@@ -51,20 +35,6 @@ pub struct ListedEvent {
     pub revoked: Option<Token>,
 }
 
-impl HistoryFilter {
-    /// Returns the fields of the form that are not empty, with their names.
-    pub fn fields(&self) -> impl Iterator<Item = (&'static str, &str)> {
-        let fields = [
-            ("account", self.account.as_str()),
-            ("crate", self.krate.as_str()),
-            ("type", self.kind.as_str()),
-            ("from", self.from.as_str()),
-            ("to", self.to.as_str()),
-        ];
-        fields.into_iter().filter(|(_, text)| !text.is_empty())
-    }
-}
-
 impl HistoryPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let older = match self.searched_back_to_ms {
@@ -72,81 +42,72 @@ impl HistoryPage<'_> {
             None => "Older events",
         };
         let all: Vec<&Recorded> = self.events.iter().map(|it| &it.recorded).collect();
-        let shown = self.events.iter();
-        let shown = shown.filter(|event| !is_part_of_publish(&event.recorded, &all));
+        let events = self.events.iter();
+        let shown: Vec<&ListedEvent> = events
+            .filter(|event| !is_part_of_publish(&event.recorded, &all))
+            .collect();
+        let days = shown
+            .chunk_by(|one, next| one.recorded.time_ms / DAY_MS == next.recorded.time_ms / DAY_MS);
         let content = html! {
             h1 { "History" }
-            (self.form())
-            @if !self.events.is_empty() {
-                ul.cards.events {
-                    @for event in shown { (event.render(is_first_publish(&event.recorded, &all), frame.now_ms)) }
-                }
+            (self.filter.periods(frame.now_ms))
+            (self.filter.form())
+            @if !shown.is_empty() {
+                div.card.journal { @for events in days { (of_one_day(events, &all, frame.now_ms)) } }
             } @else if self.searched_back_to_ms.is_none() {
-                p { "No event matches. " a href="/admin/history" { "Show all events" } }
+                p.card { "No event matches. " a href="/admin/history" { "Show all events" } }
             }
             @if let Some(time_ms) = self.searched_back_to_ms {
                 p.notice { "Searched back to " (exact(time_ms)) ". Older events may match as well." }
             }
             (self.neighbors.render("Newest events", older))
-            p { a href=(self.download) { "Download as JSON Lines" } span.muted { " (all matching events, oldest first)" } }
+            p.muted { "Days and times are in UTC. " a href=(self.download) { "Download as JSON Lines" } " (all matching events, oldest first)" }
         };
         frame.document("History", &content)
     }
+}
 
-    fn form(&self) -> Markup {
-        let filter = self.filter;
-        html! {
-            form.line.filters action="/admin/history" {
-                label { "Author" input name="account" value=(filter.account) autocapitalize="none" spellcheck="false"; }
-                label { "Package" input name="crate" value=(filter.krate) autocapitalize="none" spellcheck="false"; }
-                label {
-                    "Event"
-                    select name="type" {
-                        option value="" { "All" }
-                        @for name in self.types {
-                            option value=(name) selected[*name == filter.kind] { (in_words(name)) }
-                        }
-                    }
-                }
-                label { "From (UTC)" input type="date" name="from" value=(filter.from); }
-                label { "To (UTC)" input type="date" name="to" value=(filter.to); }
-                button.main { "Filter" }
+/// `all` are the events of the whole page.
+fn of_one_day(events: &[&ListedEvent], all: &[&Recorded], now_ms: u64) -> Markup {
+    let time_ms = events
+        .first()
+        .map_or(now_ms, |event| event.recorded.time_ms);
+    html! {
+        h2 {
+            @match (now_ms / DAY_MS).checked_sub(time_ms / DAY_MS) {
+                Some(0) => { "Today " small { (day(time_ms)) } }
+                Some(1) => { "Yesterday " small { (day(time_ms)) } }
+                _ => (day(time_ms)),
             }
         }
+        ul { @for event in events { (event.render(is_first_publish(&event.recorded, all))) } }
     }
 }
 
 impl ListedEvent {
-    fn render(&self, is_first_publish: bool, now_ms: u64) -> Markup {
+    fn render(&self, is_first_publish: bool) -> Markup {
         let recorded = &self.recorded;
         let names = Names {
             krate: self.krate.as_ref(),
             revoked: self.revoked.as_ref(),
         };
+        let minutes = recorded.time_ms % DAY_MS / 60_000;
         html! {
             li {
-                (event_sentence(recorded, names))
-                @if is_first_publish { ", the first version" }
-                div.more {
-                    (ago(now_ms, recorded.time_ms))
-                    @if let Some(token) = &self.token { span { "with the token “" (token) "”" } }
-                    @if let Some(run) = self.job.as_ref().and_then(run) { span { (run) } }
-                    details {
-                        summary { "Details" }
-                        dl { @for (name, text) in details(recorded) { dt { (name) } dd { (text) } } }
-                    }
+                time datetime=(rfc3339(recorded.time_ms)) { (format!("{:02}:{:02}", minutes / 60, minutes % 60)) }
+                p {
+                    (event_sentence(recorded, names))
+                    @if is_first_publish { ", the first version" }
+                    @if let Some(token) = &self.token { " " small { "with the token “" (token) "”" } }
+                    @if let Some(run) = self.job.as_ref().and_then(run) { " " small { (run) } }
+                }
+                details {
+                    summary { "Details" }
+                    dl { @for (name, text) in details(recorded) { dt { (name) } dd { (text) } } }
                 }
             }
         }
     }
-}
-
-/// Turns `version_published` into `Version published`.
-fn in_words(name: &str) -> String {
-    let words = name.replace('_', " ");
-    let mut letters = words.chars();
-    let first = letters.next().map(|first| first.to_ascii_uppercase());
-    first.into_iter().chain(letters).collect()
 }
 
 #[cfg(test)]
@@ -160,7 +121,6 @@ mod tests {
     fn page<'a>(filter: &'a HistoryFilter, events: &'a [ListedEvent]) -> HistoryPage<'a> {
         HistoryPage {
             filter,
-            types: &["account_disabled", "version_published"],
             events,
             neighbors: Neighbors::default(),
             searched_back_to_ms: None,
@@ -194,7 +154,8 @@ mod tests {
         let html = page(&HistoryFilter::default(), &[listed]).render(&FRAME);
         for expected in [
             r#"<a href="/users/alice">alice</a> disabled the account <a href="/users/bob">bob</a>"#,
-            ">1 minute ago</time>",
+            ">11:59</time>",
+            "<h2>Today <small>Nov 21, 2026",
             "with the token “laptop”",
             "<dd>abababababababab</dd>",
             "<dd>cdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcd</dd>",
@@ -212,7 +173,8 @@ mod tests {
         };
         let html = page(&filter, &[]).render(&FRAME);
         assert!(html.contains(r#"value="&quot;&gt;&lt;script&gt;""#));
-        assert!(html.contains(r#"value="version_published" selected>Version published<"#));
+        assert!(html.contains(r#"value="version_published" selected>Only version published<"#));
+        assert_eq!(html.matches("<option").count(), 8);
         assert!(html.contains("No event matches."));
         let fields: Vec<_> = filter.fields().map(|(name, _)| name).collect();
         assert_eq!(fields, ["account", "type"]);

@@ -1,13 +1,15 @@
 //! Invitations: the form for a new account, and the link with which the invited person gets the first token.
 
 use cratekeeper_domain::limits::LOGIN_CHARS_MAX;
-use cratekeeper_domain::{Access, Account, Login, Role, TokenId, TokenText};
+use cratekeeper_domain::{Access, Account, Login, Role, TeamName, TokenId, TokenText};
 use maud::{Markup, html};
 
 use crate::moment::{day, until};
 use crate::refused_form::form_name;
 use crate::setup::copyable;
 use crate::{Frame, RefusedForm};
+
+const TEAM_MENU_BYTES_MAX: usize = 2_000;
 
 /// An invitation that was just created. Only this answer can show its link.
 #[derive(Debug)]
@@ -25,7 +27,7 @@ impl NewInvitation {
         html! {
             section.notice.good role="status" {
                 h2 { "Invite " (login) }
-                p { "Send this link to " (login) ". It works once, until " (day(self.expires_at_ms)) ", and leads to a token for cargo." }
+                p { "Send this link to " (login) ". It works once, until " (day(self.expires_at_ms)) ", and leads to a token and the steps to set up a computer." }
                 (copyable("Link", &link))
                 @if frame.is_local() {
                     p { "Only this computer can open the link. To invite others, set " code { "http.public_url" } " to an address that they can reach." }
@@ -36,45 +38,47 @@ impl NewInvitation {
     }
 }
 
-/// The form that creates an account and its invitation. `next` is the ID of the invitation.
-pub(super) fn invitation_form(
+/// The form that creates an account and its invitation. Wherever it is, the list of accounts shows the result. `next` is the ID of the invitation.
+pub(crate) fn invitation_form(
     access: &Access,
-    with_provider: bool,
+    team: Option<&TeamName>,
     next: &TokenId,
     refused: &RefusedForm,
 ) -> Markup {
     let typed = |field| refused.typed("invite", field);
     let role = typed("role").and_then(|role| Role::parse(role).ok());
-    let role = role.unwrap_or(Role::Publisher);
     html! {
-        section #invite {
-            h2 { "Invite someone" }
-            @if with_provider {
-                p { "People with a company account do not need this: their first sign-in creates the account." }
+        (refused.reason("invite"))
+        form.stack method="post" action="/admin/accounts" {
+            (form_name("invite"))
+            input type="hidden" name="id" value=(next);
+            label {
+                "Login"
+                input name="login" value=[typed("login")] required maxlength=(LOGIN_CHARS_MAX) autocomplete="off"
+                    autocapitalize="none" spellcheck="false";
+                small { "Such as jane-doe. It cannot be changed or deleted later." }
             }
-            (refused.reason("invite"))
-            form.stack method="post" {
-                (form_name("invite"))
-                input type="hidden" name="id" value=(next);
-                label {
-                    "Login"
-                    input name="login" value=[typed("login")] required maxlength=(LOGIN_CHARS_MAX) autocomplete="off"
-                        autocapitalize="none" spellcheck="false";
-                    small { "Such as jane-doe. It cannot be changed or deleted later." }
-                }
-                label { "Role" (role_field(role)) }
-                @if !access.teams.is_empty() {
-                    label {
-                        "Team"
-                        select name="team" {
-                            option value="" { "none" }
-                            @for team in access.teams.keys() {
-                                option value=(team) selected[typed("team") == Some(team.as_str())] { (team) }
-                            }
-                        }
-                    }
-                }
-                button.main { "Create account and link" }
+            label { "Role" (role_field(role.unwrap_or(Role::Publisher))) }
+            @if !access.teams.is_empty() { label { "Team" (team_field(access, typed("team").or(team.map(TeamName::as_str)))) } }
+            button.main { "Create account and link" }
+        }
+    }
+}
+
+/// A menu, or a field for the name if a menu would make the page too large.
+fn team_field(access: &Access, chosen: Option<&str>) -> Markup {
+    let bytes: usize = access
+        .teams
+        .keys()
+        .map(|team| team.as_str().len() + "<option></option>".len())
+        .sum();
+    html! {
+        @if bytes > TEAM_MENU_BYTES_MAX {
+            input name="team" value=[chosen] autocomplete="off" autocapitalize="none" spellcheck="false";
+        } @else {
+            select name="team" {
+                option value="" { "none" }
+                @for team in access.teams.keys() { option selected[chosen == Some(team.as_str())] { (team) } }
             }
         }
     }

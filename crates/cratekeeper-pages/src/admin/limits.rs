@@ -1,4 +1,4 @@
-//! `/admin/limits`: who can read which crates.
+//! `/admin/limits`: who can read which packages.
 
 use cratekeeper_domain::ReadingLimit;
 use maud::{Markup, html};
@@ -18,33 +18,37 @@ pub struct LimitsPage<'a> {
     pub limits: &'a [&'a ReadingLimit],
     pub neighbors: Neighbors,
     pub refused: &'a RefusedForm,
-    /// The crates whose limit the visitor has just removed.
+    /// The packages whose limit the visitor has just removed.
     pub removed: Option<&'a str>,
 }
 
 impl LimitsPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let columns = ["Crates", "Readers", "Change"];
+        let columns = ["Packages", "Readers", "Change"];
         let rows = html! { @for limit in self.limits { (row(limit)) } };
         let content = html! {
             h1 { "Reading limits" }
             (AccessTab::Limits.render())
-            p {
-                "Only the readers, the owners and administrators can see a crate with a limit. For everyone else, it does not exist. "
-                "If several patterns match a crate, the longest one decides."
-            }
             @if !frame.members_only {
                 p.notice {
-                    "cargo sends no token to a public registry, so not even readers could build with such crates. To use limits, set "
+                    "Clients send no token to a public registry, so not even readers could build with such packages. To use limits, set "
                     code { "registry.read_access = \"authenticated\"" } " in the configuration of all nodes."
                 }
             }
-            @if let Some(crates) = self.removed { (notice(&html! { "The limit of " strong { (crates) } " is removed." }, None)) }
-            (self.refused.reason("open"))
-            @if self.limits.is_empty() { p { "There are no limits. Everyone who can read this registry sees all crates." } }
-            @else { form method="post" { (form_name("open")) (table("Reading limits", &columns, &rows)) } }
-            (self.neighbors.render("Previous", "Next"))
-            @if frame.members_only { section { h2 { "Limit the readers" } (self.addition()) } }
+            div.split {
+                div.card {
+                    p {
+                        "Only the readers, the owners and administrators can see a package with a limit. For everyone else, it does not exist. "
+                        "If several patterns match a package, the longest one decides."
+                    }
+                    @if let Some(crates) = self.removed { (notice(&html! { "The limit of " strong { (crates) } " is removed." }, None)) }
+                    (self.refused.reason("open"))
+                    @if self.limits.is_empty() { p.muted { "There are no limits. Everyone who can read this registry sees all packages." } }
+                    @else { form method="post" { (form_name("open")) (table("Reading limits", &columns, &rows)) } }
+                    (self.neighbors.render("Previous", "Next"))
+                }
+                @if frame.members_only { section.card { h2 { "Limit the readers" } (self.addition()) } }
+            }
         };
         frame.document("Reading limits", &content)
     }
@@ -56,9 +60,9 @@ impl LimitsPage<'_> {
             form.stack method="post" {
                 (form_name("limit"))
                 label {
-                    "Crates"
+                    "Packages"
                     input name="crates" value=[typed("crates")] required autocomplete="off" autocapitalize="none" spellcheck="false";
-                    small { "A name, or the beginning of names, such as secret-*. An existing limit for the same text is replaced." }
+                    small { "A name, or the beginning of names, such as secret-* or npm:@acme/secret-*. An existing limit for the same text is replaced." }
                 }
                 (readers_field(typed("readers").unwrap_or_default()))
                 button.main { "Limit the readers" }
@@ -78,12 +82,12 @@ fn row(limit: &ReadingLimit) -> Markup {
                 @if limit.readers.is_empty() { span.muted { "only owners" } }
                 @else { (first_owners(&limit.readers, READERS_NAMED_MAX)) }
             }
-            td { (ask_first("Remove", &format!("the limit of {crates}"), "Everyone who can read this registry then sees these crates.", &button)) }
+            td { (ask_first("Remove", &format!("the limit of {crates}"), "Everyone who can read this registry then sees these packages.", &button)) }
         }
     }
 }
 
-/// The field for the accounts and teams that can read a crate.
+/// The field for the accounts and teams that can read a package.
 pub(crate) fn readers_field(readers: &str) -> Markup {
     html! {
         label {

@@ -14,7 +14,7 @@ use crate::words::with_code;
 
 /// What everyone with the right role may do.
 const GENERAL: [(Scope, &str); 3] = [
-    (Scope::PublishNew, "publish new crates"),
+    (Scope::PublishNew, "publish new packages"),
     (Scope::Policy, "change the rules for mirrored packages"),
     (Scope::Admin, "administer the registry"),
 ];
@@ -259,7 +259,7 @@ mod tests {
             rights.contains("cannot publish anvils: the crate is owned by alice and team:platform")
         );
         let general = Rights::of(&carol, &access).general();
-        assert_eq!(general[0], "can publish new crates: role publisher");
+        assert_eq!(general[0], "can publish new packages: role publisher");
         assert!(general[2].starts_with("cannot administer the registry: "));
     }
 
@@ -333,7 +333,7 @@ mod tests {
         assert!(rights.contains("can publish anvils in the pipeline 0303030303030303: role publisher, owner of the crate"));
         assert!(rights.contains("cannot yank anvils in the pipeline"));
         let general = Rights::of(&pipeline, &access).general();
-        assert!(general[0].starts_with("cannot publish new crates in the pipeline"));
+        assert!(general[0].starts_with("cannot publish new packages in the pipeline"));
         let alice = samples::account("alice", Role::Publisher, &[]);
         let rights = explain(&alice, &access, &krate);
         assert!(rights.contains("cannot publish anvils: only pipelines can publish it"));

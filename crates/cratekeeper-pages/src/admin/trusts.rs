@@ -28,26 +28,27 @@ impl TrustsPage<'_> {
         let content = html! {
             h1 { "Pipelines" }
             (AccessTab::Trusts.render())
-            p { "Let CI jobs publish without a stored token. Owners can do this for their crates, too, under " strong { "Settings" } "." }
-            form.line.filters action="/admin/trusts" {
-                label {
-                    "Account or claim"
-                    input name="filter" value=(self.filter) autocomplete="off" autocapitalize="none" spellcheck="false";
+            div.split {
+                div.card {
+                    p { "Let CI jobs publish without a stored token. Owners can do this for their packages, too, under " strong { "Settings" } "." }
+                    form.line action="/admin/trusts" {
+                        label {
+                            "Account or claim"
+                            input name="filter" value=(self.filter) autocomplete="off" autocapitalize="none" spellcheck="false";
+                        }
+                        button { "Filter" }
+                    }
+                    @if self.has_removed { (notice(&html! { "The pipeline is removed." }, None)) }
+                    (self.refused.reason("distrust"))
+                    @if self.trusts.is_empty() {
+                        p.muted { @if self.filter.is_empty() { "No pipeline is trusted yet." } @else { "No trusted pipeline matches." } }
+                    } @else {
+                        ul.entries { @for trusted in self.trusts { li { (trust_item(trusted, true, frame.now_ms)) } } }
+                    }
+                    (self.neighbors.render("Previous", "Next"))
                 }
-                button.main { "Filter" }
+                section.card { h2 { "Trust a pipeline" } (self.addition()) }
             }
-            @if self.has_removed { (notice(&html! { "The pipeline is removed." }, None)) }
-            (self.refused.reason("distrust"))
-            @if self.trusts.is_empty() {
-                p { @if self.filter.is_empty() { "No pipeline is trusted yet." } @else { "No trusted pipeline matches." } }
-            }
-            @else {
-                ul.cards.tokens {
-                    @for trusted in self.trusts { li { (trust_item(trusted, true, frame.now_ms)) } }
-                }
-            }
-            (self.neighbors.render("Previous", "Next"))
-            section { h2 { "Trust a pipeline" } (self.addition()) }
         };
         frame.document("Pipelines", &content)
     }
@@ -84,9 +85,9 @@ impl TrustsPage<'_> {
                 }
                 (self.scopes())
                 label {
-                    "Crates"
+                    "Packages"
                     input name="crates" value=[typed("crates")] autocomplete="off" autocapitalize="none" spellcheck="false";
-                    small { "Crates that the jobs may change, such as acme-anvils or acme-*. Empty: all crates that the account owns." }
+                    small { "Packages that the jobs may change, such as acme-* or npm:@acme/ui. Empty: all crates that the account owns." }
                 }
                 button.main { "Trust these jobs" }
             }

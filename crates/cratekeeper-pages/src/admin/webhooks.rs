@@ -38,17 +38,17 @@ impl WebhooksPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let content = html! {
             h1 { "Webhooks" }
-            p {
+            p.lead {
                 "Chats and programs learn about new versions within seconds. To add a receiver, add " code { "[webhook.NAME]" }
                 " to the configuration of all nodes."
             }
             (self.outcome())
             (self.refused.reason("webhook"))
-            @if self.webhooks.is_empty() { p { "There are no webhooks yet." } }
+            @if self.webhooks.is_empty() { p.card { "There are no webhooks yet." } }
             @else {
-                form method="post" {
+                form.card method="post" {
                     (form_name("webhook"))
-                    ul.cards.tokens { @for webhook in self.webhooks { li { (webhook.render(frame.now_ms)) } } }
+                    ul.entries { @for webhook in self.webhooks { li { (webhook.render(frame.now_ms)) } } }
                 }
             }
         };
@@ -71,7 +71,7 @@ impl WebhookRow {
     fn render(&self, now_ms: u64) -> Markup {
         html! {
             div {
-                span.name { (self.name) } " " (self.state())
+                strong { (self.name) } " " (self.state())
                 @if let Some((problem, since_ms)) = &self.problem { p { (sentence(problem)) " This began " (ago(now_ms, *since_ms)) "." } }
                 @if let Some((events, reason)) = &self.skipped { p { (counted(*events, "event")) " skipped: " (reason) } }
                 div.more {
@@ -95,7 +95,7 @@ impl WebhookRow {
     }
 
     fn button(&self, name: &str, text: &str) -> Markup {
-        html! { button name=(name) value=(self.name) { (text) span.hidden { " (" (self.name) ")" } } }
+        html! { button.small name=(name) value=(self.name) { (text) span.hidden { " (" (self.name) ")" } } }
     }
 }
 

@@ -1,87 +1,149 @@
 //! The pipelines that can publish a package without a stored token.
 
-use cratekeeper_domain::Login;
+use cratekeeper_domain::TrustedJobs;
 use maud::{Markup, html};
 
 use super::SettingsPage;
-use crate::Frame;
+use super::job::job;
 use crate::changes::notice;
-use crate::pipelines::trust_item;
+use crate::pipelines::{pipeline_item, trust_item};
 use crate::refused_form::form_name;
+use crate::{CiKind, Frame, PipelineFields};
 
-/// Maximum number of pipelines on the page. Hardly any package has more.
-const PIPELINES_SHOWN_MAX: usize = 20;
+/// Maximum size of the list of pipelines. Hardly any package has so many.
+const LIST_BYTES_MAX: usize = 7_000;
 
 impl SettingsPage<'_> {
     pub(super) fn pipelines(&self, frame: &Frame<'_>) -> Markup {
-        // Owners remove only pipelines of their own.
-        let may_remove = |by: Option<&Login>| {
-            self.may_change()
-                && frame
-                    .visitor
-                    .is_some_and(|it| it.admin || by == Some(it.login))
-        };
-        let hidden = self.pipelines.len().saturating_sub(PIPELINES_SHOWN_MAX);
+        let has_failed = self.refused.typed("trust", "change").is_some();
         html! {
-            p {
-                "CI can publish this " (self.noun()) " without a stored token"
-                @if self.pipelines.is_empty() { ", once an owner has added its pipeline." }
-                @else { ", from these pipelines:" }
-            }
-            @if self.done == "distrust" { (notice(&html! { "The pipeline is removed. Its jobs cannot publish any more." }, None)) }
-            (self.refused.reason("distrust"))
-            @if !self.pipelines.is_empty() {
-                ul.cards.tokens {
-                    @for trusted in self.pipelines.iter().take(PIPELINES_SHOWN_MAX) {
-                        li { (trust_item(trusted, may_remove(trusted.by.as_ref()), frame.now_ms)) }
-                    }
+            section.card #pipelines {
+                h2 { "Let CI publish" }
+                p {
+                    "CI can publish this " (self.noun()) " without a stored token"
+                    @if self.pipelines.is_empty() { ". Name its repository here, and you get the job to copy." }
+                    @else { ", from these pipelines:" }
+                }
+                @match self.done {
+                    "distrust" => (notice(&html! { "The pipeline is removed. Its jobs cannot publish any more." }, None)),
+                    "trust" if !has_failed => (notice(&html! { strong { "The pipeline can publish now." } " Copy the job below into its file." }, None)),
+                    _ => {}
+                }
+                (self.refused.reason("distrust"))
+                @if self.pipelines.is_empty() {
+                    @if self.may_change() { (self.new_pipeline(frame)) }
+                } @else {
+                    (self.list(frame))
+                    (self.newest_job(frame))
+                    @if self.may_change() { details.another open[has_failed] { summary { "Add another pipeline" } (self.new_pipeline(frame)) } }
+                }
+                @if self.only_jobs_publish || !self.pipelines.is_empty() {
+                    h3 { "Publishing with tokens" }
+                    (self.requirement())
                 }
             }
-            @if hidden > 0 { p { "And " (hidden) " more." } }
-            @if self.may_change() { (self.new_pipeline()) }
-            h3 { "Publishing with tokens" }
-            (self.requirement())
         }
     }
 
-    fn new_pipeline(&self) -> Markup {
-        let typed = |field| self.refused.typed("trust", field);
+    fn kind_of(&self, trusted: &TrustedJobs) -> Option<CiKind> {
+        let mut systems = self.ci_systems.iter();
+        systems.find_map(|system| (system.issuer == trusted.trust.issuer).then_some(system.kind))
+    }
+
+    fn list(&self, frame: &Frame<'_>) -> Markup {
+        let items = self.pipelines.iter().map(|trusted| {
+            // Owners remove only pipelines of their own.
+            let is_own = frame
+                .visitor
+                .is_some_and(|it| it.admin || trusted.by.as_ref() == Some(it.login));
+            let may_remove = is_own && self.may_change();
+            match self.kind_of(trusted) {
+                Some(kind) => pipeline_item(kind, trusted, may_remove, frame.now_ms),
+                None => trust_item(trusted, may_remove, frame.now_ms),
+            }
+        });
+        let mut bytes = 0;
+        let fitting = items.take_while(|item| {
+            bytes += item.0.len();
+            bytes <= LIST_BYTES_MAX
+        });
+        let shown: Vec<Markup> = fitting.collect();
+        let hidden = self.pipelines.len() - shown.len();
         html! {
-            h3 { "Add a pipeline" }
-            @if self.ci_systems.is_empty() {
-                p { "No CI system is set up. An administrator can add GitHub or GitLab." }
-            } @else {
-                (self.refused.reason("trust"))
-                form.stack method="post" {
-                    (form_name("trust"))
-                    label {
-                        "CI system"
-                        select name="issuer" {
-                            @for system in self.ci_systems {
-                                option value=(system.issuer) selected[typed("issuer") == Some(system.issuer)] {
-                                    (system.name) " (" (system.issuer) ")"
-                                }
+            ul.entries { @for item in shown { li { (item) } } }
+            @if hidden > 0 { p { "And " (hidden) " more." } }
+        }
+    }
+
+    /// The job for the pipeline that was added last.
+    fn newest_job(&self, frame: &Frame<'_>) -> Markup {
+        let known = self
+            .pipelines
+            .iter()
+            .filter_map(|it| Some((*it, self.kind_of(it)?)));
+        let Some((trusted, kind)) = known.max_by_key(|(it, _)| it.since_ms) else {
+            return Markup::default();
+        };
+        let file = PipelineFields::of(kind, &trusted.trust.claims).map_or("", |it| it.file);
+        html! {
+            h3 { "The job for " (kind.name()) }
+            p { "It publishes when you push a tag. Add the steps that build and test your " (self.noun()) "." }
+            (job(frame, &self.head.id, kind, file))
+        }
+    }
+
+    fn new_pipeline(&self, frame: &Frame<'_>) -> Markup {
+        if self.ci_systems.is_empty() {
+            return html! {
+                p.notice {
+                    "This registry knows no CI system yet. "
+                    @if frame.administers() { "Add GitHub or GitLab to the configuration of all nodes: " code { "[issuer.NAME]" } "." }
+                    @else { "An administrator can add GitHub or GitLab." }
+                    " Until then, CI needs " a href="/me" { "a token" } "."
+                }
+            };
+        }
+        let typed = |field| self.refused.typed("trust", field);
+        let has = |kind| self.ci_systems.iter().any(|system| system.kind == kind);
+        let example = match (has(CiKind::GitHub), has(CiKind::GitLab)) {
+            (true, true) => "release.yml on GitHub, or .gitlab-ci.yml on GitLab",
+            (true, false) => "release.yml",
+            (false, _) => ".gitlab-ci.yml",
+        };
+        html! {
+            (self.refused.reason("trust"))
+            form.stack method="post" {
+                (form_name("trust"))
+                label {
+                    "CI system"
+                    select name="issuer" {
+                        @for system in self.ci_systems {
+                            option value=(system.issuer) selected[typed("issuer") == Some(system.issuer)] {
+                                (system.kind.name()) " (" (system.issuer) ")"
                             }
                         }
                     }
-                    label {
-                        "Repository"
-                        input name="repository" value=[typed("repository")] required autocomplete="off" autocapitalize="none" spellcheck="false";
-                        small { "Such as acme/anvils." }
-                    }
-                    label {
-                        "Workflow or file"
-                        input name="file" value=[typed("file")] required autocomplete="off" autocapitalize="none" spellcheck="false";
-                        small { "The file that publishes: release.yml on GitHub, .gitlab-ci.yml on GitLab." }
-                    }
+                }
+                label {
+                    "Repository"
+                    input name="repository" value=[typed("repository")] required autocomplete="off" autocapitalize="none" spellcheck="false";
+                    small { "Such as acme/anvils. You can also paste its address." }
+                }
+                label {
+                    "Workflow or file"
+                    input name="file" value=[typed("file")] autocomplete="off" autocapitalize="none" spellcheck="false";
+                    small { "Such as " (example) ". If you leave it empty, every job of the repository can publish." }
+                }
+                @if has(CiKind::GitLab) {
                     fieldset {
                         label {
                             input type="checkbox" name="protected" value="on" checked[typed("repository").is_none() || self.refused.has("protected", "on")];
-                            " Only protected branches and tags (GitLab)"
+                            " Only protected branches and tags" @if has(CiKind::GitHub) { " (GitLab)" }
                         }
+                        small { "Then protect the tags of your releases in GitLab." }
                     }
-                    button.main { "Add pipeline" }
                 }
+                button.main { "Add pipeline" }
             }
         }
     }
@@ -97,9 +159,7 @@ impl SettingsPage<'_> {
             @if self.only_jobs_publish { p { "Only pipelines can publish this " (self.noun()) ", until an owner allows tokens again." } }
             @else { p { "Owners can also publish this " (self.noun()) " with a token." } }
             (self.refused.reason("require-pipelines"))
-            @if self.pipelines.is_empty() && !self.only_jobs_publish {
-                p.muted { "Once there is a pipeline, you can allow only pipelines." }
-            } @else if self.may_change() {
+            @if self.may_change() {
                 form method="post" {
                     (form_name("require-pipelines"))
                     input type="hidden" name="on" value=(on);

@@ -14,7 +14,6 @@ const READERS_NAMED_MAX: usize = 20;
 
 impl SettingsPage<'_> {
     pub(super) fn readers(&self, frame: &Frame<'_>) -> Markup {
-        let administers = frame.visitor.is_some_and(|visitor| visitor.admin);
         html! {
             @if self.done == "open" { (notice(&html! { "The limit is removed." }, None)) }
             @match self.limit {
@@ -25,7 +24,7 @@ impl SettingsPage<'_> {
                     @else { (first_owners(&limit.readers, READERS_NAMED_MAX)) "." }
                 },
             }
-            @if !administers { p.muted { "Administrators can change this." } }
+            @if !frame.administers() { p.muted { "Administrators can change this." } }
             @else if frame.members_only { (self.new_limit()) }
             @else { p { a href="/admin/limits" { "All reading limits" } } }
         }

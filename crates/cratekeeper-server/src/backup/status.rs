@@ -14,6 +14,8 @@ use super::schedule::BackupSettings;
 const KEPT_FOR: Duration = Duration::from_secs(60);
 /// The first backup of a new leader is finished soon.
 const NOTHING_KEPT_FOR: Duration = Duration::from_secs(2);
+/// How long a backup may take, including a few attempts after failures.
+const GRACE: Duration = Duration::from_secs(2 * 60 * 60);
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// State of the automatic backups.
@@ -33,6 +35,7 @@ pub(crate) struct BackupStatus {
 pub(crate) struct BackupStatusCache {
     /// `None` without automatic backups.
     place: Option<PlaceSettings>,
+    every: Duration,
     known: Mutex<Option<(Instant, BackupStatus)>>,
 }
 
@@ -40,8 +43,14 @@ impl BackupStatusCache {
     pub(crate) fn new(settings: Option<&BackupSettings>) -> BackupStatusCache {
         BackupStatusCache {
             place: settings.map(|settings| settings.to.clone()),
+            every: settings.map(|settings| settings.every).unwrap_or_default(),
             known: Mutex::default(),
         }
+    }
+
+    /// Returns the age of the last backup from which on a newer one should exist.
+    pub(crate) fn overdue_after(&self) -> Duration {
+        self.every.saturating_add(GRACE)
     }
 
     /// Returns the state of the backups of `history`, or `None` if automatic backups are not configured.
@@ -111,7 +120,7 @@ mod tests {
         let place = PlaceSettings::Directory(directory.path().to_owned());
         let cache = BackupStatusCache {
             place: Some(place),
-            known: Mutex::default(),
+            ..BackupStatusCache::new(None)
         };
         let before = cache.status("").await.expect("backups are configured");
         assert_eq!(before.finished_at_ms, None);

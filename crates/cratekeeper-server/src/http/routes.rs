@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{Extension, Request, State};
+use axum::handler::Handler;
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
@@ -39,7 +40,8 @@ use crate::http::api::backup::BackupSlots;
 use crate::http::api::events::StreamSlots;
 use crate::http::error::{ApiError, panicked};
 use crate::http::pages::feed::Feeds;
-use crate::http::pages::home::CatalogCache;
+use crate::http::pages::home::StartLists;
+use crate::http::pages::{Inspector, KnownFindings};
 use crate::http::request::contact::confirmed_first;
 use crate::http::request::rate_limit::{RateLimit, limited};
 use crate::http::response::envelope::envelope;
@@ -51,6 +53,7 @@ use crate::spool;
 /// uploads of an earlier process.
 pub(crate) fn router(app: Arc<App>, backups: BackupStatusCache, stop: CancellationToken) -> Router {
     let backups = Arc::new(backups);
+    let watch = Extension(Arc::new(pages::ClusterWatch::new(Arc::clone(&backups))));
     if let Err(error) = spool::prepare(&app.settings.spool_dir) {
         // Reads work without the directory, and each publish will report the error.
         tracing::error!(%error, directory = %app.settings.spool_dir.display(), "no uploads can be taken");
@@ -58,10 +61,14 @@ pub(crate) fn router(app: Arc<App>, backups: BackupStatusCache, stop: Cancellati
     let uploads = Uploads::new(app.settings.publish_in_flight_max);
     let space = UploadSpace::default();
     let request_timeout = app.settings.request_timeout;
+    let inspector = Arc::new(Inspector::default());
+    let findings = Arc::new(KnownFindings::default());
     let quick = quick_routes()
-        .layer(Extension(CatalogCache::default()))
+        .layer(Extension(StartLists::default()))
+        .layer(Extension(Arc::clone(&inspector)))
+        .layer(Extension(Arc::clone(&findings)))
         .layer(Extension(Feeds::default()))
-        .layer(Extension(Arc::clone(&backups)))
+        .layer((Extension(backups), watch.clone()))
         .layer(from_fn_with_state(request_timeout, bounded));
     let slow = slow_routes()
         .layer(Extension(uploads.clone()))
@@ -72,12 +79,14 @@ pub(crate) fn router(app: Arc<App>, backups: BackupStatusCache, stop: Cancellati
     let routes = routes.merge(index_routes());
     let (routes, _described) = routes.split_for_parts();
     let pages = pages::routes()
-        .layer(Extension(backups))
+        .layer(Extension(inspector))
+        .layer(Extension(findings))
+        .layer(watch.clone())
         .layer(from_fn_with_state(request_timeout, bounded))
         .layer(from_fn(compress_texts));
     let docs = docs::routes().layer(from_fn_with_state(request_timeout, bounded));
     let mut routes = routes.merge(pages).merge(docs);
-    routes = routes.fallback(pages::no_route);
+    routes = routes.fallback(pages::no_route.layer(watch));
     if let Some(settings) = app.settings.images {
         routes = routes.merge(images::routes(settings, space.clone()));
     }

@@ -3,6 +3,7 @@
 pub(super) mod account;
 pub(super) mod accounts;
 pub(super) mod cluster;
+pub(super) mod cluster_watch;
 mod event_search;
 pub(super) mod history;
 mod invitations;

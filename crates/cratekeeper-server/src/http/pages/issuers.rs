@@ -1,11 +1,11 @@
 //! The issuers of identity tokens that pages offer for new pipelines.
 
+use cratekeeper_domain::Claims;
 use cratekeeper_domain::pipeline::{belongs_to, github, gitlab};
-use cratekeeper_domain::{Claims, Rejection};
-use cratekeeper_pages::CiSystem;
+use cratekeeper_pages::{CiKind, CiSystem, PipelineFields};
 
-use super::form::Form;
 use crate::app::App;
+use crate::http::error::ApiError;
 
 /// An issuer in the configuration.
 pub(super) struct KnownIssuer<'a> {
@@ -25,22 +25,38 @@ impl<'a> KnownIssuer<'a> {
 
     /// Returns the CI system of this issuer if owners can add its pipelines without an administrator.
     pub(super) fn ci_system(&self) -> Option<CiSystem<'a>> {
-        let name = match self {
-            _ if self.belongs_to("github") => "GitHub",
-            _ if self.belongs_to("gitlab") => "GitLab",
+        let kind = match self {
+            _ if self.belongs_to("github") => CiKind::GitHub,
+            _ if self.belongs_to("gitlab") => CiKind::GitLab,
             _ => return None,
         };
         let issuer = self.url;
-        Some(CiSystem { issuer, name })
+        Some(CiSystem { issuer, kind })
     }
 
-    /// Returns what identifies the jobs of the pipeline that an owner has described in a form.
-    pub(super) fn claims(&self, form: &Form) -> Result<Claims, Rejection> {
-        let (repository, file) = (form.text("repository").trim(), form.text("file").trim());
-        if self.belongs_to("github") {
-            return github(repository, file, None);
+    /// Returns what identifies the jobs of the pipeline that an owner has described. Errors name the fields of the form.
+    pub(super) fn claims(
+        &self,
+        kind: CiKind,
+        fields: &PipelineFields<'_>,
+    ) -> Result<Claims, ApiError> {
+        let with_file = |file| match kind {
+            CiKind::GitHub => github(fields.repository, file, None),
+            CiKind::GitLab => gitlab(self.url, fields.repository, file, fields.only_protected),
+        };
+        let example = match kind {
+            CiKind::GitHub => "release.yml",
+            CiKind::GitLab => ".gitlab-ci.yml",
+        };
+        let mut of_all_files = with_file(example).map_err(|_| {
+            ApiError::invalid("“Repository” needs the group and the name of the repository, such as `acme/anvils`")
+        })?;
+        if fields.file.is_empty() {
+            of_all_files.remove(kind.file_claim());
+            return Ok(of_all_files);
         }
-        let only_protected = !form.text("protected").is_empty();
-        gitlab(self.url, repository, file, only_protected)
+        with_file(fields.file).map_err(|_| {
+            ApiError::invalid(format!("“Workflow or file” needs the name of one file, such as `{example}`. You can also leave it empty"))
+        })
     }
 }

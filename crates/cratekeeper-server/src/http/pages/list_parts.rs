@@ -6,15 +6,13 @@ use http::Uri;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::request::query::parameter;
 
+/// Maximum size of the rows of a table. The whole page should stay below 30 KB.
+const ROWS_BYTES_MAX: usize = 19_000;
+
 /// Returns the part of a list that the parameter `page` selects, and the addresses of its neighbors.
 pub(super) fn part_of<T>(all: Vec<T>, uri: &Uri) -> (Vec<T>, Neighbors) {
-    numbered_part_of(all, uri, "page")
-}
-
-/// Like [`part_of`], for the second list on a page. The parameter `key` selects its part.
-pub(super) fn numbered_part_of<T>(all: Vec<T>, uri: &Uri, key: &str) -> (Vec<T>, Neighbors) {
-    let address = format!("{}?{key}=", uri.path());
-    let number = parameter(uri.query(), key).unwrap_or_default();
+    let address = format!("{}?page=", uri.path());
+    let number = parameter(uri.query(), "page").unwrap_or_default();
     part_at(all, &address, &number, PAGE_ROWS_MAX)
 }
 
@@ -32,9 +30,54 @@ pub(super) fn part_at<T>(
     (part, Neighbors::numbered(address, number, last))
 }
 
+/// Like [`part_of`], for rows whose size varies. The addresses of the neighbors keep the other parameters.
+pub(super) fn part_that_fits<T>(
+    mut all: Vec<T>,
+    uri: &Uri,
+    bytes_of: impl Fn(&T) -> usize,
+) -> (Vec<T>, Neighbors) {
+    let (mut starts, mut bytes) = (vec![0], 0);
+    for (place, row) in all.iter().enumerate() {
+        let more = bytes_of(row).max(ROWS_BYTES_MAX / PAGE_ROWS_MAX);
+        if bytes > 0 && bytes + more > ROWS_BYTES_MAX {
+            starts.push(place);
+            bytes = 0;
+        }
+        bytes += more;
+    }
+    let asked = parameter(uri.query(), "page").and_then(|it| it.parse().ok());
+    let number = asked.unwrap_or(1_usize).clamp(1, starts.len());
+    all.truncate(starts.get(number).copied().unwrap_or(usize::MAX));
+    let is_kept = |pair: &&str| {
+        let key = pair.split('=').next();
+        matches!(key, Some("tab" | "version" | "show" | "before"))
+    };
+    let kept = uri.query().unwrap_or_default().split('&').filter(is_kept);
+    let query: Vec<&str> = kept.chain(["page="]).collect();
+    let address = format!("{}?{}", uri.path(), query.join("&"));
+    let neighbors = Neighbors::numbered(&address, number, starts.len());
+    (all.split_off(starts[number - 1]), neighbors)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn large_rows_make_parts_shorter() {
+        let part = |address: &'static str| {
+            let rows = vec![9_000, 9_001, 30_000, 1, 2];
+            let (rows, neighbors) = part_that_fits(rows, &Uri::from_static(address), |it| *it);
+            (rows, neighbors.after)
+        };
+        let next = "/a?tab=b&show=behind&page=3".to_owned();
+        assert_eq!(part("/a").0, [9_000, 9_001]);
+        assert_eq!(
+            part("/a?tab=b&page=2&show=behind&c=d"),
+            (vec![30_000], Some(next))
+        );
+        assert_eq!(part("/a?page=99"), (vec![1, 2], None));
+    }
 
     #[test]
     fn the_parts_of_a_list_are_linked() {

@@ -12,7 +12,7 @@ use cratekeeper_domain::{
     Access, AccessCommand, Command, Format, Owner, OwnershipCommand, PackageId, Pattern, Scope,
     TrustId,
 };
-use cratekeeper_pages::{Neighbors, OwnerRow, RefusedForm, SettingsHead, SettingsPage};
+use cratekeeper_pages::{Neighbors, OwnerRow, PackageHead, RefusedForm, SettingsPage};
 use http::{HeaderMap, Uri};
 
 use super::form::{Form, report_change, same_page, unknown_change};
@@ -24,7 +24,6 @@ use super::visit::Visit;
 use crate::app::App;
 use crate::http::api::reading_limits::check_read_access;
 use crate::http::error::{ApiError, see_other};
-use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::request::owners::removal;
 use crate::http::request::query::parameter;
 use crate::http::response::owners::shown_name;
@@ -33,12 +32,15 @@ use pipelines::add_pipeline;
 /// Precedes the name of an owner in the report about its removal. Other reports are names of forms, which could also be logins.
 const REMOVED_OWNER: &str = "-";
 
+/// The row of an owner with a long name has 600 bytes, and the page has much else.
+const OWNERS_PER_PAGE: usize = 15;
+
 /// A package whose settings the visitor may open.
 struct Managed {
     id: PackageId,
     owners: Vec<Owner>,
     only_jobs_publish: bool,
-    head: SettingsHead,
+    head: PackageHead,
 }
 
 /// What the settings show.
@@ -71,13 +73,13 @@ impl Managed {
         visit.caller()?;
         let (managed, manages) = match PackageId::parse(id) {
             Ok(id) if id.format() != Format::Crate => {
-                let open = OpenPackage::load(visit, &id)?;
+                let open = OpenPackage::load(visit, &id, None).await?;
                 let manages = open.head.manages;
                 let managed = Managed {
                     id,
                     owners: open.owners,
                     only_jobs_publish: open.only_jobs_publish,
-                    head: SettingsHead::Package(open.head),
+                    head: open.head,
                 };
                 (managed, manages)
             }
@@ -89,7 +91,7 @@ impl Managed {
                     id: krate.name.id(),
                     owners: krate.owners,
                     only_jobs_publish: krate.only_jobs_publish,
-                    head: SettingsHead::Crate(Box::new(head)),
+                    head,
                 };
                 (managed, manages)
             }
@@ -156,7 +158,7 @@ fn part_of(package: &Managed, uri: &Uri) -> (Vec<Owner>, Neighbors) {
     };
     let address = format!("{}?{tab}page=", uri.path());
     let number = parameter(uri.query(), "page").unwrap_or_default();
-    part_at(package.owners.clone(), &address, &number, PAGE_ROWS_MAX)
+    part_at(package.owners.clone(), &address, &number, OWNERS_PER_PAGE)
 }
 
 fn rows(app: &App, access: &Access, owners: Vec<Owner>) -> Result<Vec<OwnerRow>, ApiError> {
@@ -201,7 +203,7 @@ async fn change_settings(
     if form.text("change") == "trust" {
         let package = Managed::load(visit, id).await?;
         add_pipeline(visit, &package.id, &form).await?;
-        return same_page(uri);
+        return report_change(uri, "trust");
     }
     let id = PackageId::parse(id)?;
     let command = command(visit, &id, &form)?;

@@ -1,82 +1,98 @@
-//! `/teams/{name}`: a team with its members and crates. Administrators change it here.
+//! `/teams/{name}`: a team with its packages and members. Administrators change it here.
+
+use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::Path;
+use axum::extract::{Extension, Path};
 use axum::response::Response;
 use cratekeeper_domain::{AccessCommand, Login, Rejection, SearchQuery, Team, TeamName};
-use cratekeeper_pages::{CrateList, Matches, RefusedForm, TeamPage};
+use cratekeeper_pages::{Member, Neighbors, RefusedForm, TeamPage};
 use http::{HeaderMap, Uri};
 
 use super::admin::administrators_form;
+use super::administrators::Administrators;
 use super::form::{Form, lines, report_change, same_page, unknown_change};
-use super::list_parts::numbered_part_of;
-use super::search::{count_formats, find};
+use super::list_parts::part_at;
+use super::search::find;
 use super::visit::Visit;
 use crate::http::api::teams::remove_team;
 use crate::http::error::{ApiError, see_other};
+use crate::http::response::owners::shown_name;
 
-/// What the page of a team shows.
-struct OpenTeam {
-    name: TeamName,
-    team: Team,
-    crates: CrateList,
-    matches: Matches,
-}
+/// The packages need most of the page.
+const MEMBERS_PER_PAGE: usize = 12;
 
-pub(crate) async fn show(visit: Visit, Path(name): Path<String>, uri: Uri) -> Response {
-    visit.answer(page(&visit, &name, &uri, RefusedForm::default()).await)
+pub(crate) async fn show(
+    visit: Visit,
+    Extension(administrators): Extension<Arc<Administrators>>,
+    Path(name): Path<String>,
+    uri: Uri,
+) -> Response {
+    visit.answer(page(&visit, &administrators, &name, &uri, RefusedForm::default()).await)
 }
 
 async fn page(
     visit: &Visit,
-    name: &str,
+    administrators: &Administrators,
+    address: &str,
     uri: &Uri,
     refused: RefusedForm,
 ) -> Result<String, ApiError> {
-    let open = OpenTeam::load(visit, name, uri).await?;
-    Ok(open.page(visit, uri, &refused))
+    let access = visit.app.cluster.access();
+    let known = team_in(address)
+        .ok()
+        .and_then(|name| access.teams.get_key_value(&name));
+    let missing = || ApiError::missing(format!("there is no team `{address}` in this registry"));
+    let (name, team) = known.ok_or_else(missing)?;
+    let query = SearchQuery::parse(&format!("owner:team:{name}"));
+    let packages = find(visit, query, uri, &format!("/teams/{name}?page=")).await?;
+    let inviting = match visit.signed_in() {
+        Some(visitor) => Some(administrators.inviting(visit, visitor).await),
+        None => None,
+    };
+    let (members, neighbors) = members(visit, name, team)?;
+    let removed = Login::parse(visit.done()).ok();
+    let page = TeamPage {
+        removed_member: removed.filter(|login| !team.members.contains_key(login)),
+        name,
+        team,
+        members: &members,
+        neighbors,
+        packages: &packages,
+        inviting: inviting.as_ref(),
+        refused: &refused,
+    };
+    Ok(page.render(&visit.frame()))
 }
 
-impl OpenTeam {
-    async fn load(visit: &Visit, name: &str, uri: &Uri) -> Result<OpenTeam, ApiError> {
-        let access = visit.app.cluster.access();
-        let known = team_in(name).ok();
-        let known = known.and_then(|name| Some((access.teams.get(&name)?.clone(), name)));
-        let missing = || ApiError::missing(format!("there is no team `{name}` in this registry"));
-        let (team, name) = known.ok_or_else(missing)?;
-        let query = SearchQuery::parse(&format!("owner:team:{name}"));
-        let matches = count_formats(visit, query.clone()).await?;
-        let crates = find(visit, query, uri, &format!("/teams/{name}?page=")).await?;
-        Ok(OpenTeam {
-            name,
-            team,
-            crates,
-            matches,
-        })
+/// Returns the members on this page. The parameter `page` is that of the packages.
+fn members(
+    visit: &Visit,
+    name: &TeamName,
+    team: &Team,
+) -> Result<(Vec<Member>, Neighbors), ApiError> {
+    let number = visit.parameter("members").unwrap_or_default();
+    let address = format!("/teams/{name}?members=");
+    let (logins, neighbors) = part_at(
+        team.members.keys().collect(),
+        &address,
+        &number,
+        MEMBERS_PER_PAGE,
+    );
+    let mut members = Vec::with_capacity(logins.len());
+    for login in logins {
+        let account = visit.app.cluster.account(login)?;
+        members.push(Member {
+            login: login.clone(),
+            name: account.and_then(|account| shown_name(&visit.app, &account)),
+        });
     }
-
-    fn page(&self, visit: &Visit, uri: &Uri, refused: &RefusedForm) -> String {
-        let members: Vec<&Login> = self.team.members.keys().collect();
-        // The parameter `page` is that of the crates.
-        let (members, neighbors) = numbered_part_of(members, uri, "members");
-        let removed = Login::parse(visit.done()).ok();
-        let page = TeamPage {
-            removed_member: removed.filter(|login| !self.team.members.contains_key(login)),
-            name: &self.name,
-            team: &self.team,
-            members: &members,
-            neighbors,
-            crates: &self.crates,
-            matches: &self.matches,
-            with_provider: visit.app.sign_in.is_some(),
-            refused,
-        };
-        page.render(&visit.frame())
-    }
+    Ok((members, neighbors))
 }
 
 pub(crate) async fn change(
     visit: Visit,
+    Extension(administrators): Extension<Arc<Administrators>>,
     Path(name): Path<String>,
     uri: Uri,
     headers: HeaderMap,
@@ -84,7 +100,7 @@ pub(crate) async fn change(
 ) -> Response {
     let form = administrators_form(&visit, &headers, body).await;
     let change = |form| change_team(&visit, &name, &uri, form);
-    let page = |refused| page(&visit, &name, &uri, refused);
+    let page = |refused| page(&visit, &administrators, &name, &uri, refused);
     visit.answer_form(form, change, page).await
 }
 
@@ -115,7 +131,7 @@ async fn change_team(
         },
         "remove" => {
             remove_team(&visit.app, visit.caller()?, team).await?;
-            return see_other("/admin/teams");
+            return see_other("/teams");
         }
         _ => return Err(unknown_change()),
     };

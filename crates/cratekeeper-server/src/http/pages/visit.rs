@@ -6,7 +6,7 @@ use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use cratekeeper_domain::{Format, RequestId, Scope};
 use cratekeeper_pages::{
-    Frame, ListedCrate, ProblemPage, RefusedForm, SignInPage, Visitor, explains,
+    ClusterState, Frame, ListedPackage, ProblemPage, RefusedForm, SignInPage, Visitor, explains,
 };
 use http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ORIGIN, REFERER, REFERRER_POLICY, VARY,
@@ -16,6 +16,7 @@ use http::{HeaderMap, HeaderValue, StatusCode};
 use percent_encoding::percent_decode_str;
 use url::Url;
 
+use super::ClusterWatch;
 use super::form::Form;
 use crate::app::{App, ReadAccess};
 use crate::http::error::ApiError;
@@ -39,13 +40,15 @@ pub(crate) struct Visit {
     confirmed: bool,
     /// See [`cookies::LACKS_GROUPS`].
     pub(crate) lacks_groups: bool,
+    /// Only for administrators.
+    cluster: Option<ClusterState>,
     here: String,
     search: String,
     done: String,
     request_id: String,
     now_ms: u64,
-    /// Crates that the page about a missing one suggests.
-    similar: OnceLock<Vec<ListedCrate>>,
+    /// Packages that the page about a missing one suggests.
+    similar: OnceLock<Vec<ListedPackage>>,
 }
 
 /// A visitor who may not have signed in, even if only accounts may read the registry.
@@ -62,8 +65,13 @@ impl Visit {
         let caller = caller.filter(|caller| caller.authenticate().is_ok());
         let path_and_query = parts.uri.path_and_query();
         let id = parts.extensions.get::<RequestId>().copied();
+        let is_admin = caller.as_ref().is_some_and(administers);
+        let watch = parts.extensions.get::<Arc<ClusterWatch>>();
         Visit {
             app: Arc::clone(app),
+            cluster: watch
+                .filter(|_| is_admin)
+                .and_then(|watch| watch.state(app)),
             caller,
             confirmed,
             lacks_groups: cookies::LACKS_GROUPS
@@ -78,8 +86,8 @@ impl Visit {
         }
     }
 
-    /// Lets the page about a missing crate suggest these instead.
-    pub(crate) fn suggest(&self, similar: Vec<ListedCrate>) {
+    /// Lets the page about a missing package suggest these instead.
+    pub(crate) fn suggest(&self, similar: Vec<ListedPackage>) {
         self.similar.get_or_init(|| similar);
     }
 
@@ -121,7 +129,7 @@ impl Visit {
         let settings = &self.app.settings;
         let visitor = self.caller.as_ref().map(|caller| Visitor {
             login: &caller.account.login,
-            admin: caller.require(Scope::Admin, None).is_ok(),
+            admin: administers(caller),
         });
         Frame {
             public_url: &settings.public_url,
@@ -134,6 +142,7 @@ impl Visit {
             here: &self.here,
             search: &self.search,
             warning: (!self.app.cluster.knows_tokens_now()).then_some(NO_MAJORITY),
+            cluster: self.cluster.as_ref(),
             now_ms: self.now_ms,
         }
     }
@@ -212,6 +221,7 @@ impl Visit {
             message,
             next,
             with_provider: self.app.sign_in.is_some(),
+            setup: &super::setup::of(self),
         };
         page.render(&self.frame_before(next))
     }
@@ -274,12 +284,18 @@ impl Visit {
     }
 }
 
+fn administers(caller: &Caller) -> bool {
+    caller.require(Scope::Admin, None).is_ok()
+}
+
 /// Returns what the visitor of a missing page has probably looked for: the crate in `/crates/anvils/code`, or the end of another address.
 fn searched_name(here: &str) -> String {
     let path = here.split('?').next().unwrap_or_default();
     let mut parts = path.split('/').filter(|part| !part.is_empty());
     let name = match parts.next() {
         Some("crates") => parts.next(),
+        // Names such as `@acme/ui` contain slashes.
+        Some("packages") => path.strip_prefix("/packages/"),
         first => parts.next_back().or(first),
     };
     // The name of a package comes after its format, as in `pypi:kit`.
@@ -338,6 +354,7 @@ mod tests {
             ("/anvils", "anvils"),
             ("/upstream/crates-io/anv%20ils", "anv ils"),
             ("/packages/pypi:kit?version=9", "kit"),
+            ("/packages/npm:@acme/iu", "@acme/iu"),
             ("/crates", ""),
         ] {
             assert_eq!(searched_name(here), name, "{here}");

@@ -12,12 +12,14 @@ use super::invitations::invite_newcomer;
 use super::{administrator, administrators_form};
 use crate::app::App;
 use crate::http::error::ApiError;
-use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::pages::form::Form;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 use crate::random::random_bytes;
+
+/// The row of an account with a long login has 450 bytes.
+const ACCOUNTS_PER_PAGE: usize = 40;
 
 pub(crate) async fn list(visit: Visit, uri: Uri) -> Response {
     visit.answer(page(&visit, &uri, RefusedForm::default()).await)
@@ -65,8 +67,8 @@ impl ListedAccounts {
             .map(|_| format!("/admin/accounts?login={beginning}"));
         let (app, start) = (Arc::clone(&visit.app), beginning.clone());
         let mut accounts = look_through(move || read(&app, &start, after)).await?;
-        let is_last = accounts.len() <= PAGE_ROWS_MAX;
-        accounts.truncate(PAGE_ROWS_MAX);
+        let is_last = accounts.len() <= ACCOUNTS_PER_PAGE;
+        accounts.truncate(ACCOUNTS_PER_PAGE);
         let last = accounts.last().filter(|_| !is_last);
         let neighbors = Neighbors {
             before,
@@ -112,7 +114,9 @@ fn read(app: &App, beginning: &str, after: Option<Login>) -> Result<Vec<Arc<Acco
         accounts.extend(app.cluster.account(first)?);
     }
     let after = after.or(first);
-    let later = app.cluster.accounts(after.as_ref(), PAGE_ROWS_MAX + 1)?;
+    let later = app
+        .cluster
+        .accounts(after.as_ref(), ACCOUNTS_PER_PAGE + 1)?;
     let later = later.into_iter();
     accounts.extend(later.take_while(|it| it.login.as_str().starts_with(beginning)));
     Ok(accounts)

@@ -1,6 +1,7 @@
 //! `/admin/cluster`: the state of the cluster, as `GET /api/v1/cluster` returns it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::Extension;
 use axum::response::Response;
@@ -10,6 +11,8 @@ use cratekeeper_pages::{
 };
 
 use super::check;
+use super::cluster_watch::ClusterWatch;
+use crate::app::App;
 use crate::backup::{BackupStatus, BackupStatusCache};
 use crate::http::api::cluster::verdict::{Health, examine};
 use crate::http::api::upstreams::last_contact_ms;
@@ -20,16 +23,35 @@ use crate::mirror::Mirrors;
 /// Works without a majority, because that is when administrators need it most.
 pub(crate) async fn cluster(
     AnyVisit(visit): AnyVisit,
-    Extension(backups): Extension<Arc<BackupStatusCache>>,
+    Extension(watch): Extension<Arc<ClusterWatch>>,
 ) -> Response {
-    visit.answer(page(&visit, &backups).await)
+    visit.answer(page(&visit, &watch).await)
 }
 
-async fn page(visit: &Visit, backups: &BackupStatusCache) -> Result<String, ApiError> {
+async fn page(visit: &Visit, watch: &ClusterWatch) -> Result<String, ApiError> {
     check(visit.operator()?)?;
-    let (status, verdict) = examine(&visit.app).await?;
+    let (mut page, state) = watch.look(&visit.app).await?;
+    let disk = visit.app.cluster.gauges().await.disk;
+    if let Some(here) = page.nodes.iter_mut().find(|node| node.this_node) {
+        here.disk_bytes = disk.map(|disk| disk.size_bytes);
+    }
+    // The page has a banner of its own, which it keeps up to date.
+    let frame = Frame {
+        warning: None,
+        cluster: Some(&state),
+        ..visit.frame()
+    };
+    Ok(page.render(&frame))
+}
+
+/// Asks the leader for the state of all nodes, and reads that of the backups.
+pub(super) async fn inspect(
+    app: &App,
+    backups: &BackupStatusCache,
+) -> Result<ClusterPage, ApiError> {
+    let (status, verdict) = examine(app).await?;
     let backup = backups.status(&status.history).await;
-    let page = ClusterPage {
+    Ok(ClusterPage {
         health: match verdict.health {
             Health::Healthy => ClusterHealth::Healthy,
             Health::Degraded => ClusterHealth::Degraded,
@@ -41,16 +63,10 @@ async fn page(visit: &Visit, backups: &BackupStatusCache) -> Result<String, ApiE
         last_log: status.last_log,
         snapshot: status.snapshot,
         nodes: status.members.into_iter().map(row).collect(),
-        backup: backup.map(last_backup),
-        mirrors: mirrors(&visit.app.mirrors),
-        webhooks: visit.app.webhooks.len(),
-    };
-    // The page has a banner of its own, which it keeps up to date.
-    let frame = Frame {
-        warning: None,
-        ..visit.frame()
-    };
-    Ok(page.render(&frame))
+        backup: backup.map(|backup| last_backup(backup, backups.overdue_after())),
+        mirrors: mirrors(&app.mirrors),
+        webhooks: app.webhooks.len(),
+    })
 }
 
 fn row(member: MemberStatus) -> NodeRow {
@@ -67,6 +83,7 @@ fn row(member: MemberStatus) -> NodeRow {
         release: member.release,
         lag: member.lag_entries,
         free_disk_bytes: member.free_disk_bytes,
+        disk_bytes: None,
         certificate_expires_at_ms: member.certificate_expires_at_ms,
         ready: member.ready,
         draining: member.draining,
@@ -91,11 +108,12 @@ fn mirrors(mirrors: &Mirrors) -> Vec<MirrorRow> {
     rows.collect()
 }
 
-fn last_backup(backup: BackupStatus) -> LastBackup {
+fn last_backup(backup: BackupStatus, overdue_after: Duration) -> LastBackup {
     LastBackup {
         location: backup.location,
         finished_at_ms: backup.finished_at_ms,
         sequence: backup.sequence,
+        overdue_after_ms: u64::try_from(overdue_after.as_millis()).unwrap_or(u64::MAX),
         problem: backup.problem,
     }
 }

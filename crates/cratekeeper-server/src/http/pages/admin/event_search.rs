@@ -4,7 +4,7 @@ use bytes::Bytes;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Login, PackageId, Recorded, StreamId};
-use cratekeeper_pages::HistoryFilter;
+use cratekeeper_pages::{EventGroup, HistoryFilter, Period};
 use cratekeeper_wire::EventKind;
 use url::form_urlencoded;
 
@@ -25,6 +25,7 @@ pub(super) struct EventSearch {
     author: Option<Login>,
     /// Streams of the package that the visitor has chosen. Without one, all.
     streams: Vec<StreamId>,
+    group: Option<EventGroup>,
     kind: Option<EventKind>,
     from_ms: Option<u64>,
     /// The period ends before this time.
@@ -43,24 +44,31 @@ pub(super) struct Found {
 
 impl EventSearch {
     /// Reads the filter from a query. Fields that are empty or missing match everything.
-    pub(super) fn parse(query: Option<&str>) -> Result<EventSearch, ApiError> {
+    pub(super) fn parse(query: Option<&str>, now_ms: u64) -> Result<EventSearch, ApiError> {
         let text = |key| {
             let text = parameter(query, key).unwrap_or_default();
             text.trim().to_owned()
+        };
+        let [from, to] = match given(&text("when")) {
+            Some(name) => parse_period(name)?.days(now_ms),
+            None => [text("from"), text("to")],
         };
         let filter = HistoryFilter {
             account: text("account").to_lowercase(),
             krate: text("crate"),
             kind: text("type"),
-            from: text("from"),
-            to: text("to"),
+            from,
+            to,
         };
         let package = given(&filter.krate).map(PackageId::parse).transpose()?;
         let to_ms = given(&filter.to).map(start_of_day).transpose()?;
+        let group = EventGroup::named(&filter.kind);
+        let kind = given(&filter.kind).filter(|_| group.is_none());
         Ok(EventSearch {
             author: given(&filter.account).map(Login::parse).transpose()?,
             streams: package.map_or_else(Vec::new, |it| it.streams()),
-            kind: given(&filter.kind).map(parse_kind).transpose()?,
+            group,
+            kind: kind.map(parse_kind).transpose()?,
             from_ms: given(&filter.from).map(start_of_day).transpose()?,
             until_ms: to_ms.map(|start| start + DAY_MS),
             filter,
@@ -162,6 +170,9 @@ impl EventSearch {
         (self.author.is_none() || self.author.as_ref() == author)
             && (self.streams.is_empty() || self.streams.contains(&recorded.stream))
             && self
+                .group
+                .is_none_or(|group| group == EventGroup::of(&recorded.event))
+            && self
                 .kind
                 .is_none_or(|kind| kind == EventKind::of(&recorded.event))
     }
@@ -185,6 +196,14 @@ fn given(text: &str) -> Option<&str> {
 fn parse_kind(name: &str) -> Result<EventKind, ApiError> {
     EventKind::parse(name)
         .ok_or_else(|| ApiError::invalid(format!("there is no event type `{name}`")))
+}
+
+fn parse_period(name: &str) -> Result<Period, ApiError> {
+    Period::named(name).ok_or_else(|| {
+        ApiError::invalid(format!(
+            "invalid period `{name}`: expected `today`, `yesterday` or `week`"
+        ))
+    })
 }
 
 /// Returns when a day such as `2026-12-31` begins, in UTC.
@@ -261,7 +280,7 @@ mod tests {
     #[test]
     fn a_filter_is_kept_in_addresses() {
         let query = "account=+Alice+&crate=Big-Anvils&type=&from=2026-12-01&to=2026-12-01";
-        let search = EventSearch::parse(Some(query)).expect("a valid filter");
+        let search = EventSearch::parse(Some(query), 0).expect("a valid filter");
         assert_eq!(
             search.until_ms,
             search.from_ms.map(|from_ms| from_ms + DAY_MS)
@@ -270,7 +289,7 @@ mod tests {
             search.address("/admin/history", Some(7)),
             "/admin/history?account=alice&crate=Big-Anvils&from=2026-12-01&to=2026-12-01&before=7"
         );
-        let everything = EventSearch::parse(None).expect("a valid filter");
+        let everything = EventSearch::parse(None, 0).expect("a valid filter");
         assert_eq!(everything.address("/admin/history", None), "/admin/history");
     }
 
@@ -280,10 +299,11 @@ mod tests {
             "account=a b",
             "crate=1",
             "type=party",
+            "when=soon",
             "from=yesterday",
             "to=2026-02-30",
         ] {
-            let refused = EventSearch::parse(Some(query)).expect_err(query);
+            let refused = EventSearch::parse(Some(query), 0).expect_err(query);
             assert_eq!(refused.outcome(), "invalid", "{query}");
         }
     }

@@ -9,7 +9,6 @@ use bytes::Bytes;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{AccountEvent, Event, Recorded, StreamId, Token};
 use cratekeeper_pages::{HistoryPage, ListedEvent, Neighbors};
-use cratekeeper_wire::EventKind;
 use futures::{Stream, stream};
 use http::Uri;
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
@@ -38,7 +37,7 @@ pub(crate) async fn download(visit: Visit, uri: Uri) -> Response {
 
 async fn page(visit: &Visit, query: Option<&str>) -> Result<String, ApiError> {
     administrator(visit)?;
-    let search = EventSearch::parse(query)?;
+    let search = EventSearch::parse(query, visit.now_ms())?;
     let before = number(query, "before")?;
     let (app, searching) = (Arc::clone(&visit.app), search.clone());
     let found = look_through(move || {
@@ -55,10 +54,8 @@ async fn page(visit: &Visit, query: Option<&str>) -> Result<String, ApiError> {
         after: older.map(|before| address(Some(before))),
         position: None,
     };
-    let types: Vec<&str> = EventKind::ALL.iter().map(|kind| kind.name()).collect();
     let page = HistoryPage {
         filter: &search.filter,
-        types: &types,
         events: &events,
         neighbors,
         searched_back_to_ms,
@@ -107,7 +104,7 @@ fn revoked_token(app: &App, recorded: &Recorded) -> Result<Option<Token>, ReadEr
 
 fn file(visit: &Visit, query: Option<&str>) -> Result<Response, ApiError> {
     administrator(visit)?;
-    let search = EventSearch::parse(query)?;
+    let search = EventSearch::parse(query, visit.now_ms())?;
     let period = search.period(&visit.app.cluster)?;
     let lines = lines(search, Arc::clone(&visit.app), period);
     let headers = [

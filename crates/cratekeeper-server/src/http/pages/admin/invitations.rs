@@ -20,8 +20,7 @@ pub(super) async fn invite_newcomer(visit: &Visit, form: &Form) -> Result<NewInv
     let administrator = visit.caller()?;
     let login = form.login("login")?;
     let role = Role::parse(form.text("role"))?;
-    let team = Some(form.text("team")).filter(|team| !team.is_empty());
-    let team = team.map(TeamName::parse).transpose()?;
+    let team = chosen_team(visit, form)?;
     // After an error, the administrator sends the form again.
     if !is_unused(visit, &login, role)? {
         let command = AccountCommand::CreateAccount {
@@ -37,6 +36,21 @@ pub(super) async fn invite_newcomer(visit: &Visit, form: &Form) -> Result<NewInv
         administrator.execute_another(command).await?;
     }
     invite(visit, login, form).await
+}
+
+/// The name may be typed. A mistake in it must not leave an account without an invitation.
+fn chosen_team(visit: &Visit, form: &Form) -> Result<Option<TeamName>, ApiError> {
+    let name = form.text("team").trim().to_lowercase();
+    if name.is_empty() {
+        return Ok(None);
+    }
+    let team = TeamName::parse(&name)?;
+    if !visit.app.cluster.access().teams.contains_key(&team) {
+        return Err(ApiError::missing(format!(
+            "there is no team `{team}` in this registry"
+        )));
+    }
+    Ok(Some(team))
 }
 
 /// Returns whether there already is such an account, which no one has used yet.

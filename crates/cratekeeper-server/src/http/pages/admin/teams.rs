@@ -1,40 +1,41 @@
-//! `/admin/teams`: lists and creates teams. The page of a team changes it.
+//! `/admin/teams`: the list of teams at its address for administrators, and the form that creates a team.
 
-use std::future::ready;
+use std::sync::Arc;
 
 use axum::body::Body;
+use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_domain::{AccessCommand, Rejection, RejectionKind, TeamName};
-use cratekeeper_pages::{RefusedForm, TeamsPage};
 use http::{HeaderMap, Uri};
 
 use super::{administrator, administrators_form};
 use crate::http::error::{ApiError, see_other};
+use crate::http::pages::administrators::Administrators;
 use crate::http::pages::form::{Form, lines};
-use crate::http::pages::list_parts::part_of;
+use crate::http::pages::team_list;
 use crate::http::pages::visit::Visit;
 
-pub(crate) async fn list(visit: Visit, uri: Uri) -> Response {
-    visit.answer(page(&visit, &uri, &RefusedForm::default()))
+pub(crate) async fn list(
+    visit: Visit,
+    administrators: Extension<Arc<Administrators>>,
+    uri: Uri,
+) -> Response {
+    if let Err(error) = administrator(&visit) {
+        return visit.answer(Err(error));
+    }
+    team_list::list(visit, administrators, uri).await
 }
 
-fn page(visit: &Visit, uri: &Uri, refused: &RefusedForm) -> Result<String, ApiError> {
-    administrator(visit)?;
-    let access = visit.app.cluster.access();
-    let (teams, neighbors) = part_of(access.teams.iter().collect(), uri);
-    let page = TeamsPage {
-        teams: &teams,
-        neighbors,
-        with_provider: visit.app.sign_in.is_some(),
-        refused,
-    };
-    Ok(page.render(&visit.frame()))
-}
-
-pub(crate) async fn create(visit: Visit, uri: Uri, headers: HeaderMap, body: Body) -> Response {
+pub(crate) async fn create(
+    visit: Visit,
+    Extension(administrators): Extension<Arc<Administrators>>,
+    uri: Uri,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
     let form = administrators_form(&visit, &headers, body).await;
     let create = |form| create_team(&visit, form);
-    let page = |refused| ready(page(&visit, &uri, &refused));
+    let page = |refused| team_list::page(&visit, &administrators, &uri, refused);
     visit.answer_form(form, create, page).await
 }
 

@@ -20,8 +20,8 @@ use crate::http::pages::visit::Visit;
 use crate::http::request::query::parameter;
 use crate::random::random_bytes;
 
-/// A pipeline with many claims has 700 bytes.
-const TRUSTS_PER_PAGE: usize = 30;
+/// A pipeline with many claims has 1,000 bytes.
+const TRUSTS_PER_PAGE: usize = 20;
 
 pub(crate) async fn list(visit: Visit, uri: Uri) -> Response {
     visit.answer(page(&visit, &uri, &RefusedForm::default()))

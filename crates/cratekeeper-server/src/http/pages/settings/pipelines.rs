@@ -2,8 +2,10 @@
 
 use cratekeeper_cluster::Request;
 use cratekeeper_domain::{
-    Login, Owner, OwnershipCommand, PackageId, Pattern, TrustId, TrustedPipeline,
+    Login, Owner, OwnershipCommand, PackageId, Pattern, Rejection, RejectionKind, TrustId,
+    TrustedJobs, TrustedPipeline,
 };
+use cratekeeper_pages::{CiKind, PipelineFields};
 use tokio::time::Instant;
 
 use crate::http::api::new_trust::trust_jobs;
@@ -23,7 +25,13 @@ pub(super) async fn add_pipeline(
     let (app, visitor) = (&visit.app, visit.caller()?);
     let issuer = known_issuers(app).find(|issuer| issuer.url == form.text("issuer"));
     let issuer = issuer.ok_or_else(unknown_change)?;
-    let claims = issuer.claims(form)?;
+    let kind = issuer.ci_system().ok_or_else(unknown_change)?.kind;
+    let fields = PipelineFields {
+        repository: repository_in(form.text("repository"), issuer.url),
+        file: form.text("file").trim(),
+        only_protected: kind == CiKind::GitLab && !form.text("protected").is_empty(),
+    };
+    let claims = issuer.claims(kind, &fields)?;
     let trust = TrustedPipeline {
         id: TrustId::from_random(random_bytes()),
         login: Login::of_jobs(issuer.name, &claims)?,
@@ -32,7 +40,14 @@ pub(super) async fn add_pipeline(
         scopes: DEFAULT_SCOPES.to_vec(),
         crates: vec![Pattern::parse(package.as_str())?],
     };
-    let created = trust_jobs(app, visitor, trust).await?;
+    let created = trust_jobs(app, visitor, trust.clone()).await;
+    let created = created.map_err(|error| {
+        let access = app.cluster.access();
+        let mut trusts = access.trusts.values();
+        let obstacle =
+            trusts.find(|known| is_obstacle(known, &trust, &visitor.account.login, &error));
+        obstacle.map_or(error, |known| explain(known, kind, &fields).into())
+    })?;
     if created.owned_crates.contains(package.as_str()) {
         return Ok(());
     }
@@ -43,4 +58,98 @@ pub(super) async fn add_pipeline(
     let deadline = Instant::now() + app.settings.publish_deadline;
     app.cluster.execute(request, deadline).await?;
     Ok(())
+}
+
+/// Returns the path of a repository. People also paste its address. GitLab can be below a path, which is part of the `issuer`.
+fn repository_in<'a>(typed: &'a str, issuer: &str) -> &'a str {
+    let text = typed.trim();
+    let below_issuer = text
+        .strip_prefix(issuer.trim_end_matches('/'))
+        .and_then(|rest| rest.strip_prefix('/'));
+    let below_host = || Some(text.split_once("://")?.1.split_once('/')?.1);
+    let for_ssh = || Some(text.strip_prefix("git@")?.split_once(':')?.1);
+    let path = below_issuer
+        .or_else(below_host)
+        .or_else(for_ssh)
+        .unwrap_or(text);
+    // The pages of a project on GitLab are below `/-/`.
+    let project = path.split_once("/-/").map_or(path, |(project, _)| project);
+    project.trim_matches('/').trim_end_matches(".git")
+}
+
+/// Returns whether `error` is about this pipeline. Its message then names claims or options of the command line, which the form does not have.
+fn is_obstacle(
+    known: &TrustedJobs,
+    wanted: &TrustedPipeline,
+    visitor: &Login,
+    error: &ApiError,
+) -> bool {
+    if known.trust.has_same_claims(wanted) {
+        return error.outcome() == "conflict";
+    }
+    let is_of_another = known.by.as_ref() != Some(visitor);
+    error.outcome() == "forbidden"
+        && is_of_another
+        && known.trust.has_same_source(wanted)
+        && known.trust.overlaps(wanted)
+}
+
+/// Says how to fill in the form so that it describes the pipeline that exists, or whom to ask.
+fn explain(known: &TrustedJobs, kind: CiKind, typed: &PipelineFields<'_>) -> Rejection {
+    let whom = known
+        .by
+        .as_ref()
+        .map(|by| format!("`{by}` or "))
+        .unwrap_or_default();
+    let steps = PipelineFields::of(kind, &known.trust.claims).map(|it| steps_to(&it, typed));
+    let (kind, advice) = match steps.filter(|steps| !steps.is_empty()) {
+        Some(steps) => (
+            RejectionKind::Forbidden,
+            format!("To use it for this package, too, {steps}"),
+        ),
+        None => (
+            RejectionKind::Conflict,
+            format!(
+                "This form cannot change it, so ask {whom}an administrator to add this package to it"
+            ),
+        ),
+    };
+    let repository = typed.repository;
+    Rejection::new(
+        kind,
+        format!(
+            "the repository `{repository}` already has a pipeline, and a job can belong to only one. {advice}"
+        ),
+    )
+}
+
+fn steps_to(known: &PipelineFields<'_>, typed: &PipelineFields<'_>) -> String {
+    let file = (known.file != typed.file).then(|| match known.file {
+        "" => "leave “Workflow or file” empty".to_owned(),
+        file => format!("enter `{file}` under “Workflow or file”"),
+    });
+    let switch = if known.only_protected { "on" } else { "off" };
+    let protected = (known.only_protected != typed.only_protected)
+        .then(|| format!("turn {switch} “Only protected branches and tags”"));
+    Vec::from_iter(file.into_iter().chain(protected)).join(", and ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_address_of_a_repository_is_as_good_as_its_path() {
+        for typed in [
+            " acme/ui ",
+            "https://example.com/gitlab/acme/ui/-/tree/main",
+            "https://git.example.com/acme/ui.git",
+            "git@git.example.com:acme/ui.git",
+        ] {
+            assert_eq!(
+                repository_in(typed, "https://example.com/gitlab"),
+                "acme/ui"
+            );
+        }
+    }
 }

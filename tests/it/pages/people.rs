@@ -1,0 +1,179 @@
+//! What team leads and people on call do: invite a colleague, let CI publish, check the cluster, and read the history.
+
+use std::time::Duration;
+
+use cratekeeper_tests::{
+    Client, IdentityProvider, NO_TOKEN, Package, Scratch, Setup, Visitor, wait_until,
+};
+use reqwest::Method;
+use serde_json::json;
+
+use super::PAGE_BYTES_MAX;
+use crate::trusted_jobs::{gitlab_job, trust};
+
+const SETTINGS: &str = "/crates/anvils/settings";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_team_lead_invites_and_lets_ci_publish_on_one_node() {
+    let gitlab = IdentityProvider::start().await;
+    let setup = Setup::nodes(1).set("issuer.gitlab", gitlab.issuer_settings());
+    let cluster = setup.start("team_lead").await;
+    let admin = cluster.admin();
+    let mona = admin.publisher("mona").await;
+    let published = mona.publish(&Package::new("anvils", "1.0.0")).await;
+    published.expect_ok("a crate");
+    let chief = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
+    let lead = chief.with_token(mona.token());
+    only_people_who_can_invite_are_named(&admin, &chief, &lead).await;
+    errors_name_the_fields(&admin, &lead, &gitlab).await;
+    let token = gitlab.job_token(gitlab_job(&gitlab, "acme/anvils"), &cluster.public_url);
+    let next = Package::new("anvils", "1.1.0");
+    let published = admin.with_token(&token).publish(&next).await;
+    published.expect_ok("a version from the pipeline");
+    the_history_has_groups_and_days(&chief).await;
+    long_lists_stay_small(&admin, &chief).await;
+}
+
+async fn page(visitor: &Visitor, path: &str) -> String {
+    visitor.get(path).await.expect_ok(path).text()
+}
+
+async fn send(visitor: &Visitor, path: &str, form: &[(&str, &str)]) {
+    let sent = visitor.submit(path, form).await;
+    assert_eq!(sent.status, 303, "{path}: {}", sent.text());
+}
+
+async fn only_people_who_can_invite_are_named(admin: &Client, chief: &Visitor, lead: &Visitor) {
+    for login in ["bot", "carl", "chris", "cleo"] {
+        admin.create_account(login, "admin").await.expect_ok(login);
+        // No one can use the account of cleo.
+        if login != "cleo" {
+            let token = json!({"name": "tests", "scopes": ["admin"]});
+            admin.create_token(login, &token).await;
+        }
+    }
+    let bot = json!({"login": "bot", "issuer": "gitlab", "claims": {"project_path": "acme/bot"}});
+    trust(admin, bot).await;
+    send(chief, "/admin/accounts/carl", &[("change", "disable")]).await;
+    for team in ["apps", "web"] {
+        send(chief, "/teams", &[("name", team)]).await;
+    }
+    send(
+        chief,
+        "/teams/web",
+        &[("change", "add-member"), ("login", "mona")],
+    )
+    .await;
+
+    let ask = "Ask <strong>admin</strong> or <strong>chris</strong> to invite someone.";
+    let teams = page(lead, "/teams").await;
+    assert!(teams.contains(ask), "{teams}");
+    let (own, others) = teams.split_once("Other teams").expect("two lists");
+    assert!(own.contains("/teams/web") && others.contains("/teams/apps"));
+    assert!(page(lead, "/teams/web").await.contains(ask));
+    let anyone = lead.with_token(NO_TOKEN);
+    assert!(!page(&anyone, "/teams/web").await.contains("chris"));
+    assert!(
+        page(chief, "/teams/web")
+            .await
+            .contains("<option selected>web<")
+    );
+    send(chief, "/admin/accounts/chris", &[("change", "disable")]).await;
+    assert!(!page(lead, "/teams").await.contains("chris"));
+}
+
+async fn errors_name_the_fields(admin: &Client, lead: &Visitor, gitlab: &IdentityProvider) {
+    let project = json!({"login": "gitlab.acme.anvils", "issuer": "gitlab", "crates": ["tongs"],
+        "claims": {"project_path": "acme/anvils"}});
+    trust(admin, project).await;
+    let issuer = gitlab.url();
+    let form = |repository, file, protected| {
+        [
+            ("change", "trust"),
+            ("issuer", issuer.as_str()),
+            ("repository", repository),
+            ("file", file),
+            ("protected", protected),
+        ]
+    };
+    let same = "leave “Workflow or file” empty, and turn off “Only protected branches and tags”.";
+    for (fields, advice) in [
+        (form("anvils", "", ""), "“Repository” needs"),
+        (form("acme/anvils", "*.yml", ""), "“Workflow or file” needs"),
+        (form("acme/anvils", ".gitlab-ci.yml", "on"), same),
+    ] {
+        let refused = lead.submit(SETTINGS, &fields).await.text();
+        assert!(
+            refused.contains(advice) && refused.contains("Add pipeline"),
+            "{refused}"
+        );
+    }
+    let pasted = format!("{issuer}/acme/anvils.git");
+    send(lead, SETTINGS, &form(&pasted, "", "")).await;
+    let settings = page(lead, SETTINGS).await;
+    for part in [
+        "<strong>acme/anvils</strong>",
+        "id_tokens:",
+        "cargo publish --registry",
+    ] {
+        assert!(settings.contains(part), "{part}: {settings}");
+    }
+}
+
+async fn the_history_has_groups_and_days(chief: &Visitor) {
+    for (query, releases, teams) in [
+        ("when=week", true, true),
+        ("type=releases&when=week", true, false),
+        ("type=rights", false, true),
+        ("type=version_published", true, false),
+        ("to=2020-01-01", false, false),
+    ] {
+        let history = page(chief, &format!("/admin/history?{query}")).await;
+        assert_eq!(history.contains("anvils 1.1.0"), releases, "{query}");
+        assert_eq!(history.contains("/teams/web"), teams, "{query}");
+    }
+}
+
+async fn long_lists_stay_small(admin: &Client, chief: &Visitor) {
+    let long = |number: usize| format!("a{number:063}");
+    let groups: Vec<String> = (0..200).map(|number| format!("{number:0256}")).collect();
+    let team = format!("/teams/{}", long(0));
+    for number in 0..41 {
+        let name = long(number);
+        admin
+            .create_account(&name, "publisher")
+            .await
+            .expect_ok(&name);
+        send(chief, "/teams", &[("name", &name)]).await;
+        send(chief, &team, &[("change", "add-member"), ("login", &name)]).await;
+    }
+    let body = json!({ "groups": groups }).to_string();
+    let changed = admin
+        .send(Method::PUT, &format!("/api/v1{team}"), Some(body.into()))
+        .await;
+    changed.expect_ok("many groups");
+    for path in ["/teams", &team, "/admin/accounts", "/admin/history"] {
+        let bytes = page(chief, path).await.len() as u64;
+        assert!(bytes <= PAGE_BYTES_MAX, "{path} has {bytes} bytes");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_header_follows_the_state_of_the_cluster() {
+    let scratch = Scratch::new("state_in_the_header");
+    let backups = scratch.path().join("backups");
+    let setup = Setup::nodes(3).set("backup.to", backups.to_str().expect("UTF-8"));
+    let mut cluster = setup.set("backup.every", "1s").start_in(scratch).await;
+    let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
+    let wait_for = async |words: &str| {
+        let state = format!("Cluster: </span>{words}<");
+        let is_shown = async || admin.get("/").await.text().contains(&state);
+        wait_until(words, Duration::from_secs(40), is_shown).await;
+    };
+    wait_for("Healthy").await;
+    let anyone = admin.with_token(NO_TOKEN);
+    assert!(!page(&anyone, "/").await.contains("Healthy"));
+    assert!(page(&admin, "/admin/cluster").await.contains("gauge"));
+    cluster.nodes[2].kill();
+    wait_for(&format!("{} is down", cluster.nodes[2].name)).await;
+}
