@@ -26,6 +26,13 @@ impl CiKind {
         }
     }
 
+    pub fn usual_file(self) -> &'static str {
+        match self {
+            CiKind::GitHub => "release.yml",
+            CiKind::GitLab => ".gitlab-ci.yml",
+        }
+    }
+
     /// Returns the name of the claim about the file of a pipeline.
     pub fn file_claim(self) -> &'static str {
         match self {
@@ -95,7 +102,7 @@ pub(crate) fn trust_item(trusted: &TrustedJobs, may_remove: bool, now_ms: u64) -
     html! {
         div {
             a.name href={ "/users/" (trust.login) } { (trust.login) }
-            p { @for claim in claims_in_words(&trust.claims) { code { (claim) } " " } }
+            p.claims { @for claim in claims_in_words(&trust.claims) { code { (claim) } } }
             div.more {
                 span { (trust.issuer) }
                 span { (scopes_in_words(&trust.scopes)) }

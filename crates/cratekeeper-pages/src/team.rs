@@ -114,7 +114,7 @@ impl TeamPage<'_> {
         let groups = Vec::from_iter(self.team.groups.iter().map(String::as_str)).join("\n");
         let removal = html! { form method="post" { (form_name("remove")) button.danger { "Remove " (self.name) } } };
         html! {
-            section.card.manage {
+            section.card.upkeep {
                 h2 { "Change the team" }
                 (self.refused.reason("groups"))
                 @if groups.len() > GROUPS_BYTES_MAX {

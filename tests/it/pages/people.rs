@@ -124,6 +124,7 @@ async fn the_history_has_groups_and_days(chief: &Visitor) {
     for (query, releases, teams) in [
         ("when=week", true, true),
         ("type=releases&when=week", true, false),
+        ("type=changes&when=week", true, true),
         ("type=rights", false, true),
         ("type=version_published", true, false),
         ("to=2020-01-01", false, false),
@@ -152,6 +153,19 @@ async fn long_lists_stay_small(admin: &Client, chief: &Visitor) {
         .send(Method::PUT, &format!("/api/v1{team}"), Some(body.into()))
         .await;
     changed.expect_ok("many groups");
+    let reason = json!({ "reason": "<".repeat(1_000) }).to_string();
+    for minor in 2..8 {
+        let version = format!("1.{minor}.0");
+        admin
+            .publish(&Package::new("anvils", &version))
+            .await
+            .expect_ok(&version);
+        let path = format!("/api/v1/crates/anvils/{version}");
+        let removed = admin
+            .send(Method::DELETE, &path, Some(reason.clone().into()))
+            .await;
+        removed.expect_ok("a long reason");
+    }
     for path in ["/teams", &team, "/admin/accounts", "/admin/history"] {
         let bytes = page(chief, path).await.len() as u64;
         assert!(bytes <= PAGE_BYTES_MAX, "{path} has {bytes} bytes");

@@ -44,7 +44,7 @@ impl AccountsPage<'_> {
                     }
                     @if self.accounts.is_empty() {
                         p { "No account matches. " a href="/admin/accounts" { "Show all accounts" } }
-                    } @else { ul.rows.accounts { @for account in self.accounts { (row(account, frame.now_ms)) } } }
+                    } @else { ul.rows.accounts { @for account in self.accounts { (row(account, self.with_provider, frame.now_ms)) } } }
                     (self.neighbors.render("First accounts", "More accounts"))
                 }
                 section.card #invite {
@@ -60,7 +60,7 @@ impl AccountsPage<'_> {
     }
 }
 
-fn row(account: &Account, now_ms: u64) -> Row {
+fn row(account: &Account, with_provider: bool, now_ms: u64) -> Row {
     let login = &account.login;
     Row {
         picture: avatar(login.as_str()),
@@ -74,7 +74,8 @@ fn row(account: &Account, now_ms: u64) -> Row {
             @match account.signed_in_at_ms {
                 Some(time_ms) => { "Last sign-in: " (ago(now_ms, time_ms)) }
                 // The tokens of such an account are never suspended, so an administrator should know it.
-                None => "Uses tokens only",
+                None if with_provider => "Uses tokens only",
+                None => {}
             }
         },
         end: html! { span.end { (account.role) } },
@@ -106,7 +107,7 @@ mod tests {
             accounts: &accounts.map(Arc::new),
             neighbors: Neighbors::default(),
             access: &samples::with_team("platform", &[]),
-            with_provider: false,
+            with_provider: true,
             invitation: None,
             next: &TokenId::from_random([1; 8]),
             refused: &RefusedForm::default(),

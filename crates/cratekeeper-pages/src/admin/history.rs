@@ -174,7 +174,7 @@ mod tests {
         let html = page(&filter, &[]).render(&FRAME);
         assert!(html.contains(r#"value="&quot;&gt;&lt;script&gt;""#));
         assert!(html.contains(r#"value="version_published" selected>Only version published<"#));
-        assert_eq!(html.matches("<option").count(), 8);
+        assert_eq!(html.matches("<option").count(), 9);
         assert!(html.contains("No event matches."));
         let fields: Vec<_> = filter.fields().map(|(name, _)| name).collect();
         assert_eq!(fields, ["account", "type"]);

@@ -1,6 +1,6 @@
 //! What administrators choose in the history: an author, a package, a group of events, and days.
 
-use cratekeeper_domain::{AccountEvent, Event};
+use cratekeeper_domain::{AccountEvent, Event, Recorded};
 use maud::{Markup, html};
 
 use crate::addresses::encode_value;
@@ -13,7 +13,7 @@ pub struct HistoryFilter {
     pub account: String,
     /// ID of a package, such as `anvils` or `image:platform/api`.
     pub krate: String,
-    /// Name of an [`EventGroup`], or of a single event type.
+    /// Name of an [`EventGroup`] or of a single event type, or [`HistoryFilter::CHANGES`].
     pub kind: String,
     /// First and last day, such as `2026-12-31`.
     pub from: String,
@@ -102,6 +102,26 @@ impl Period {
 }
 
 impl HistoryFilter {
+    /// Chooses the events for which [`HistoryFilter::is_change`] is true.
+    pub const CHANGES: &'static str = "changes";
+
+    /// Returns whether someone has changed something. Sign-ins, downloads and what mirrors record are far more frequent.
+    pub fn is_change(recorded: &Recorded) -> bool {
+        match EventGroup::of(&recorded.event) {
+            EventGroup::SignIns => false,
+            EventGroup::Public => {
+                recorded.actor.login.is_some() && !matches!(recorded.event, Event::Use(_))
+            }
+            _ => true,
+        }
+    }
+
+    /// Returns whether the visitor has chosen a single type of events.
+    pub fn has_single_type(&self) -> bool {
+        !["", HistoryFilter::CHANGES].contains(&self.kind.as_str())
+            && EventGroup::named(&self.kind).is_none()
+    }
+
     /// Returns the fields of the form that are not empty, with their names.
     pub fn fields(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let fields = [
@@ -114,7 +134,7 @@ impl HistoryFilter {
         fields.into_iter().filter(|(_, text)| !text.is_empty())
     }
 
-    /// Returns links to recent days, which keep the rest of the filter.
+    /// Returns links to recent days, which keep the rest of the filter. Without one, they lead to the changes of these days.
     pub(super) fn periods(&self, now_ms: u64) -> Markup {
         let chosen = [self.from.as_str(), self.to.as_str()];
         html! {
@@ -128,11 +148,16 @@ impl HistoryFilter {
     }
 
     fn address(&self, period: Option<Period>) -> String {
-        let kept = self
-            .fields()
-            .filter(|(name, _)| !["from", "to"].contains(name));
-        let fields = kept.chain(period.map(|period| ("when", period.name)));
+        let mut fields: Vec<_> = self.fields().collect();
+        fields.retain(|(name, _)| !["from", "to"].contains(name));
+        if let Some(period) = period {
+            if fields.is_empty() {
+                fields.push(("type", HistoryFilter::CHANGES));
+            }
+            fields.push(("when", period.name));
+        }
         let query: Vec<String> = fields
+            .iter()
             .map(|(name, text)| format!("{name}={}", encode_value(text)))
             .collect();
         match query.join("&").as_str() {
@@ -142,7 +167,6 @@ impl HistoryFilter {
     }
 
     pub(super) fn form(&self) -> Markup {
-        let is_single_type = !self.kind.is_empty() && EventGroup::named(&self.kind).is_none();
         html! {
             form.line.filters action="/admin/history" {
                 label { "Author" input name="account" value=(self.account) autocapitalize="none" spellcheck="false"; }
@@ -150,9 +174,10 @@ impl HistoryFilter {
                 label.wide {
                     "Events"
                     select name="type" {
-                        option value="" { "All" }
+                        option value="" { "Everything" }
+                        option value=(HistoryFilter::CHANGES) selected[self.kind == HistoryFilter::CHANGES] { "All changes" }
                         @for (_, name, title) in EventGroup::ALL { option value=(name) selected[name == self.kind] { (title) } }
-                        @if is_single_type { option value=(self.kind) selected { "Only " (self.kind.replace('_', " ")) } }
+                        @if self.has_single_type() { option value=(self.kind) selected { "Only " (self.kind.replace('_', " ")) } }
                     }
                 }
                 label { "From" input type="date" name="from" value=(self.from); }

@@ -95,7 +95,7 @@ impl<'a> Rights<'a> {
         let columns = ["Read:", "Publish:", "Yank:", "Settings:"];
         html! {
             tr {
-                th scope="row" { a href=(package_page(&package.id)) { (package.id) } (how) }
+                th scope="row" { a.name href=(package_page(&package.id)) { (package.id) } (how) }
                 @for (column, right) in columns.iter().zip(&rights) {
                     td data-column=(column) { @if right.is_ok() { "yes" } @else { strong { "no" } } }
                 }
@@ -282,7 +282,7 @@ mod tests {
             ..anvils(&["alice"])
         };
         let table = Rights::of(&bob, &access).table(&[image]).into_string();
-        let link = r#"<a href="/packages/image:platform/api">image:platform/api</a>"#;
+        let link = r#"href="/packages/image:platform/api">image:platform/api</a>"#;
         assert!(table.contains(link) && table.contains("the image is owned by alice"));
     }
 

@@ -31,12 +31,14 @@ impl TrustsPage<'_> {
             div.split {
                 div.card {
                     p { "Let CI jobs publish without a stored token. Owners can do this for their packages, too, under " strong { "Settings" } "." }
-                    form.line action="/admin/trusts" {
-                        label {
-                            "Account or claim"
-                            input name="filter" value=(self.filter) autocomplete="off" autocapitalize="none" spellcheck="false";
+                    @if !self.trusts.is_empty() || !self.filter.is_empty() {
+                        form.line action="/admin/trusts" {
+                            label {
+                                "Account or claim"
+                                input name="filter" value=(self.filter) autocomplete="off" autocapitalize="none" spellcheck="false";
+                            }
+                            button { "Filter" }
                         }
-                        button { "Filter" }
                     }
                     @if self.has_removed { (notice(&html! { "The pipeline is removed." }, None)) }
                     (self.refused.reason("distrust"))

@@ -133,8 +133,8 @@ mod tests {
             "1 event skipped: they waited for 3 days",
             "version.refused, team:forge",
             "2 events waiting",
-            r#"<button name="resend" value="chat""#,
-            r#"<span class="name">ci</span> <span class="badge">not started</span>"#,
+            r#"name="resend" value="chat""#,
+            r#"<strong>ci</strong> <span class="badge">not started</span>"#,
             "All events",
         ] {
             assert!(html.contains(part), "{part}: {html}");

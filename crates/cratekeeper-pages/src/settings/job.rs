@@ -21,22 +21,17 @@ struct Steps {
 
 /// Shows the job. `file` is that of the pipeline, and empty if any file may publish.
 pub(super) fn job(frame: &Frame<'_>, id: &PackageId, kind: CiKind, file: &str) -> Markup {
-    let (name, text) = match kind {
-        CiKind::GitLab => {
-            let name = if file.is_empty() {
-                ".gitlab-ci.yml"
-            } else {
-                file
-            };
-            (name.to_owned(), for_gitlab(frame, id))
-        }
-        CiKind::GitHub => {
-            let name = if file.is_empty() { "release.yml" } else { file };
-            (format!(".github/workflows/{name}"), for_github(frame, id))
-        }
+    let name = if file.is_empty() {
+        kind.usual_file()
+    } else {
+        file
+    };
+    let (path, text) = match kind {
+        CiKind::GitLab => (name.to_owned(), for_gitlab(frame, id)),
+        CiKind::GitHub => (format!(".github/workflows/{name}"), for_github(frame, id)),
     };
     html! {
-        (copyable(&name, &text))
+        (copyable(&path, &text))
         @match id.format() {
             Format::Maven => p.muted { "Commit the " code { "settings.xml" } " of the " a href=(setup_address(Format::Maven)) { "setup of Maven" } ", too. It contains no secret." },
             Format::Image if kind == CiKind::GitLab => p.muted { "The runner needs access to a Docker engine." },

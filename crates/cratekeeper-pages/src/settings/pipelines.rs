@@ -105,10 +105,10 @@ impl SettingsPage<'_> {
         }
         let typed = |field| self.refused.typed("trust", field);
         let has = |kind| self.ci_systems.iter().any(|system| system.kind == kind);
-        let example = match (has(CiKind::GitHub), has(CiKind::GitLab)) {
-            (true, true) => "release.yml on GitHub, or .gitlab-ci.yml on GitLab",
-            (true, false) => "release.yml",
-            (false, _) => ".gitlab-ci.yml",
+        let (usual_file, hint) = match (has(CiKind::GitHub), has(CiKind::GitLab)) {
+            (true, true) => ("", ": release.yml on GitHub, .gitlab-ci.yml on GitLab"),
+            (true, false) => (CiKind::GitHub.usual_file(), ""),
+            (false, _) => (CiKind::GitLab.usual_file(), ""),
         };
         html! {
             (self.refused.reason("trust"))
@@ -131,8 +131,8 @@ impl SettingsPage<'_> {
                 }
                 label {
                     "Workflow or file"
-                    input name="file" value=[typed("file")] autocomplete="off" autocapitalize="none" spellcheck="false";
-                    small { "Such as " (example) ". If you leave it empty, every job of the repository can publish." }
+                    input name="file" value=(typed("file").unwrap_or(usual_file)) autocomplete="off" autocapitalize="none" spellcheck="false";
+                    small { "The file with the job that publishes" (hint) ". If you leave it empty, every job of the repository can publish." }
                 }
                 @if has(CiKind::GitLab) {
                     fieldset {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use cratekeeper_domain::{Access, Login, Team, TeamName, TokenId};
 use maud::{Markup, html};
 
-use crate::words::alternatives;
 use crate::admin::invitation_form;
 use crate::setup::copyable;
+use crate::words::alternatives;
 use crate::{Frame, RefusedForm};
 
 /// Number of teams, and of groups for each purpose, that the card names.
@@ -49,7 +49,7 @@ impl Inviting {
                     (invitation_form(&self.access, chosen, &self.next, &RefusedForm::default()))
                 } @else if !self.with_provider {
                     p { "Ask " (self.whom()) " to invite someone." }
-                    p.muted { "Name the login and the team that your colleague needs. Your colleague then gets a link that sets up everything." }
+                    p.muted { "Say which login and team your colleague needs. The invitation is a link that leads through the setup." }
                 }
             }
         }

@@ -44,10 +44,7 @@ impl<'a> KnownIssuer<'a> {
             CiKind::GitHub => github(fields.repository, file, None),
             CiKind::GitLab => gitlab(self.url, fields.repository, file, fields.only_protected),
         };
-        let example = match kind {
-            CiKind::GitHub => "release.yml",
-            CiKind::GitLab => ".gitlab-ci.yml",
-        };
+        let example = kind.usual_file();
         let mut of_all_files = with_file(example).map_err(|_| {
             ApiError::invalid("“Repository” needs the group and the name of the repository, such as `acme/anvils`")
         })?;

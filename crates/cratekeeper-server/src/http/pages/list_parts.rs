@@ -8,6 +8,8 @@ use crate::http::request::query::parameter;
 
 /// Maximum size of the rows of a table. The whole page should stay below 30 KB.
 const ROWS_BYTES_MAX: usize = 19_000;
+/// About how many links above and below a table repeat the address of its page.
+const OTHER_LINKS: usize = 24;
 
 /// Returns the part of a list that the parameter `page` selects, and the addresses of its neighbors.
 pub(super) fn part_of<T>(all: Vec<T>, uri: &Uri) -> (Vec<T>, Neighbors) {
@@ -36,10 +38,11 @@ pub(super) fn part_that_fits<T>(
     uri: &Uri,
     bytes_of: impl Fn(&T) -> usize,
 ) -> (Vec<T>, Neighbors) {
+    let space = ROWS_BYTES_MAX - (OTHER_LINKS * uri.path().len()).min(ROWS_BYTES_MAX / 2);
     let (mut starts, mut bytes) = (vec![0], 0);
     for (place, row) in all.iter().enumerate() {
-        let more = bytes_of(row).max(ROWS_BYTES_MAX / PAGE_ROWS_MAX);
-        if bytes > 0 && bytes + more > ROWS_BYTES_MAX {
+        let more = bytes_of(row).max(space / PAGE_ROWS_MAX);
+        if bytes > 0 && bytes + more > space {
             starts.push(place);
             bytes = 0;
         }

@@ -77,7 +77,7 @@ impl Managed {
                 let manages = open.head.manages;
                 let managed = Managed {
                     id,
-                    owners: open.owners,
+                    owners: open.head.owners.clone(),
                     only_jobs_publish: open.only_jobs_publish,
                     head: open.head,
                 };

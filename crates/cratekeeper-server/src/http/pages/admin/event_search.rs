@@ -62,12 +62,11 @@ impl EventSearch {
         };
         let package = given(&filter.krate).map(PackageId::parse).transpose()?;
         let to_ms = given(&filter.to).map(start_of_day).transpose()?;
-        let group = EventGroup::named(&filter.kind);
-        let kind = given(&filter.kind).filter(|_| group.is_none());
+        let kind = given(&filter.kind).filter(|_| filter.has_single_type());
         Ok(EventSearch {
             author: given(&filter.account).map(Login::parse).transpose()?,
             streams: package.map_or_else(Vec::new, |it| it.streams()),
-            group,
+            group: EventGroup::named(&filter.kind),
             kind: kind.map(parse_kind).transpose()?,
             from_ms: given(&filter.from).map(start_of_day).transpose()?,
             until_ms: to_ms.map(|start| start + DAY_MS),
@@ -169,6 +168,7 @@ impl EventSearch {
         let author = recorded.actor.login.as_ref();
         (self.author.is_none() || self.author.as_ref() == author)
             && (self.streams.is_empty() || self.streams.contains(&recorded.stream))
+            && (self.filter.kind != HistoryFilter::CHANGES || HistoryFilter::is_change(recorded))
             && self
                 .group
                 .is_none_or(|group| group == EventGroup::of(&recorded.event))

@@ -22,6 +22,8 @@ use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::query::number;
 
+const PAGE_BYTES_MAX: usize = 30_000;
+
 /// `GET /admin/history`.
 pub(crate) async fn history(visit: Visit, uri: Uri) -> Response {
     visit.answer(page(&visit, uri.query()).await)
@@ -47,21 +49,29 @@ async fn page(visit: &Visit, query: Option<&str>) -> Result<String, ApiError> {
         let events = events.collect::<Result<Vec<_>, _>>()?;
         Ok((events, found.older, found.searched_back_to_ms))
     });
-    let (events, older, searched_back_to_ms) = found.await?;
+    let (mut events, mut older, mut searched_back_to_ms) = found.await?;
     let address = |before| search.address("/admin/history", before);
-    let neighbors = Neighbors {
-        before: before.map(|_| address(None)),
-        after: older.map(|before| address(Some(before))),
-        position: None,
-    };
-    let page = HistoryPage {
-        filter: &search.filter,
-        events: &events,
-        neighbors,
-        searched_back_to_ms,
-        download: &search.address("/admin/history.jsonl", None),
-    };
-    Ok(page.render(&visit.frame()))
+    loop {
+        let page = HistoryPage {
+            filter: &search.filter,
+            events: &events,
+            neighbors: Neighbors {
+                before: before.map(|_| address(None)),
+                after: older.map(|before| address(Some(before))),
+                position: None,
+            },
+            searched_back_to_ms,
+            download: &search.address("/admin/history.jsonl", None),
+        };
+        let html = page.render(&visit.frame());
+        if html.len() <= PAGE_BYTES_MAX || events.len() <= 1 {
+            return Ok(html);
+        }
+        // Events with long texts leave the rest to the next page.
+        events.truncate(events.len() * 2 / 3);
+        older = events.last().map(|last| last.recorded.sequence);
+        searched_back_to_ms = None;
+    }
 }
 
 fn load_event(app: &App, recorded: Recorded) -> Result<ListedEvent, ApiError> {

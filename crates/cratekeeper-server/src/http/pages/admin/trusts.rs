@@ -33,7 +33,8 @@ fn page(visit: &Visit, uri: &Uri, refused: &RefusedForm) -> Result<String, ApiEr
     let filter = query("filter").trim().to_owned();
     let access = visit.app.cluster.access();
     let trusts = access.trusts.values().filter(|it| matches(it, &filter));
-    let trusts: Vec<&TrustedJobs> = trusts.collect();
+    let mut trusts: Vec<&TrustedJobs> = trusts.collect();
+    trusts.sort_by(|one, other| one.trust.login.cmp(&other.trust.login));
     let encoded: String = byte_serialize(filter.as_bytes()).collect();
     let address = format!("/admin/trusts?filter={encoded}&page=");
     let (trusts, neighbors) = part_at(trusts, &address, &query("page"), TRUSTS_PER_PAGE);
