@@ -15,7 +15,7 @@ pub mod search;
 pub mod tag;
 mod tarball;
 
-pub use about::{about, folder};
+pub use about::{about, folder, install_scripts};
 pub(crate) use needs::needs;
 
 use cratekeeper_domain::{Format, PackageId, Rejection, RejectionKind, Version, shown};

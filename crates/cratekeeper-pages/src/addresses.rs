@@ -11,8 +11,11 @@ use crate::repository_files::RepositoryFiles;
 /// Address of a version's pages, such as `/crates/anvils/1.2.0`.
 #[derive(Debug, Clone)]
 pub struct VersionUrl {
+    address: String,
     version: String,
     site: Site,
+    /// Name of the archive with the files, if it is not the one that pages choose.
+    archive: Option<String>,
     /// Where readmes find files that the package does not contain.
     pub(crate) repository: Option<Arc<RepositoryFiles>>,
 }
@@ -22,32 +25,31 @@ enum Site {
     Crates,
     /// For crates of crates.io. It has one page for each of their files.
     DocsRs,
-    /// Files of file packages have no pages, but they can be opened.
+    /// Names of file packages can contain slashes, so the path of a file is in the query.
     Packages,
 }
 
 impl VersionUrl {
     pub fn new(name: &CrateName, version: &Version) -> VersionUrl {
-        VersionUrl {
-            version: format!("/crates/{name}/{version}"),
-            site: Site::Crates,
-            repository: None,
-        }
+        VersionUrl::at(Site::Crates, format!("/crates/{name}/{version}"), version)
     }
 
     pub fn on_docs_rs(name: &CrateName, version: &Version) -> VersionUrl {
-        VersionUrl {
-            version: format!("https://docs.rs/crate/{name}/{version}"),
-            site: Site::DocsRs,
-            repository: None,
-        }
+        let address = format!("https://docs.rs/crate/{name}/{version}");
+        VersionUrl::at(Site::DocsRs, address, version)
     }
 
     /// For a file package.
     pub fn of_package(id: &PackageId, version: &str) -> VersionUrl {
+        VersionUrl::at(Site::Packages, version_page(id, version), version)
+    }
+
+    fn at(site: Site, address: String, version: impl ToString) -> VersionUrl {
         VersionUrl {
-            version: format!("/packages/{id}?version={}", encode_value(version)),
-            site: Site::Packages,
+            address,
+            version: version.to_string(),
+            site,
+            archive: None,
             repository: None,
         }
     }
@@ -60,6 +62,19 @@ impl VersionUrl {
         }
     }
 
+    /// Leads to the files in one of several archives of a version, such as a wheel.
+    #[must_use]
+    pub fn in_archive(self, name: &str) -> VersionUrl {
+        VersionUrl {
+            archive: Some(name.to_owned()),
+            ..self
+        }
+    }
+
+    pub fn version(&self) -> &str {
+        &self.version
+    }
+
     /// Returns the address of the page for a file or folder. The path of the whole package is empty.
     pub fn code(&self, path: &str) -> String {
         self.join("code", &encode(path))
@@ -70,27 +85,43 @@ impl VersionUrl {
         self.join("files", &encode(path))
     }
 
-    /// Returns the address of the tarball, for people who are signed in.
-    pub(crate) fn package(&self) -> String {
-        self.join("download", "")
+    /// Returns the address of a file that clients get, for people who are signed in. A crate has only one.
+    pub(crate) fn download(&self, name: &str) -> String {
+        match self.site {
+            Site::Packages => format!("{}&download={}", self.address, encode_value(name)),
+            Site::Crates | Site::DocsRs => self.join("download", ""),
+        }
     }
 
     /// Appends a path that is already encoded.
     pub(crate) fn join(&self, pages: &str, encoded_path: &str) -> String {
-        let version = &self.version;
+        let address = &self.address;
         let pages = match self.site {
             Site::Crates => pages,
             Site::DocsRs => "source",
-            Site::Packages => {
-                // These have a meaning in a query.
-                let path = encoded_path.replace('&', "%26").replace('+', "%2B");
-                return format!("{version}&file={path}");
-            }
+            Site::Packages => return self.with_query(pages == "code", encoded_path),
         };
         match encoded_path {
-            "" => format!("{version}/{pages}"),
-            path => format!("{version}/{pages}/{path}"),
+            "" => format!("{address}/{pages}"),
+            path => format!("{address}/{pages}/{path}"),
         }
+    }
+
+    fn with_query(&self, is_page: bool, encoded_path: &str) -> String {
+        let (mut address, key) = if is_page {
+            (self.address.replacen('?', "?tab=files&", 1), "path")
+        } else {
+            (self.address.clone(), "file")
+        };
+        if let Some(archive) = &self.archive {
+            let _ = write!(address, "&archive={}", encode_value(archive));
+        }
+        if !encoded_path.is_empty() {
+            // These have a meaning in a query.
+            let path = encoded_path.replace('&', "%26").replace('+', "%2B");
+            let _ = write!(address, "&{key}={path}");
+        }
+        address
     }
 }
 
@@ -139,6 +170,20 @@ pub fn version_page(id: &PackageId, version: &str) -> String {
         Format::Crate => format!("{package}/{version}"),
         Format::Image => package,
         _ => format!("{package}?version={}", encode_value(version)),
+    }
+}
+
+/// Returns the address of the changes between two versions. Without `from`, the page chooses the version before `to`.
+pub fn changes_page(id: &PackageId, from: Option<&str>, to: &str) -> String {
+    let package = package_page(id);
+    match (id.format(), from) {
+        (Format::Crate, Some(from)) => format!("{package}/diff/{from}...{to}"),
+        (Format::Crate, None) => format!("{package}/diff/{to}"),
+        (_, from) => {
+            let from = from.map(|from| format!("&from={}", encode_value(from)));
+            let (from, to) = (from.unwrap_or_default(), encode_value(to));
+            format!("{package}?tab=changes{from}&version={to}")
+        }
     }
 }
 
@@ -197,6 +242,10 @@ mod tests {
         assert_eq!(
             url.join("files", "a&b+c/d.png"),
             "/packages/npm:@acme/ui?version=1.2.0&file=a%26b%2Bc/d.png"
+        );
+        assert_eq!(
+            url.in_archive("a+b.tgz").code("c d"),
+            "/packages/npm:@acme/ui?tab=files&version=1.2.0&archive=a%2Bb.tgz&path=c%20d"
         );
         assert_eq!(encode_value("c++ & iron"), "c%2B%2B%20%26%20iron");
     }

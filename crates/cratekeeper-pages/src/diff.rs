@@ -1,35 +1,41 @@
-//! `/crates/{name}/diff/{from}...{to}`: what changes between two versions, first for those who build with the crate, and then in each file.
-//! Mirrored crates have the same pages.
+//! What changes between two versions: first in the words of the authors, then for those who build with the package, and then in each file.
+//! All formats and mirrored crates have the same pages.
 
+mod address;
 mod changelog;
 mod facts;
 mod files;
 
-use cratekeeper_domain::{UpstreamCrateId, Version};
+use cratekeeper_domain::{Format, UpstreamCrateId};
 use maud::{Markup, html};
 
-use crate::krate::CrateTab;
-use crate::mirrored::{self, MirroredPart};
+use crate::addresses::{changes_page, package_page};
+use crate::package::{PackageHead, PackageTab};
+use crate::upstream::comparison_head;
 use crate::words::sentence;
-use crate::{CrateHead, Frame, VersionUrl};
+use crate::{Frame, News, VersionUrl, colors};
+use address::DiffAddress;
 
 pub use facts::{BuildFacts, ComparedVersion};
 pub use files::{ChangedFile, FileChange, FileDiff, TextDiff};
 
+/// Size of everything between the header and the footer. The list of files gets what the other parts leave.
+const CONTENT_BYTES_MAX: usize = 25_000;
+
 #[derive(Debug)]
 pub struct DiffPage<'a> {
     pub head: DiffHead,
-    pub from: Version,
-    pub to: Version,
-    /// Versions that the visitor can compare instead, highest first.
-    pub choice: Vec<Version>,
+    pub from: String,
+    pub to: String,
+    /// Versions that the visitor can compare, highest first. Includes these two.
+    pub choice: Vec<String>,
     pub content: DiffContent<'a>,
 }
 
-/// What every page about the crate begins with.
+/// What every page about the package begins with.
 #[derive(Debug)]
 pub enum DiffHead {
-    Crate(Box<CrateHead>),
+    Package(Box<PackageHead>),
     Mirrored {
         krate: UpstreamCrateId,
         /// As the upstream spells it.
@@ -44,9 +50,10 @@ pub enum DiffContent<'a> {
     /// Why these versions cannot be compared.
     Refusal(&'a str),
     Overview {
-        before: Box<ComparedVersion>,
-        after: Box<ComparedVersion>,
-        files: &'a [ChangedFile],
+        versions: Box<[ComparedVersion; 2]>,
+        news: Option<&'a News>,
+        /// The files that differ, or why they cannot be compared.
+        files: Result<&'a [ChangedFile], &'a str>,
         /// Number of files on earlier pages.
         skipped: usize,
     },
@@ -58,31 +65,42 @@ pub enum DiffContent<'a> {
 }
 
 impl DiffHead {
+    pub fn format(&self) -> Format {
+        match self {
+            DiffHead::Package(head) => head.id.format(),
+            DiffHead::Mirrored { .. } => Format::Crate,
+        }
+    }
+
     fn render(&self, frame: &Frame<'_>) -> Markup {
         match self {
-            DiffHead::Crate(head) => head.render(frame, CrateTab::Versions),
+            DiffHead::Package(head) => head.render(frame, PackageTab::Changes),
             DiffHead::Mirrored {
                 krate,
                 name,
                 versions,
-            } => html! {
-                div.head { h1 { (name) } p.muted { "Mirrored from " (krate.upstream()) } }
-                (mirrored::tabs(krate, *versions, MirroredPart::Versions))
-            },
+            } => comparison_head(frame, krate, name, *versions),
         }
     }
 
     fn name(&self) -> &str {
         match self {
-            DiffHead::Crate(head) => head.name.as_str(),
+            DiffHead::Package(head) => head.id.name(),
             DiffHead::Mirrored { name, .. } => name,
         }
     }
 
-    /// Address of the form that compares other versions.
-    fn address(&self) -> String {
+    fn address(&self, from: &str, to: &str) -> DiffAddress {
+        DiffAddress(match self {
+            DiffHead::Package(head) => changes_page(&head.id, Some(from), to),
+            DiffHead::Mirrored { .. } => format!("{}/{from}...{to}", self.form_address()),
+        })
+    }
+
+    fn form_address(&self) -> String {
         match self {
-            DiffHead::Crate(head) => format!("/crates/{}/diff", head.name),
+            DiffHead::Package(head) if self.format() != Format::Crate => package_page(&head.id),
+            DiffHead::Package(head) => format!("{}/diff", package_page(&head.id)),
             DiffHead::Mirrored { krate, .. } => format!("/upstream/{krate}/diff"),
         }
     }
@@ -98,80 +116,98 @@ impl DiffPage<'_> {
             _ => format!("Changes in {name} from {from} to {to}"),
         };
         // Relative addresses would fail if the visitor has typed a slash at the end of this one.
-        let here = format!("{}/{}", self.head.address(), versions(from, to));
-        let content = html! {
-            (self.head.render(frame))
-            @match &self.content {
-                DiffContent::Refusal(why) => {
-                    h2 { "Compare two versions" }
-                    (self.form())
-                    p.notice { (sentence(why)) }
-                }
-                DiffContent::Overview { before, after, files, skipped } => {
-                    h2 { "Changes from " (from) " to " (to) }
-                    (self.form())
-                    @if from > to {
-                        p.notice {
-                            "Version " (to) " is older, so this is what changes if you go back to it. "
-                            a href={ (self.head.address()) "/" (versions(to, from)) } { "Swap the versions" }
-                        }
-                    }
-                    @if *skipped == 0 {
-                        @if from < to { (changelog::render(&here, files)) }
-                        (facts::summary(before, after, files, &here, frame))
-                    }
-                    (files::list(&here, files, *skipped))
-                }
-                DiffContent::File { file, code } => {
+        let here = self.head.address(from, to);
+        let head = self.head.render(frame);
+        let body = match &self.content {
+            DiffContent::Refusal(why) => html! {
+                div.comparing { h2 { "Compare two versions" } (self.form()) }
+                p.notice { (sentence(why)) }
+            },
+            DiffContent::Overview {
+                versions,
+                news,
+                files,
+                skipped,
+            } => {
+                let top = html! {
+                    (self.introduction())
+                    @if *skipped == 0 { (self.summary(versions, *news, files.unwrap_or_default(), frame)) }
+                };
+                let left = CONTENT_BYTES_MAX.saturating_sub(head.0.len() + top.0.len());
+                html! { (top) (files::card(&here, *files, *skipped, left)) }
+            }
+            DiffContent::File { file, code } => {
+                let path = html! {
                     nav.path aria-label="Folders" {
-                        a href=(here) { (name) " " (versions(from, to)) }
-                        " / " span aria-current="page" { (file.path) }
+                        a href=(here.0) { (from) " to " (to) }
+                        " / " span aria-current="page" { (colors::plain(&file.path)) }
                     }
-                    (file.render([from, to], code.as_ref()))
-                }
+                };
+                file.render(&path, code.as_ref())
             }
         };
-        frame.document(&title, &content)
+        frame.document(&title, &html! { (head) (body) })
+    }
+
+    fn is_backward(&self) -> bool {
+        let place = |version: &String| self.choice.iter().position(|it| it == version);
+        place(&self.from) < place(&self.to)
+    }
+
+    fn introduction(&self) -> Markup {
+        let (from, to) = (&self.from, &self.to);
+        html! {
+            div.comparing { h2 { "Changes from " (from) " to " (to) } (self.form()) }
+            @if self.is_backward() {
+                p.notice {
+                    "Version " (to) " is older, so this is what changes if you go back to it. "
+                    a href=(self.head.address(to, from).0) { "Swap the versions" }
+                }
+            }
+        }
+    }
+
+    fn summary(
+        &self,
+        versions: &[ComparedVersion; 2],
+        news: Option<&News>,
+        files: &[ChangedFile],
+        frame: &Frame<'_>,
+    ) -> Markup {
+        let here = self.head.address(&self.from, &self.to);
+        html! {
+            div.split.compared {
+                div.pile {
+                    @if !self.is_backward() { (changelog::card(news, files, versions[1].code.as_ref())) }
+                    (facts::needs(versions, self.head.format(), &here, frame))
+                }
+                (facts::card(versions, files, frame.now_ms))
+            }
+        }
     }
 
     /// Lets the visitor choose both versions.
     fn form(&self) -> Markup {
-        let choice = |key: &str, label: &str, chosen: &Version| {
+        let choice = |key: &str, label: &str, chosen: &str| {
             html! {
                 label {
-                    (label)
+                    (label) " "
                     select name=(key) {
                         @for version in &self.choice { option selected[version == chosen] { (version) } }
                     }
                 }
             }
         };
+        let is_crate = self.head.format() == Format::Crate;
         html! {
-            form.line.choice action=(self.head.address()) {
+            form action=(self.head.form_address()) {
+                @if !is_crate { input type="hidden" name="tab" value="changes"; }
                 (choice("from", "From", &self.from))
-                (choice("to", "To", &self.to))
+                (choice(if is_crate { "to" } else { "version" }, "To", &self.to))
                 button { "Compare" }
             }
         }
     }
-}
-
-/// The last part of the address of a comparison.
-fn versions(from: &Version, to: &Version) -> String {
-    format!("{from}...{to}")
-}
-
-/// A button that leads to the changes between two versions. `address` is that of all comparisons of the crate. Search engines should not
-/// follow it, because it can make a mirror fetch both versions.
-pub(crate) fn changes_button(address: &str, previous: &Version, version: &Version) -> Markup {
-    html! {
-        a.button href={ (address) "/" (versions(previous, version)) } rel="nofollow" { "Changes since " (previous) }
-    }
-}
-
-/// The same for a column with the title "Changes".
-pub(crate) fn changes_link(address: &str, previous: &Version, version: &Version) -> Markup {
-    html! { a href={ (address) "/" (versions(previous, version)) } rel="nofollow" { "since " (previous) } }
 }
 
 /// Returns the first of these parts of a page whose total size is at most `bytes_max`, and the number of all others.
@@ -193,24 +229,24 @@ mod tests {
     use cratekeeper_domain::DependencyKind;
 
     use super::*;
-    use crate::krate::samples::{dependency, head, version};
+    use crate::krate::samples::dependency;
 
-    fn compared(text: &str, facts: BuildFacts) -> Box<ComparedVersion> {
-        Box::new(ComparedVersion {
-            version: version(text),
-            published_at_ms: Some(Frame::EXAMPLE.now_ms),
-            published_by: None,
-            tarball_bytes: 1_000,
-            facts,
-        })
+    fn overview(facts: BuildFacts, files: &[ChangedFile]) -> DiffContent<'_> {
+        let versions = [BuildFacts::default(), facts].map(ComparedVersion::example);
+        DiffContent::Overview {
+            versions: Box::new(versions),
+            news: None,
+            files: Ok(files),
+            skipped: 0,
+        }
     }
 
-    fn page(from: &str, to: &str, content: DiffContent<'_>) -> String {
+    fn page(id: &str, [from, to]: [&str; 2], content: DiffContent<'_>) -> String {
         let page = DiffPage {
-            head: DiffHead::Crate(Box::new(head())),
-            from: version(from),
-            to: version(to),
-            choice: vec![version("1.2.0"), version("1.1.0")],
+            head: DiffHead::Package(Box::new(PackageHead::example(id))),
+            from: from.to_owned(),
+            to: to.to_owned(),
+            choice: vec!["1.2.0".to_owned(), "1.1.0".to_owned()],
             content,
         };
         page.render(&Frame::EXAMPLE)
@@ -231,26 +267,26 @@ mod tests {
 
     #[test]
     fn versions_can_be_chosen_and_swapped() {
-        let overview = |files| DiffContent::Overview {
-            before: compared("1.2.0", BuildFacts::default()),
-            after: compared("1.1.0", BuildFacts::default()),
-            files,
-            skipped: 0,
-        };
-        let text = page("1.2.0", "1.1.0", overview(&[]));
+        let same = || overview(BuildFacts::default(), &[]);
+        let text = page("anvils", ["1.2.0", "1.1.0"], same());
         for part in [
-            r#"<form class="line choice" action="/crates/anvils/diff">"#,
+            r#"<form action="/crates/anvils/diff">"#,
             r#"<select name="from"><option selected>1.2.0</option><option>1.1.0</option></select>"#,
             r#"<a href="/crates/anvils/diff/1.1.0...1.2.0">Swap the versions</a>"#,
             "No file has changed.",
         ] {
             assert!(text.contains(part), "{part} in {text}");
         }
-        assert!(!page("1.1.0", "1.2.0", overview(&[])).contains("Swap"));
+        assert!(!page("anvils", ["1.1.0", "1.2.0"], same()).contains("Swap"));
         let refusal = DiffContent::Refusal("there is no version `<9>`");
-        let text = page("1.1.0", "1.2.0", refusal);
-        assert!(text.contains("There is no version <code>&lt;9&gt;</code>."));
-        assert!(text.contains("<select"));
+        let text = page("npm:@acme/ui", ["1.1.0", "1.2.0"], refusal);
+        for part in [
+            "There is no version <code>&lt;9&gt;</code>.",
+            r#"<form action="/packages/npm:@acme/ui"><input type="hidden" name="tab" value="changes">"#,
+            r#"<select name="version"><option selected>1.2.0</option>"#,
+        ] {
+            assert!(text.contains(part), "{part} in {text}");
+        }
     }
 
     #[test]
@@ -271,14 +307,8 @@ mod tests {
             .iter()
             .map(|name| file(&format!("src/{name}.rs"), &lines));
         let files: Vec<ChangedFile> = files.collect();
-        let content = DiffContent::Overview {
-            before: compared("1.1.0", BuildFacts::default()),
-            after: compared("1.2.0", many),
-            files: &files,
-            skipped: 0,
-        };
-        let text = page("1.1.0", "1.2.0", content);
-        assert!(text.len() < 27_000, "{} bytes", text.len());
+        let text = page("anvils", ["1.1.0", "1.2.0"], overview(many, &files));
+        assert!(text.len() < 29_000, "{} bytes", text.len());
         assert!(text.contains(">src/a-dependency-with-a-long-name-0.rs</a>"));
         assert!(text.contains(r#"">More files</a>"#), "{text}");
     }

@@ -98,7 +98,7 @@ fn other_markup(path: &str) -> Option<&'static str> {
     }
 }
 
-fn from_markdown(version: Option<&VersionUrl>, path: &str, text: &str) -> String {
+pub(crate) fn from_markdown(version: Option<&VersionUrl>, path: &str, text: &str) -> String {
     let mut markdown = Markdown::new(without_front_matter(text));
     let mut html = String::with_capacity(2 * text.len());
     pulldown_cmark::html::push_html(&mut html, &mut markdown);

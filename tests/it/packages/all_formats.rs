@@ -284,7 +284,13 @@ async fn assert_hidden(client: &Client, format: &str, status_of_yank: &str) {
 async fn assert_pages_hide_it(cluster: &Cluster, client: &Client, format: &str) {
     let visitor = Visitor::new(&cluster.public_url).with_token(client.token());
     let file = "?version=1.0.0&file=package.json";
-    for query in ["", "?version=1.0.0", "?tab=versions", "?tab=history", file] {
+    let tabs = [
+        "?tab=versions",
+        "?tab=history",
+        "?tab=changes",
+        "?tab=files&path=README.md",
+    ];
+    for query in ["", "?version=1.0.0", file].into_iter().chain(tabs) {
         let open = async |name: &str| {
             let page = visitor
                 .get(&format!("/packages/{}{query}", id(format, name)))

@@ -25,11 +25,11 @@ async fn an_update_shows_what_it_changes() {
         .await;
     let krate = format!("{}/crates/acme-http", cluster.public_url);
     browser.open(&krate).await;
-    browser.tab_to("Changes since 1.0.0").await;
+    browser.tab_to("Compare with 1.0.0").await;
     browser.press(&ENTER.to_string()).await;
     browser.wait_text("Changes from 1.0.0 to 1.1.0").await;
     let shown = browser.run("return document.body.innerText").await;
-    let shown = shown.as_str().expect("a text");
+    let shown = shown.as_str().expect("a text").replace('\n', " ");
     for part in [
         "Rust version\t1.70\t1.85",
         "Build script new code\tnone\tbuild.rs",

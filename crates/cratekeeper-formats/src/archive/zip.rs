@@ -187,6 +187,24 @@ impl Walk {
 }
 
 impl<R: ReaderAt> Zip<R> {
+    /// Passes the content of a file to `read`. Its size and checksum are verified when all of it is read.
+    pub fn read<T>(
+        &self,
+        file: &ZippedFile,
+        read: impl FnOnce(&mut dyn Read) -> io::Result<T>,
+    ) -> io::Result<T> {
+        let entry = self.archive.get_entry(file.place);
+        let entry = entry.map_err(|it| io::Error::other(it.to_string()))?;
+        let packed = entry.reader();
+        if file.is_deflated {
+            // One byte more than it should have shows that it is too large.
+            let unpacked = DeflateDecoder::new(packed).take(file.bytes.saturating_add(1));
+            read(&mut entry.verifying_reader(unpacked))
+        } else {
+            read(&mut entry.verifying_reader(packed))
+        }
+    }
+
     /// Unpacks a file, and verifies its size and checksum.
     pub fn unpack(
         &self,
@@ -194,16 +212,7 @@ impl<R: ReaderAt> Zip<R> {
         file: &ZippedFile,
         to: &mut impl Write,
     ) -> Result<(), Rejection> {
-        let entry = self.archive.get_entry(file.place);
-        let entry = entry.map_err(|it| corrupt(&it))?;
-        let packed = entry.reader();
-        let copied = if file.is_deflated {
-            // One byte more than it should have shows that it is too large.
-            let unpacked = DeflateDecoder::new(packed).take(file.bytes.saturating_add(1));
-            io::copy(&mut entry.verifying_reader(unpacked), to)
-        } else {
-            io::copy(&mut entry.verifying_reader(packed), to)
-        };
+        let copied = self.read(file, |content| io::copy(content, to));
         match copied {
             Ok(bytes) if bytes == file.bytes => Ok(()),
             Ok(_) => invalid(format!("the archive's file `{}` is corrupt", shown(path))),

@@ -3,6 +3,7 @@
 use cratekeeper_domain::decode_text;
 use serde_json::Value;
 
+use super::manifest::INSTALL_SCRIPTS;
 use crate::about::{About, license, website};
 
 /// Returns what is known. Values that no one can use are ignored, as by npm.
@@ -22,6 +23,18 @@ pub fn folder(package_json: &[u8]) -> Option<String> {
     let text = decode_text(package_json)?;
     let manifest: Value = serde_json::from_str(&text).ok()?;
     Some(manifest["repository"]["directory"].as_str()?.to_owned())
+}
+
+/// Returns the commands that package managers run when they install the package, such as `postinstall: node setup.js`.
+pub fn install_scripts(package_json: &[u8]) -> Option<String> {
+    let text = decode_text(package_json)?;
+    let manifest: Value = serde_json::from_str(&text).ok()?;
+    let scripts = INSTALL_SCRIPTS.iter().filter_map(|name| {
+        let command = manifest["scripts"][name].as_str()?;
+        Some(format!("{name}: {command}"))
+    });
+    let scripts: Vec<String> = scripts.collect();
+    (!scripts.is_empty()).then(|| scripts.join("; "))
 }
 
 /// Returns a text, or this field of an object.

@@ -11,6 +11,8 @@ use serde_json::value::RawValue;
 use super::object::Object;
 use super::tarball::Contents;
 
+/// Scripts that package managers run when they install a package.
+pub(super) const INSTALL_SCRIPTS: [&str; 3] = ["preinstall", "install", "postinstall"];
 /// What installing needs. Clients that only install request a document without the other fields.
 const FOR_INSTALLING: [&str; 15] = [
     "dependencies",
@@ -111,7 +113,7 @@ impl Manifest {
 
     fn has_install_script(&self) -> bool {
         let scripts: Manifest = self.parsed("scripts").unwrap_or_default();
-        let mut names = ["preinstall", "install", "postinstall"].iter();
+        let mut names = INSTALL_SCRIPTS.iter();
         names.any(|name| scripts.field(name).is_some())
     }
 }

@@ -1,25 +1,29 @@
-//! What changes for those who build with a crate: its requirements, dependencies and features.
+//! What changes for those who build with a package: its requirements, dependencies and features.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_domain::{Dependency, DependencyKind, Login, Version};
+use cratekeeper_domain::{Dependency, DependencyKind, Format, Login, NeededPackage, PackageNeeds};
 use maud::{Markup, html};
 
+use super::address::DiffAddress;
 use super::files::ChangedFile;
 use super::fitting;
-use crate::Frame;
 use crate::addresses::account;
-use crate::krate::{details, table};
+use crate::krate::table;
 use crate::moment::ago;
+use crate::package::details;
 use crate::setup::index_url;
-use crate::words::size;
+use crate::words::{number, size};
+use crate::{Frame, VersionUrl, colors};
 
 /// Maximum size of the rows about dependencies, and of those about features. The whole page should stay below 30 KB.
 const ROWS_BYTES_MAX: usize = 4_000;
+/// Longer facts are cut, such as the commands of a script.
+const FACT_BYTES_MAX: usize = 120;
 /// Number of names in a list of what a feature enables.
 const ENABLED_MAX: usize = 10;
 
-/// What a manifest says to those who build with the crate.
+/// What a manifest says to those who build with the package.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BuildFacts {
     /// An expression, or the path of a file.
@@ -27,57 +31,92 @@ pub struct BuildFacts {
     pub rust_version: Option<String>,
     /// Name of a library that is not written in Rust.
     pub links: Option<String>,
-    /// Path of the program that cargo runs before it builds the crate.
+    /// Path of the file by which clients build the package.
     pub build_script: Option<String>,
+    /// Commands that npm runs when it installs the package.
+    pub install_scripts: Option<String>,
     /// True if the compiler runs the crate while it builds others.
     pub is_proc_macro: bool,
-    /// Without those for development.
+    /// Those of a crate, without those for development.
     pub dependencies: Vec<Dependency>,
     pub features: BTreeMap<String, Vec<String>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct ComparedVersion {
-    pub version: Version,
+    pub version: String,
     pub published_at_ms: Option<u64>,
     pub published_by: Option<Login>,
-    pub tarball_bytes: u64,
+    /// Size of the archive that is compared.
+    pub archive_bytes: Option<u64>,
+    /// Where its files have pages.
+    pub code: Option<VersionUrl>,
     pub facts: BuildFacts,
+    /// Empty for a crate.
+    pub needs: PackageNeeds,
 }
 
-/// `here` is the address of the page.
-pub(super) fn summary(
-    before: &ComparedVersion,
-    after: &ComparedVersion,
-    files: &[ChangedFile],
-    here: &str,
+/// Returns the cards about dependencies and features.
+pub(super) fn needs(
+    [before, after]: &[ComparedVersion; 2],
+    format: Format,
+    here: &DiffAddress,
     frame: &Frame<'_>,
 ) -> Markup {
     let (old, new) = (&before.facts, &after.facts);
-    let [from, to] = [before, after].map(|it| it.version.to_string());
-    let manifest = format!("{here}/Cargo.toml");
+    let (needed, manifest) = match format {
+        Format::Crate => {
+            let rows = dependencies(&old.dependencies, &new.dependencies, frame);
+            (rows, Some("Cargo.toml"))
+        }
+        _ => {
+            let rows = packages(&before.needs.packages, &after.needs.packages);
+            (rows, manifest_of(format))
+        }
+    };
     let section = |title: &str, columns: &[&str], rows: Vec<Markup>| {
+        let count = rows.len();
         let (rows, others) = fitting(rows, ROWS_BYTES_MAX);
+        let more = html! { (number(others as u64)) " more" };
         html! {
-            @if !rows.is_empty() || others > 0 {
-                section {
-                    h3 { (title) }
-                    (table(title, columns, &html! { @for row in &rows { (row) } }))
-                    @if others > 0 { p { a href=(manifest) { (others) " more in Cargo.toml" } } }
+            section.card {
+                h2 { (title) @if count > 0 { " " small { (number(count as u64)) " changed" } } }
+                @if count == 0 { p.muted { "No dependency has changed." } }
+                @if !rows.is_empty() { (table(title, columns, &html! { @for row in &rows { (row) } })) }
+                @if others > 0 {
+                    p { @if let Some(path) = manifest { a href=(here.file(path)) { (more) " in " (path) } } @else { "And " (more) "." } }
                 }
             }
         }
     };
-    let dependencies = dependencies(&old.dependencies, &new.dependencies, frame);
     let features = features(&old.features, &new.features);
-    let is_same = dependencies.is_empty() && features.is_empty();
     html! {
-        div.compared {
-            (table("Version", &["", &from, &to], &facts(before, after, files, frame.now_ms)))
-            (section("Dependencies", &["Crate", &from, &to], dependencies))
-            (section("Features", &["Feature", "Change"], features))
+        (section("Dependencies", &["Package", &before.version, &after.version], needed))
+        @if !features.is_empty() { (section("Features", &["Feature", "Change"], features)) }
+    }
+}
+
+/// Returns the file that lists the dependencies, if all archives of the format have it.
+fn manifest_of(format: Format) -> Option<&'static str> {
+    match format {
+        Format::Npm => Some("package.json"),
+        Format::Go => Some("go.mod"),
+        _ => None,
+    }
+}
+
+/// Returns the card with time, size, and everything else that differs.
+pub(super) fn card(
+    [before, after]: &[ComparedVersion; 2],
+    files: &[ChangedFile],
+    now_ms: u64,
+) -> Markup {
+    let columns = ["Version", &before.version, &after.version];
+    html! {
+        section.card {
+            h2 { "At a glance" }
+            (table("Both versions", &columns, &facts(before, after, files, now_ms)))
         }
-        @if is_same { p { "Dependencies and features are the same." } }
     }
 }
 
@@ -92,7 +131,7 @@ fn row(name: &Markup, before: &Markup, after: &Markup) -> Markup {
     }
 }
 
-/// Returns one row for each fact that differs. Time and size are always among them.
+/// Returns one row for each fact that differs, after those with time and size.
 fn facts(
     before: &ComparedVersion,
     after: &ComparedVersion,
@@ -112,37 +151,44 @@ fn facts(
             .then_some("macros, which run in the compiler");
         macros.unwrap_or("library").to_owned()
     };
+    let languages = [before, after].map(|it| it.needs.language.clone());
     let mut texts = vec![
-        ("License", old.license.clone(), new.license.clone()),
-        (
-            "Rust version",
-            old.rust_version.clone(),
-            new.rust_version.clone(),
-        ),
-        ("Linked library", old.links.clone(), new.links.clone()),
-        ("Kind", Some(kind(old)), Some(kind(new))),
+        ("Needs", languages),
+        ("Rust version", [old, new].map(|it| it.rust_version.clone())),
+        ("License", [old, new].map(|it| it.license.clone())),
+        ("Linked library", [old, new].map(|it| it.links.clone())),
+        ("Kind", [old, new].map(|it| Some(kind(it)))),
     ];
-    texts.retain(|(_, before, after)| before != after);
-    let is_edited = |script: &str| files.iter().any(|file| file.path == script);
-    let runs_new_code = new.build_script.as_deref().is_some_and(is_edited);
+    texts.retain(|(_, [before, after])| before != after);
+    let builds = [old, new].map(|it| it.build_script.as_deref());
+    let installs = [old, new].map(|it| it.install_scripts.as_deref());
     html! {
         (row(&html! { "Published" }, &published(before), &published(after)))
-        (row(&html! { "Size" }, &html! { (size(before.tarball_bytes)) }, &html! { (size(after.tarball_bytes)) }))
-        @for (name, before, after) in &texts {
+        @if let Some((old, new)) = before.archive_bytes.zip(after.archive_bytes) {
+            (row(&html! { "Size" }, &html! { (size(old)) }, &html! { (size(new)) }))
+        }
+        @for (name, [before, after]) in &texts {
             (row(&html! { (name) }, &text_or_none(before.as_deref()), &text_or_none(after.as_deref())))
         }
-        @if runs_new_code || old.build_script != new.build_script {
-            (row(
-                &html! { "Build script" @if runs_new_code { " " span.badge.bad { "new code" } } },
-                &text_or_none(old.build_script.as_deref()),
-                &text_or_none(new.build_script.as_deref()),
-            ))
-        }
+        (script_row("Build script", builds, files))
+        (script_row("Install script", installs, files))
     }
 }
 
+/// Returns a row if code that runs on the user's computer during a build has changed: the script itself, or a file that it names.
+fn script_row(name: &str, [old, new]: [Option<&str>; 2], files: &[ChangedFile]) -> Markup {
+    let words = new.unwrap_or_default().split([' ', ',', ';']);
+    let paths: BTreeSet<&str> = words.map(|word| word.trim_start_matches("./")).collect();
+    let is_edited = files.iter().any(|file| paths.contains(file.path.as_str()));
+    let is_new = new.is_some() && (is_edited || old != new);
+    let title = html! { (name) @if is_new { " " span.badge.bad { "new code" } } };
+    html! { @if is_new || old != new { (row(&title, &text_or_none(old), &text_or_none(new))) } }
+}
+
 fn text_or_none(text: Option<&str>) -> Markup {
-    html! { (text.unwrap_or("none")) }
+    let text = text.unwrap_or("none");
+    let start = &text[..text.floor_char_boundary(FACT_BYTES_MAX)];
+    html! { (colors::plain(start)) @if start.len() < text.len() { "…" } }
 }
 
 fn mark(is_new: bool, is_removed: bool) -> Markup {
@@ -180,15 +226,37 @@ fn dependencies(before: &[Dependency], after: &[Dependency], frame: &Frame<'_>) 
         let in_words = |all: &[&Dependency]| -> BTreeSet<String> {
             all.iter().map(|one| in_words(one, registry(one))).collect()
         };
-        let (old, new) = (in_words(old), in_words(new));
-        let text = |all: &BTreeSet<String>| {
-            let all: Vec<&str> = all.iter().map(String::as_str).collect();
-            html! { (all.join("; ")) }
-        };
-        let mark = mark(old.is_empty(), new.is_empty());
-        (old != new).then(|| row(&html! { (name) (mark) }, &text(&old), &text(&new)))
+        needed_row(name, &[in_words(old), in_words(new)])
     });
     rows.collect()
+}
+
+/// The same for the other formats.
+fn packages(before: &[NeededPackage], after: &[NeededPackage]) -> Vec<Markup> {
+    let mut by_name = BTreeMap::<&str, [BTreeSet<String>; 2]>::new();
+    for (side, all) in [before, after].into_iter().enumerate() {
+        for one in all {
+            let versions = Some(one.versions.as_str()).filter(|it| !it.is_empty());
+            let versions = versions.unwrap_or("no version named");
+            let words = match one.condition.as_str() {
+                "" => versions.to_owned(),
+                condition => format!("{versions}, {condition}"),
+            };
+            by_name.entry(&one.name).or_default()[side].insert(words);
+        }
+    }
+    let rows = by_name.iter().filter_map(|(name, it)| needed_row(name, it));
+    rows.collect()
+}
+
+/// Returns a row if the two versions need a package differently.
+fn needed_row(name: &str, [old, new]: &[BTreeSet<String>; 2]) -> Option<Markup> {
+    let text = |all: &BTreeSet<String>| {
+        let all: Vec<&str> = all.iter().map(String::as_str).collect();
+        colors::plain(&all.join("; "))
+    };
+    let title = html! { (colors::plain(name)) (mark(old.is_empty(), new.is_empty())) };
+    (old != new).then(|| row(&title, &text(old), &text(new)))
 }
 
 /// Describes a dependency, such as `^1.4, optional, with derive`. `registry` is named at the end.
@@ -251,9 +319,23 @@ fn some_of(names: &[&str]) -> String {
 mod tests {
     use super::*;
     use crate::diff::{FileChange, FileDiff};
-    use crate::krate::samples::{self, version};
+    use crate::krate::samples;
 
-    fn needs(name: &str, req: &str) -> Dependency {
+    impl ComparedVersion {
+        pub(crate) fn example(facts: BuildFacts) -> ComparedVersion {
+            ComparedVersion {
+                version: "1.0.0".to_owned(),
+                published_at_ms: Some(Frame::EXAMPLE.now_ms),
+                published_by: None,
+                archive_bytes: Some(1_000),
+                code: None,
+                facts,
+                needs: PackageNeeds::default(),
+            }
+        }
+    }
+
+    fn needed(name: &str, req: &str) -> Dependency {
         Dependency {
             req: req.to_owned(),
             ..samples::dependency(name, DependencyKind::Normal)
@@ -264,32 +346,32 @@ mod tests {
     fn dependencies_show_every_difference_that_matters_to_users() {
         let development = |name| samples::dependency(name, DependencyKind::Dev);
         let before = [
-            needs("same", "1"),
-            needs("md5", "0.7"),
-            needs("tokio", "1.20"),
-            needs("cc", "1"),
+            needed("same", "1"),
+            needed("md5", "0.7"),
+            needed("tokio", "1.20"),
+            needed("cc", "1"),
             Dependency {
                 registry: Some("sparse+https://crates.example.com/index/".to_owned()),
-                ..needs("iron", "1")
+                ..needed("iron", "1")
             },
             development("insta"),
             development("serde"),
         ];
         let after = [
-            needs("same", "1"),
+            needed("same", "1"),
             Dependency {
                 features: vec!["rt".to_owned()],
-                ..needs("tokio", "1.38")
+                ..needed("tokio", "1.38")
             },
             Dependency {
                 kind: DependencyKind::Build,
                 target: Some("cfg(unix)".to_owned()),
-                ..needs("cc", "1")
+                ..needed("cc", "1")
             },
-            needs("iron", "1"),
+            needed("iron", "1"),
             Dependency {
                 registry: Some("https://other.example.com".to_owned()),
-                ..needs("serde", "1")
+                ..needed("serde", "1")
             },
         ];
         let rows = dependencies(&before, &after, &Frame::EXAMPLE).into_iter();
@@ -337,16 +419,12 @@ mod tests {
 
     #[test]
     fn new_code_that_runs_during_builds_is_marked() {
-        let compared = |script: Option<&str>, license: &str| ComparedVersion {
-            version: version("1.0.0"),
-            published_at_ms: None,
-            published_by: None,
-            tarball_bytes: 1_000,
-            facts: BuildFacts {
+        let compared = |script: Option<&str>, license: &str| {
+            ComparedVersion::example(BuildFacts {
                 build_script: script.map(str::to_owned),
                 license: Some(license.to_owned()),
                 ..BuildFacts::default()
-            },
+            })
         };
         let script = ChangedFile {
             path: "build.rs".to_owned(),
@@ -355,7 +433,7 @@ mod tests {
         };
         let shown = |old, new, files: &[ChangedFile]| {
             let (before, after) = (compared(old, "MIT"), compared(new, "Apache-2.0"));
-            facts(&before, &after, files, 0).0
+            facts(&before, &after, files, Frame::EXAMPLE.now_ms).0
         };
         let badge = r#"Build script <span class="badge bad">new code</span>"#;
         let files = [script];

@@ -1,16 +1,11 @@
 //! The files that differ between two versions, and their lines.
 
-use cratekeeper_domain::Version;
 use maud::{Markup, PreEscaped, html};
 
-use super::fitting;
-use crate::addresses::encode;
+use super::address::DiffAddress;
 use crate::colors;
-use crate::words::counted;
+use crate::words::{counted, number, sentence};
 use crate::{Neighbors, VersionUrl};
-
-/// Maximum size of the list of files with the small diffs in it. The whole page should stay below 30 KB.
-const LIST_BYTES_MAX: usize = 12_000;
 
 #[derive(Debug)]
 pub struct ChangedFile {
@@ -50,14 +45,63 @@ pub struct TextDiff {
     pub lines: String,
 }
 
-/// Shows the files after the first `skipped` ones, as far as there is space. `here` is the address of the page. Small diffs are in the
-/// list, and the others have their own pages.
-pub(super) fn list(here: &str, files: &[ChangedFile], skipped: usize) -> Markup {
-    let shown = files.get(skipped..).unwrap_or_default();
-    let links = shown.iter().map(|file| file.item(here, false));
-    let (mut items, others) = fitting(links.collect(), LIST_BYTES_MAX);
-    let mut left = LIST_BYTES_MAX - items.iter().map(|item| item.0.len()).sum::<usize>();
-    for (item, file) in items.iter_mut().zip(shown) {
+/// Shows the files after the first `skipped` ones, or why they are unknown. Their list has about `bytes_max`.
+pub(super) fn card(
+    here: &DiffAddress,
+    files: Result<&[ChangedFile], &str>,
+    skipped: usize,
+    bytes_max: usize,
+) -> Markup {
+    let (totals, content) = match files {
+        Err(why) => (None, html! { p { (sentence(why)) } }),
+        Ok([]) => (None, html! { p { "No file has changed." } }),
+        Ok(files) => (Some(totals(files)), list(here, files, skipped, bytes_max)),
+    };
+    html! {
+        section.card.browser {
+            div.above { h2 { "Files" } @if let Some(totals) = totals { (totals) } }
+            (content)
+        }
+    }
+}
+
+/// Lines are counted only if those of all text files are known.
+fn totals(files: &[ChangedFile]) -> Markup {
+    let mut lines = files.iter().map(|file| match &file.diff {
+        FileDiff::Text(diff) => Some((diff.added, diff.removed)),
+        FileDiff::Binary => Some((0, 0)),
+        FileDiff::Unknown => None,
+    });
+    let sums = lines.try_fold((0, 0), |sums, it| Some((sums.0 + it?.0, sums.1 + it?.1)));
+    html! {
+        p {
+            (counted(files.len() as u64, "changed file"))
+            @if let Some((added, removed)) = sums { (line_counts(added, removed)) }
+        }
+    }
+}
+
+fn line_counts(added: usize, removed: usize) -> Markup {
+    html! {
+        @if added + removed > 0 {
+            " " small { ins { "+" (number(added as u64)) } " " del { "−" (number(removed as u64)) } }
+        }
+    }
+}
+
+/// Small diffs are in the list, as far as there is space, and the others have their own pages.
+fn list(here: &DiffAddress, files: &[ChangedFile], skipped: usize, bytes_max: usize) -> Markup {
+    let rest = files.get(skipped..).unwrap_or_default();
+    let (mut items, mut left) = (Vec::new(), bytes_max);
+    for link in rest.iter().map(|file| file.item(here, false)) {
+        // Each page has a file, even if its path is very long.
+        if left < link.0.len() && !items.is_empty() {
+            break;
+        }
+        left = left.saturating_sub(link.0.len());
+        items.push(link);
+    }
+    for (item, file) in items.iter_mut().zip(rest) {
         let open = file.item(here, true);
         let more = open.0.len().saturating_sub(item.0.len());
         if more <= left {
@@ -65,37 +109,33 @@ pub(super) fn list(here: &str, files: &[ChangedFile], skipped: usize) -> Markup 
             *item = open;
         }
     }
-    // A path that is too long for the page must not keep the others from it.
-    let next = skipped + items.len().max(1);
     let neighbors = Neighbors {
-        before: (skipped > 0).then(|| here.to_owned()),
-        after: (others > 0).then(|| format!("{here}?after={next}")),
+        before: (skipped > 0).then(|| here.0.clone()),
+        after: (items.len() < rest.len()).then(|| here.after(skipped + items.len())),
         position: None,
     };
     html! {
-        h3 { "Files" }
-        @if files.is_empty() { p { "No file has changed." } }
-        @else { p.muted { (counted(files.len() as u64, "changed file")) } }
-        ul.cards.compact { @for item in &items { (item) } }
+        ul.tree.changed { @for item in &items { (item) } }
         (neighbors.render("First files", "More files"))
     }
 }
 
 impl ChangedFile {
     /// Returns an item of the list, with a link to the diff or with the diff itself.
-    fn item(&self, here: &str, has_diff: bool) -> Markup {
+    fn item(&self, here: &DiffAddress, has_diff: bool) -> Markup {
         let diff = match &self.diff {
             FileDiff::Text(diff) if has_diff && !diff.lines.is_empty() => Some(diff),
             _ => None,
         };
+        let path = colors::plain(&self.path);
         html! {
             li {
                 @if let Some(diff) = diff {
-                    details { summary { (self.path) (self.marks()) } (diff.render()) }
+                    details { summary { span { (path) } (self.marks()) } (diff.render()) }
                 } @else if matches!(self.change, FileChange::Renamed { .. }) {
-                    (self.path) (self.marks())
+                    span { (path) } (self.marks())
                 } @else {
-                    a href={ (here) "/" (encode(&self.path)) } { (self.path) } (self.marks())
+                    a href=(here.file(&self.path)) { (path) } (self.marks())
                 }
             }
         }
@@ -107,43 +147,56 @@ impl ChangedFile {
                 FileChange::Added => { " " span.badge.good { "new" } }
                 FileChange::Removed => { " " span.badge.bad { "removed" } }
                 FileChange::Edited => {}
-                FileChange::Renamed { from } => { " " span.muted { "renamed from " (from) } }
+                FileChange::Renamed { from } => { " " small { "renamed from " (colors::plain(from)) } }
             }
             @match &self.diff {
-                FileDiff::Text(diff) if diff.added + diff.removed > 0 => {
-                    " " span.muted { "+" (diff.added) " −" (diff.removed) }
+                FileDiff::Text(diff) => {
                     @if diff.adds_hidden { " " span.badge.bad { "hidden characters" } }
+                    (line_counts(diff.added, diff.removed))
                 }
-                FileDiff::Binary => { " " span.muted { "binary" } }
-                _ => {}
+                FileDiff::Binary => { " " small { "binary" } }
+                FileDiff::Unknown => {}
             }
         }
     }
 
     /// Returns the content of the file's own page. `code` leads to both versions of the file.
-    pub(super) fn render(&self, versions: [&Version; 2], code: Option<&[VersionUrl; 2]>) -> Markup {
-        let [old, new] = match &self.change {
+    pub(super) fn render(&self, path: &Markup, code: Option<&[VersionUrl; 2]>) -> Markup {
+        let paths = match &self.change {
             FileChange::Added => [None, Some(&self.path)],
             FileChange::Removed => [Some(&self.path), None],
             FileChange::Edited => [Some(&self.path); 2],
             FileChange::Renamed { from } => [Some(from), Some(&self.path)],
         };
+        let versions = code.into_iter().flatten().zip(paths);
         html! {
-            p {
-                (self.marks())
-                @if let Some([before, after]) = code {
-                    @if let Some(path) = old { " · " a href=(before.code(path)) { "File in " (versions[0]) } }
-                    @if let Some(path) = new { " · " a href=(after.code(path)) { "File in " (versions[1]) } }
+            div.card.browser {
+                div.above {
+                    (path)
+                    p {
+                        (self.marks())
+                        @for (url, path) in versions {
+                            @if let Some(path) = path { " " a href=(url.code(path)) { "File in " (url.version()) } }
+                        }
+                    }
                 }
+                (self.diff.render())
             }
-            @match &self.diff {
+        }
+    }
+}
+
+impl FileDiff {
+    fn render(&self) -> Markup {
+        html! {
+            @match self {
                 FileDiff::Text(diff) if diff.added + diff.removed == 0 => {
                     p { "All lines are the same. Only line endings or the encoding may differ." }
                 }
                 FileDiff::Text(diff) => {
                     @if diff.adds_hidden {
                         p.notice.bad {
-                            "New lines contain hidden characters, which can make code look different from what is compiled. Marks such as "
+                            "New lines contain hidden characters, which can make code look different from what it does. Marks such as "
                             span.c-hidden { "U+202E" } " show them."
                         }
                     }
@@ -179,7 +232,13 @@ impl TextDiff {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::krate::samples::version;
+
+    const LIST_BYTES_MAX: usize = 12_000;
+
+    fn shown(files: &[ChangedFile], skipped: usize) -> String {
+        let here = DiffAddress("1.0.0...1.1.0".to_owned());
+        card(&here, Ok(files), skipped, LIST_BYTES_MAX).0
+    }
 
     fn text(lines: &str) -> FileDiff {
         let count = |mark| lines.lines().filter(|line| line.starts_with(mark)).count();
@@ -203,12 +262,12 @@ mod tests {
     fn lines_are_marked_and_escaped() {
         let lines = "@@ -1,3 +1,3 @@\n <a>\n-b\n-c\n+\u{202e}d\n+@e\n";
         let file = file("a.rs", FileChange::Edited, text(lines));
-        let (old, new) = (version("1.0.0"), version("1.1.0"));
-        let shown = file.render([&old, &new], None).0;
+        let shown = file.render(&Markup::default(), None).0;
         let expected = "<code><b>@@ -1,3 +1,3 @@\n</b><span> &lt;a&gt;\n</span><del>-b\n-c\n</del>\
                         <ins>+<span class=\"c-hidden\">U+202E</span>d\n+@e\n</ins></code>";
         assert!(shown.contains(expected), "{shown}");
-        assert!(shown.contains("+2 −2") && shown.contains("New lines contain hidden characters"));
+        assert!(shown.contains("<ins>+2</ins> <del>−2</del>"));
+        assert!(shown.contains("New lines contain hidden characters"));
     }
 
     #[test]
@@ -222,13 +281,13 @@ mod tests {
             file("c.rs", FileChange::Removed, text("-c\n")),
             file("d.png", renamed, FileDiff::Binary),
         ];
-        let shown = list("1.0.0...1.1.0", &files, 0).0;
+        let shown = shown(&files, 0);
         for part in [
             "3 changed files",
-            r#"<a href="1.0.0...1.1.0/a%20b.rs">a b.rs</a> <span class="badge good">new</span> <span class="muted">+1 −0</span>"#,
-            r#"<details><summary>c.rs <span class="badge bad">removed</span>"#,
+            r#"<a href="1.0.0...1.1.0/a%20b.rs">a b.rs</a> <span class="badge good">new</span> <small><ins>+1</ins>"#,
+            r#"<details><summary><span>c.rs</span> <span class="badge bad">removed</span>"#,
             "<del>-c\n</del>",
-            r#"renamed from &lt;old&gt;</span> <span class="muted">binary</span>"#,
+            r#"renamed from &lt;old&gt;</small> <small>binary</small>"#,
         ] {
             assert!(shown.contains(part), "{part} in {shown}");
         }
@@ -244,7 +303,7 @@ mod tests {
         let files: Vec<ChangedFile> = files.collect();
         let (mut next, mut seen) = (Some(0), 0);
         while let Some(skipped) = next {
-            let shown = list("1.0.0...1.1.0", &files, skipped).0;
+            let shown = shown(&files, skipped);
             assert!(shown.len() < LIST_BYTES_MAX + 500);
             assert!(shown.contains(&format!("src/{skipped:03}.rs")));
             seen += shown.matches("<li>").count();

@@ -125,16 +125,22 @@ pub(crate) const TRUST_CRATES_MAX: usize = 200;
 /// Maximum number of rows in a table on a page. The widest rows have 450 bytes, and a page should stay below 30 KB.
 pub(crate) const PAGE_ROWS_MAX: usize = 50;
 
-/// Maximum size of what stays in memory about the needs of packages: enough for about 100,000 packages.
-pub(crate) const PACKAGE_NEEDS_KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Maximum size of all readmes that stay in memory, as HTML.
 pub(crate) const READMES_KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Maximum size of a readme that a page shows. Larger ones are only linked.
 pub(crate) const README_BYTES_MAX: usize = 1024 * 1024;
-/// Maximum size of an archive of another language from which a readme or an image is read. Larger ones may unpack to more than is read.
-pub(crate) const README_ARCHIVE_BYTES_MAX: u64 = UNPACKED_BYTES_MAX / UNPACKED_FACTOR;
+/// Maximum size of an archive of another language whose files pages show. Larger ones may unpack to more than is read.
+pub(crate) const SHOWN_ARCHIVE_BYTES_MAX: u64 = UNPACKED_BYTES_MAX / UNPACKED_FACTOR;
 /// The same for a zip archive. It must be in memory, because the list of its files is at its end.
-pub(crate) const README_ZIP_BYTES_MAX: u64 = 8 * 1024 * 1024;
+pub(crate) const SHOWN_ZIP_BYTES_MAX: u64 = 8 * 1024 * 1024;
+/// Size of the beginning of a changelog in which a version is looked for, and number of changelogs in one package.
+pub(crate) const CHANGELOG_BYTES_MAX: u64 = 256 * 1024;
+pub(crate) const CHANGELOGS_MAX: usize = 6;
+/// Maximum number of versions for which one page gets the first line of their news, and how long it waits for them.
+pub(crate) const HEADLINES_MAX: usize = 10;
+pub(crate) const HEADLINE_WAIT_MAX: Duration = Duration::from_millis(40);
+/// How long no such lines are read after a failure. Otherwise, each visit would log the same errors.
+pub(crate) const HEADLINE_PAUSE: Duration = Duration::from_secs(30);
 /// After this time, a page is sent without its readme.
 pub(crate) const README_WAIT_MAX: Duration = Duration::from_secs(2);
 /// Maximum number of tarballs that wait until their readmes are read, for example while a search engine visits all crates.

@@ -1,44 +1,56 @@
-//! What pages show from inside of packages: readmes, source code and comparisons.
+//! What pages show from inside of packages: readmes, news, source code and comparisons.
 
+mod archive;
+mod archives;
 mod build_facts;
 mod cache;
 mod comparison;
+mod headlines;
 mod image_contents;
 mod inspection;
 mod lookup;
 mod manifest;
+mod news;
 mod readme;
 mod sent_file;
-mod tarball;
+mod stored;
 mod text_diff;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use cratekeeper_domain::{
     Checksum, CrateName, ImageManifest, ImageName, PackageId, PackageVersion,
 };
 use cratekeeper_formats::about::About;
-use cratekeeper_pages::{ImageContents, Readme, VersionUrl};
+use cratekeeper_pages::{ImageContents, News, NewsScope, Readme, VersionUrl};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tracing::Instrument;
 
 use crate::app::App;
-use crate::http::api::package::needs::KnownNeeds;
+use crate::http::api::package::known_needs::KnownNeeds;
 use crate::http::error::ApiError;
 use crate::http::limits::{README_WAIT_MAX, READMES_WAITING_MAX};
 use cache::Cache;
 use inspection::Inspection;
+use news::WithNews;
+use readme::Sources;
 
+pub(crate) use archive::Archive;
+pub(crate) use archives::{Archives, NamedArchive};
 pub(crate) use comparison::{PackageDiff, compare_files, compare_packages};
 pub(crate) use lookup::look_up;
 pub(crate) use sent_file::send_file;
 
-/// What the page of a crate shows from inside of its tarball.
+/// What the overview of a version shows from inside of its files.
 pub(crate) struct Contents {
     pub(crate) readme: Readme,
+    /// What its changelog says about the version.
+    pub(crate) news: Option<News>,
     /// False if other crates cannot depend on the package.
     pub(crate) has_library: bool,
     /// Names of the programs that `cargo install` builds.
@@ -56,6 +68,12 @@ pub(crate) struct Tarball {
     pub(crate) checksum: Checksum,
     /// Where its files have pages.
     pub(crate) url: VersionUrl,
+}
+
+/// The files from which contents are read.
+enum Source {
+    Crate(Tarball),
+    Files(Box<Sources>),
 }
 
 /// Where the links of a readme lead, and the file with the readme. A mirrored crate can have the same tarball as a private one, and its page must not
@@ -76,6 +94,8 @@ pub(crate) struct Inspector {
 struct State {
     cache: Cache,
     reading: HashMap<Key, Reading>,
+    /// When something could last not be read.
+    failed_at: Option<Instant>,
 }
 
 impl Inspector {
@@ -85,11 +105,8 @@ impl Inspector {
         app: &Arc<App>,
         tarball: Tarball,
     ) -> Arc<Contents> {
-        let (app, checksum) = (Arc::clone(app), tarball.checksum);
-        let key = (tarball.url.code(""), checksum);
-        let reading =
-            async move { tarball::read(&app, checksum.into(), Inspection::new(tarball)).await };
-        self.find(key, reading).await
+        let source = Source::Crate(tarball);
+        self.find(source.key(), source.read(Arc::clone(app))).await
     }
 
     /// Like [`Inspector::contents`], for a file package. `None` if none of its files says anything.
@@ -100,11 +117,8 @@ impl Inspector {
         version: &str,
         known: &PackageVersion,
     ) -> Option<Arc<Contents>> {
-        let file = readme::telling_file(id.format(), known)?;
-        let key = (id.to_string(), file.checksum);
-        let (app, id, version) = (Arc::clone(app), id.clone(), version.to_owned());
-        let reading = async move { readme::read(&app, &id, &version, &file).await };
-        Some(self.find(key, reading).await)
+        let source = Source::Files(Box::new(Sources::of(id, version, known)?));
+        Some(self.find(source.key(), source.read(Arc::clone(app))).await)
     }
 
     /// Like [`Inspector::contents`], for a manifest of an image.
@@ -132,7 +146,7 @@ impl Inspector {
             return contents;
         }
         let contents = match self.read(key, reading) {
-            Some(reading) => wait(reading).await,
+            Some(reading) => wait(reading, README_WAIT_MAX).await,
             None => None,
         };
         count(match contents.as_ref().map(|contents| &contents.readme) {
@@ -177,6 +191,7 @@ impl Inspector {
                 contents
             }
             Err(error) => {
+                state.failed_at = Some(Instant::now());
                 let (address, checksum) = &key;
                 tracing::error!(address, %checksum, error = error.described(), "cannot show what a package contains");
                 Arc::new(Contents::unknown())
@@ -185,10 +200,39 @@ impl Inspector {
     }
 }
 
+impl Source {
+    fn key(&self) -> Key {
+        match self {
+            Source::Crate(tarball) => (tarball.url.code(""), tarball.checksum),
+            Source::Files(sources) => sources.key(),
+        }
+    }
+
+    /// The future is boxed, because pages that find the contents in the cache never use it.
+    fn read(self, app: Arc<App>) -> BoxFuture<'static, Result<Contents, ApiError>> {
+        Box::pin(async move {
+            let tarball = match self {
+                Source::Crate(tarball) => tarball,
+                Source::Files(sources) => return sources.read(&app).await,
+            };
+            let archive = Archive::of_crate(tarball.checksum);
+            let scope = NewsScope {
+                version: tarball.url.version().to_owned(),
+                since: None,
+                url: Some(tarball.url.clone()),
+            };
+            let collector = WithNews::new(Inspection::new(tarball), scope);
+            let (contents, news) = archive.read(&app, collector).await?;
+            Ok(Contents { news, ..contents })
+        })
+    }
+}
+
 impl Contents {
     fn unknown() -> Contents {
         Contents {
             readme: Readme::Later,
+            news: None,
             has_library: true,
             programs: Vec::new(),
             description: None,
@@ -199,8 +243,8 @@ impl Contents {
 }
 
 /// Returns the contents, or `None` if reading them takes too long.
-async fn wait(mut reading: Reading) -> Option<Arc<Contents>> {
-    let read = timeout(README_WAIT_MAX, reading.wait_for(Option::is_some)).await;
+async fn wait(mut reading: Reading, time_max: Duration) -> Option<Arc<Contents>> {
+    let read = timeout(time_max, reading.wait_for(Option::is_some)).await;
     read.ok()?.ok()?.clone()
 }
 

@@ -1,54 +1,61 @@
-//! What the pages with changes between two versions have in common, for own and mirrored crates.
+//! What the pages with changes between two versions have in common, for all formats and for mirrored crates.
 
 use axum::response::Response;
-use cratekeeper_domain::{Checksum, Login, Version};
-use cratekeeper_pages::{
-    BuildFacts, ChangedFile, ComparedVersion, DiffContent, DiffHead, DiffPage, VersionUrl,
-};
+use cratekeeper_domain::{Format, Version};
+use cratekeeper_formats::succession::{sort_highest_first, without_platform};
+use cratekeeper_pages::{ChangedFile, ComparedVersion, DiffContent, DiffHead, DiffPage, NewsScope};
 use http::Uri;
 
-use super::contents::{PackageDiff, compare_files, compare_packages};
+use super::contents::{Archive, PackageDiff, compare_files, compare_packages};
 use super::visit::Visit;
 use crate::app::App;
 use crate::http::error::{ApiError, see_other};
 use crate::http::request::query::parameter;
 
-/// Number of versions that can be chosen. The list of all versions leads to the other changes.
-const VERSIONS_OFFERED_MAX: usize = 50;
+/// Approximate size of a menu of versions: about 50 short ones. The list of all versions leads to the other changes.
+const CHOICE_BYTES_MAX: usize = 1_200;
+/// Size of an entry of that menu without its version.
+const OPTION_BYTES: usize = 17;
 
 /// What the end of an address names, such as `1.0.0...1.1.0/src/lib.rs`.
 pub(super) struct Asked<'a> {
-    pub(super) from: &'a str,
+    /// `None` for the version before the other one.
+    pub(super) from: Option<&'a str>,
     pub(super) to: &'a str,
     /// Empty for all files.
-    path: &'a str,
+    pub(super) path: &'a str,
 }
 
 /// A page without its content.
 pub(super) struct Comparison {
-    pub(super) head: DiffHead,
-    /// All versions that can be compared.
-    pub(super) choice: Vec<Version>,
+    head: DiffHead,
+    /// All versions that can be compared, highest first.
+    choice: Vec<String>,
     /// What the form suggests if the versions in the address cannot be compared.
-    pub(super) suggested: [Version; 2],
+    suggested: [String; 2],
 }
 
-/// A version whose tarball is in the store.
+/// A version whose files are in the store.
 pub(super) struct Comparable {
-    pub(super) version: Version,
-    pub(super) checksum: Checksum,
-    pub(super) tarball_bytes: u64,
-    pub(super) published_at_ms: Option<u64>,
-    pub(super) published_by: Option<Login>,
-    /// Where its files have pages.
-    pub(super) code: Option<VersionUrl>,
+    /// Without the facts that are in the archive.
+    pub(super) shown: ComparedVersion,
+    /// A POM alone is a version without one.
+    pub(super) archive: Option<Archive>,
 }
 
 enum Compared {
     Packages(Box<PackageDiff>),
+    /// Why the files cannot be compared. The dependencies are known without them.
+    OnlyNeeds(String),
     File(ChangedFile),
     /// There is only one version.
     Same,
+}
+
+pub(super) fn removed(version: &str) -> ApiError {
+    ApiError::missing(format!(
+        "an administrator removed version {version} and its files"
+    ))
 }
 
 /// Leads from the form to the page with the changes.
@@ -78,28 +85,43 @@ pub(super) fn previous<'a>(
 impl Asked<'_> {
     pub(super) fn parse(text: &str) -> Asked<'_> {
         let (versions, path) = text.split_once('/').unwrap_or((text, ""));
-        let (from, to) = versions.split_once("...").unwrap_or((versions, versions));
+        let both = versions.split_once("...");
+        let (from, to) = both.map_or((None, versions), |(from, to)| (Some(from), to));
         Asked { from, to, path }
     }
 }
 
 impl Comparison {
-    /// Sends the page. If the versions cannot be compared, it says why, and offers others.
+    pub(super) fn new(
+        head: DiffHead,
+        versions: impl Iterator<Item: ToString>,
+        suggested: [String; 2],
+    ) -> Comparison {
+        let mut choice: Vec<String> = versions.map(|it| it.to_string()).collect();
+        sort_highest_first(head.format(), &mut choice);
+        Comparison {
+            head,
+            choice,
+            suggested,
+        }
+    }
+
+    /// Sends the page about one file, or about all if `path` is empty. If the versions cannot be compared, it says why, and offers others.
     pub(super) async fn answer(
         self,
         visit: &Visit,
-        asked: &Asked<'_>,
+        path: &str,
         uri: &Uri,
         versions: Result<[Comparable; 2], ApiError>,
     ) -> Response {
         let compared = match versions {
-            Ok(versions) => compare(&visit.app, &versions, asked.path)
+            Ok(versions) => Box::pin(compare(&visit.app, self.head.format(), &versions, path))
                 .await
                 .map(|compared| (versions, compared)),
             Err(error) => Err(error),
         };
         let render = |page: DiffPage<'_>| page.render(&visit.frame());
-        let ([before, after], compared) = match compared {
+        let (versions, compared) = match compared {
             Ok(compared) => compared,
             Err(error) => {
                 let suggested = self.suggested.clone();
@@ -108,42 +130,49 @@ impl Comparison {
                 });
             }
         };
-        let versions = [before.version.clone(), after.version.clone()];
-        let page = match &compared {
+        let mut versions = Box::new(versions.map(|it| it.shown));
+        let numbers = versions.each_ref().map(|it| it.version.clone());
+        let skipped = parameter(uri.query(), "after").and_then(|it| it.parse().ok());
+        let content = match &compared {
             Compared::Packages(diff) => {
-                let [old, new] = diff.facts.clone();
-                let after_file = parameter(uri.query(), "after");
-                let content = DiffContent::Overview {
-                    before: Box::new(before.with(old)),
-                    after: Box::new(after.with(new)),
-                    files: &diff.files,
-                    skipped: after_file.and_then(|it| it.parse().ok()).unwrap_or(0),
-                };
-                self.page(versions, content)
+                for (version, facts) in versions.iter_mut().zip(&diff.facts) {
+                    version.facts.clone_from(facts);
+                }
+                DiffContent::Overview {
+                    versions,
+                    news: diff.news.as_ref(),
+                    files: Ok(&diff.files),
+                    skipped: skipped.unwrap_or(0),
+                }
             }
+            Compared::OnlyNeeds(why) => DiffContent::Overview {
+                versions,
+                news: None,
+                files: Err(why),
+                skipped: 0,
+            },
             Compared::File(file) => {
-                let code = before.code.zip(after.code);
-                let code = code.map(|(before, after)| [before, after]);
-                self.page(versions, DiffContent::File { file, code })
+                let [before, after] = (*versions).map(|it| it.code);
+                let code = before.zip(after).map(|(before, after)| [before, after]);
+                DiffContent::File { file, code }
             }
-            Compared::Same => {
-                let why = match self.choice.len() {
-                    0 | 1 => "there is no other version to compare",
-                    _ => "choose two different versions",
-                };
-                self.page(versions, DiffContent::Refusal(why))
-            }
+            Compared::Same => DiffContent::Refusal(match &self.choice[..] {
+                [] | [_] => "there is no other version to compare",
+                [.., lowest] if *lowest == numbers[0] => {
+                    "this is the first version. Choose two different versions"
+                }
+                _ => "choose two different versions",
+            }),
         };
-        visit.answer(Ok(render(page)))
+        visit.answer(Ok(render(self.page(numbers, content))))
     }
 
-    fn page(self, [from, to]: [Version; 2], content: DiffContent<'_>) -> DiffPage<'_> {
-        let mut choice = self.choice;
-        choice.sort_by(|one, other| other.cmp(one));
-        choice.truncate(VERSIONS_OFFERED_MAX);
-        choice.extend([from.clone(), to.clone()]);
-        choice.sort_by(|one, other| other.cmp(one));
-        choice.dedup();
+    fn page(self, [from, to]: [String; 2], content: DiffContent<'_>) -> DiffPage<'_> {
+        let (mut choice, mut bytes) = (self.choice, 0);
+        choice.retain(|version| {
+            bytes += version.len() + OPTION_BYTES;
+            bytes <= CHOICE_BYTES_MAX || *version == from || *version == to
+        });
         DiffPage {
             head: self.head,
             from,
@@ -154,27 +183,35 @@ impl Comparison {
     }
 }
 
-async fn compare(app: &App, versions: &[Comparable; 2], path: &str) -> Result<Compared, ApiError> {
-    let [before, after] = versions;
-    let checksums = [before.checksum, after.checksum];
-    Ok(if before.version == after.version {
-        Compared::Same
-    } else if path.is_empty() {
-        Compared::Packages(Box::new(compare_packages(app, checksums).await?))
-    } else {
-        Compared::File(compare_files(app, checksums, path).await?)
-    })
-}
-
-impl Comparable {
-    fn with(self, facts: BuildFacts) -> ComparedVersion {
-        ComparedVersion {
-            version: self.version,
-            published_at_ms: self.published_at_ms,
-            published_by: self.published_by,
-            tarball_bytes: self.tarball_bytes,
-            facts,
+async fn compare(
+    app: &App,
+    format: Format,
+    [before, after]: &[Comparable; 2],
+    path: &str,
+) -> Result<Compared, ApiError> {
+    if before.shown.version == after.shown.version {
+        return Ok(Compared::Same);
+    }
+    let Some((old, new)) = before.archive.zip(after.archive) else {
+        let why = "only versions with an archive have files to compare";
+        return Ok(Compared::OnlyNeeds(why.to_owned()));
+    };
+    if !path.is_empty() {
+        return Ok(Compared::File(compare_files(app, [old, new], path).await?));
+    }
+    let number = |it: &Comparable| without_platform(format, &it.shown.version).to_owned();
+    let scope = NewsScope {
+        version: number(after),
+        since: Some(number(before)),
+        url: after.shown.code.clone(),
+    };
+    match compare_packages(app, [old, new], scope).await {
+        Ok(diff) => Ok(Compared::Packages(Box::new(diff))),
+        // The dependencies of a crate are read from its tarball.
+        Err(error) if error.is_missing() && format != Format::Crate => {
+            Ok(Compared::OnlyNeeds(error.described()))
         }
+        Err(error) => Err(error),
     }
 }
 
@@ -185,13 +222,13 @@ mod tests {
     #[test]
     fn an_address_names_two_versions_and_perhaps_a_file() {
         for (text, parts) in [
-            ("1.0.0...1.1.0", ("1.0.0", "1.1.0", "")),
+            ("1.0.0...1.1.0", (Some("1.0.0"), "1.1.0", "")),
             (
                 "1.0.0-a.1...1.1.0+x/a/b.rs",
-                ("1.0.0-a.1", "1.1.0+x", "a/b.rs"),
+                (Some("1.0.0-a.1"), "1.1.0+x", "a/b.rs"),
             ),
-            ("1.0.0", ("1.0.0", "1.0.0", "")),
-            ("1.0.0...", ("1.0.0", "", "")),
+            ("1.0.0", (None, "1.0.0", "")),
+            ("1.0.0...", (Some("1.0.0"), "", "")),
         ] {
             let asked = Asked::parse(text);
             assert_eq!((asked.from, asked.to, asked.path), parts);

@@ -1,15 +1,63 @@
-//! What a packaged Cargo.toml says to those who build with the crate.
+//! What the manifest in a package says to those who build with it.
 
-use cratekeeper_domain::{Dependency, DependencyKind};
+use cratekeeper_domain::{Dependency, DependencyKind, Format};
+use cratekeeper_formats::about::About;
+use cratekeeper_formats::{gem, maven, npm, pypi};
 use cratekeeper_pages::BuildFacts;
 use toml::{Table, Value};
 
 /// cargo runs this file before it builds the crate, unless the manifest says otherwise.
-pub(super) const DEFAULT_BUILD_SCRIPT: &str = "build.rs";
+const DEFAULT_BUILD_SCRIPT: &str = "build.rs";
 
-/// Parses a manifest that was accepted when it was published, or that the upstream has. Ignores unknown values. If the manifest does not say
+/// Returns whether the file at this path describes the package. The manifests of other formats are not among its files.
+pub(super) fn is_manifest(format: Format, path: &str) -> bool {
+    match (format, path.split_once('/')) {
+        (Format::Crate, _) => path == "Cargo.toml",
+        (Format::Npm, _) => path == "package.json",
+        (Format::Pypi, Some((folder, name))) => {
+            folder.ends_with(".dist-info") && name == "METADATA"
+        }
+        (Format::Pypi, None) => path == "PKG-INFO",
+        _ => false,
+    }
+}
+
+/// Returns the file by which clients build a package if it exists, even if the manifest does not name it.
+pub(super) fn default_build_script(format: Format) -> Option<&'static str> {
+    match format {
+        Format::Crate => Some(DEFAULT_BUILD_SCRIPT),
+        Format::Npm => Some("binding.gyp"),
+        _ => None,
+    }
+}
+
+/// Returns the license and the links in the manifest of a file package.
+pub(super) fn about(format: Format, manifest: &[u8]) -> About {
+    match format {
+        Format::Npm => npm::about(manifest),
+        Format::Pypi => pypi::about(manifest),
+        Format::Gem => gem::about(manifest),
+        Format::Maven => maven::about(manifest),
+        Format::Crate | Format::Image | Format::Go => About::default(),
+    }
+}
+
+/// Parses a manifest of any format. The dependencies of file packages are not in the result, because events contain them.
+pub(super) fn facts_of(format: Format, manifest: &[u8]) -> BuildFacts {
+    if format == Format::Crate {
+        return build_facts(&String::from_utf8_lossy(manifest));
+    }
+    BuildFacts {
+        license: about(format, manifest).license,
+        build_script: default_build_script(format).map(str::to_owned),
+        install_scripts: npm::install_scripts(manifest),
+        ..BuildFacts::default()
+    }
+}
+
+/// Parses a Cargo.toml that was accepted when it was published, or that the upstream has. Ignores unknown values. If the manifest does not say
 /// whether there is a build script, the result names the default one.
-pub(super) fn build_facts(manifest: &str) -> BuildFacts {
+fn build_facts(manifest: &str) -> BuildFacts {
     let manifest: Table = manifest.parse().unwrap_or_default();
     // Manifests before 2015 call the section `project`.
     let package = manifest.get("package").or_else(|| manifest.get("project"));
@@ -38,6 +86,7 @@ pub(super) fn build_facts(manifest: &str) -> BuildFacts {
             Some(Value::Boolean(false)) => None,
             Some(other) => Some(strings(other).join(", ")),
         },
+        install_scripts: None,
         is_proc_macro: is_macro("proc-macro") || is_macro("proc_macro"),
         dependencies,
         features: features

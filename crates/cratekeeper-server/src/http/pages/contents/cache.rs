@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cratekeeper_pages::Readme;
+use cratekeeper_pages::{News, Readme};
 
 use super::{Contents, Key};
 use crate::http::limits::READMES_KEPT_BYTES_MAX;
@@ -42,5 +42,6 @@ fn text_bytes(contents: &Contents) -> usize {
     ];
     let texts = optional.into_iter().flatten().chain(&contents.programs);
     let image = contents.image.as_ref().map_or(0, |image| image.bytes());
-    readme + image + texts.map(String::len).sum::<usize>()
+    let news = contents.news.as_ref().map_or(0, News::bytes);
+    readme + image + news + texts.map(String::len).sum::<usize>()
 }

@@ -7,16 +7,18 @@ use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use cratekeeper_domain::limits::MANIFEST_BYTES_MAX;
-use cratekeeper_domain::{Checksum, decode_text};
+use cratekeeper_domain::{Format, decode_text};
 use cratekeeper_pages::{
-    BuildFacts, ChangedFile, FileChange, FileContent, FileDiff, PackageEntry, TextDiff,
+    BuildFacts, ChangedFile, FileChange, FileContent, FileDiff, News, NewsScope, PackageEntry,
+    TextDiff,
 };
 use sha2::{Digest, Sha256};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::build_facts::{DEFAULT_BUILD_SCRIPT, build_facts};
+use super::archive::{Archive, Collector};
+use super::build_facts::{default_build_script, facts_of, is_manifest};
 use super::look_up;
-use super::tarball::{self, Collector};
+use super::news::WithNews;
 use super::text_diff::compare_lines;
 use crate::app::App;
 use crate::blocking::spawn_blocking;
@@ -30,11 +32,23 @@ static TURNS: Semaphore = Semaphore::const_new(COMPARISONS_MAX);
 
 /// Time for one file, so that there is some left for the others.
 const FILE_TIME_MAX: Duration = Duration::from_millis(200);
-/// cargo writes these files. They differ almost always, and say little.
-const WRITTEN_BY_CARGO: [&str; 3] = [".cargo_vcs_info.json", "Cargo.lock", "Cargo.toml.orig"];
+/// Tools write the files with these parts in their paths. They differ almost always, and say little.
+const WRITTEN_BY_TOOLS: [&str; 10] = [
+    ".cargo_vcs_info.json",
+    "Cargo.lock",
+    "Cargo.toml.orig",
+    "PKG-INFO",
+    ".dist-info/",
+    ".egg-info/",
+    "META-INF/",
+    "go.sum",
+    ".js.map",
+    ".ts.map",
+];
 
 pub(crate) struct PackageDiff {
     pub(crate) facts: [BuildFacts; 2],
+    pub(crate) news: Option<News>,
     /// The most interesting ones first.
     pub(crate) files: Vec<ChangedFile>,
 }
@@ -42,12 +56,15 @@ pub(crate) struct PackageDiff {
 /// Compares all files of two packages. Of large diffs, only the size is returned.
 pub(crate) async fn compare_packages(
     app: &App,
-    [before, after]: [Checksum; 2],
+    [before, after]: [Archive; 2],
+    scope: NewsScope,
 ) -> Result<PackageDiff, ApiError> {
+    after.must_be_small()?;
     let turn = turn().await?;
-    let before = tarball::read(app, before.into(), Before::new(turn)).await?;
-    let found = tarball::read(app, after.into(), Comparing::new(before)).await?;
-    found.ok_or_else(|| {
+    let first = before.read(app, Before::new(turn, before.format)).await?;
+    let comparing = WithNews::new(Comparing::new(first), scope);
+    let (found, news) = after.read(app, comparing).await?;
+    found.map(|diff| PackageDiff { news, ..diff }).ok_or_else(|| {
         ApiError::missing(format!(
             "one of these versions has more than {COMPARED_PATHS_MAX} files, which is too many to compare them"
         ))
@@ -57,11 +74,13 @@ pub(crate) async fn compare_packages(
 /// Compares one file of two packages.
 pub(crate) async fn compare_files(
     app: &App,
-    [before, after]: [Checksum; 2],
+    [before, after]: [Archive; 2],
     path: &str,
 ) -> Result<ChangedFile, ApiError> {
-    let before = content(app, &before, path).await?;
-    let after = content(app, &after, path).await?;
+    before.must_be_small()?;
+    after.must_be_small()?;
+    let before = content(app, before, path).await?;
+    let after = content(app, after, path).await?;
     let change = match (&before, &after) {
         (None, None) => {
             let sentence = format!("there is no file `{path}` in either version");
@@ -99,12 +118,8 @@ async fn turn() -> Result<SemaphorePermit<'static>, ApiError> {
 }
 
 /// Returns the content of a file, or `None` if there is none at `path`.
-async fn content(
-    app: &App,
-    checksum: &Checksum,
-    path: &str,
-) -> Result<Option<FileContent>, ApiError> {
-    match look_up(app, (*checksum).into(), path, COMPARED_FILE_BYTES_MAX).await {
+async fn content(app: &App, archive: Archive, path: &str) -> Result<Option<FileContent>, ApiError> {
+    match look_up(app, archive, path, COMPARED_FILE_BYTES_MAX).await {
         Ok(PackageEntry::File { content, .. }) => Ok(Some(content)),
         Ok(PackageEntry::Folder { .. }) => Ok(None),
         Err(error) if error.is_missing() => Ok(None),
@@ -131,14 +146,30 @@ struct File {
 }
 
 /// What both packages say about themselves.
-#[derive(Default)]
 struct Package {
+    format: Format,
     facts: BuildFacts,
     has_build_script: bool,
     paths: usize,
 }
 
 impl Package {
+    fn new(format: Format) -> Package {
+        Package {
+            format,
+            facts: BuildFacts::default(),
+            has_build_script: false,
+            paths: 0,
+        }
+    }
+
+    fn describe(&mut self, manifest: &mut dyn Read) -> io::Result<()> {
+        let mut bytes = Vec::new();
+        manifest.take(MANIFEST_BYTES_MAX).read_to_end(&mut bytes)?;
+        self.facts = facts_of(self.format, &bytes);
+        Ok(())
+    }
+
     /// Reads a file, and keeps its content if this is not larger than `bytes_max`.
     fn read(
         &mut self,
@@ -148,8 +179,8 @@ impl Package {
         bytes_max: u64,
     ) -> io::Result<File> {
         self.paths += 1;
-        self.has_build_script |= path == DEFAULT_BUILD_SCRIPT;
-        let is_manifest = path == "Cargo.toml" && bytes <= MANIFEST_BYTES_MAX;
+        self.has_build_script |= Some(path) == default_build_script(self.format);
+        let is_manifest = is_manifest(self.format, path) && bytes <= MANIFEST_BYTES_MAX;
         let (mut hasher, mut kept) = (Sha256::new(), Vec::new());
         let mut piece = [0; 8 * 1024];
         loop {
@@ -165,7 +196,7 @@ impl Package {
             }
         }
         if is_manifest {
-            self.facts = build_facts(&String::from_utf8_lossy(&kept));
+            self.facts = facts_of(self.format, &kept);
         }
         Ok(File {
             checksum: hasher.finalize().into(),
@@ -175,7 +206,9 @@ impl Package {
 
     fn facts(self) -> BuildFacts {
         let mut facts = self.facts;
-        if facts.build_script.as_deref() == Some(DEFAULT_BUILD_SCRIPT) && !self.has_build_script {
+        if facts.build_script.as_deref() == default_build_script(self.format)
+            && !self.has_build_script
+        {
             facts.build_script = None;
         }
         facts
@@ -192,10 +225,10 @@ struct Before {
 }
 
 impl Before {
-    fn new(turn: SemaphorePermit<'static>) -> Before {
+    fn new(turn: SemaphorePermit<'static>, format: Format) -> Before {
         Before {
             _turn: turn,
-            package: Package::default(),
+            package: Package::new(format),
             files: HashMap::new(),
             kept_bytes: 0,
         }
@@ -217,6 +250,10 @@ impl Collector for Before {
         self.kept_bytes += file.content.as_ref().map_or(0, Vec::len) as u64;
         self.files.insert(path.to_owned(), file);
         Ok(continue_up_to_limit(&self.package))
+    }
+
+    fn description(&mut self, content: &mut dyn Read) -> io::Result<()> {
+        self.package.describe(content)
     }
 
     fn finish(self) -> Before {
@@ -246,8 +283,8 @@ struct Comparing {
 impl Comparing {
     fn new(before: Before) -> Comparing {
         Comparing {
+            package: Package::new(before.package.format),
             before,
-            package: Package::default(),
             changed: Vec::new(),
             added: HashMap::new(),
             time_left: COMPARISON_TIME_MAX,
@@ -319,6 +356,10 @@ impl Collector for Comparing {
         Ok(continue_up_to_limit(&self.package))
     }
 
+    fn description(&mut self, content: &mut dyn Read) -> io::Result<()> {
+        self.package.describe(content)
+    }
+
     /// Returns `None` if a package has too many files.
     fn finish(mut self) -> Option<PackageDiff> {
         if self.before.package.paths.max(self.package.paths) > COMPARED_PATHS_MAX {
@@ -327,11 +368,12 @@ impl Collector for Comparing {
         self.push_removed();
         let mut files = self.changed;
         files.sort_by_cached_key(|file| {
-            let is_last = WRITTEN_BY_CARGO.contains(&file.path.as_str());
+            let is_last = WRITTEN_BY_TOOLS.iter().any(|it| file.path.contains(it));
             (is_last, file.path.clone())
         });
         Some(PackageDiff {
             facts: [self.before.package.facts(), self.package.facts()],
+            news: None,
             files,
         })
     }
@@ -339,7 +381,7 @@ impl Collector for Comparing {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tarball::collect_from;
+    use super::super::archive::tests::collect_from;
     use super::*;
 
     type Files<'a> = &'a [(&'a str, &'a [u8])];
@@ -348,7 +390,7 @@ mod tests {
         let turn = TURNS
             .try_acquire()
             .expect("no other test compares packages");
-        let before = collect_from(before, Before::new(turn));
+        let before = collect_from(before, Before::new(turn, Format::Crate));
         let found = collect_from(after, Comparing::new(before));
         found.expect("few files")
     }

@@ -8,7 +8,7 @@ use cratekeeper_pages::{ImageContents, ImageLayer, Readme};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::{Contents, tarball};
+use super::{Contents, stored};
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::images::content::read_small;
@@ -104,7 +104,7 @@ pub(super) async fn read(
     image: &ImageName,
     known: &ImageManifest,
 ) -> Result<Contents, ApiError> {
-    let _turn = tarball::TURNS.acquire().await;
+    let _turn = stored::TURNS.acquire().await;
     let text = read_small(app, known.object, known.bytes, &known.digest).await?;
     let manifest: Manifest = serde_json::from_slice(&text).unwrap_or_default();
     let named = manifest.config.as_ref();

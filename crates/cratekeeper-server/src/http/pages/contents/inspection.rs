@@ -9,8 +9,8 @@ use cratekeeper_formats::about::About;
 use cratekeeper_pages::{Readme, RepositoryFiles};
 use serde::Deserialize;
 
+use super::archive::Collector;
 use super::manifest::Manifest;
-use super::tarball::Collector;
 use super::{Contents, Tarball};
 use crate::http::limits::README_BYTES_MAX;
 
@@ -144,7 +144,7 @@ impl Collector for Inspection {
                 documentation: manifest.documentation,
                 ..About::default()
             },
-            image: None,
+            ..Contents::unknown()
         }
     }
 }
@@ -154,7 +154,7 @@ mod tests {
     use cratekeeper_domain::{Checksum, CrateName, Version};
     use cratekeeper_pages::VersionUrl;
 
-    use super::super::tarball::collect_from;
+    use super::super::archive::tests::collect_from;
     use super::*;
 
     fn tarball() -> Tarball {

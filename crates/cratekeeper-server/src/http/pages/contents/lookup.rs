@@ -5,9 +5,8 @@ use std::io::{self, Read};
 use std::ops::ControlFlow;
 
 use cratekeeper_pages::{FileContent, ListedFile, PackageEntry};
-use cratekeeper_store::StoredFile;
 
-use super::tarball::{self, Collector};
+use super::archive::{Archive, Collector};
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::limits::{FOLDER_README_BYTES_MAX, SENT_FILE_BYTES_MAX};
@@ -15,11 +14,13 @@ use crate::http::limits::{FOLDER_README_BYTES_MAX, SENT_FILE_BYTES_MAX};
 /// Returns what is at `path`, which is empty for the whole package. A file has its content if this is not larger than `content_bytes_max`.
 pub(crate) async fn look_up(
     app: &App,
-    stored: StoredFile,
+    archive: Archive,
     path: &str,
     content_bytes_max: u64,
 ) -> Result<PackageEntry, ApiError> {
-    let found = tarball::read(app, stored, Lookup::new(path, content_bytes_max)).await?;
+    let found = archive
+        .read(app, Lookup::new(path, content_bytes_max))
+        .await?;
     found.ok_or_else(|| ApiError::missing(format!("there is no file `{path}` in this version")))
 }
 
@@ -29,8 +30,8 @@ struct Lookup {
     file: Option<PackageEntry>,
     /// Name and content of the readme in the folder.
     readme: Option<(String, Vec<u8>)>,
-    /// Sizes of the entries in the folder. The first part of the key is false for folders, which come first.
-    folder: BTreeMap<(bool, String), u64>,
+    /// The entries in the folder. The first part of the key is false for folders, which come first.
+    folder: BTreeMap<(bool, String), ListedFile>,
 }
 
 impl Lookup {
@@ -42,6 +43,23 @@ impl Lookup {
             readme: None,
             folder: BTreeMap::new(),
         }
+    }
+
+    /// Adds a file to its entry. That of a folder leads to the deepest one with all of its files, which saves clicks in Java packages.
+    fn list(&mut self, below: &str, bytes: u64) {
+        let name = below.rsplit_once('/').map_or(below, |(folders, _)| folders);
+        let (first, is_folder) = (name.split('/').next().unwrap_or(name), name != below);
+        let listed = self.folder.entry((!is_folder, first.to_owned()));
+        let entry = listed.or_insert_with(|| ListedFile {
+            name: name.to_owned(),
+            is_folder,
+            bytes: 0,
+        });
+        let pairs = entry.name.split('/').zip(name.split('/'));
+        let shared = pairs.take_while(|(one, other)| one == other);
+        let length: usize = shared.map(|(folder, _)| folder.len() + 1).sum();
+        entry.name.truncate(length.saturating_sub(1));
+        entry.bytes += bytes;
     }
 
     /// Returns the part of a path that is below the folder.
@@ -81,27 +99,17 @@ impl Collector for Lookup {
                 content.read_to_end(&mut all)?;
                 self.readme = Some((below.to_owned(), all));
             }
-            let key = match below.split_once('/') {
-                Some((folder, _)) => (false, folder.to_owned()),
-                None => (true, below.to_owned()),
-            };
-            *self.folder.entry(key).or_default() += bytes;
+            self.list(below, bytes);
         }
         Ok(ControlFlow::Continue(()))
     }
 
     fn finish(self) -> Option<PackageEntry> {
-        if self.file.is_some() || self.folder.is_empty() {
+        if self.file.is_some() || (self.folder.is_empty() && !self.path.is_empty()) {
             return self.file;
         }
-        let entries = self.folder.into_iter();
-        let files = entries.map(|((is_file, name), bytes)| ListedFile {
-            name,
-            is_folder: !is_file,
-            bytes,
-        });
         Some(PackageEntry::Folder {
-            files: files.collect(),
+            files: self.folder.into_values().collect(),
             readme: self.readme,
         })
     }
@@ -109,12 +117,14 @@ impl Collector for Lookup {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tarball::collect_from;
+    use super::super::archive::tests::collect_from;
     use super::*;
 
     /// Describes what is at `path`.
     fn found(path: &str) -> String {
-        let files: [(&str, &[u8]); 6] = [
+        let files: [(&str, &[u8]); 8] = [
+            ("java/com/acme/a/A.java", b""),
+            ("java/com/acme/ab/B.java", b""),
             ("docs/Readme.md", b"7"),
             ("Cargo.toml", b"manifest"),
             ("src.rs", b""),
@@ -138,7 +148,10 @@ mod tests {
 
     #[test]
     fn folders_are_listed_before_files() {
-        assert_eq!(found(""), "docs/ 1, src/ 6, Cargo.toml 8, src.rs 0");
+        assert_eq!(
+            found(""),
+            "docs/ 1, java/com/acme/ 0, src/ 6, Cargo.toml 8, src.rs 0"
+        );
         assert_eq!(found("docs"), "Readme.md 1; (\"Readme.md\", [55])");
         assert_eq!(found("src"), "a/ 5, lib.rs 1");
         assert_eq!(found("src/a"), "b.rs 2, c.rs 3");

@@ -1,73 +1,102 @@
-//! Finds out what the pages of packages show from inside of their files: the readme, the license and links. Those of crates are in `inspection.rs`.
+//! Finds out what the pages of packages show from inside of their files: the readme, news, the license and links. Those of crates are in
+//! `inspection.rs`.
 
 use std::collections::BTreeSet;
-use std::io::{self, Cursor, Read};
+use std::io::{self, Read};
 use std::ops::ControlFlow;
 
-use cratekeeper_domain::limits::{
-    MANIFEST_BYTES_MAX, POM_BYTES_MAX, PYTHON_METADATA_BYTES_MAX, UNPACKED_BYTES_MAX,
-};
-use cratekeeper_domain::{Format, PackageFile, PackageId, PackageVersion, Rejection};
+use cratekeeper_domain::limits::{MANIFEST_BYTES_MAX, POM_BYTES_MAX};
+use cratekeeper_domain::{Checksum, Format, PackageFile, PackageId, PackageVersion};
 use cratekeeper_formats::about::About;
-use cratekeeper_formats::archive::zip;
 use cratekeeper_formats::maven::completion::is_completion;
+use cratekeeper_formats::npm;
 use cratekeeper_formats::pypi::readme::Readme as Description;
 use cratekeeper_formats::pypi::upload::METADATA_ENDING;
-use cratekeeper_formats::{gem, maven, npm, pypi};
-use cratekeeper_pages::{Readme, RepositoryFiles, VersionUrl};
-use flate2::read::MultiGzDecoder;
+use cratekeeper_formats::succession::without_platform;
+use cratekeeper_pages::{NewsScope, Readme, RepositoryFiles, VersionUrl};
 
-use super::Contents;
-use super::tarball::{self, Collector};
+use super::archive::Collector;
+use super::build_facts::{about, is_manifest};
+use super::news::WithNews;
+use super::stored::read_stored;
+use super::{Archive, Archives, Contents, Key};
 use crate::app::App;
 use crate::http::error::ApiError;
-use crate::http::limits::{README_ARCHIVE_BYTES_MAX, README_BYTES_MAX, README_ZIP_BYTES_MAX};
+use crate::http::limits::README_BYTES_MAX;
 
-/// Returns the file of a version that says most about it to people.
-pub(super) fn telling_file(format: Format, version: &PackageVersion) -> Option<PackageFile> {
-    let mut files = version.files.values().map(|it| &it.file);
-    let file = match format {
-        Format::Npm | Format::Gem => files.next(),
-        // The metadata of a wheel is a small file of its own.
-        Format::Pypi => files
-            .clone()
-            .find(|it| it.name.ends_with(METADATA_ENDING))
-            .or_else(|| files.find(|it| it.name.ends_with(".tar.gz"))),
-        Format::Go => files.find(|it| it.name.ends_with(".zip")),
-        // The newest build of a snapshot is the last.
-        Format::Maven => files.rfind(|it| it.name.ends_with(".pom") && !is_completion(&it.name)),
-        Format::Crate | Format::Image => None,
-    };
-    file.cloned()
+/// The files of a version that say most about it to people.
+pub(super) struct Sources {
+    format: Format,
+    url: VersionUrl,
+    /// A manifest that is a file of its own: a POM, or the metadata of a wheel.
+    manifest: Option<PackageFile>,
+    archive: Option<Archive>,
 }
 
-/// Reads this file.
-pub(super) async fn read(
-    app: &App,
-    id: &PackageId,
-    version: &str,
-    file: &PackageFile,
-) -> Result<Contents, ApiError> {
-    let (stored, format) = (file.into(), id.format());
-    let bytes_max = match format {
-        Format::Go => README_ZIP_BYTES_MAX,
-        _ => README_ARCHIVE_BYTES_MAX,
-    };
-    if bytes_max < file.bytes {
-        return Ok(found(Readme::too_large(None, ""), About::default()));
+impl Sources {
+    pub(super) fn of(id: &PackageId, version: &str, known: &PackageVersion) -> Option<Sources> {
+        let mut files = known.files.values().map(|it| &it.file);
+        let manifest = match id.format() {
+            Format::Pypi => files.find(|it| it.name.ends_with(METADATA_ENDING)),
+            // The newest build of a snapshot is the last.
+            Format::Maven => {
+                files.rfind(|it| it.name.ends_with(".pom") && !is_completion(&it.name))
+            }
+            _ => None,
+        };
+        let archive = Archives::of(id, version, known).best().map(|it| it.archive);
+        (manifest.is_some() || archive.is_some()).then(|| Sources {
+            format: id.format(),
+            url: VersionUrl::of_package(id, version),
+            manifest: manifest.cloned(),
+            archive,
+        })
     }
-    let of_stored = match format {
-        Format::Pypi if file.name.ends_with(METADATA_ENDING) => of_python,
-        Format::Pypi => return tarball::read(app, stored, PythonSource(None)).await,
-        Format::Maven => of_maven,
-        Format::Go => of_go,
-        Format::Gem => of_gem,
-        Format::Npm | Format::Crate | Format::Image => {
-            let url = VersionUrl::of_package(id, version);
-            return tarball::read(app, stored, NpmPackage::new(url)).await;
+
+    /// A version can get more files after it was read.
+    pub(super) fn key(&self) -> Key {
+        let manifest = self.manifest.iter().map(|it| it.checksum);
+        let checksums = manifest.chain(self.archive.map(|it| it.stored.checksum));
+        let both: Vec<u8> = checksums.flat_map(|it| it.0).collect();
+        (self.url.code(""), Checksum::of(&both))
+    }
+
+    pub(super) async fn read(&self, app: &App) -> Result<Contents, ApiError> {
+        let inside = self.read_archive(app).await?;
+        let Some(file) = &self.manifest else {
+            let too_large = || found(Readme::too_large(None, ""), About::default());
+            return Ok(inside.unwrap_or_else(too_large));
+        };
+        let mut package = FilePackage::new(self.format, self.url.clone());
+        let reading = read_stored(app, file.into(), move |manifest| {
+            manifest
+                .take(POM_BYTES_MAX)
+                .read_to_end(&mut package.manifest)?;
+            Ok(package.finish())
+        });
+        Ok(Contents {
+            news: inside.and_then(|it| it.news),
+            ..reading.await?
+        })
+    }
+
+    /// Returns `None` if there is no archive that pages can open.
+    async fn read_archive(&self, app: &App) -> Result<Option<Contents>, ApiError> {
+        let Some(archive) = self.archive else {
+            return Ok(None);
+        };
+        let scope = NewsScope {
+            version: without_platform(self.format, self.url.version()).to_owned(),
+            since: None,
+            url: Some(self.url.clone()),
+        };
+        let package = FilePackage::new(self.format, self.url.clone());
+        match archive.read(app, WithNews::new(package, scope)).await {
+            Ok((contents, news)) => Ok(Some(Contents { news, ..contents })),
+            Err(error) if error.is_missing() => Ok(None),
+            Err(error) => Err(error),
         }
-    };
-    tarball::read_stored(app, stored, of_stored).await
+    }
 }
 
 fn found(readme: Readme, about: About) -> Contents {
@@ -78,9 +107,6 @@ fn found(readme: Readme, about: About) -> Contents {
     }
 }
 
-/// Rank of a readme in Markdown, which clients prefer.
-const MARKDOWN: u8 = 2;
-
 /// The best readme at the top of a package so far. Clients ignore the case of its name.
 #[derive(Default)]
 struct TopReadme {
@@ -90,10 +116,10 @@ struct TopReadme {
 }
 
 impl TopReadme {
-    /// Returns 0 for a file that is no readme.
+    /// Returns 0 for a file that is no readme. Clients prefer Markdown.
     fn rank(path: &str) -> u8 {
         match path.to_ascii_lowercase().as_str() {
-            "readme.md" | "readme.markdown" => MARKDOWN,
+            "readme.md" | "readme.markdown" => 2,
             "readme" | "readme.txt" | "readme.rst" | "readme.rdoc" => 1,
             _ => 0,
         }
@@ -111,117 +137,28 @@ impl TopReadme {
         Ok(())
     }
 
-    /// `url` is where the other files of the package can be opened, if they can.
-    fn finish(&self, url: Option<&VersionUrl>) -> Readme {
+    /// `url` is where the other files of the package have pages.
+    fn finish(&self, url: &VersionUrl) -> Readme {
         if README_BYTES_MAX < self.content.len() {
-            Readme::too_large(url, &self.path)
+            Readme::too_large(Some(url), &self.path)
         } else {
-            Readme::new(url, &self.path, &self.content)
+            Readme::new(Some(url), &self.path, &self.content)
         }
     }
 }
 
-/// Reads the metadata of a Python package. Relative links in its readme lead to nothing, because authors write them for the repository.
-fn of_python(metadata: &mut dyn Read) -> io::Result<Contents> {
-    let mut bytes = Vec::new();
-    let mut metadata = metadata.take(PYTHON_METADATA_BYTES_MAX);
-    metadata.read_to_end(&mut bytes)?;
-    let readme = match Description::parse(&bytes) {
-        Some(Description { text, file_name }) => Readme::new(None, file_name, text.as_bytes()),
-        None => Readme::Missing,
-    };
-    Ok(found(readme, pypi::about(&bytes)))
-}
-
-fn of_maven(pom: &mut dyn Read) -> io::Result<Contents> {
-    let mut bytes = Vec::new();
-    pom.take(POM_BYTES_MAX).read_to_end(&mut bytes)?;
-    Ok(found(Readme::Missing, maven::about(&bytes)))
-}
-
-/// Reads the archive of a Go module. Its paths begin with that of the module and the version, as in `example.com/kit@v1.0.0/README.md`.
-fn of_go(archive: &mut dyn Read) -> io::Result<Contents> {
-    let corrupt = |rejection: Rejection| io::Error::other(rejection.sentence);
-    let mut bytes = Vec::new();
-    archive.read_to_end(&mut bytes)?;
-    let archive = zip::open(Cursor::new(bytes), UNPACKED_BYTES_MAX).map_err(corrupt)?;
-    let mut readme = TopReadme::default();
-    for (path, file) in archive.files.iter() {
-        let inside = path.split_once('@').and_then(|(_, it)| it.split_once('/'));
-        let (_, name) = inside.unwrap_or_default();
-        if TopReadme::rank(name) <= readme.rank {
-            continue;
-        }
-        if (README_BYTES_MAX as u64) < file.bytes {
-            return Ok(found(Readme::too_large(None, ""), About::default()));
-        }
-        let mut content = Vec::new();
-        let unpacked = archive.unpack(path, file, &mut content);
-        unpacked.map_err(corrupt)?;
-        readme.add(name, &content[..])?;
-    }
-    Ok(found(readme.finish(None), About::default()))
-}
-
-/// Reads a gem, which contains its description, and another archive with its files.
-fn of_gem(gem: &mut dyn Read) -> io::Result<Contents> {
-    let (mut about, mut readme) = (About::default(), TopReadme::default());
-    for part in tar::Archive::new(gem).entries()? {
-        let part = part?;
-        let name = part.path_bytes().into_owned();
-        let unpacked = MultiGzDecoder::new(part);
-        if name == b"metadata.gz" {
-            let mut description = Vec::new();
-            let mut unpacked = unpacked.take(MANIFEST_BYTES_MAX);
-            unpacked.read_to_end(&mut description)?;
-            about = gem::about(&description);
-        } else if name == b"data.tar.gz" {
-            let mut files = tar::Archive::new(unpacked.take(UNPACKED_BYTES_MAX));
-            for file in files.entries()? {
-                let file = file?;
-                let path = String::from_utf8_lossy(&file.path_bytes()).into_owned();
-                if file.header().entry_type().is_file() {
-                    readme.add(path.trim_start_matches("./"), file)?;
-                }
-                if readme.rank == MARKDOWN {
-                    break;
-                }
-            }
-        }
-    }
-    Ok(found(readme.finish(None), about))
-}
-
-struct PythonSource(Option<Contents>);
-
-impl Collector for PythonSource {
-    type Found = Contents;
-
-    fn file(&mut self, path: &str, _: u64, content: &mut dyn Read) -> io::Result<ControlFlow<()>> {
-        if path != "PKG-INFO" {
-            return Ok(ControlFlow::Continue(()));
-        }
-        self.0 = Some(of_python(content)?);
-        Ok(ControlFlow::Break(()))
-    }
-
-    fn finish(self) -> Contents {
-        let missing = || found(Readme::Missing, About::default());
-        self.0.unwrap_or_else(missing)
-    }
-}
-
-struct NpmPackage {
+struct FilePackage {
+    format: Format,
     url: VersionUrl,
     readme: TopReadme,
-    /// Content of its `package.json`.
     manifest: Vec<u8>,
     paths: BTreeSet<String>,
 }
 
-impl NpmPackage {
-    fn new(url: VersionUrl) -> NpmPackage {
-        NpmPackage {
+impl FilePackage {
+    fn new(format: Format, url: VersionUrl) -> FilePackage {
+        FilePackage {
+            format,
             url,
             readme: TopReadme::default(),
             manifest: Vec::new(),
@@ -230,34 +167,50 @@ impl NpmPackage {
     }
 }
 
-impl Collector for NpmPackage {
+impl Collector for FilePackage {
     type Found = Contents;
 
     fn file(&mut self, path: &str, _: u64, content: &mut dyn Read) -> io::Result<ControlFlow<()>> {
         self.paths.insert(path.to_owned());
-        if path == "package.json" {
-            let mut content = content.take(MANIFEST_BYTES_MAX);
-            content.read_to_end(&mut self.manifest)?;
+        if is_manifest(self.format, path) {
+            self.description(content)?;
         } else {
             self.readme.add(path, content)?;
         }
         Ok(ControlFlow::Continue(()))
     }
 
+    fn description(&mut self, content: &mut dyn Read) -> io::Result<()> {
+        self.manifest.clear();
+        content
+            .take(MANIFEST_BYTES_MAX)
+            .read_to_end(&mut self.manifest)?;
+        Ok(())
+    }
+
     fn finish(self) -> Contents {
-        let about = npm::about(&self.manifest);
-        let folder = npm::folder(&self.manifest);
-        let repository = about.repository.as_deref();
-        let files =
-            repository.and_then(|it| RepositoryFiles::new(it, None, folder.as_deref(), self.paths));
-        let url = self.url.with_repository(files);
-        found(self.readme.finish(Some(&url)), about)
+        let about = about(self.format, &self.manifest);
+        let readme = match self.format {
+            // Relative links in it lead to nothing, because authors write them for the repository.
+            Format::Pypi => Description::parse(&self.manifest).map_or(Readme::Missing, |it| {
+                Readme::new(None, it.file_name, it.text.as_bytes())
+            }),
+            Format::Maven => Readme::Missing,
+            _ => {
+                let (folder, repository) =
+                    (npm::folder(&self.manifest), about.repository.as_deref());
+                let files = repository
+                    .and_then(|it| RepositoryFiles::new(it, None, folder.as_deref(), self.paths));
+                self.readme.finish(&self.url.with_repository(files))
+            }
+        };
+        found(readme, about)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::tarball::collect_from;
+    use super::super::archive::tests::{collect_from, collect_from_gem};
     use super::*;
 
     fn text(contents: Contents) -> String {
@@ -267,10 +220,13 @@ mod tests {
         }
     }
 
+    fn package(id: &str) -> FilePackage {
+        let id = PackageId::parse(id).expect("an ID");
+        FilePackage::new(id.format(), VersionUrl::of_package(&id, "1.0.0"))
+    }
+
     fn of_npm(files: &[(&str, &[u8])]) -> String {
-        let id = PackageId::parse("npm:@acme/ui").expect("an ID");
-        let url = VersionUrl::of_package(&id, "1.0.0");
-        text(collect_from(files, NpmPackage::new(url)))
+        text(collect_from(files, package("npm:@acme/ui")))
     }
 
     #[test]
@@ -283,7 +239,7 @@ mod tests {
         let shown = of_npm(&files);
         for part in [
             r#"src="/packages/npm:@acme/ui?version=1.0.0&amp;file=img/a%26b.png""#,
-            r#"href="/packages/npm:@acme/ui?version=1.0.0&amp;file=MORE.md""#,
+            r#"href="/packages/npm:@acme/ui?tab=files&amp;version=1.0.0&amp;path=MORE.md""#,
         ] {
             assert!(shown.contains(part), "{part} in {shown}");
         }
@@ -307,7 +263,7 @@ mod tests {
         ]);
         for part in [
             r#"href="https://github.com/acme/web/blob/HEAD/packages/ui/CONTRIBUTING.md""#,
-            r#"href="/packages/npm:@acme/ui?version=1.0.0&amp;file=dist/MORE.md""#,
+            r#"href="/packages/npm:@acme/ui?tab=files&amp;version=1.0.0&amp;path=dist/MORE.md""#,
             r#"href="https://github.com/acme/web/blob/HEAD/README.md""#,
             r#"src="/packages/npm:@acme/ui?version=1.0.0&amp;"#,
         ] {
@@ -316,40 +272,15 @@ mod tests {
     }
 
     #[test]
-    fn gems_and_go_modules_have_it_next_to_their_code() {
-        let gzip = |bytes: &[u8]| {
-            let mut packed = Vec::new();
-            let mut encoder = flate2::read::GzEncoder::new(bytes, flate2::Compression::fast());
-            encoder
-                .read_to_end(&mut packed)
-                .expect("memory can be read");
-            packed
-        };
-        let tar = |files: &[(&str, &[u8])]| {
-            let mut archive = tar::Builder::new(Vec::new());
-            for (path, content) in files {
-                let mut header = tar::Header::new_gnu();
-                header.set_size(content.len() as u64);
-                let appended = archive.append_data(&mut header, path, *content);
-                appended.expect("memory can be written");
-            }
-            archive.into_inner().expect("memory can be written")
-        };
+    fn gems_have_it_next_to_their_code() {
         let files = [
             ("lib/README.md", &b"inner"[..]),
             ("README.rdoc", b"= Kit"),
             ("README.md", b"*Kit*"),
         ];
         let of_these = |files: &[(&str, &[u8])]| {
-            let description = gzip(b"name: kit\nlicenses:\n- MIT\n");
-            let members = [
-                ("metadata.gz", description),
-                ("data.tar.gz", gzip(&tar(files))),
-            ];
-            let parts = members
-                .each_ref()
-                .map(|(name, content)| (*name, &content[..]));
-            let gem = of_gem(&mut &tar(&parts)[..]).expect("a gem");
+            let description = b"name: kit\nlicenses:\n- MIT\n";
+            let gem = collect_from_gem(description, files, package("gem:kit"));
             assert_eq!(gem.about.license.as_deref(), Some("MIT"));
             text(gem)
         };
@@ -361,7 +292,7 @@ mod tests {
     #[test]
     fn python_packages_have_it_in_their_metadata() {
         let metadata = b"Name: kit\nDescription-Content-Type: text/markdown\n\n*Kit* [a](b.md)";
-        let source = |files: &[(&str, &[u8])]| text(collect_from(files, PythonSource(None)));
+        let source = |files: &[(&str, &[u8])]| text(collect_from(files, package("pypi:kit")));
         let shown = "<p><em>Kit</em> <a rel=\"nofollow noopener\">a</a></p>\n";
         assert_eq!(
             source(&[("kit.egg-info/PKG-INFO", b""), ("PKG-INFO", metadata)]),

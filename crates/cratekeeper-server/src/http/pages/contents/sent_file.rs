@@ -4,12 +4,11 @@ use axum::body::Body;
 use axum::response::Response;
 use cratekeeper_domain::is_binary;
 use cratekeeper_pages::{FileContent, PackageEntry, image_type};
-use cratekeeper_store::StoredFile;
 use http::header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, VARY};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::look_up;
+use super::{Archive, look_up};
 use crate::app::{App, ReadAccess};
 use crate::http::error::{ApiError, not_modified};
 use crate::http::limits::SENT_FILE_BYTES_MAX;
@@ -20,20 +19,20 @@ use crate::http::response::held::held;
 /// Authors write these files, so they may not run or load anything, even if a visitor opens an image directly.
 const POLICY: &str = "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'";
 
-/// Answers with the file at `path` of the package with this tarball. The visitor must be allowed to read the package.
+/// Answers with the file at `path` of this archive. The visitor must be allowed to read the package.
 pub(crate) async fn send_file(
     app: &App,
-    tarball: StoredFile,
+    archive: Archive,
     access: ReadAccess,
     path: &str,
     asked: &HeaderMap,
 ) -> Result<Response, ApiError> {
-    // The file is the same as long as the tarball is.
-    let etag = format!("\"{}\"", tarball.checksum);
+    // The file is the same as long as the archive is.
+    let etag = format!("\"{}\"", archive.stored.checksum);
     let mut response = if etag::matches(asked, &etag) {
         not_modified()
     } else {
-        sent(app, tarball, path).await?
+        sent(app, archive, path).await?
     };
     let headers = response.headers_mut();
     if let Ok(etag) = HeaderValue::from_str(&etag) {
@@ -45,8 +44,8 @@ pub(crate) async fn send_file(
     Ok(response)
 }
 
-async fn sent(app: &App, tarball: StoredFile, path: &str) -> Result<Response, ApiError> {
-    let found = look_up(app, tarball, path, SENT_FILE_BYTES_MAX).await?;
+async fn sent(app: &App, archive: Archive, path: &str) -> Result<Response, ApiError> {
+    let found = look_up(app, archive, path, SENT_FILE_BYTES_MAX).await?;
     let PackageEntry::File {
         content: FileContent::Bytes(bytes),
         ..

@@ -2,15 +2,14 @@
 
 use axum::extract::Path;
 use axum::response::Response;
-use cratekeeper_pages::{CodePage, Neighbors, PackageEntry};
+use cratekeeper_pages::{FileRow, VersionUrl};
 use http::Uri;
 use serde::Deserialize;
 
 use super::OpenCrate;
 use crate::http::error::ApiError;
-use crate::http::limits::SHOWN_FILE_BYTES_MAX;
-use crate::http::pages::contents::look_up;
-use crate::http::pages::list_parts::part_of;
+use crate::http::pages::code::Code;
+use crate::http::pages::contents::Archive;
 use crate::http::pages::visit::Visit;
 
 #[derive(Deserialize)]
@@ -22,32 +21,33 @@ pub(super) struct CodePath {
     path: String,
 }
 
-pub(super) async fn show(visit: Visit, Path(path): Path<CodePath>, uri: Uri) -> Response {
-    visit.answer(page(&visit, &path, &uri).await)
+pub(super) async fn show(visit: Visit, Path(asked): Path<CodePath>, uri: Uri) -> Response {
+    match load(&visit, &asked).await {
+        Ok(code) => code.answer(&visit, &asked.path, &uri).await,
+        Err(error) => visit.answer(Err(error)),
+    }
 }
 
-async fn page(visit: &Visit, asked: &CodePath, uri: &Uri) -> Result<String, ApiError> {
+async fn load(visit: &Visit, asked: &CodePath) -> Result<Code, ApiError> {
     let open = OpenCrate::load(visit, &asked.name, Some(&asked.version)).await?;
-    if open.version.removed {
+    let (name, version) = (&open.krate.name, &open.version);
+    if version.removed {
         return Err(ApiError::missing(
             "an administrator removed this version and its files",
         ));
     }
-    let path = asked.path.trim_matches('/');
-    let tarball = open.version.checksum.into();
-    let entry = look_up(&visit.app, tarball, path, SHOWN_FILE_BYTES_MAX).await?;
-    let (entry, neighbors) = match entry {
-        PackageEntry::Folder { files, readme } => {
-            let (files, neighbors) = part_of(files, uri);
-            (PackageEntry::Folder { files, readme }, neighbors)
-        }
-        file @ PackageEntry::File { .. } => (file, Neighbors::default()),
+    let tarball = FileRow {
+        name: format!("{name}-{}.crate", version.version),
+        built_for: String::new(),
+        bytes: version.tarball_bytes,
+        checksum: version.checksum.to_string(),
+        published_ms: version.published_at_ms,
+        can_be_opened: false,
     };
-    let page = CodePage {
+    Ok(Code {
+        url: VersionUrl::new(name, &version.version),
+        archive: Some((tarball.name.clone(), Archive::of_crate(version.checksum))),
+        downloads: vec![tarball],
         head: open.head,
-        path: path.to_owned(),
-        entry,
-        neighbors,
-    };
-    Ok(page.render(&visit.frame()))
+    })
 }

@@ -1,13 +1,14 @@
-//! `/crates/{name}/diff/{from}...{to}`: the changes between two versions.
+//! `/crates/{name}/diff/{from}...{to}`: the changes between two versions. Without `{from}...`, those since the version before.
 
 use axum::extract::Path;
 use axum::response::Response;
-use cratekeeper_pages::{DiffHead, VersionUrl};
+use cratekeeper_pages::{ComparedVersion, DiffHead, VersionUrl};
 use http::Uri;
 
 use super::{OpenCrate, find};
 use crate::http::error::ApiError;
-use crate::http::pages::diff::{Asked, Comparable, Comparison};
+use crate::http::pages::contents::Archive;
+use crate::http::pages::diff::{Asked, Comparable, Comparison, removed};
 use crate::http::pages::visit::Visit;
 use crate::http::request::lookup::crates::no_version;
 
@@ -26,20 +27,14 @@ pub(super) async fn show(
         Ok(open) => open,
         Err(error) => return visit.answer(Err(error)),
     };
-    let versions =
-        comparable(&open, asked.from).and_then(|before| Ok([before, comparable(&open, asked.to)?]));
-    let head = open.head;
+    let shown = open.version.version.to_string();
+    let before = open.head.previous.clone().unwrap_or_else(|| shown.clone());
+    let from = comparable(&open, asked.from.unwrap_or(&before));
+    let versions = from.and_then(|from| Ok([from, comparable(&open, asked.to)?]));
     let usable = open.krate.versions.iter().filter(|one| !one.removed);
-    let newest = head.version.clone();
-    let page = Comparison {
-        choice: usable.map(|one| one.version.clone()).collect(),
-        suggested: [
-            head.previous.clone().unwrap_or_else(|| newest.clone()),
-            newest,
-        ],
-        head: DiffHead::Crate(Box::new(head)),
-    };
-    page.answer(&visit, &asked, &uri, versions).await
+    let head = DiffHead::Package(Box::new(open.head));
+    let page = Comparison::new(head, usable.map(|one| &one.version), [before, shown]);
+    page.answer(&visit, asked.path, &uri, versions).await
 }
 
 fn comparable(open: &OpenCrate, version: &str) -> Result<Comparable, ApiError> {
@@ -47,17 +42,17 @@ fn comparable(open: &OpenCrate, version: &str) -> Result<Comparable, ApiError> {
     let found = find(&open.krate.versions, version);
     let found = found.ok_or_else(|| no_version(name.as_str(), version))?;
     if found.removed {
-        return Err(ApiError::missing(format!(
-            "an administrator removed version {} and its files",
-            found.version
-        )));
+        return Err(removed(&found.version.to_string()));
     }
     Ok(Comparable {
-        version: found.version.clone(),
-        checksum: found.checksum,
-        tarball_bytes: found.tarball_bytes,
-        published_at_ms: Some(found.published_at_ms),
-        published_by: found.published_by.clone(),
-        code: Some(VersionUrl::new(name, &found.version)),
+        archive: Some(Archive::of_crate(found.checksum)),
+        shown: ComparedVersion {
+            version: found.version.to_string(),
+            published_at_ms: Some(found.published_at_ms),
+            published_by: found.published_by.clone(),
+            archive_bytes: Some(found.tarball_bytes),
+            code: Some(VersionUrl::new(name, &found.version)),
+            ..ComparedVersion::default()
+        },
     })
 }

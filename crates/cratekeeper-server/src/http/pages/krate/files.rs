@@ -8,7 +8,7 @@ use http::{HeaderMap, HeaderValue, Method};
 
 use crate::http::cargo::download;
 use crate::http::error::ApiError;
-use crate::http::pages::contents::send_file;
+use crate::http::pages::contents::{Archive, send_file};
 use crate::http::pages::visit::Visit;
 use crate::http::request::lookup::crates::tarball;
 use crate::http::request::lookup::read_access;
@@ -53,5 +53,6 @@ async fn read(
     let app = &visit.app;
     let published = tarball(app, &app.visibility(visit.signed_in()), name, version)?;
     let access = read_access(app, &published.name.id());
-    send_file(app, published.checksum.into(), access, path, asked).await
+    let archive = Archive::of_crate(published.checksum);
+    send_file(app, archive, access, path, asked).await
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::extract::Path;
 use axum::response::Response;
 use cratekeeper_domain::{CRATES_IO, CrateName, CrateVerdicts, UpstreamCrateId, Verdict, Version};
-use cratekeeper_pages::{DiffHead, VersionUrl};
+use cratekeeper_pages::{ComparedVersion, DiffHead, VersionUrl};
 use http::Uri;
 use tokio::try_join;
 
@@ -14,6 +14,7 @@ use super::{not_used_yet, requested};
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::mirror::{download, lookup};
+use crate::http::pages::contents::Archive;
 use crate::http::pages::diff::{Asked, Comparable, Comparison, previous};
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
@@ -45,23 +46,21 @@ pub(crate) async fn show(
         Err(error) => return visit.answer(Err(error)),
     };
     let versions = try_join!(
-        comparable(&visit, &krate, &recorded, asked.from),
+        comparable(&visit, &krate, &recorded, asked.from.unwrap_or(asked.to)),
         comparable(&visit, &krate, &recorded, asked.to)
     );
     let versions = versions.map(|(before, after)| [before, after]);
     let newest = recorded.newest;
     let offered = recorded.versions.iter().filter(|one| one.is_offered);
     let before = previous(offered.clone().map(|it| (&it.version, it.yanked)), &newest);
-    let page = Comparison {
-        choice: offered.map(|it| it.version.clone()).collect(),
-        suggested: [before.unwrap_or_else(|| newest.clone()), newest],
-        head: DiffHead::Mirrored {
-            krate,
-            name: recorded.name,
-            versions: recorded.versions.len(),
-        },
+    let suggested = [before.as_ref().unwrap_or(&newest), &newest].map(Version::to_string);
+    let head = DiffHead::Mirrored {
+        krate,
+        name: recorded.name,
+        versions: recorded.versions.len(),
     };
-    page.answer(&visit, &asked, &uri, versions).await
+    let page = Comparison::new(head, offered.map(|it| &it.version), suggested);
+    page.answer(&visit, asked.path, &uri, versions).await
 }
 
 async fn load(
@@ -118,11 +117,13 @@ async fn comparable(
     let is_on_crates_io = mirror.lock_source().ends_with(CRATES_IO);
     let named = CrateName::parse(name).ok().filter(|_| is_on_crates_io);
     Ok(Comparable {
-        tarball_bytes: download::store(app, mirror, tarball).await?,
-        checksum,
-        published_at_ms: known.published_at_ms,
-        published_by: None,
-        code: named.map(|name| VersionUrl::on_docs_rs(&name, &known.version)),
-        version: known.version.clone(),
+        archive: Some(Archive::of_crate(checksum)),
+        shown: ComparedVersion {
+            archive_bytes: Some(download::store(app, mirror, tarball).await?),
+            published_at_ms: known.published_at_ms,
+            code: named.map(|name| VersionUrl::on_docs_rs(&name, &known.version)),
+            version,
+            ..ComparedVersion::default()
+        },
     })
 }

@@ -1,17 +1,17 @@
-//! `/packages/{id}?version=&file=`: a single file inside of an npm package, such as an image of its readme. With `download` instead of `file`: one of
+//! `/packages/{id}?version=&file=`: a single file inside of a package, such as an image of its readme. With `download` instead of `file`: one of
 //! the files that clients get.
 
 use axum::body::Body;
 use axum::response::Response;
-use cratekeeper_domain::{Format, PackageId, PackagePart};
+use cratekeeper_domain::{Format, PackageId, PackagePart, PackageVersion, PublishedFile};
 use cratekeeper_formats::maven::completion::is_completion;
+use cratekeeper_formats::pypi::upload::METADATA_ENDING;
 use futures::TryStreamExt;
 use http::header::{CONTENT_TYPE, VARY};
 use http::{HeaderMap, HeaderValue, Uri};
 
 use crate::http::error::ApiError;
-use crate::http::limits::README_ARCHIVE_BYTES_MAX;
-use crate::http::pages::contents::send_file;
+use crate::http::pages::contents::{Archives, send_file};
 use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
 use crate::http::request::lookup::{package_parts, read_access};
@@ -31,16 +31,17 @@ pub(super) async fn file(
     let parts = [PackagePart::Version(&number)];
     let known = package_parts(app, &app.visibility(visit.signed_in()), id, &parts)?;
     let version = known.available(&number);
-    let first_file = version.and_then(|version| version.files.values().next());
-    // The archives of other formats cannot be read piece by piece.
-    let small_file = first_file
-        .filter(|it| id.format() == Format::Npm && it.file.bytes <= README_ARCHIVE_BYTES_MAX);
-    let tarball = small_file.ok_or_else(|| {
+    let archives = version.map(|version| Archives::of(id, &number, version));
+    let name = parameter(uri.query(), "archive");
+    let chosen = archives
+        .as_ref()
+        .and_then(|all| all.choose(name.as_deref()));
+    let found = chosen.ok_or_else(|| {
         let what = id.in_words();
         ApiError::missing(format!("{what} has no file `{path}` that can be shown"))
     })?;
     let access = read_access(app, id);
-    send_file(app, (&tarball.file).into(), access, path, headers).await
+    send_file(app, found.archive, access, path, headers).await
 }
 
 /// Clients have addresses of their own, but these accept no cookies.
@@ -82,4 +83,17 @@ pub(super) async fn download(
     revalidated(read_access(app, id), headers);
     headers.append(VARY, HeaderValue::from_static("cookie"));
     Ok(response)
+}
+
+/// Returns the files that people use. Installers also request the metadata of a wheel.
+pub(super) fn listed(
+    format: Format,
+    version: &PackageVersion,
+) -> impl Iterator<Item = &PublishedFile> {
+    let is_wanted = move |name: &str| {
+        let is_metadata = format == Format::Pypi && name.ends_with(METADATA_ENDING);
+        !is_metadata && !is_completion(name)
+    };
+    let files = version.files.values();
+    files.filter(move |it| is_wanted(&it.file.name))
 }

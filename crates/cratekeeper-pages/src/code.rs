@@ -1,32 +1,50 @@
-//! `/crates/{name}/{version}/code/{path}`: the files of a version.
+//! The files of a version: those in its archive, and those that can be downloaded.
+
+mod downloads;
+mod syntax;
 
 use std::fmt::Write;
 
 use cratekeeper_domain::decode_text;
 use maud::{Markup, PreEscaped, html};
 
-use super::{CrateHead, CrateTab, table};
 use crate::colors;
 use crate::file_content::{extension, image_type};
+use crate::package::{PackageHead, PackageTab};
 use crate::readme::is_markdown;
-use crate::words::{counted, size};
+use crate::words::{counted, sentence, size};
 use crate::{Frame, Neighbors, Readme, VersionUrl};
+use syntax::Syntax;
+
+pub use downloads::FileRow;
 
 /// Files with more lines are only offered as a download, because each line is an element.
 const LINES_MAX: usize = 20_000;
 /// Larger files are not colored.
 const COLORED_BYTES_MAX: usize = 256 * 1024;
+/// The same for other languages, whose pages are sent uncompressed.
+const OTHERS_COLORED_BYTES_MAX: usize = 64 * 1024;
 /// Larger files are shown as they are, and not as their authors see them on GitHub.
 const CONVERTED_BYTES_MAX: usize = 256 * 1024;
+/// Number of folders above a file that have a link.
+const FOLDERS_LINKED_MAX: usize = 8;
+/// Maximum size of the HTML of a readme below the list of its folder. A larger one is only on its own page.
+const FOLDER_README_BYTES_MAX: usize = 8_000;
 
 #[derive(Debug)]
-pub struct CodePage {
-    pub head: CrateHead,
-    /// Path in the package, without a slash at its ends. Empty for the whole package.
-    pub path: String,
-    pub entry: PackageEntry,
+pub struct CodePage<'a> {
+    pub head: PackageHead,
+    pub url: VersionUrl,
+    /// Name of the archive whose files are shown.
+    pub archive: Option<String>,
+    /// Path in the archive, without a slash at its ends. Empty for all of it.
+    pub path: &'a str,
+    /// What is there, or why it cannot be shown.
+    pub entry: Result<PackageEntry, &'a str>,
     /// Other parts of a long folder.
     pub neighbors: Neighbors,
+    pub downloads: Vec<FileRow>,
+    pub other_downloads: Neighbors,
 }
 
 /// What is at a path in a package.
@@ -46,6 +64,7 @@ pub enum PackageEntry {
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct ListedFile {
+    /// A folder that contains only another one has both names, such as `com/acme`.
     pub name: String,
     pub is_folder: bool,
     /// Size of the file, or of everything in the folder.
@@ -61,50 +80,61 @@ pub enum FileContent {
     TooLarge,
 }
 
-impl CodePage {
+impl CodePage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let content = html! {
-            (self.head.render(frame, CrateTab::Code))
-            div.above {
-                (self.breadcrumb())
-                a href=(self.url().package()) { "Download the package" }
+        let has_downloads = self.path.is_empty() && !self.downloads.is_empty();
+        let body = html! {
+            div.split[has_downloads].pile[!has_downloads] {
+                (self.contents())
+                @if has_downloads { (downloads::card(&self.url, &self.downloads, &self.other_downloads, frame.now_ms)) }
+                (self.folder_readme())
             }
-            @match &self.entry {
-                PackageEntry::Folder { files, readme } => {
-                    (self.folder(files))
-                    @if let Some((name, bytes)) = readme { (self.markdown(&self.path_of(name), bytes)) }
-                }
-                PackageEntry::File { bytes, content } => { (self.file(*bytes, content)) }
-            }
-            (self.neighbors.render("Previous", "Next"))
         };
-        let CrateHead { name, version, .. } = &self.head;
-        let title = match self.path.as_str() {
-            "" => format!("Code of {name} {version}"),
-            path => format!("{path} in {name} {version}"),
-        };
-        frame.document(&title, &content)
+        if self.path.is_empty() {
+            return self.head.document(frame, PackageTab::Files, &body);
+        }
+        let title = format!(
+            "{} in {} {}",
+            self.path,
+            self.head.id.name(),
+            self.url.version()
+        );
+        frame.document(
+            &title,
+            &html! { (self.head.render(frame, PackageTab::Files)) (body) },
+        )
     }
 
-    fn url(&self) -> VersionUrl {
-        VersionUrl::new(&self.head.name, &self.head.version)
+    fn contents(&self) -> Markup {
+        let (facts, content) = match &self.entry {
+            Ok(PackageEntry::Folder { files, .. }) => (Markup::default(), self.folder(files)),
+            Ok(PackageEntry::File { bytes, content }) => self.file(*bytes, content),
+            Err(why) => (Markup::default(), html! { p { (sentence(why)) } }),
+        };
+        html! {
+            div.card.browser {
+                @if let Some(archive) = &self.archive { div.above { (self.breadcrumb(archive)) (facts) } }
+                (content)
+            }
+        }
     }
 
     /// Links to the folders around the entry.
-    fn breadcrumb(&self) -> Markup {
-        let package = format!("{}-{}", self.head.name, self.head.version);
+    fn breadcrumb(&self, archive: &str) -> Markup {
         let slashes = self.path.match_indices('/');
-        let folders = slashes.map(|(end, _)| &self.path[..end]);
+        let folders: Vec<&str> = slashes.map(|(end, _)| &self.path[..end]).collect();
+        let skipped = folders.len().saturating_sub(FOLDERS_LINKED_MAX);
         html! {
             nav.path aria-label="Folders" {
                 @if self.path.is_empty() {
-                    span aria-current="page" { (package) }
+                    span aria-current="page" { (archive) }
                 } @else {
-                    a href=(self.url().code("")) { (package) }
-                    @for folder in folders {
-                        " / " a href=(self.url().code(folder)) { (file_name(folder)) }
+                    a href=(self.url.code("")) { (archive) }
+                    @if skipped > 0 { " / …" }
+                    @for folder in &folders[skipped..] {
+                        " / " a href=(self.url.code(folder)) { (colors::plain(file_name(folder))) }
                     }
-                    " / " span aria-current="page" { (file_name(&self.path)) }
+                    " / " span aria-current="page" { (colors::plain(file_name(self.path))) }
                 }
             }
         }
@@ -112,72 +142,95 @@ impl CodePage {
 
     /// Returns the path of a file in this folder.
     fn path_of(&self, name: &str) -> String {
-        match self.path.as_str() {
+        match self.path {
             "" => name.to_owned(),
             folder => format!("{folder}/{name}"),
         }
     }
 
     fn markdown(&self, path: &str, bytes: &[u8]) -> Markup {
-        match Readme::new(Some(&self.url()), path, bytes) {
+        match Readme::new(Some(&self.url), path, bytes) {
             Readme::Html(html) => html! { article.readme { (PreEscaped(&*html)) } },
             Readme::Missing | Readme::Later => Markup::default(),
         }
     }
 
-    fn folder(&self, files: &[ListedFile]) -> Markup {
-        let rows = html! {
-            @for file in files {
-                tr {
-                    th scope="row" {
-                        a href=(self.url().code(&self.path_of(&file.name))) { (file.name) @if file.is_folder { "/" } }
-                    }
-                    td { (size(file.bytes)) }
-                }
-            }
+    /// The readme at the top is left out, because the overview shows it.
+    fn folder_readme(&self) -> Markup {
+        let readme = match &self.entry {
+            Ok(PackageEntry::Folder { readme, .. }) if !self.path.is_empty() => readme.as_ref(),
+            _ => None,
         };
-        table("Files", &["Name", "Size"], &rows)
+        let shown = readme.map(|(name, bytes)| self.markdown(&self.path_of(name), bytes));
+        let small = shown.filter(|it| (1..=FOLDER_README_BYTES_MAX).contains(&it.0.len()));
+        html! { @if let Some(readme) = small { div.card.browser { (readme) } } }
     }
 
-    fn file(&self, bytes: u64, content: &FileContent) -> Markup {
-        let name = file_name(&self.path);
-        let url = self.url().file(&self.path);
+    fn folder(&self, files: &[ListedFile]) -> Markup {
+        html! {
+            @if files.is_empty() { p { "This archive contains no files." } }
+            @else {
+                ul.tree {
+                    @for file in files {
+                        li {
+                            a.folder[file.is_folder] href=(self.url.code(&self.path_of(&file.name))) {
+                                (colors::plain(&file.name)) @if file.is_folder { "/" }
+                            }
+                            " " small { (size(file.bytes)) }
+                        }
+                    }
+                }
+            }
+            (self.neighbors.render("Previous", "Next"))
+        }
+    }
+
+    /// Returns what stands next to the path of a file, and its content.
+    fn file(&self, bytes: u64, content: &FileContent) -> (Markup, Markup) {
+        let (name, url) = (file_name(self.path), self.url.file(self.path));
+        let only_size = html! { p { (size(bytes)) } };
         let text = match content {
             FileContent::TooLarge => {
-                return html! {
-                    p { "This file is too large to be sent alone: " (size(bytes)) ". Download the package to read it." }
+                let package = self
+                    .url
+                    .download(self.archive.as_deref().unwrap_or_default());
+                let advice = html! {
+                    p { "This file is too large to be sent alone. " a href=(package) { "Download the package" } " to read it." }
                 };
+                return (only_size, advice);
             }
-            _ if image_type(&self.path).is_some() => {
-                return html! {
-                    p.muted { (size(bytes)) }
-                    p.image { a href=(url) { img src=(url) alt=(name); } }
-                };
+            _ if image_type(self.path).is_some() => {
+                let image = html! { p.image { a href=(url) { img src=(url) alt=(name); } } };
+                return (only_size, image);
             }
             FileContent::Download => None,
             FileContent::Bytes(bytes) => decode_text(bytes),
         };
-        match text.filter(|text| text.lines().count() <= LINES_MAX) {
-            Some(text) => html! {
-                p.muted {
-                    (counted(text.lines().count() as u64, "line")) ", " (size(bytes)) " · " a href=(url) { "Plain text" }
-                }
-                @if is_markdown(&self.path) && text.len() <= CONVERTED_BYTES_MAX {
-                    (self.markdown(&self.path, text.as_bytes()))
-                } @else {
-                    @if text.contains(colors::is_hidden) {
-                        p.notice.bad {
-                            "This file contains hidden characters, which can make code look different from what is compiled. Marks such as "
-                            span.c-hidden { "U+202E" } " show them."
-                        }
-                    }
-                    pre.lines tabindex="0" { code { (lines(&self.path, &text)) } }
-                }
-            },
-            None => html! {
+        let Some(text) = text.filter(|text| text.lines().count() <= LINES_MAX) else {
+            let offer = html! {
                 p { "This file is binary, or too large for a page." }
-                p { a.button href=(url) { "Download " (name) } " " span.muted { (size(bytes)) } }
-            },
+                p { a.button href=(url) { "Download " (name) } }
+            };
+            return (only_size, offer);
+        };
+        let facts = html! {
+            p { (counted(text.lines().count() as u64, "line")) ", " (size(bytes)) " · " a href=(url) { "Plain text" } }
+        };
+        (facts, self.text(&text))
+    }
+
+    fn text(&self, text: &str) -> Markup {
+        if is_markdown(self.path) && text.len() <= CONVERTED_BYTES_MAX {
+            return self.markdown(self.path, text.as_bytes());
+        }
+        html! {
+            @if text.contains(colors::is_hidden) {
+                p.notice.bad {
+                    "This file contains hidden characters, which can make code look different from what it does. Marks such as "
+                    span.c-hidden { "U+202E" } " show them."
+                }
+            }
+            pre.lines tabindex="0" { code { (lines(self.path, text)) } }
         }
     }
 }
@@ -188,6 +241,10 @@ fn lines(path: &str, text: &str) -> Markup {
     let is_colored = extension(path) == "rs" && text.len() <= COLORED_BYTES_MAX;
     let pieces: Box<dyn Iterator<Item = (Option<&'static str>, &str)>> = if is_colored {
         Box::new(colors::pieces(text))
+    } else if let Some(syntax) =
+        Syntax::of(&extension(path)).filter(|_| text.len() <= OTHERS_COLORED_BYTES_MAX)
+    {
+        Box::new(syntax.pieces(text))
     } else {
         Box::new(std::iter::once((None, text)))
     };
@@ -214,15 +271,19 @@ fn file_name(path: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::super::samples::head;
     use super::*;
+    use crate::krate::samples::{head, krate, version};
 
     fn page(path: &str, entry: PackageEntry) -> String {
         let page = CodePage {
             head: head(),
-            path: path.to_owned(),
-            entry,
+            url: VersionUrl::new(&krate("anvils"), &version("1.2.0")),
+            archive: Some("anvils-1.2.0.crate".to_owned()),
+            path,
+            entry: Ok(entry),
             neighbors: Neighbors::default(),
+            downloads: Vec::new(),
+            other_downloads: Neighbors::default(),
         };
         page.render(&Frame::EXAMPLE)
     }
@@ -265,12 +326,12 @@ mod tests {
         let readme = Some(("README.md".to_owned(), b"[a](b.md)".to_vec()));
         let shown = page("docs/en", PackageEntry::Folder { files, readme });
         for part in [
-            r#"<a href="/crates/anvils/1.2.0/code">anvils-1.2.0</a>"#,
+            r#"<a href="/crates/anvils/1.2.0/code">anvils-1.2.0.crate</a>"#,
             r#"<a href="/crates/anvils/1.2.0/code/docs">docs</a>"#,
             r#"<span aria-current="page">en</span>"#,
-            r#"<a href="/crates/anvils/1.2.0/code/docs/en/a%20b">a b/</a>"#,
-            r#"<a href="/crates/anvils/1.2.0/code/docs/en/100%25.md">100%.md</a>"#,
-            "<td>2.0 kB</td>",
+            r#"<a class="folder" href="/crates/anvils/1.2.0/code/docs/en/a%20b">a b/</a>"#,
+            r#"href="/crates/anvils/1.2.0/code/docs/en/100%25.md">100%.md</a>"#,
+            "<small>2.0 kB</small>",
             r#"<a href="/crates/anvils/1.2.0/code/docs/en/b.md" rel="#,
         ] {
             assert!(shown.contains(part), "{part} is missing in {shown}");

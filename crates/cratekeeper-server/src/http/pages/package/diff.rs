@@ -1,0 +1,107 @@
+//! `/packages/{id}?tab=changes&from=&version=`: the changes between two versions. With `path`: those of one file.
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use cratekeeper_domain::{Mark, Package, PackageId, PackageVersion};
+use cratekeeper_formats::succession::previous;
+use cratekeeper_pages::{BuildFacts, ComparedVersion, DiffHead};
+use http::Uri;
+
+use super::OpenPackage;
+use crate::app::App;
+use crate::http::api::package::needs::needs_of;
+use crate::http::error::ApiError;
+use crate::http::pages::contents::{Archives, NamedArchive};
+use crate::http::pages::diff::{Comparable, Comparison, removed};
+use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
+use crate::http::request::query::parameter;
+
+pub(super) async fn show(visit: &Visit, open: OpenPackage, uri: &Uri) -> Response {
+    let (app, OpenPackage { package, head, .. }) = (Arc::clone(&visit.app), open);
+    let from = parameter(uri.query(), "from");
+    let reading = look_through(move || {
+        let choice = available(&package).map(|(version, _)| version);
+        // If all versions are yanked, none is shown.
+        let to = head.version().or(choice.clone().last()).unwrap_or_default();
+        let before = head.previous.as_deref().unwrap_or(to);
+        let asked = [from.as_deref().unwrap_or(before), to];
+        let versions = comparables(&app, &head.id, &package, asked);
+        let suggested = [before, to].map(str::to_owned);
+        let page = Comparison::new(DiffHead::Package(Box::new(head)), choice, suggested);
+        Ok((page, versions))
+    });
+    let path = parameter(uri.query(), "path").unwrap_or_default();
+    match reading.await {
+        Ok((page, versions)) => page.answer(visit, &path, uri, versions).await,
+        Err(error) => visit.answer(Err(error)),
+    }
+}
+
+/// Returns the version with which people compare this one.
+pub(super) fn previous_version<'a>(
+    id: &PackageId,
+    package: &'a Package,
+    version: &str,
+) -> Option<&'a str> {
+    previous(id, available(package), version)
+}
+
+/// Returns the versions that are not removed, and whether they are yanked.
+fn available(package: &Package) -> impl Iterator<Item = (&str, bool)> + Clone {
+    let all = package.versions.iter();
+    let kept = all.filter(|(_, known)| known.mark != Mark::Removed);
+    kept.map(|(version, known)| (version.as_str(), known.mark == Mark::Yanked))
+}
+
+fn comparables(
+    app: &App,
+    id: &PackageId,
+    package: &Package,
+    [from, to]: [&str; 2],
+) -> Result<[Comparable; 2], ApiError> {
+    let versions = [find(id, package, from)?, find(id, package, to)?];
+    let [older, newer] = versions.map(|(version, known)| Archives::of(id, version, known));
+    let [old, new] = older.pair(&newer);
+    Ok([
+        comparable(app, id, versions[0], old)?,
+        comparable(app, id, versions[1], new)?,
+    ])
+}
+
+fn find<'a>(
+    id: &PackageId,
+    package: &'a Package,
+    asked: &str,
+) -> Result<(&'a str, &'a PackageVersion), ApiError> {
+    match package.equal_versions(id.format(), asked).first() {
+        Some((version, known)) if known.mark == Mark::Removed => Err(removed(version)),
+        Some(found) => Ok(*found),
+        None => Err(ApiError::missing(format!(
+            "{} has no version `{asked}`",
+            id.in_words()
+        ))),
+    }
+}
+
+fn comparable(
+    app: &App,
+    id: &PackageId,
+    (version, known): (&str, &PackageVersion),
+    archive: Option<&NamedArchive>,
+) -> Result<Comparable, ApiError> {
+    let first = known.files.values().min_by_key(|file| file.sequence);
+    Ok(Comparable {
+        archive: archive.map(|it| it.archive),
+        shown: ComparedVersion {
+            version: version.to_owned(),
+            published_at_ms: first.map(|it| it.published_at_ms),
+            published_by: first.and_then(|it| it.published_by.clone()),
+            archive_bytes: archive.map(|it| it.bytes),
+            code: archive.map(|it| it.url.clone()),
+            facts: BuildFacts::default(),
+            needs: needs_of(&app.cluster, id.format(), known)?,
+        },
+    })
+}
