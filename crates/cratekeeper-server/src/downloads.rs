@@ -35,7 +35,8 @@ pub(crate) use accounts::{AccountDownloads, Accounts};
 pub(crate) use by::{
     Coverage, Downloadable, DownloadedBy, Downloader, Evidence, Lack, RECORDED_DAYS, Usage, Users,
 };
-use known::{DAYS, Known, Nodes, Record, milliseconds};
+pub(crate) use known::milliseconds;
+use known::{DAYS, Known, Nodes, Record};
 pub(crate) use package::PackageDownloads;
 #[cfg(test)]
 pub(crate) use package::Total;

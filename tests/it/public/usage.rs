@@ -199,23 +199,19 @@ async fn the_page_of_a_public_package_says_whether_builds_can_use_it() {
         page
     };
     let refused = [
-        "Builds cannot use version 2.0.0,",
+        "Builds cannot use version 2.0.0 yet.",
         "“a day old”",
-        "New builds get ",
+        ">version 1.0.0</a> instead.",
         "cratekeeper policy allow npm/@types/diff@2.0.0",
     ];
     let unused = shows(&visitor, "/upstream/npm/@types/diff", &refused).await;
-    assert!(!unused.contains("<td>yes</td>") && !unused.contains("upstream users"));
+    assert!(!unused.contains(">in use</a>"));
     shows(&visitor, "/upstream/npm/@types%2Fdiff", &refused).await;
     shows(&visitor, "/upstream/npm/index", &["Builds can use"]).await;
     let unknown = ["There is no version “&lt;3”"];
     shows(&visitor, "/upstream/npm/index?version=%3C3", &unknown).await;
     use_version(&cluster, &old).await;
-    let usable = [
-        "Builds can use version 1.0.0.",
-        "<td>yes</td>",
-        "cratekeeper upstream users npm/@types/diff@1.0.0",
-    ];
+    let usable = ["Builds can use version 1.0.0.", ">in use</a>"];
     shows(&admin, "/upstream/npm/@types/diff?version=1.0.0", &usable).await;
 
     let own = NpmPackage::new("secret-kit", "1.0.0");

@@ -167,6 +167,6 @@ fn back_from(today: Date) -> impl Iterator<Item = Date> {
 }
 
 /// Returns the time since 1970.
-pub(super) fn milliseconds(time: OffsetDateTime) -> u64 {
+pub(crate) fn milliseconds(time: OffsetDateTime) -> u64 {
     u64::try_from(time.unix_timestamp_nanos() / 1_000_000).unwrap_or_default()
 }

@@ -57,12 +57,8 @@ impl Downloaded {
         self.subjects.contains(&subject(id, version))
     }
 
-    /// Returns the last day on which any version may have been downloaded without a trace. Nodes are sometimes down for some hours, so that
-    /// does not count.
     pub(crate) fn missing_day(&self) -> Option<Date> {
-        let mut gaps = self.coverage.gaps.iter();
-        let last = gaps.rfind(|(_, lack)| !matches!(lack, Lack::PartOfNode(_) | Lack::Audits));
-        last.map(|(day, _)| *day)
+        self.coverage.missing_day()
     }
 }
 
@@ -76,6 +72,21 @@ impl DownloadedBy {
     pub(super) async fn users_at(&self, now: OffsetDateTime, wanted: String) -> (Users, Coverage) {
         let is_wanted = move |subject: &str| subject == wanted;
         self.collect(now, RECORDED_DAYS, is_wanted, add_user).await
+    }
+
+    /// Returns who has a package, by version.
+    pub(crate) async fn users_by_version(
+        &self,
+        id: &impl Downloadable,
+    ) -> (BTreeMap<String, Users>, Coverage) {
+        let prefix = subject(id, "");
+        let is_wanted = move |subject: &str| subject.starts_with(&prefix);
+        let add = |found: &mut BTreeMap<String, Users>, day, entry: Entry<'_>| {
+            let (_package, version) = entry.subject.split_once(' ').unwrap_or_default();
+            add_user(found.entry(version.to_owned()).or_default(), day, entry);
+        };
+        let now = OffsetDateTime::now_utc();
+        self.collect(now, RECORDED_DAYS, is_wanted, add).await
     }
 
     /// Returns who has downloaded any version of these packages, by package.
@@ -137,7 +148,7 @@ impl DownloadedBy {
     }
 
     /// Calls `add` with all entries about wanted versions, of today and of so many days before. The same entry can come twice.
-    async fn collect<T: Default + Send + 'static>(
+    pub(super) async fn collect<T: Default + Send + 'static>(
         &self,
         now: OffsetDateTime,
         days_before: u32,
@@ -227,6 +238,14 @@ impl<T, F: Fn(&str) -> bool> Search<T, F> {
 }
 
 impl Coverage {
+    /// Returns the last day on which any version may have been downloaded without a trace. Nodes are sometimes down for some hours, so that
+    /// does not count.
+    pub(crate) fn missing_day(&self) -> Option<Date> {
+        let mut gaps = self.gaps.iter();
+        let last = gaps.rfind(|(_, lack)| !matches!(lack, Lack::PartOfNode(_) | Lack::Audits));
+        last.map(|(day, _)| *day)
+    }
+
     /// The oldest day must come first.
     fn add(&mut self, day: Date, header: Option<Header>, now: OffsetDateTime) {
         let lacks = match header {

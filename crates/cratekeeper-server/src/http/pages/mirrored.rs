@@ -1,131 +1,52 @@
-//! `/upstream/{upstream}/{name}`: a mirrored crate, as far as it is recorded and stored. Sends no request to the upstream.
+//! Reads a mirrored crate for its pages, as far as it is recorded and stored. Sends no request to the upstream.
 
 mod dependents;
 pub(super) mod diff;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use axum::extract::{Extension, Path};
-use axum::response::Response;
-use cratekeeper_cluster::FirstUse;
 use cratekeeper_domain::{
-    CRATES_IO, Checksum, CrateName, CrateVerdicts, UpstreamCrateId, Verdict, Version,
-    VersionVerdict,
+    AdvisoryKind, CRATES_IO, CrateName, CrateVerdicts, Login, PRIVATE_NAMES, Policy,
+    UpstreamCrateId, Verdict, Version, VersionVerdict,
 };
 use cratekeeper_pages::{
-    MirroredCratePage, MirroredPackage, MirroredRow, MirroredTab, Neighbors, VersionUrl,
+    KnownProblem, MirroredAnswer, MirroredId, MirroredRow, MirroredTab, VersionUrl,
 };
-use http::Uri;
 
 use super::contents::{Contents, Inspector, Tarball};
-use super::diff::previous;
-use super::list_parts::part_of;
-use super::public_package;
-use super::search::suggest_similar;
+use super::upstream::listing::{self, Listing};
 use super::visit::Visit;
 use crate::app::App;
-use crate::http::api::upstreams::{mirrored_crate, sees_logins};
+use crate::exception_command::exception_command;
+use crate::http::api::upstreams::mirrored_crate;
 use crate::http::error::ApiError;
 use crate::http::request::look_through::look_through;
-use crate::http::request::query::parameter;
 use crate::mirror::{Mirror, MirroredTarball};
 
-/// Number of versions whose tarball is looked for. In most cases, the newest one is stored.
+/// Number of versions whose tarball is looked for. In most cases, the first one is stored.
 const LOOKED_FOR_MAX: usize = 3;
 
-/// What is recorded about a crate.
-struct Recorded {
-    name: String,
-    is_private: bool,
-    newest: Option<Version>,
-    published_at_ms: Option<u64>,
-    previous: Option<Version>,
-    held_back: Option<MirroredRow>,
-    versions: usize,
-    /// Versions that new builds can use, newest first. Those that builds have used come before the others.
-    usable: Vec<Usable>,
-    rows: Vec<MirroredRow>,
-    neighbors: Neighbors,
-}
-
-#[derive(Clone)]
-struct Usable {
-    version: Version,
-    checksum: Checksum,
-    license: Option<String>,
-}
-
-pub(crate) async fn krate(
-    visit: Visit,
-    Extension(inspector): Extension<Arc<Inspector>>,
-    Path((upstream, name)): Path<(String, String)>,
-    uri: Uri,
-) -> Response {
-    if visit.app.mirrors.public_named(&upstream).is_some() {
-        return public_package::show(&visit, &upstream, &name, uri).await;
-    }
-    let page = page(&visit, &inspector, &upstream, &name, uri).await;
-    if page.as_ref().is_err_and(ApiError::is_missing) {
-        suggest_similar(&visit, &name).await;
-    }
-    visit.answer(page)
-}
-
-async fn page(
+pub(super) async fn listing(
     visit: &Visit,
-    inspector: &Arc<Inspector>,
     upstream: &str,
     name: &str,
-    uri: Uri,
-) -> Result<String, ApiError> {
+    asked: Option<String>,
+) -> Result<Listing, ApiError> {
     let krate = requested(visit, upstream, name)?;
-    let lists_dependents = parameter(uri.query(), "tab").as_deref() == Some("dependents");
-    let lists_versions = parameter(uri.query(), "page").is_some() && !lists_dependents;
-    let (app, id, now_ms) = (Arc::clone(&visit.app), krate.clone(), visit.now_ms());
-    let recorded = look_through(move || read(&app, &id, &uri, now_ms)).await?;
-    let mirror = visit.app.mirrors.get(upstream);
-    let is_on_crates_io = mirror.is_some_and(|it| it.lock_source().ends_with(CRATES_IO));
-    let mut stored = None;
-    if let Some(mirror) = mirror.filter(|_| is_on_crates_io)
-        && !lists_versions
-        && !lists_dependents
-        && !recorded.is_private
-    {
-        stored = stored_package(&visit.app, inspector, mirror, &krate, &recorded).await;
-    }
-    let tab = if lists_dependents {
-        let versions: Vec<Version> = recorded.usable.into_iter().map(|it| it.version).collect();
-        dependents::list(visit, &krate, recorded.newest.as_ref(), versions).await?
-    } else if lists_versions {
-        MirroredTab::Versions {
-            rows: recorded.rows,
-            neighbors: recorded.neighbors,
-            shows_logins: visit.signed_in().is_some_and(sees_logins),
-        }
-    } else {
-        let package = stored.as_ref();
-        MirroredTab::Overview(package.map(|(usable, contents)| MirroredPackage {
-            version: usable.version.clone(),
-            readme: &contents.readme,
-            repository: contents.about.repository.as_deref(),
-            documentation: contents.about.documentation.as_deref(),
-            description: contents.description.as_deref(),
-            license: usable.license.as_deref(),
-        }))
-    };
-    let page = MirroredCratePage {
-        krate,
-        name: recorded.name,
-        is_private: recorded.is_private,
-        is_on_crates_io,
-        newest: recorded.newest,
-        published_at_ms: recorded.published_at_ms,
-        previous: recorded.previous,
-        held_back: recorded.held_back,
-        versions: recorded.versions,
-        tab,
-    };
-    Ok(page.render(&visit.frame()))
+    let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
+    look_through(move || read(&app, krate, asked.as_deref(), now_ms)).await
+}
+
+pub(super) async fn list_dependents(
+    visit: &Visit,
+    krate: &UpstreamCrateId,
+    listing: &Listing,
+) -> Result<MirroredTab<'static>, ApiError> {
+    let all = listing.rows.iter().zip(&listing.tarballs);
+    let usable = all.filter(|(row, _)| row.is_usable());
+    let versions: Vec<Version> = usable.map(|(_, (version, _))| version.clone()).collect();
+    dependents::list(visit, krate, versions).await
 }
 
 /// Returns the crate that an address names. A visitor who can only read some packages sees no mirrored crates.
@@ -138,32 +59,46 @@ fn requested(visit: &Visit, upstream: &str, name: &str) -> Result<UpstreamCrateI
     }
 }
 
-/// Returns the newest package that the mirror has stored. A private tarball does not count, even if the index of the upstream names its checksum.
-async fn stored_package(
+/// Returns the mirror of a crate if builds take its crates for those of crates.io.
+pub(super) fn mirror_of_crates_io<'a>(app: &'a App, id: &MirroredId) -> Option<&'a Arc<Mirror>> {
+    let MirroredId::Crate(krate) = id else {
+        return None;
+    };
+    let mirror = app.mirrors.get(krate.upstream().as_str());
+    mirror.filter(|it| it.lock_source().ends_with(CRATES_IO))
+}
+
+/// Returns a usable version that the mirror has stored, if possible that of the page. A private tarball does not count, even if the index of the
+/// upstream names its checksum.
+pub(super) async fn stored_package(
     app: &Arc<App>,
     inspector: &Arc<Inspector>,
-    mirror: &Mirror,
-    krate: &UpstreamCrateId,
-    recorded: &Recorded,
-) -> Option<(Usable, Arc<Contents>)> {
-    let name = CrateName::parse(&recorded.name).ok()?;
-    for usable in recorded.usable.iter().take(LOOKED_FOR_MAX) {
-        // If the store does not answer, the page has no readme.
+    listing: &Listing,
+) -> Option<(Version, Arc<Contents>)> {
+    let mirror = mirror_of_crates_io(app, &listing.id)?;
+    let krate = mirror.krate(&listing.name.to_ascii_lowercase())?;
+    let name = CrateName::parse(&listing.name).ok()?;
+    let all = listing.rows.iter().zip(&listing.tarballs);
+    let mut usable: Vec<_> = all.filter(|(row, _)| row.is_usable()).collect();
+    usable.sort_by_key(|(row, _)| (!row.in_use, listing.shown.as_ref() != Some(&row.version)));
+    usable.truncate(LOOKED_FOR_MAX);
+    for (_, (version, checksum)) in usable {
         let tarball = MirroredTarball {
             krate: krate.clone(),
-            name: recorded.name.clone(),
-            version: usable.version.clone(),
-            checksum: usable.checksum,
+            name: listing.name.clone(),
+            version: version.clone(),
+            checksum: *checksum,
         };
-        if let Ok(true) = app.store.contains(&usable.checksum).await
+        // If the store does not answer, the page has no readme.
+        if let Ok(true) = app.store.contains(checksum).await
             && let Ok(true) = mirror.fetches.is_verified(&tarball).await
         {
             let tarball = Tarball {
-                url: VersionUrl::on_docs_rs(&name, &usable.version),
+                url: VersionUrl::on_docs_rs(&name, version),
                 name,
-                checksum: usable.checksum,
+                checksum: *checksum,
             };
-            return Some((usable.clone(), inspector.contents(app, tarball).await));
+            return Some((version.clone(), inspector.contents(app, tarball).await));
         }
     }
     None
@@ -181,88 +116,104 @@ fn not_used_yet(app: &App, krate: &UpstreamCrateId) -> ApiError {
     ))
 }
 
-fn read(app: &App, krate: &UpstreamCrateId, uri: &Uri, now_ms: u64) -> Result<Recorded, ApiError> {
-    let recorded = app.cluster.upstream_crate(krate)?;
-    let recorded = recorded.ok_or_else(|| not_used_yet(app, krate))?;
+fn read(
+    app: &App,
+    krate: UpstreamCrateId,
+    asked: Option<&str>,
+    now_ms: u64,
+) -> Result<Listing, ApiError> {
+    let recorded = app.cluster.upstream_crate(&krate)?;
+    let recorded = recorded.ok_or_else(|| not_used_yet(app, &krate))?;
     let policy = app.cluster.policy()?;
-    let verdicts = CrateVerdicts::new(krate, &recorded, &policy, now_ms);
-    let uses = app.cluster.uses(krate)?;
-    let newest = verdicts.newest_usable();
-    let published_at_ms = newest.and_then(|newest| newest.recorded.published_ms);
-    let newest = newest.map(|newest| newest.recorded.line.version.clone());
+    let verdicts = CrateVerdicts::new(&krate, &recorded, &policy, now_ms);
+    let default = verdicts.newest_usable().map(|it| number(it).to_string());
     let mut versions = verdicts.versions;
-    versions.sort_by(|one, other| other.recorded.line.version.cmp(&one.recorded.line.version));
-    let highest = versions
-        .iter()
-        .max_by_key(|it| it.recorded.line.version.rank());
-    let held_back = highest.filter(|it| Some(&it.recorded.line.version) != newest.as_ref());
-    let offered = versions
-        .iter()
-        .filter(|it| !matches!(it.verdict, Verdict::Denied { .. }));
-    let offered = offered.map(|it| (&it.recorded.line.version, it.recorded.line.yanked));
-    let before = |version: &Version| previous(offered.clone(), version);
-    let held_back = held_back.map(|version| row(version, &uses, None));
-    let is_used = |version: &Version| uses.iter().any(|first| first.version == *version);
-    let mut usable: Vec<Usable> = versions
-        .iter()
-        .filter(|it| it.is_usable())
-        .map(Usable::new)
-        .collect();
-    usable.sort_by_key(|usable| !is_used(&usable.version));
-    let of_newest = newest.as_ref().and_then(|newest| {
-        let used = offered.clone().filter(|(version, _)| is_used(version));
-        previous(used, newest).or_else(|| before(newest))
-    });
-    let count = versions.len();
-    let all = versions.iter().collect();
-    let (shown, neighbors) = part_of(all, uri);
-    let rows = shown.into_iter().map(|version: &VersionVerdict<'_>| {
-        let is_denied = matches!(version.verdict, Verdict::Denied { .. });
-        let before = before(&version.recorded.line.version);
-        row(version, &uses, before.filter(|_| !is_denied))
-    });
-    Ok(Recorded {
+    versions.sort_by(|one, other| number(other).cmp(number(one)));
+    if verdicts.is_private {
+        for version in &mut versions {
+            let (rule, until_ms) = (PRIVATE_NAMES.to_owned(), None);
+            version.verdict = Verdict::Denied { rule, until_ms };
+        }
+    }
+    let mut all = versions.iter();
+    let shown = match asked.map(Version::parse) {
+        Some(Ok(asked)) => all.find(|it| *number(it) == asked),
+        Some(Err(_)) => None,
+        None => all.max_by_key(|it| (!it.recorded.line.yanked, number(it).rank())),
+    };
+    let answer = shown.map(|it| answer(&krate, &policy, it, verdicts.is_private, now_ms));
+    let uses = app.cluster.uses(&krate)?;
+    let mut users: BTreeMap<&Version, BTreeSet<&Login>> = BTreeMap::new();
+    for first in &uses {
+        users
+            .entry(&first.version)
+            .or_default()
+            .extend(&first.login);
+    }
+    let about = policy.about(&krate);
+    let is_vulnerability = |id: &str| {
+        let advisory = policy.advisories.get(id);
+        advisory.is_some_and(|it| it.kind == AdvisoryKind::Vulnerable)
+    };
+    let row = |version: &VersionVerdict<'_>| MirroredRow {
+        version: number(version).to_string(),
+        published_ms: version.recorded.published_ms,
+        license: version.recorded.license.clone(),
+        verdict: version.verdict.clone(),
+        is_malware: about.is_malicious(number(version)),
+        is_vulnerable: about.advisories(number(version)).any(is_vulnerability),
+        is_yanked: version.recorded.line.yanked,
+        in_use: users.contains_key(number(version)),
+        accounts: users.get(number(version)).map_or(0, BTreeSet::len),
+        previous: None,
+    };
+    let lines = versions.iter().map(|it| &it.recorded.line);
+    Ok(Listing {
         name: recorded.name().unwrap_or_default().to_owned(),
-        is_private: verdicts.is_private,
-        previous: of_newest,
-        newest,
-        published_at_ms,
-        held_back,
-        versions: count,
-        usable,
-        rows: rows.collect(),
-        neighbors,
+        rows: versions.iter().map(row).collect(),
+        shown: shown.map(|it| number(it).to_string()),
+        answer: answer.unwrap_or_default(),
+        default,
+        tarballs: lines.map(|it| (it.version.clone(), it.checksum)).collect(),
+        id: MirroredId::Crate(krate),
+        uses,
+        advisories: Vec::new(),
     })
 }
 
-impl Usable {
-    fn new(version: &VersionVerdict<'_>) -> Usable {
-        Usable {
-            version: version.recorded.line.version.clone(),
-            checksum: version.recorded.line.checksum,
-            license: version.recorded.license.clone().filter(|it| !it.is_empty()),
-        }
-    }
+fn number<'a>(version: &VersionVerdict<'a>) -> &'a Version {
+    &version.recorded.line.version
 }
 
-fn row(version: &VersionVerdict<'_>, uses: &[FirstUse], previous: Option<Version>) -> MirroredRow {
-    let recorded = version.recorded;
-    let line = &recorded.line;
-    let users = uses.iter().filter(|first| first.version == line.version);
-    let mut logins: Vec<_> = users
-        .clone()
-        .filter_map(|first| first.login.clone())
-        .collect();
-    // An account can have used two tarballs of the same version.
-    logins.dedup();
-    MirroredRow {
-        version: line.version.clone(),
-        published_at_ms: recorded.published_ms,
-        license: recorded.license.clone(),
-        yanked: line.yanked,
-        verdict: version.verdict.clone(),
-        previous,
-        logins,
-        anonymous: users.clone().any(|first| first.login.is_none()),
+fn answer(
+    krate: &UpstreamCrateId,
+    policy: &Policy,
+    shown: &VersionVerdict<'_>,
+    is_private: bool,
+    now_ms: u64,
+) -> MirroredAnswer {
+    let (about, version) = (policy.about(krate), number(shown));
+    let refused_by = about.refused_by(&shown.recorded.facts(), now_ms);
+    // No one should allow malware by copying a command.
+    let can_be_allowed = !is_private && !refused_by.is_empty() && !about.is_malicious(version);
+    let rules = refused_by.iter().map(String::as_str);
+    let command = exception_command(&format!("{krate}@{version}"), rules);
+    let advisories = about.advisories(version);
+    let problems = advisories.filter_map(|id| policy.advisories.get(id));
+    let problems = problems.map(|advisory| KnownProblem {
+        id: advisory.id.clone(),
+        kind: advisory.kind,
+        severity: None,
+        summary: String::new(),
+        url: None,
+    });
+    let mut problems: Vec<KnownProblem> = problems.collect();
+    problems.sort_by_key(|it| AdvisoryKind::ALL.iter().position(|kind| *kind == it.kind));
+    MirroredAnswer {
+        is_private,
+        problems,
+        needs_license: shown.needs_license && !is_private,
+        allow_command: can_be_allowed.then_some(command),
+        ..listing::answer(policy, &shown.verdict, refused_by)
     }
 }

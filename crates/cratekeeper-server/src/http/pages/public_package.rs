@@ -1,105 +1,114 @@
-//! `/upstream/npm/axios`: a public package, and whether builds can use its versions. This is not a use.
+//! Reads a public package for its pages. Like `npm view`, this can ask the upstream for the list of versions.
 
 use std::sync::Arc;
 
-use axum::extract::Path;
-use axum::response::Response;
-use cratekeeper_domain::PublicId;
-use cratekeeper_formats::npm::public::PublicVersions;
-use cratekeeper_pages::{PublicPackagePage, PublicVersionRow};
-use http::Uri;
+use cratekeeper_domain::{AdvisoryKind, PublicAdvisory, PublicId, Verdict};
+use cratekeeper_formats::npm::public::{PublicVersion, PublicVersions};
+use cratekeeper_pages::{KnownProblem, MirroredAnswer, MirroredId, MirroredRow};
 
-use super::list_parts::part_of;
+use super::upstream::listing::{self, Listing, is_malware, is_reported};
 use super::visit::Visit;
 use crate::app::App;
-use crate::http::api::upstreams::sees_logins;
 use crate::http::error::ApiError;
 use crate::http::request::look_through::look_through;
 use crate::http::request::lookup::public_packages::find_public;
-use crate::http::request::query::parameter;
+use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
 use crate::mirror::public::verdicts::PublicVerdicts;
 
-/// `/upstream/npm/@types/node`.
-pub(super) async fn scoped(
-    visit: Visit,
-    Path((upstream, scope, name)): Path<(String, String, String)>,
-    uri: Uri,
-) -> Response {
-    show(&visit, &upstream, &format!("@{scope}/{name}"), uri).await
-}
-
-pub(super) async fn show(visit: &Visit, upstream: &str, name: &str, uri: Uri) -> Response {
-    visit.answer(Box::pin(page(visit, upstream, name, uri)).await)
-}
-
-async fn page(visit: &Visit, upstream: &str, name: &str, uri: Uri) -> Result<String, ApiError> {
+/// `asked` is a version or a tag.
+pub(super) async fn listing(
+    visit: &Visit,
+    mirror: &PublicMirror,
+    name: &str,
+    asked: Option<String>,
+) -> Result<Listing, ApiError> {
     let app = &visit.app;
-    let configured = app.mirrors.public_named(upstream).ok_or_else(|| {
+    let visibility = app.visibility(visit.signed_in());
+    let found = find_public(app, &visibility, mirror.upstream.format(), name).await?;
+    let (_, id) = found.ok_or_else(|| {
         ApiError::missing(format!(
-            "this registry has no mirror `{upstream}` with such packages"
-        ))
-    })?;
-    let (visibility, format) = (
-        app.visibility(visit.signed_in()),
-        configured.upstream.format(),
-    );
-    let found = find_public(app, &visibility, format, name).await?;
-    let (mirror, id) = found.ok_or_else(|| {
-        ApiError::missing(format!(
-            "builds never get `{name}` from {upstream}, because this name is private here, or invalid"
+            "builds never get `{name}` from {}, because this name is private here, or invalid",
+            mirror.name
         ))
     })?;
     let versions = mirror.documents.versions(&id, Need::Fresh).await?;
     let (shared, now_ms) = (Arc::clone(app), visit.now_ms());
-    let may_allow = visit.signed_in().is_some_and(sees_logins);
-    let reading = look_through(move || read(&shared, id, &versions, &uri, now_ms));
-    let page = PublicPackagePage {
-        shows_commands: may_allow,
-        ..reading.await?
-    };
-    Ok(page.render(&visit.frame()))
+    look_through(move || read(&shared, id, &versions, asked.as_deref(), now_ms)).await
 }
 
 fn read(
     app: &App,
     id: PublicId,
     versions: &PublicVersions,
-    uri: &Uri,
+    asked: Option<&str>,
     now_ms: u64,
-) -> Result<PublicPackagePage, ApiError> {
+) -> Result<Listing, ApiError> {
     let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &id)?;
-    let row = |version: &str| {
-        let judged = verdicts.judge(Some(versions), version, now_ms);
-        PublicVersionRow {
-            version: version.to_owned(),
-            published_at_ms: judged.published_ms,
-            license: judged.license,
-            verdict: judged.verdict,
-            in_use: judged.in_use,
-            advisories: judged.advisories,
-            allow_command: judged.allow_command,
-            deprecation: versions.get(version).and_then(|it| it.deprecated.clone()),
-        }
+    let used = verdicts.recorded.used_versions();
+    let row = |(listed, verdict): (&PublicVersion, Verdict)| MirroredRow {
+        version: listed.version.clone(),
+        published_ms: listed.published_ms,
+        license: Some(listed.license.clone().unwrap_or_default()),
+        verdict,
+        is_malware: is_malware(&verdicts.advisories, &listed.version),
+        is_vulnerable: is_reported(
+            &verdicts.advisories,
+            AdvisoryKind::Vulnerable,
+            &listed.version,
+        ),
+        is_yanked: false,
+        in_use: used.contains(listed.version.as_str()),
+        accounts: 0,
+        previous: None,
     };
+    let all = versions.versions.iter();
+    let judged = all.zip(verdicts.on_all(versions, now_ms));
+    let rows: Vec<MirroredRow> = judged.rev().map(row).collect();
     let (standings, _) = verdicts.standings(versions, now_ms);
-    let latest = versions.latest(&standings);
-    let typed = parameter(uri.query(), "version").unwrap_or_default();
-    let asked = Some(typed.trim()).filter(|it| !it.is_empty());
-    let tag_or_version = asked.unwrap_or("latest");
-    let tagged = versions.tags.get(tag_or_version).map(String::as_str);
-    let shown = tagged
-        .or(asked)
-        .or(latest)
-        .filter(|it| versions.get(it).is_some());
-    let (part, neighbors) = part_of(versions.versions.iter().rev().collect(), uri);
-    Ok(PublicPackagePage {
-        id,
-        latest: latest.map(str::to_owned),
-        unknown: asked.filter(|_| shown.is_none()).map(str::to_owned),
-        shown: shown.map(row),
-        rows: part.into_iter().map(|it| row(&it.version)).collect(),
-        neighbors,
-        shows_commands: false,
+    let default = versions.latest(&standings);
+    let tagged = versions.tags.get(asked.unwrap_or("latest"));
+    let highest = rows.first().map(|row| row.version.as_str());
+    let wanted = tagged.map(String::as_str).or(asked).or(default).or(highest);
+    let shown = wanted.and_then(|version| versions.get(version));
+    let answer = shown.map(|listed| answer(&verdicts, versions, listed, now_ms));
+    Ok(Listing {
+        name: id.name().to_owned(),
+        id: MirroredId::Public(id),
+        shown: shown.map(|listed| listed.version.clone()),
+        answer: answer.unwrap_or_default(),
+        default: default.map(str::to_owned),
+        rows,
+        tarballs: Vec::new(),
+        uses: Vec::new(),
+        advisories: verdicts.advisories,
     })
+}
+
+fn answer(
+    verdicts: &PublicVerdicts,
+    versions: &PublicVersions,
+    listed: &PublicVersion,
+    now_ms: u64,
+) -> MirroredAnswer {
+    let judged = verdicts.judge(Some(versions), &listed.version, now_ms);
+    let affecting = verdicts.advisories.iter();
+    let mut affecting: Vec<_> = affecting.filter(|it| it.affects(&listed.version)).collect();
+    affecting.sort_by_key(|it| (it.kind == AdvisoryKind::Malicious, it.rating()));
+    MirroredAnswer {
+        problems: affecting.into_iter().rev().map(problem).collect(),
+        deprecation: listed.deprecated.clone(),
+        allow_command: judged.allow_command,
+        ..listing::answer(&verdicts.policy, &judged.verdict, judged.refused_by)
+    }
+}
+
+fn problem(advisory: &PublicAdvisory) -> KnownProblem {
+    KnownProblem {
+        id: advisory.id.clone(),
+        kind: advisory.kind,
+        severity: advisory.severity,
+        summary: advisory.summary.clone(),
+        url: Some(advisory.url()),
+    }
 }

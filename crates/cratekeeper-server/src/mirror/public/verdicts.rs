@@ -23,9 +23,9 @@ const EXACT_TEXTS_MAX: usize = 5;
 
 pub(crate) struct PublicVerdicts {
     id: PublicId,
-    policy: Arc<Policy>,
+    pub(crate) policy: Arc<Policy>,
     pub(crate) recorded: PublicPackage,
-    advisories: Vec<PublicAdvisory>,
+    pub(crate) advisories: Vec<PublicAdvisory>,
 }
 
 /// The verdict on a version, with its reasons.
@@ -156,6 +156,14 @@ impl PublicVerdicts {
     ) -> Judged {
         let judge = self.at(versions, now_ms);
         judge.explain(&judge.facts_of(version))
+    }
+
+    /// Returns only the verdict on each version of the document, in its order.
+    pub(crate) fn on_all(&self, versions: &PublicVersions, now_ms: u64) -> Vec<Verdict> {
+        let judge = self.at(Some(versions), now_ms);
+        let facts = versions.versions.iter();
+        let facts = facts.map(|listed| judge.facts(&listed.version, Some(listed)));
+        facts.map(|it| judge.policy.verdict(&it, now_ms)).collect()
     }
 
     /// Returns the versions in use that have an advisory which the history lacks.

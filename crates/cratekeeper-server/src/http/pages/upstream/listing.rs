@@ -1,0 +1,169 @@
+//! The versions of a mirrored crate or a public package in one form, and which of them a page shows and recommends.
+
+use std::collections::BTreeSet;
+
+use cratekeeper_cluster::FirstUse;
+use cratekeeper_domain::{AdvisoryKind, Checksum, Policy, PublicAdvisory, Verdict, Version};
+use cratekeeper_pages::{MirroredAnswer, MirroredHead, MirroredId, MirroredRow};
+
+use crate::http::pages::diff::previous;
+
+/// Number of versions on the overview.
+const NOTABLE_MAX: usize = 6;
+/// Number of rows in a table, and the same if a version is longer than usual. A row contains its version several times.
+const ROWS_MAX: usize = 25;
+const LONG_ROWS_MAX: usize = 10;
+const USUAL_VERSION_BYTES_MAX: usize = 48;
+
+pub(in crate::http::pages) struct Listing {
+    pub(in crate::http::pages) id: MirroredId,
+    /// As the upstream spells it.
+    pub(in crate::http::pages) name: String,
+    /// Highest version first.
+    pub(in crate::http::pages) rows: Vec<MirroredRow>,
+    /// The version that the page is about.
+    pub(in crate::http::pages) shown: Option<String>,
+    /// The reasons for the verdict on it.
+    pub(in crate::http::pages) answer: MirroredAnswer,
+    /// The version that clients choose if a project asks for no other.
+    pub(in crate::http::pages) default: Option<String>,
+    /// Only for a crate: the version and the tarball of each row.
+    pub(in crate::http::pages) tarballs: Vec<(Version, Checksum)>,
+    /// Only for a crate.
+    pub(in crate::http::pages) uses: Vec<FirstUse>,
+    /// Only for a public package. Audits can name versions that the upstream no longer has.
+    pub(in crate::http::pages) advisories: Vec<PublicAdvisory>,
+}
+
+impl Listing {
+    pub(super) fn head(&self) -> MirroredHead {
+        let malware = self.rows.iter().filter(|row| row.is_malware);
+        let versions: BTreeSet<&str> = malware.clone().map(|row| row.version.as_str()).collect();
+        let has_malware = |first: &&FirstUse| {
+            !versions.is_empty() && versions.contains(first.version.to_string().as_str())
+        };
+        let victims = self.uses.iter().filter(has_malware);
+        let logins: BTreeSet<_> = victims.filter_map(|first| first.login.as_ref()).collect();
+        MirroredHead {
+            shown: self.shown().cloned(),
+            blocked: self.rows.iter().filter(|row| row.is_blocked()).count(),
+            malware: malware.cloned().collect(),
+            malware_accounts: logins.len(),
+            comparison: self.comparison(),
+            ..MirroredHead::new(self.id.clone(), self.name.clone(), self.rows.len())
+        }
+    }
+
+    fn shown(&self) -> Option<&MirroredRow> {
+        self.row(self.shown.as_deref()?)
+    }
+
+    fn row(&self, version: &str) -> Option<&MirroredRow> {
+        self.rows.iter().find(|row| row.version == version)
+    }
+
+    /// Returns what to use if builds cannot use the version of the page, or if it is vulnerable.
+    pub(super) fn instead(&self) -> Option<&MirroredRow> {
+        let is_sound = |row: &MirroredRow| row.is_usable() && !row.is_vulnerable;
+        let shown = self.shown().filter(|row| !is_sound(row))?;
+        match self.nearest(shown, is_sound).filter(|row| is_release(row)) {
+            None if !shown.is_usable() => self.nearest(shown, MirroredRow::is_usable),
+            sound => sound,
+        }
+    }
+
+    /// Prefers a release that is compatible with `other`, and then the version that clients choose.
+    fn nearest(&self, other: &MirroredRow, fits: fn(&MirroredRow) -> bool) -> Option<&MirroredRow> {
+        let series = |row: &MirroredRow| Version::parse(&row.version).ok().map(|it| it.series());
+        let wanted = series(other);
+        let fitting = self.rows.iter().filter(|row| fits(row));
+        fitting.min_by_key(|row| {
+            let is_default = self.default.as_ref() == Some(&row.version);
+            (!is_release(row), series(row) != wanted, !is_default)
+        })
+    }
+
+    /// Returns the versions that the overview lists, highest first.
+    pub(super) fn notable(&self) -> Vec<MirroredRow> {
+        let named = [self.shown(), self.instead()].map(|row| row.map(|it| &it.version));
+        let mut ranked: Vec<(usize, &MirroredRow)> = self.rows.iter().enumerate().collect();
+        ranked.sort_by_cached_key(|(_, row)| {
+            let is_named = named.contains(&Some(&row.version));
+            let needs_update = row.in_use && (row.is_blocked() || row.is_vulnerable);
+            (!is_named, !row.is_malware, !needs_update, !is_release(row))
+        });
+        ranked.truncate(NOTABLE_MAX);
+        ranked.sort_by_key(|(place, _)| *place);
+        ranked.into_iter().map(|(_, row)| row.clone()).collect()
+    }
+
+    /// Returns the version of a crate that comes before this one, among those for which `counts` returns true. The mirror refuses to compare
+    /// blocked versions.
+    pub(super) fn previous(
+        &self,
+        row: &MirroredRow,
+        counts: fn(&MirroredRow) -> bool,
+    ) -> Option<String> {
+        let version = Version::parse(&row.version).ok();
+        let version = version.filter(|_| !row.is_blocked())?;
+        let all = self.rows.iter().zip(&self.tarballs);
+        let offered = all.filter(|(other, _)| !other.is_blocked() && counts(other));
+        let offered = offered.map(|(other, (version, _))| (version, other.is_yanked));
+        previous(offered, &version).map(|it| it.to_string())
+    }
+
+    /// Compares with the last version that builds here have used, or else with the one before.
+    fn comparison(&self) -> Option<[String; 2]> {
+        let offered = self.shown().filter(|row| !row.is_blocked());
+        let newer = offered.or_else(|| self.instead())?;
+        let used = self.previous(newer, |row| row.in_use);
+        let older = used.or_else(|| self.previous(newer, |_| true))?;
+        Some([older, newer.version.clone()])
+    }
+}
+
+/// Returns the part of an answer that crates and public packages have in common. `refused_by` has the names of all rules that refuse the version.
+pub(in crate::http::pages) fn answer(
+    policy: &Policy,
+    verdict: &Verdict,
+    mut refused_by: Vec<String>,
+) -> MirroredAnswer {
+    let deciding = match verdict {
+        Verdict::Free => None,
+        Verdict::Hidden { rule, .. } | Verdict::Denied { rule, .. } => Some(rule),
+    };
+    refused_by.retain(|name| Some(name) != deciding);
+    MirroredAnswer {
+        rule: deciding.and_then(|name| policy.rules.get(name)).cloned(),
+        other_rules: refused_by,
+        contact: policy.contact.clone(),
+        ..MirroredAnswer::default()
+    }
+}
+
+pub(in crate::http::pages) fn is_malware(advisories: &[PublicAdvisory], version: &str) -> bool {
+    is_reported(advisories, AdvisoryKind::Malicious, version)
+}
+
+pub(in crate::http::pages) fn is_reported(
+    advisories: &[PublicAdvisory],
+    kind: AdvisoryKind,
+    version: &str,
+) -> bool {
+    let mut reports = advisories.iter();
+    reports.any(|it| it.kind == kind && it.affects(version))
+}
+
+/// Returns how many rows with these versions fit on a page.
+pub(super) fn rows_max<'a>(mut versions: impl Iterator<Item = &'a str>) -> usize {
+    if versions.any(|version| version.len() > USUAL_VERSION_BYTES_MAX) {
+        LONG_ROWS_MAX
+    } else {
+        ROWS_MAX
+    }
+}
+
+fn is_release(row: &MirroredRow) -> bool {
+    let without_build = row.version.split('+').next();
+    !without_build.unwrap_or_default().contains('-')
+}
