@@ -24,7 +24,7 @@ pub(crate) use copies::{
     a_lost_file_is_named, a_lost_machine_gets_its_packages_back, lose_and_restore,
     serving_everything,
 };
-pub(crate) use npm::{outdated_documents_change_nothing, serving_npm};
+pub(crate) use npm::{LOG_IN as NPM_LOG_IN, outdated_documents_change_nothing, serving_npm};
 pub(crate) use python::{
     a_node_without_a_majority_does_not_redirect, serving_python,
     wheels_keep_their_name_and_content, with_public_index,

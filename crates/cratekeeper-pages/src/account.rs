@@ -1,4 +1,4 @@
-//! `/me` for a visitor who has signed in: the setup of cargo, and the tokens and sessions of the account.
+//! `/me` for a visitor who has signed in: the way to the set-up, and the tokens and sessions of the account.
 
 mod role;
 mod session_list;
@@ -15,20 +15,16 @@ use maud::{Markup, html};
 
 use crate::addresses::teams;
 use crate::changes::notice;
-use crate::moment::{DAY_MS, until};
-use crate::search::format_address;
-use crate::setup::{cargo_configuration, cargo_login, copyable, other_clients};
+use crate::rows::avatar;
+use crate::setup::{Setup, copyable, setup_address};
 use crate::{Frame, RefusedForm};
 use session_list::{may_have_sessions, session_list};
-use token_form::{TokenForm, hidden_fields, token_form};
+use token_form::token_form;
 
 pub(crate) use role::role_in_words;
 pub(crate) use token_list::{SeenBy, token_list};
 
 pub use token_form::EXPIRY_DAYS;
-
-/// Lifetime of the tokens for `cargo login`, one of [`EXPIRY_DAYS`].
-const CARGO_LOGIN_DAYS: u64 = 90;
 
 #[derive(Debug)]
 pub struct AccountPage<'a> {
@@ -55,6 +51,7 @@ pub struct AccountPage<'a> {
     pub outcome: TokenOutcome<'a>,
     /// What the visitor has just ended: the ID of a token, `session` or `sessions`.
     pub ended: &'a str,
+    pub setup: &'a Setup,
 }
 
 /// What happened to the form for a new token.
@@ -84,37 +81,33 @@ impl AccountPage<'_> {
             @if let TokenOutcome::Created { name, text, crates } = self.outcome {
                 (new_token_notice(name, text, other_format(crates), frame))
             }
-            ol.steps {
-                li {
-                    h2 { "Tell cargo about this registry" }
-                    (cargo_configuration(frame))
-                }
-                li {
-                    h2 { "Log in" }
-                    (self.token_for_cargo(frame))
-                }
+            section.card {
+                h2 { "Set up a computer" }
+                (self.setup.links())
+                (self.token_for_computer())
             }
-            (other_clients(self.formats))
-            div.columns {
-                section #tokens {
-                    h2 { "Tokens" }
-                    @if let Some(token) = self.revoked() { (notice(&html! { "The token “" (token.name) "” is revoked." }, None)) }
-                    (token_list(self.account, SeenBy::Owner(self.held_token()), self.tokens_sleep_at_ms, frame.now_ms))
-                }
-                section #create {
-                    h2 { "Create another token" }
-                    (token_form(self, frame))
-                }
-                @if may_have_sessions(self, frame.now_ms) {
-                    section #sessions {
-                        h2 { "Sessions" }
-                        @match self.ended {
-                            "session" => (notice(&html! { "The session has ended." }, None)),
-                            "sessions" => (notice(&html! { "All sessions have ended." }, None)),
-                            _ => {}
-                        }
-                        (session_list(self, frame.now_ms))
+            div.split {
+                div.pile {
+                    section.card #tokens {
+                        h2 { "Tokens" }
+                        @if let Some(token) = self.revoked() { (notice(&html! { "The token “" (token.name) "” is revoked." }, None)) }
+                        (token_list(self.account, SeenBy::Owner(self.held_token()), self.tokens_sleep_at_ms, frame.now_ms))
                     }
+                    @if may_have_sessions(self, frame.now_ms) {
+                        section.card #sessions {
+                            h2 { "Sessions" }
+                            @match self.ended {
+                                "session" => (notice(&html! { "The session has ended." }, None)),
+                                "sessions" => (notice(&html! { "All sessions have ended." }, None)),
+                                _ => {}
+                            }
+                            (session_list(self, frame.now_ms))
+                        }
+                    }
+                }
+                section.card #create {
+                    h2 { "Create another token " small { "for example for CI" } }
+                    (token_form(self, frame))
                 }
             }
         };
@@ -124,71 +117,40 @@ impl AccountPage<'_> {
     fn head(&self) -> Markup {
         let Account { login, name, .. } = self.account;
         html! {
-            div.head {
-                h1 { (login) @if let Some(name) = name { " " span.version { (name) } } }
-                div.me {
-                    span.muted { "Role: " (role_in_words(self.account)) }
-                    @if !self.teams.is_empty() { span { "Teams: " (teams(self.teams)) } }
+            div.me {
+                (avatar(login.as_str()))
+                div {
+                    h1 { (login) @if let Some(name) = name { " " small { (name) } } }
+                    p.muted {
+                        "Role: " (role_in_words(self.account))
+                        @if !self.teams.is_empty() { " · Teams: " (teams(self.teams)) }
+                    }
+                }
+                nav aria-label="Your account" {
                     a href={ "/users/" (login) } { "Your " (self.packages()) }
-                    a href="/me/problems" { "Their problems" }
+                    a href="/me/problems" { "What needs attention" }
+                    a href="/teams#invite" { "Invite a colleague" }
                     form method="post" action="/logout" { button.small { "Sign out" } }
                 }
             }
         }
     }
 
-    /// The button that creates a token for `cargo login`. It sends the form for a token with everything filled in.
-    fn token_for_cargo(&self, frame: &Frame<'_>) -> Markup {
-        let scopes: Vec<Scope> = self
-            .scopes()
-            .filter(|scope| *scope != Scope::Admin && !scope.is_rare())
-            .collect();
-        if scopes.is_empty() || (frame.members_only && !self.held.has(Scope::Read)) {
-            return html! {
-                p {
-                    "Here cargo needs a token with the scope " code { "read" } ". The token that you signed in with does not have it, "
-                    "so it cannot create one for cargo. Sign in with another token, or ask an administrator."
-                }
-            };
-        }
-        let form = TokenForm {
-            name: "cargo login".to_owned(),
-            crates: if Scope::only_read(&scopes) {
-                // With patterns, it could not read the dependencies of these crates.
-                String::new()
-            } else {
-                self.crates_for_cargo()
-            },
-            scopes: scopes.iter().map(ToString::to_string).collect(),
-            days: CARGO_LOGIN_DAYS.to_string(),
-        };
-        let end = frame.now_ms + CARGO_LOGIN_DAYS * DAY_MS;
+    /// One click creates a token for all clients. cargo sends people here for it.
+    fn token_for_computer(&self) -> Markup {
         html! {
-            p {
-                "Create a token for each computer. cargo can then do everything that you can do here, except administer the registry. "
-                @match self.held.expires_at_ms {
-                    Some(earlier) if earlier < end => {
-                        "The token expires " (until(frame.now_ms, earlier)) ", like the one that you signed in with."
+            div.token {
+                (self.setup.token_button())
+                p.muted {
+                    @if self.setup.next_token.is_some() {
+                        "Its clients can then do what you can do here, except administer the registry, for up to 90 days."
+                    } @else {
+                        "Clients need a token with the scope " code { "read" } ". The token that you signed in with does not have it, "
+                        "so it cannot create one for them. Sign in with another token, or ask an administrator."
                     }
-                    _ => { "The token is valid for " (CARGO_LOGIN_DAYS) " days." }
                 }
             }
-            form method="post" action="/me/tokens" {
-                (hidden_fields(&form, self.next))
-                button.main { "Create a token for cargo" }
-            }
         }
-    }
-
-    /// Returns the patterns of the visitor that are for crates, because cargo changes nothing else.
-    fn crates_for_cargo(&self) -> String {
-        let held = self.held.crates.iter();
-        let crates: Vec<Pattern> = held.filter(|it| it.is_for_crates()).cloned().collect();
-        joined(if crates.is_empty() {
-            self.held.crates
-        } else {
-            &crates
-        })
     }
 
     /// Returns what this registry contains.
@@ -244,19 +206,17 @@ fn new_token_notice(
 ) -> Markup {
     let variable = frame.registry.to_uppercase().replace('-', "_");
     html! {
-        section.notice.good {
-            h2 { "Your new token “" (name) "”" }
-            p { "Copy it now. The registry does not store it, and cannot show it again." }
-            (copyable("Token", text.as_str()))
-            @if let Some(format) = format {
-                p { "It is the password for your client. " a href=(format_address("", format)) { "How to set it up" } }
-            } @else {
-                (cargo_login(frame))
+        section.notice.good.new-token {
+            div {
+                h2 { "Your new token “" (name) "”" }
+                p { "Copy it now. The registry does not store it, and cannot show it again." }
                 p {
-                    "cargo asks for the token: paste it there. In CI, store the token as a secret, and set the variable "
-                    code { "CARGO_REGISTRIES_" (variable) "_TOKEN" } " to it."
+                    "It is the password for your client. "
+                    a href=(format.map_or_else(|| "/setup".to_owned(), setup_address)) { "How to set it up" } "."
+                    @if format.is_none() { " In CI, cargo reads it from the variable " code { "CARGO_REGISTRIES_" (variable) "_TOKEN" } "." }
                 }
             }
+            (copyable("Token", text.as_str()))
         }
     }
 }
@@ -274,6 +234,7 @@ mod tests {
     use cratekeeper_domain::{Job, Role, TokenHash, TrustId};
 
     use super::*;
+    use crate::moment::DAY_MS;
     use crate::samples;
 
     const FRAME: Frame<'static> = Frame::EXAMPLE;
@@ -317,7 +278,9 @@ mod tests {
 
     fn page_of<'a>(account: &'a Account, held: Grant<'a>) -> AccountPage<'a> {
         static NEXT: LazyLock<TokenId> = LazyLock::new(|| TokenId::from_random([0xab; 8]));
+        static SETUP: LazyLock<Setup> = LazyLock::new(Setup::default);
         AccountPage {
+            setup: &SETUP,
             account,
             teams: &[],
             held,
@@ -332,45 +295,6 @@ mod tests {
             outcome: TokenOutcome::None,
             ended: "",
         }
-    }
-
-    /// Returns the part of the page that sends the token for cargo.
-    fn cargo_form(html: &str) -> &str {
-        let (before, _) = html
-            .split_once("Create a token for cargo")
-            .expect("a button");
-        let start = before.rfind("<form").expect("a form");
-        &before[start..]
-    }
-
-    #[test]
-    fn the_token_for_cargo_has_only_scopes_that_cargo_needs() {
-        let held = token("root", &[Scope::Admin]);
-        let html = page(Role::Admin, &[held], TokenOutcome::None, &FRAME);
-        let form = cargo_form(&html);
-        for scope in Scope::ALL {
-            let given = form.contains(&format!(r#"name="scope" value="{scope}""#));
-            let is_needed = Scope::OF_PEOPLE.contains(&scope);
-            assert_eq!(given, is_needed, "{form}");
-        }
-        assert!(form.contains(r#"name="id" value="abababababababab""#));
-    }
-
-    #[test]
-    fn cargo_gets_a_token_that_reads_dependencies() {
-        let mut held = token("laptop", &[Scope::Read]);
-        held.crates = vec![Pattern::parse("acme-*").unwrap()];
-        let form = |held: &Token| {
-            let tokens = std::slice::from_ref(held);
-            let html = page(Role::Reader, tokens, TokenOutcome::None, &FRAME);
-            html.contains("Create a token for cargo")
-                .then(|| cargo_form(&html).to_owned())
-        };
-        let read = form(&held).unwrap();
-        assert!(read.contains(r#"name="crates" value="""#), "{read}");
-        // This token sees none of them.
-        held.scopes = vec![Scope::ReadMatching];
-        assert_eq!(form(&held), None);
     }
 
     #[test]
@@ -395,7 +319,7 @@ mod tests {
         let html = page(Role::Reader, &[held], outcome, &FRAME);
         for shown in [
             text.as_str(),
-            "cargo login --registry acme-crates",
+            "How to set it up",
             "CARGO_REGISTRIES_ACME_CRATES_TOKEN",
             "Your new token “&lt;ci&gt;”",
             "Alice &lt;Example&gt;",
@@ -499,7 +423,7 @@ mod tests {
         ] {
             assert_eq!(other_format(crates), format, "{crates}");
             let notice = new_token_notice("ci", &text, format, &FRAME).into_string();
-            assert_eq!(notice.contains("cargo login"), format.is_none());
+            assert_eq!(notice.contains("cargo"), format.is_none());
         }
     }
 
@@ -511,21 +435,6 @@ mod tests {
         assert!(html.contains("in 30 days, on Dec 21, 2026</option>"));
         assert!(!html.contains("in 90 days, on") && !html.contains("never</option>"));
         assert!(html.contains("like the token that you signed in with</option>"));
-        assert!(html.contains("like the one that you signed in with"));
-    }
-
-    #[test]
-    fn a_token_that_cannot_read_creates_none_for_cargo_where_that_is_needed() {
-        let held = [token("laptop", &[Scope::Yank])];
-        let closed = Frame {
-            members_only: true,
-            ..FRAME
-        };
-        let button = "Create a token for cargo";
-        assert!(page(Role::Publisher, &held, TokenOutcome::None, &FRAME).contains(button));
-        let html = page(Role::Publisher, &held, TokenOutcome::None, &closed);
-        assert!(!html.contains(button));
-        assert!(html.contains("The token that you signed in with does not have it"));
     }
 
     #[test]

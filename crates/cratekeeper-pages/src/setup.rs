@@ -1,11 +1,123 @@
-//! Texts to copy into a terminal or a configuration file.
+//! How people set up their clients, install a package and publish one. All pages get these steps from here.
 
-use cratekeeper_domain::Format;
+mod chooser;
+mod clients;
+mod install;
+mod page;
+mod step;
+mod token;
+
+use std::collections::BTreeSet;
+
+use cratekeeper_domain::{Format, TokenId};
 use maud::{Markup, html};
 
 use crate::Frame;
-use crate::formats::title_of;
-use crate::search::format_address;
+
+pub(crate) use clients::images::is_runnable;
+pub(crate) use install::Install;
+pub use page::{NewToken, SetupPage};
+pub(crate) use token::first_token;
+
+/// What the steps depend on: the formats of the registry, and what the visitor has and may know.
+#[derive(Debug, Clone)]
+pub struct Setup {
+    /// One for each format that the registry serves.
+    pub clients: Vec<ClientSetup>,
+    /// The format whose steps are open.
+    pub chosen: Option<Format>,
+    /// Where the visitor's recent downloads come from, as the beginnings of their IDs: `pypi:`, `npm:@acme/`, `crates-io/`, or nothing for crates.
+    pub sources: BTreeSet<String>,
+    /// True if the account is only some weeks old.
+    pub is_new_account: bool,
+    /// True if the role of the visitor does not allow publishing.
+    pub only_reads: bool,
+    /// ID of the token that the button creates. `None` if the visitor cannot create one that clients can use.
+    pub next_token: Option<TokenId>,
+    pub tokens_from: TokenSource,
+    /// True if the registry leads clients to public Python packages.
+    pub serves_public_python: bool,
+}
+
+/// Where the visitor gets a token with all rights of the account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TokenSource {
+    /// The visitor has signed in with the company account.
+    Button,
+    /// The visitor has to do that first, because a token cannot create a stronger one.
+    Provider,
+    Invitation,
+}
+
+#[derive(Debug, Clone)]
+pub struct ClientSetup {
+    pub format: Format,
+    /// The visitor's best token for this format.
+    pub token: Option<FittingToken>,
+    /// Name and version of a package that the visitor can install.
+    pub example: Option<(String, String)>,
+    /// How names begin that the visitor can create, such as `@acme/`.
+    pub prefix: Option<String>,
+    /// A name that the visitor can give to a first package.
+    pub first_name: Option<String>,
+}
+
+/// A token with which a client can install packages.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FittingToken {
+    /// `None` for the token that the visitor signed in with, or has just got.
+    pub name: Option<String>,
+    pub publishes: bool,
+}
+
+impl ClientSetup {
+    /// Returns the set-up for a visitor about whom nothing is known.
+    pub fn new(format: Format) -> ClientSetup {
+        ClientSetup {
+            format,
+            token: None,
+            example: None,
+            prefix: None,
+            first_name: None,
+        }
+    }
+}
+
+/// A visitor who is signed out, in a registry that has only crates.
+impl Default for Setup {
+    fn default() -> Setup {
+        Setup {
+            clients: vec![ClientSetup::new(Format::Crate)],
+            chosen: None,
+            sources: BTreeSet::new(),
+            is_new_account: false,
+            only_reads: false,
+            next_token: None,
+            tokens_from: TokenSource::Invitation,
+            serves_public_python: false,
+        }
+    }
+}
+
+impl Setup {
+    /// Returns whether the account is new, and has downloaded nothing yet.
+    pub fn is_newcomer(&self) -> bool {
+        self.is_new_account && self.sources.is_empty()
+    }
+
+    /// Returns whether the account has recently downloaded a package of this format from here.
+    pub fn has_used(&self, format: Format) -> bool {
+        let beginning = format!("{}:", format.as_str());
+        match format {
+            Format::Crate => self.sources.contains(""),
+            _ => self.sources.iter().any(|it| it.starts_with(&beginning)),
+        }
+    }
+
+    fn client(&self, format: Format) -> Option<&ClientSetup> {
+        self.clients.iter().find(|it| it.format == format)
+    }
+}
 
 /// A block of text with a button that copies it. `name` says what it is.
 pub(crate) fn copyable(name: &str, text: &str) -> Markup {
@@ -22,70 +134,10 @@ pub(crate) fn index_url(frame: &Frame<'_>) -> String {
     format!("sparse+{}/index/", frame.public_url)
 }
 
-/// The configuration that tells cargo about this registry. Its own provider for the token keeps the rest of the user's configuration as
-/// it is.
-pub(crate) fn cargo_configuration(frame: &Frame<'_>) -> Markup {
-    let text = format!(
-        "[registries.{}]\nindex = \"{}\"\ncredential-provider = \"cargo:token\"",
-        frame.registry,
-        index_url(frame)
-    );
-    html! {
-        (copyable("~/.cargo/config.toml", &text))
-        p.muted {
-            "On Windows, the file is " code { "%USERPROFILE%\\.cargo\\config.toml" }
-            ". To share the lines with your team, write them to " code { ".cargo/config.toml" }
-            " in a repository instead. You need cargo 1.74 or newer."
-        }
-    }
+/// Returns the address of the steps for a format.
+pub(crate) fn setup_address(format: Format) -> String {
+    format!("/setup?format={}", format.word())
 }
 
-/// The command that asks for a token.
-pub(crate) fn cargo_login(frame: &Frame<'_>) -> Markup {
-    let text = format!("cargo login --registry {}", frame.registry);
-    copyable("Terminal", &text)
-}
-
-/// Links to the setup of other clients, if this registry has packages for them.
-pub(crate) fn other_clients(formats: &[Format]) -> Markup {
-    html! {
-        @if !formats.is_empty() {
-            p {
-                "Set up other clients: "
-                @for (place, format) in formats.iter().enumerate() {
-                    @if place > 0 { ", " }
-                    a href=(format_address("", *format)) { (title_of(*format)) }
-                }
-                "."
-            }
-        }
-    }
-}
-
-/// Where a visitor without a token gets one.
-pub(crate) fn first_token(frame: &Frame<'_>) -> Markup {
-    html! {
-        @if frame.is_local() {
-            "If you started this registry with " code { "cratekeeper dev" } ", your terminal shows which file contains the first one."
-        } @else { "An administrator can invite you. The link leads to your first one." }
-    }
-}
-
-/// How to publish a first crate.
-pub(crate) fn first_publish(frame: &Frame<'_>) -> Markup {
-    let (registry, name) = (frame.registry, example_name(frame));
-    let text = format!(
-        "cargo new --lib --vcs none {name}\ncd {name}\ncargo publish --registry {registry}"
-    );
-    copyable("Terminal", &text)
-}
-
-/// Returns a name for a crate that is probably free, because every newcomer publishes one.
-fn example_name(frame: &Frame<'_>) -> String {
-    let Some(visitor) = frame.visitor else {
-        return format!("hello-{}", frame.now_ms / 1000 % 1_000_000);
-    };
-    // The name of a crate has no dots and at most 64 characters.
-    let login = visitor.login.as_str().replace('.', "-");
-    format!("hello-{login}").chars().take(64).collect()
-}
+#[cfg(test)]
+mod tests;

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use crate::Frame;
 use crate::addresses::encode_value;
 use crate::moment::until;
-use crate::setup::{cargo_configuration, cargo_login, copyable, first_token};
+use crate::setup::{Setup, copyable, first_token};
 use crate::words::sentence;
 
 #[derive(Debug)]
@@ -19,6 +19,7 @@ pub struct SignInPage<'a> {
     pub next: &'a str,
     /// True if visitors can also sign in without a token.
     pub with_provider: bool,
+    pub setup: &'a Setup,
 }
 
 /// Someone chooses the login of a new account, often because the one from the provider is taken or invalid.
@@ -51,8 +52,8 @@ pub struct SignedOutPage<'a> {
 impl SignInPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let content = html! {
-            div.columns.sign-in data-site=(frame.public_url) {
-                section {
+            div.sign-in data-site=(frame.public_url) {
+                section.card {
                     h1 { "Sign in" }
                     @if let Some(message) = self.message { p.notice role="status" { (sentence(message)) } }
                     @if let Some(visitor) = frame.visitor {
@@ -68,7 +69,7 @@ impl SignInPage<'_> {
                         (without_token(frame))
                     }
                 }
-                section { (cargo_setup(frame)) }
+                section.card { (clients(self.setup, frame)) }
             }
         };
         frame.document("Sign in", &content)
@@ -78,7 +79,7 @@ impl SignInPage<'_> {
 impl ChooseLoginPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let content = html! {
-            section.narrow {
+            section.card.entrance {
                 h1 { "Choose a login" }
                 @if let Some(message) = self.message { p.notice role="alert" { (sentence(message)) } }
                 @if self.identity.is_empty() { p { "This is for your first sign-in. If you already have an account, it keeps its login." } }
@@ -122,7 +123,7 @@ impl ChooseLoginPage<'_> {
 impl ConfirmLoginPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let content = html! {
-            section.narrow {
+            section.card.entrance {
                 h1 { "Confirm your login" }
                 p { "Sign in with your company account to use the login " code { (self.login) } "." }
                 p { a.button.main href=(self.provider_url) { "Sign in with your company account" } }
@@ -135,7 +136,7 @@ impl ConfirmLoginPage<'_> {
 impl SignedOutPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let content = html! {
-            section.narrow {
+            section.card.entrance {
                 h1 { "You have signed out" }
                 @if let Some(end) = self.open_until_ms {
                     p.notice role="alert" {
@@ -194,28 +195,34 @@ fn without_token(frame: &Frame<'_>) -> Markup {
     }
 }
 
-fn cargo_setup(frame: &Frame<'_>) -> Markup {
+/// cargo sends people without a token here.
+fn clients(setup: &Setup, frame: &Frame<'_>) -> Markup {
     html! {
-        h2 { "Set up cargo" }
+        h2 { "Set up a computer" }
         p {
             @if frame.members_only { "Everything in this registry needs a token, even builds." }
             @else { "Builds need no token. Publishing, yanking and changing owners do." }
+            " If a client asks for one, paste the one that you have, or sign in to create another one."
         }
-        (cargo_configuration(frame))
-        (cargo_login(frame))
-        p { "cargo asks for a token. Paste the one that you have, or sign in here to create another one for this computer." }
+        (setup.links())
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::LazyLock;
+
     use super::*;
 
-    const PAGE: SignInPage<'static> = SignInPage {
-        message: None,
-        next: "/me",
-        with_provider: false,
-    };
+    fn sign_in_page() -> SignInPage<'static> {
+        static SETUP: LazyLock<Setup> = LazyLock::new(Setup::default);
+        SignInPage {
+            message: None,
+            next: "/me",
+            with_provider: false,
+            setup: &SETUP,
+        }
+    }
 
     #[test]
     fn the_token_page_escapes_the_url_of_the_registry() {
@@ -223,21 +230,21 @@ mod tests {
             public_url: "https://a.example/\"><script>",
             ..Frame::EXAMPLE
         };
-        let html = PAGE.render(&frame);
-        assert!(html.contains("sparse+https://a.example/&quot;&gt;&lt;script&gt;/index/"));
-        assert!(html.contains("cargo login --registry acme-crates"));
+        let html = sign_in_page().render(&frame);
+        assert!(html.contains("https://a.example/&quot;&gt;&lt;script&gt;"));
+        assert!(html.contains(r#"href="/setup?format=crate""#));
         assert!(!html.contains("<script>"));
     }
 
     #[test]
     fn the_page_says_whether_builds_need_a_token() {
         let needed = "needs a token, even builds";
-        assert!(!PAGE.render(&Frame::EXAMPLE).contains(needed));
+        assert!(!sign_in_page().render(&Frame::EXAMPLE).contains(needed));
         let closed = Frame {
             members_only: true,
             ..Frame::EXAMPLE
         };
-        assert!(PAGE.render(&closed).contains(needed));
+        assert!(sign_in_page().render(&closed).contains(needed));
     }
 
     #[test]
@@ -245,7 +252,7 @@ mod tests {
         let page = SignInPage {
             next: "/search?q=a&page=2",
             with_provider: true,
-            ..PAGE
+            ..sign_in_page()
         };
         let html = page.render(&Frame::EXAMPLE);
         let link = r#"href="/login?to=/search%3Fq%3Da%26page%3D2">Sign in with"#;
@@ -253,7 +260,7 @@ mod tests {
         let form = html.find(r#"action="/login/token""#).expect("a form");
         assert!(link < form && html.contains("cannot be changed or deleted later"));
         assert!(html.contains(r#"href="/login/as?to=/search%3Fq%3Da%26page%3D2""#));
-        let without = PAGE.render(&Frame::EXAMPLE);
+        let without = sign_in_page().render(&Frame::EXAMPLE);
         assert!(!without.contains("/login?to=") && !without.contains("/login/as"));
     }
 

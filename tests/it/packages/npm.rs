@@ -19,7 +19,7 @@ const GUIDE: &str = "docs/npm.md";
 const RUN_HERE: &str = "the tests of npm run this";
 
 /// Logs in as a person would: npm asks for a name, and then for the password. `COMMAND` is that of the guide.
-const LOG_IN: &str = r#"
+pub(crate) const LOG_IN: &str = r#"
 mkfifo answers
 COMMAND < answers > prompts &
 exec 3> answers

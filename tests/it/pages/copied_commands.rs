@@ -1,5 +1,7 @@
 //! Real cargo runs every command and configuration that pages offer, as they are shown. Reading needs a token, so everything depends on it.
 
+mod other_clients;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
@@ -7,6 +9,7 @@ use std::path::PathBuf;
 use cratekeeper_tests::{Cluster, Package, Setup, Visitor, cratekeeper};
 
 use super::invitations::{FORM_IDS, accept, invite};
+use super::setup::{press_token_button, texts_to_copy};
 use crate::docs::bash;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -16,8 +19,9 @@ async fn copied_commands_work() {
     let mut newcomer = Newcomer::of(&cluster);
     let token = newcomer.set_up().await;
 
-    let publish = newcomer.copy("/", "cargo new").await;
-    newcomer.run(&publish).await;
+    let create = newcomer.copy("/", "cargo new").await;
+    let publish = newcomer.copy("/", "cargo publish").await;
+    newcomer.run(&format!("{create}\n{publish}")).await;
     newcomer.depend_on("/crates/hello-alice").await;
 
     let alice = cluster.admin().with_token(&token);
@@ -44,6 +48,8 @@ async fn copied_commands_work() {
     let download = newcomer.visitor.get("/crates/huge/1.0.0/download").await;
     let downloaded = download.expect_ok("the package").body;
     assert!(downloaded == huge.tarball());
+    // While there is no crate, the steps have a placeholder.
+    newcomer.offered.retain(|text| !text.ends_with(" NAME"));
     assert_eq!(
         newcomer.offered, newcomer.copied,
         "some texts were not tried"
@@ -98,24 +104,9 @@ impl Newcomer<'_> {
         token
     }
 
-    /// Presses the button that creates a token for cargo.
+    /// Presses the button on the page to which cargo refers people.
     async fn create_token(&mut self) -> String {
-        let account = self
-            .visitor
-            .get("/me")
-            .await
-            .expect_ok("the account")
-            .text();
-        let (_, form) = account
-            .split_once("action=\"/me/tokens\">")
-            .expect("a form");
-        let (form, _) = form.split_once("</form>").expect("the end of the form");
-        let fields = form.split("<input type=\"hidden\" name=\"").skip(1);
-        let fields =
-            fields.filter_map(|field| field.split_once("\">")?.0.split_once("\" value=\""));
-        let fields: Vec<(&str, &str)> = fields.collect();
-        let created = self.visitor.submit("/me/tokens", &fields).await;
-        let created = created.expect_ok("a new token").text();
+        let created = press_token_button(&self.visitor, "/me", "").await;
         self.copy_from(&created, "ck_")
     }
 
@@ -143,20 +134,12 @@ impl Newcomer<'_> {
     }
 
     fn copy_from(&mut self, page: &str, beginning: &str) -> String {
-        let figures = page.split("<figure class=\"copy\">").skip(1);
-        let texts = figures.filter_map(|figure| {
-            let (_, text) = figure.split_once("<code>")?;
-            let text = text.split_once("</code>")?.0;
-            let text = text.replace("&quot;", "\"").replace("&lt;", "<");
-            Some(text.replace("&gt;", ">").replace("&amp;", "&"))
-        });
-        let texts: Vec<String> = texts.collect();
+        let texts = texts_to_copy(page);
         let text = texts.iter().find(|text| text.starts_with(beginning));
         let text = text.unwrap_or_else(|| panic!("no text with `{beginning}`: {texts:?}"));
         self.copied.insert(text.clone());
-        let text = text.clone();
-        self.offered.extend(texts);
-        text
+        self.offered.extend(texts.iter().cloned());
+        text.clone()
     }
 
     /// Runs commands in a new shell, and returns what they say.

@@ -61,8 +61,8 @@ async fn sign_in(browser: &Browser, alice: &Client) {
     choose(browser, "Sign in").await;
     browser.wait_text("No token yet?").await;
     enter(browser, "Token", alice.token()).await;
-    // The start page again, now with crates before the steps.
-    browser.wait_text("Set up cargo, or publish a crate").await;
+    // The start page again, now for someone who is signed in.
+    browser.wait_text("Teams").await;
 }
 
 async fn find_a_crate(browser: &Browser) {
@@ -79,19 +79,21 @@ async fn find_a_crate(browser: &Browser) {
 async fn create_and_revoke_a_token(browser: &Browser, alice: &Client) {
     choose(browser, "alice").await;
     browser.wait_text("Create another token").await;
-    choose(browser, "Create a token for cargo").await;
-    browser.wait_text("Your new token “cargo login”").await;
+    choose(browser, "Create a token for this computer").await;
+    browser.wait_text("Your new token").await;
     let token = "return document.querySelector('.notice code').textContent";
     let token = browser.run(token).await;
     let token = alice.with_token(token.as_str().expect("a text"));
     let works = async || token.get("/api/v1/accounts/alice/tokens").await.status == 200;
     assert!(works().await, "the new token does not work");
+    choose(browser, "alice").await;
+    browser.wait_text("Create another token").await;
     // The newest token is the first one in the list.
     choose(browser, "Revoke").await;
     browser.wait_text("You cannot undo this.").await;
-    choose(browser, "Revoke cargo login").await;
+    choose(browser, "Revoke my computer").await;
     browser
-        .wait_text("The token “cargo login” is revoked.")
+        .wait_text("The token “my computer” is revoked.")
         .await;
     let what = "the token is revoked";
     wait_until(what, Duration::from_secs(20), async || !works().await).await;
@@ -121,7 +123,9 @@ async fn yank_and_sign_out(browser: &Browser) {
     choose(browser, "Undo").await;
     browser.wait_text("1.0.0 is not yanked any more.").await;
     // The message has the focus, so the next link with the name of alice is that of the publisher. This one is at the end of the page.
-    choose(browser, "Set up cargo").await;
+    choose(browser, "Set up a computer").await;
+    browser.wait_text("Three steps lead").await;
+    choose(browser, "alice").await;
     browser.wait_text("Create another token").await;
     choose(browser, "Sign out").await;
     browser.wait_text("Sign in").await;
@@ -144,7 +148,7 @@ async fn accept_an_invitation(browser: &Browser, cluster: &Cluster) {
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let link = invite(&admin, "jane").await;
     browser.open(&link).await;
-    choose(browser, "Create a token for cargo").await;
+    choose(browser, "Accept the invitation").await;
     browser.wait_text("Welcome, jane").await;
 }
 

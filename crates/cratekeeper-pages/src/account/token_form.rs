@@ -1,7 +1,7 @@
 //! The form for a new token. It offers only what the visitor can give.
 
 use cratekeeper_domain::limits::TOKEN_NAME_CHARS_MAX;
-use cratekeeper_domain::{Format, GrantSource, Scope, TokenId};
+use cratekeeper_domain::{Format, GrantSource, Scope};
 use maud::{Markup, html};
 
 use super::{AccountPage, TokenOutcome, joined};
@@ -13,13 +13,13 @@ use crate::{Frame, RefusedForm};
 pub const EXPIRY_DAYS: [u64; 3] = [30, 90, 365];
 
 /// The fields of the form, as the browser sends them.
-pub(super) struct TokenForm {
-    pub(super) name: String,
-    pub(super) scopes: Vec<String>,
-    /// Crate patterns with spaces or commas between them.
-    pub(super) crates: String,
+struct TokenForm {
+    name: String,
+    scopes: Vec<String>,
+    /// Patterns with spaces or commas between them.
+    crates: String,
     /// One of [`EXPIRY_DAYS`], or empty.
-    pub(super) days: String,
+    days: String,
 }
 
 impl TokenForm {
@@ -61,17 +61,6 @@ impl TokenForm {
     }
 }
 
-/// The form with all fields filled in and hidden.
-pub(super) fn hidden_fields(form: &TokenForm, id: &TokenId) -> Markup {
-    html! {
-        input type="hidden" name="id" value=(id);
-        input type="hidden" name="name" value=(form.name);
-        @for scope in &form.scopes { input type="hidden" name="scope" value=(scope); }
-        input type="hidden" name="crates" value=(form.crates);
-        input type="hidden" name="days" value=(form.days);
-    }
-}
-
 /// The form to fill in. After an error, it shows the message and keeps what the visitor typed.
 pub(super) fn token_form(page: &AccountPage<'_>, frame: &Frame<'_>) -> Markup {
     let (message, form) = match page.outcome {
@@ -93,7 +82,7 @@ pub(super) fn token_form(page: &AccountPage<'_>, frame: &Frame<'_>) -> Markup {
                 @if page.formats.is_empty() { "Crates" } @else { "Packages" }
                 input name="crates" value=(form.crates) autocomplete="off" autocapitalize="none" spellcheck="false";
                 small {
-                    "Crates that the token may change, such as acme-anvils or acme-*. If it can only read, it reads only these. "
+                    "What the token may change, such as acme-anvils or acme-*. If it can only read, it reads only these. "
                     (about_other_formats(page))
                     @if page.held.crates.is_empty() { "Empty: all crates." }
                     @else { "The token that you signed in with is valid for " (crates_in_words(page.held.crates)) "." }
@@ -149,7 +138,7 @@ fn explanation(scope: Scope, packages: &str, members_only: bool) -> String {
         Scope::PublishUpdate => format!("publish new versions of your {packages}"),
         Scope::Yank => format!("yank versions of your {packages}, or undo it"),
         Scope::ChangeOwners => format!("add and remove owners of your {packages}"),
-        Scope::Read if members_only => format!("read {packages}; cargo always needs this here"),
+        Scope::Read if members_only => format!("read {packages}; clients always need this here"),
         Scope::ReadMatching => format!("read only the {packages} below"),
         Scope::Policy => "change the rules for mirrored packages".to_owned(),
         Scope::Docs => "store documentation of all crates".to_owned(),

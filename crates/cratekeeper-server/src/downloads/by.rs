@@ -8,6 +8,7 @@ mod entries;
 mod header;
 mod queries;
 mod record;
+mod sources;
 mod space;
 #[cfg(test)]
 mod tests;
@@ -33,6 +34,7 @@ pub(crate) use header::Lack;
 use header::{Header, Span};
 pub(crate) use queries::{Coverage, Usage, Users};
 use record::Record;
+use sources::Sources;
 use space::Space;
 
 /// Number of days before today that have a record.
@@ -55,6 +57,7 @@ pub(crate) struct DownloadedBy {
     records: Shelf,
     unwritten: Mutex<Unwritten>,
     writer: tokio::sync::Mutex<Writer>,
+    sources: Mutex<Sources>,
 }
 
 struct Unwritten {
@@ -93,12 +96,15 @@ impl DownloadedBy {
             records,
             unwritten: Mutex::new(unwritten),
             writer: tokio::sync::Mutex::default(),
+            sources: Mutex::default(),
         }
     }
 
     /// Notes a download, and returns immediately. For an image, `version` is the digest of the manifest.
     pub(crate) fn note(&self, id: &impl Downloadable, version: &str, by: &Downloader) {
-        self.add(entry(id, version, by), Evidence::Download, today);
+        let text = entry(id, version, by);
+        self.sources.lock().add(by.as_str(), &text);
+        self.add(text, Evidence::Download, today);
     }
 
     /// Notes that an audit has named a version. The client can have made it up.

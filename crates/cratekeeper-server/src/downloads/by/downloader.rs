@@ -7,7 +7,7 @@ use cratekeeper_domain::Login;
 /// Maximum length of the source of a job. Its issuer can choose any text.
 const SOURCE_CHARS_MAX: usize = 200;
 /// No login begins like this.
-const UNNAMED: &str = "-";
+pub(super) const UNNAMED: &str = "-";
 
 /// A project such as `gitlab:shop/api`, a login, or a client without a name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,13 +6,15 @@ use std::future::ready;
 use axum::body::Body;
 use axum::response::Response;
 use cratekeeper_domain::{
-    AccountCommand, Checksum, IssueToken, Pattern, Role, Scope, TokenHash, TokenId, TokenText,
+    AccountCommand, Checksum, IssueToken, Role, Scope, TokenHash, TokenId, TokenText,
 };
-use cratekeeper_pages::{Frame, InvitationPage, RefusedForm, Visitor, WelcomePage};
+use cratekeeper_pages::{Frame, InvitationPage, NewToken, RefusedForm, SetupPage, Visitor};
 use http::HeaderMap;
 
 use super::form::{Form, unknown_change};
+use super::setup;
 use super::sign_in::{end_session, pasted};
+use super::tokens::all_packages;
 use super::visit::{AnyVisit, Visit};
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
@@ -53,35 +55,24 @@ async fn exchange(visit: &Visit, form: Form) -> Result<Response, ApiError> {
     let invited = Caller::invited(&visit.app, &invitation).await?;
     let role = invited.account.role;
     let scopes = Scope::OF_ADMINISTRATORS.into_iter();
-    let command = AccountCommand::IssueToken(IssueToken {
+    let token = IssueToken {
         login: invited.account.login.clone(),
         token: id_of(&text.hash()),
         name: "first token".to_owned(),
         hash: text.hash(),
         scopes: scopes.filter(|scope| role.allows(*scope)).collect(),
-        crates: patterns(visit, role)?,
+        // The token of an administrator needs none, and they would limit what that of a reader can read.
+        crates: match role {
+            Role::Publisher => all_packages(&visit.app)?,
+            Role::Admin | Role::Reader => Vec::new(),
+        },
         // Without a sign-in provider, this is the only key to the account.
         expires_at_ms: None,
-    });
+    };
+    let command = AccountCommand::IssueToken(token.clone());
     invited.execute(command).await?;
     end_session(visit).await;
-    welcome(visit, &invited, &text)
-}
-
-/// Returns patterns for everything that this registry serves. Without any, a token is only valid for crates, unless it is that of an administrator.
-fn patterns(visit: &Visit, role: Role) -> Result<Vec<Pattern>, ApiError> {
-    let app = &visit.app;
-    let level = app.cluster.feature_level()?;
-    let others = app.settings.packages.formats.iter();
-    let others = others.filter(|format| format.check_level(level).is_ok());
-    let mut patterns = Vec::new();
-    for format in others.filter(|_| role == Role::Publisher) {
-        patterns.push(Pattern::parse(&format!("{}:*", format.as_str()))?);
-    }
-    if !patterns.is_empty() {
-        patterns.insert(0, Pattern::all_crates());
-    }
-    Ok(patterns)
+    welcome(visit, &invited, &token, &text).await
 }
 
 /// Reads the invitation from a link, or from the part of it that follows the `#`.
@@ -110,12 +101,20 @@ fn id_of(TokenHash(hash): &TokenHash) -> TokenId {
 }
 
 /// Shows the token, and signs the visitor in with it.
-fn welcome(visit: &Visit, invited: &Caller, token: &TokenText) -> Result<Response, ApiError> {
+async fn welcome(
+    visit: &Visit,
+    invited: &Caller,
+    token: &IssueToken,
+    text: &TokenText,
+) -> Result<Response, ApiError> {
     let account = &invited.account;
-    let page = WelcomePage {
-        login: &account.login,
-        token,
-        formats: &visit.app.settings.packages.formats,
+    let page = SetupPage {
+        setup: &setup::with_new_token(visit, account, token).await,
+        new_token: Some(NewToken {
+            text,
+            is_first: true,
+            back: None,
+        }),
     };
     let visitor = Visitor {
         login: &account.login,
@@ -127,7 +126,7 @@ fn welcome(visit: &Visit, invited: &Caller, token: &TokenText) -> Result<Respons
     };
     let mut response = visit.answer_with_secret(page.render(&frame));
     let settings = &visit.app.settings;
-    cookies::sign_in(response.headers_mut(), settings, token, TOKEN_SECONDS)?;
+    cookies::sign_in(response.headers_mut(), settings, text, TOKEN_SECONDS)?;
     Ok(response)
 }
 

@@ -13,9 +13,9 @@ use cratekeeper_pages::{AccountPage, TokenOutcome};
 use http::HeaderMap;
 use http::header::AUTHORIZATION;
 
-use super::accepts;
 use super::sign_in::show_form;
 use super::visit::{AnyVisit, Visit};
+use super::{accepts, setup};
 use crate::app::App;
 use crate::http::api::{accounts, tokens};
 use crate::http::error::{ApiError, see_other};
@@ -24,7 +24,7 @@ use crate::random::random_bytes;
 
 /// Get help with tokens, or the caller's account.
 ///
-/// Browsers and requests without a token get a page with the configuration for cargo. With a token, or with
+/// Browsers and requests without a token get a page that leads to the set-up of clients. With a token, or with
 /// `accept: application/json`, the response is the caller's account and token. cargo refers users without a token to this page.
 #[utoipa::path(
     get, path = "/me", operation_id = "get_me", tag = "pages",
@@ -57,7 +57,7 @@ fn wants_json(headers: &HeaderMap) -> bool {
         || (!accepts(headers, "text/html") && headers.contains_key(AUTHORIZATION))
 }
 
-/// Visitors who are signed out get the sign-in form and the setup of cargo, even if only accounts may read the registry.
+/// Visitors who are signed out get the sign-in form and links to the set-up, even if only accounts may read the registry.
 fn page(visit: &Visit) -> Response {
     if visit.operator().is_err() {
         return show_form(visit, "/me");
@@ -106,6 +106,7 @@ pub(super) fn account_page(
         next: &TokenId::from_random(random_bytes()),
         outcome,
         ended: visit.done(),
+        setup: &setup::of(visit),
     };
     page.render(&visit.frame())
 }

@@ -188,7 +188,7 @@ pub(super) fn pasted(text: &str) -> &str {
 }
 
 /// Returns the path and query of `next` if it is on this site. Otherwise a link could use the sign-in page to lead to another site.
-fn path_here(public_url: &str, next: &str) -> String {
+pub(super) fn path_here(public_url: &str, next: &str) -> String {
     let site = Url::parse(public_url).ok();
     let target = site.as_ref().and_then(|site| site.join(next).ok());
     match (site, target) {

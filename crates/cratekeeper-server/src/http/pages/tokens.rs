@@ -8,18 +8,24 @@ use axum::body::Body;
 use axum::response::Response;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccountCommand, IssueToken, Pattern, Rejection, RejectionKind, Scope, TokenId, TokenText,
+    AccountCommand, GrantSource, IssueToken, Pattern, Rejection, RejectionKind, Scope, TokenId,
+    TokenText,
 };
-use cratekeeper_pages::{EXPIRY_DAYS, TokenOutcome};
+use cratekeeper_pages::{EXPIRY_DAYS, NewToken, SetupPage, TokenOutcome};
 use http::HeaderMap;
 
 use super::form::{Form, words};
 use super::me::{account_page, own_page};
-use super::sign_in::sign_out;
+use super::setup;
+use super::sign_in::{path_here, sign_out};
 use super::visit::{AnyVisit, Visit};
+use crate::app::App;
 use crate::http::error::{ApiError, see_other};
 use crate::http::request::caller::Caller;
 use crate::random::random_bytes;
+
+/// Lifetime of a token for a computer, one of [`EXPIRY_DAYS`].
+const COMPUTER_DAYS: &str = "90";
 
 /// `POST /me/tokens`.
 pub(crate) async fn create(AnyVisit(visit): AnyVisit, headers: HeaderMap, body: Body) -> Response {
@@ -69,6 +75,86 @@ fn issue_token(
         crates,
         expires_at_ms,
     }))
+}
+
+/// `POST /setup`: one click creates a token for all clients on a computer.
+pub(crate) async fn create_for_computer(
+    AnyVisit(visit): AnyVisit,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    let created = create_and_explain(&visit, &headers, body).await;
+    created.unwrap_or_else(|error| visit.answer(Err(error)))
+}
+
+/// Creates such a token, and shows it above the steps that need it.
+async fn create_and_explain(
+    visit: &Visit,
+    headers: &HeaderMap,
+    body: Body,
+) -> Result<Response, ApiError> {
+    let form = Form::read(&visit.app, headers, body).await?;
+    let caller = visit.caller()?;
+    let text = TokenText::from_random(random_bytes());
+    let token = computer_token(visit, TokenId::parse(form.text("id"))?, &text)?;
+    let command = AccountCommand::IssueToken(token.clone());
+    caller.execute(command).await.map_err(explain_repetition)?;
+    let mut steps = setup::with_new_token(visit, &caller.account, &token).await;
+    steps.chosen = setup::format_named(form.text("format"));
+    let public_url = &visit.app.settings.public_url;
+    let back = form
+        .texts("back")
+        .next()
+        .map(|it| path_here(public_url, it));
+    let page = SetupPage {
+        setup: &steps,
+        new_token: Some(NewToken {
+            text: &text,
+            is_first: false,
+            back: back.as_deref(),
+        }),
+    };
+    Ok(visit.answer_with_secret(page.render(&visit.frame())))
+}
+
+/// Returns a token that can do what the visitor can, except administer the registry.
+fn computer_token(visit: &Visit, id: TokenId, text: &TokenText) -> Result<IssueToken, ApiError> {
+    let caller = visit.caller()?;
+    let held = caller.authenticate()?;
+    let scopes = setup::scopes_for_clients(&visit.app, caller.account.role, held);
+    let reaches_all =
+        held.source == GrantSource::Session || caller.require(Scope::Admin, None).is_ok();
+    let crates = if Scope::only_read(&scopes) {
+        // With patterns, it could not read the dependencies of these packages.
+        Vec::new()
+    } else if reaches_all && held.crates.is_empty() {
+        all_packages(&visit.app)?
+    } else {
+        held.crates.to_vec()
+    };
+    Ok(IssueToken {
+        login: caller.account.login.clone(),
+        token: id,
+        name: "my computer".to_owned(),
+        hash: text.hash(),
+        scopes,
+        crates,
+        expires_at_ms: expiry(COMPUTER_DAYS, held.expires_at_ms, visit.now_ms())?,
+    })
+}
+
+/// Returns patterns for everything that this registry serves. Without any, a token is only valid for crates, unless it is that of an administrator.
+pub(super) fn all_packages(app: &App) -> Result<Vec<Pattern>, ApiError> {
+    let level = app.cluster.feature_level()?;
+    let others = app.settings.packages.formats.iter();
+    let mut patterns = Vec::new();
+    for format in others.filter(|format| format.check_level(level).is_ok()) {
+        patterns.push(Pattern::parse(&format!("{}:*", format.as_str()))?);
+    }
+    if !patterns.is_empty() {
+        patterns.insert(0, Pattern::all_crates());
+    }
+    Ok(patterns)
 }
 
 /// Returns when the new token expires: never after the visitor's token, which ends at `held_until_ms`. The leader checks this, too, except

@@ -1,0 +1,37 @@
+//! Commands for go. It cannot publish, so Git and curl do that.
+
+use super::{Registry, STORE, Wanted};
+use crate::setup::step::{Step, word};
+
+pub(super) fn connect(registry: &Registry<'_>, name: &str) -> Step {
+    // The command would break all builds: without a valid token, go finds no public modules either.
+    if registry.is_closed && registry.is_plain_http() {
+        return Step::default().note(
+            "go cannot read from this registry, because it sends tokens only over HTTPS. Ask an administrator to set that up.",
+        );
+    }
+    // All modules of the same owner usually begin with these two parts.
+    let parts: Vec<&str> = name.split('/').take(2).collect();
+    let (private, url) = (parts.join("/"), registry.url);
+    let settings = format!(
+        "go env -w GOPRIVATE=\"{private},$(go env GOPRIVATE)\" GONOPROXY=none GOPROXY=\"{url}/go,$(go env GOPROXY)\""
+    );
+    let store = registry.netrc(registry.address());
+    Step::default()
+        .when(registry.is_closed, |it| it.and_with_token(STORE, &store))
+        .and("Get modules from here first", settings)
+}
+
+pub(super) fn install(wanted: Wanted<'_>) -> Step {
+    let module = word(&format!("{}@{}", wanted.name, wanted.version));
+    Step::new("Add to your module", format!("go get {module}"))
+}
+
+pub(super) fn publish(registry: &Registry<'_>) -> Step {
+    let (url, login) = (registry.url, registry.login);
+    let upload = format!(
+        "TAG=\"$(git describe --tags --exact-match)\" &&\ngit archive --format zip \"$TAG\" |\ncurl --fail-with-body -u \"{login}:$TOKEN\" -T - \"{url}/go/$(go list -m)/@v/$TAG.zip\""
+    );
+    Step::new("Tag a commit of your module", "git tag v1.0.0".to_owned())
+        .and_with_token("Publish the tag", &upload)
+}

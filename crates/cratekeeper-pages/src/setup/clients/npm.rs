@@ -1,0 +1,60 @@
+//! Commands for npm. pnpm, Yarn 1 and Bun read the settings that they write.
+
+use super::{CREATE, PUBLISH, Registry, Wanted};
+use crate::setup::step::{Step, word};
+
+const LOG_IN: &str = "Log in, with your token as the password";
+
+pub(super) fn connect(registry: &Registry<'_>, name: &str) -> Step {
+    let (url, login) = (url(registry), login(registry));
+    if registry.frame.serves_public_npm {
+        let only_here = format!("npm config set registry {url}");
+        let step = Step::new("Get all packages from here", only_here);
+        return step.when(registry.is_closed, |it| it.and(LOG_IN, login));
+    }
+    let Some((scope, _)) = name.split_once('/') else {
+        return Step::default().when(registry.is_closed, |it| it.and(LOG_IN, login));
+    };
+    let step = if registry.is_closed {
+        Step::new(LOG_IN, format!("{login} --scope {scope}"))
+    } else {
+        Step::new("Terminal", format!("npm config set {scope}:registry {url}"))
+    };
+    step.note(format!(
+        "Packages of `{scope}` then come from here, and all others from where they came before."
+    ))
+}
+
+pub(super) fn install(registry: &Registry<'_>, wanted: Wanted<'_>) -> Step {
+    let Wanted { name, version, .. } = wanted;
+    let arguments = if registry.frame.serves_public_npm || name.starts_with('@') {
+        word(&format!("{name}@{version}"))
+    } else {
+        // npm looks for all names without a scope in one registry, which is usually the public one.
+        let tarball = format!("{}{name}/-/{name}-{version}.tgz", url(registry));
+        format!("--allow-remote=root {}", word(&tarball))
+    };
+    Step::new("Add to your project", format!("npm install {arguments}"))
+}
+
+pub(super) fn publish(registry: &Registry<'_>, first_name: Option<&str>) -> Step {
+    let mut step = Step::default().when(!registry.is_closed, |it| it.and(LOG_IN, login(registry)));
+    if let Some(name) = first_name {
+        let (option, folder) = match name.split_once('/') {
+            Some((scope, folder)) => (format!(" --scope {scope}"), folder),
+            None => (String::new(), name),
+        };
+        let create = format!("mkdir {folder} && cd {folder} &&\nnpm init --yes{option}");
+        step = step.and(CREATE, create);
+    }
+    // Without the option, a package of another scope would go to the public registry.
+    step.and(PUBLISH, format!("npm publish --registry {}", url(registry)))
+}
+
+fn url(registry: &Registry<'_>) -> String {
+    format!("{}/npm/", registry.url)
+}
+
+fn login(registry: &Registry<'_>) -> String {
+    format!("npm login --auth-type legacy --registry {}", url(registry))
+}

@@ -1,0 +1,46 @@
+//! Commands for pip and uv. Each one names the index, so that no client looks for a private name in the public one.
+
+use super::{CREATE, PUBLISH, Registry, STORE, Wanted};
+use crate::setup::step::{Step, word};
+
+pub(super) fn connect(registry: &Registry<'_>) -> Step {
+    let store = registry.netrc(registry.host_without_port());
+    Step::default().when(registry.is_closed, |step| {
+        step.and_with_token(STORE, &store)
+            .note("pip, uv and Poetry read this file.")
+    })
+}
+
+pub(super) fn install(registry: &Registry<'_>, wanted: Wanted<'_>) -> Step {
+    let index = format!("{}/pypi/simple/", registry.url);
+    let requirement = word(&format!("{}=={}", wanted.name, wanted.version));
+    let trusted = if registry.is_insecure() {
+        format!(" --trusted-host {}", registry.address())
+    } else {
+        String::new()
+    };
+    // Both options make uv prefer this registry. The second one keeps the public index for all other names.
+    let option = if registry.serves_public_python {
+        "--default-index"
+    } else {
+        "--index"
+    };
+    let pip = format!("pip install --index-url {index}{trusted} {requirement}");
+    let uv = format!("uv add {option} {index} {requirement}");
+    Step::new("Install in your environment", pip)
+        .or("With uv", "Add to your project", uv)
+        .when(!registry.serves_public_python, |step| {
+            step.note("This registry has no public Python packages. With pip, install public dependencies first.")
+        })
+}
+
+pub(super) fn publish(registry: &Registry<'_>, first_name: Option<&str>) -> Step {
+    let (url, login) = (registry.url, registry.login);
+    let create = |name| Step::new(CREATE, format!("uv init --lib {name}\ncd {name}"));
+    let uv = format!("uv build &&\nuv publish --publish-url {url}/pypi/ -u {login} -p \"$TOKEN\"");
+    let twine = format!("twine upload --repository-url {url}/pypi/ -u {login} dist/*");
+    first_name
+        .map_or_else(Step::default, create)
+        .and_with_token(PUBLISH, &uv)
+        .or("With twine", "Your token is the password", twine)
+}

@@ -1,0 +1,27 @@
+//! Commands for Bundler and gem.
+
+use super::{PUBLISH, Registry, STORE, Wanted};
+use crate::setup::step::Step;
+
+pub(super) fn connect(registry: &Registry<'_>) -> Step {
+    let (url, login) = (registry.url, registry.login);
+    let store = format!("bundle config set --global {url}/gems \"{login}:$TOKEN\"");
+    Step::default().when(registry.is_closed, |it| it.and_with_token(STORE, &store))
+}
+
+pub(super) fn install(registry: &Registry<'_>, wanted: Wanted<'_>) -> Step {
+    let (url, name) = (registry.url, wanted.name);
+    // What follows is the platform, which RubyGems chooses.
+    let number = wanted.version.split('-').next().unwrap_or_default();
+    // `gem install --source` would also search the public source, and could install a stranger's gem.
+    let add = format!("bundle add {name} --version {number} --source {url}/gems");
+    Step::new("Add to the Gemfile of your project", add)
+}
+
+pub(super) fn publish(registry: &Registry<'_>) -> Step {
+    let url = registry.url;
+    let push = format!(
+        "gem build --output new.gem &&\nGEM_HOST_API_KEY=\"$TOKEN\" gem push --host {url}/gems new.gem"
+    );
+    Step::default().and_with_token(PUBLISH, &push)
+}

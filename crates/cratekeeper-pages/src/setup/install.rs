@@ -1,0 +1,172 @@
+//! The card **Install** on the page of a package.
+
+use cratekeeper_domain::{Format, PackageId};
+use maud::{Markup, html};
+
+use super::chooser::first_title;
+use super::clients::{Registry, Wanted, cargo, client_name, images};
+use super::step::Step;
+use super::{Setup, is_runnable, setup_address};
+use crate::Frame;
+
+/// What someone wants to install.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Install<'a> {
+    Crate {
+        name: &'a str,
+        /// Without build metadata.
+        version: &'a str,
+        /// True if cargo would take another version, unless the command names this one.
+        exact: bool,
+        library: bool,
+        programs: &'a [String],
+    },
+    /// A file package.
+    Package {
+        id: &'a PackageId,
+        version: &'a str,
+        /// What a Maven dependency needs in addition, such as a classifier.
+        elements: &'a [(&'static str, String)],
+    },
+    Image {
+        name: &'a str,
+        tag: &'a str,
+        digest: Option<&'a str>,
+        artifact_type: Option<&'a str>,
+    },
+    /// A crate of a mirror.
+    Mirrored {
+        upstream: &'a str,
+        name: &'a str,
+        version: Option<&'a str>,
+    },
+    PublicNpm {
+        name: &'a str,
+        version: &'a str,
+    },
+}
+
+impl Setup {
+    /// Returns the card with both steps. The first one is folded for those who have taken it, but stays, because people get new computers.
+    pub(crate) fn install(&self, frame: &Frame<'_>, wanted: &Install<'_>) -> Markup {
+        let (connect, install) = wanted.steps(&Registry::new(frame, self));
+        let format = wanted.format();
+        let is_own = !matches!(wanted, Install::Mirrored { .. } | Install::PublicNpm { .. });
+        html! {
+            section.card.install {
+                h2 {
+                    "Install"
+                    @if is_own && !self.only_reads { " " small { a href=(setup_address(format)) { "How to publish" } } }
+                }
+                @if connect.is_empty() { (install.render()) } @else {
+                    ol.steps {
+                        li {
+                            details open[!self.has_connected(frame, wanted)] {
+                                summary.step { (first_title(frame)) }
+                                @if let Some(client) = self.client(format) { (self.about_token(frame, client, false)) }
+                                (connect.render())
+                            }
+                        }
+                        li { strong.step { "Get it" } (install.render()) }
+                    }
+                    @if frame.members_only { (self.token_form(Some(frame.here))) }
+                }
+            }
+        }
+    }
+
+    /// Returns whether the account has downloaded something that needs the same first step.
+    fn has_connected(&self, frame: &Frame<'_>, wanted: &Install<'_>) -> bool {
+        match wanted {
+            Install::Mirrored { upstream, .. } => self.sources.contains(&format!("{upstream}/")),
+            // Each scope needs a setting of its own.
+            Install::Package { id, .. } if !frame.serves_public_npm => match id.npm_scope() {
+                Some(scope) => self.sources.contains(scope),
+                None => self.has_used(id.format()),
+            },
+            _ => self.has_used(wanted.format()),
+        }
+    }
+}
+
+impl Install<'_> {
+    /// Returns only the command, and a link to what comes before it.
+    pub(crate) fn command(&self, frame: &Frame<'_>) -> Markup {
+        let (connect, install) = self.steps(&Registry::new(frame, &Setup::default()));
+        let format = self.format();
+        // The steps for cargo do not contain those for a mirror.
+        let address = match self {
+            Install::Mirrored { upstream, name, .. } => format!("/upstream/{upstream}/{name}"),
+            _ => setup_address(format),
+        };
+        html! {
+            div.command {
+                (install.first())
+                @if !connect.is_empty() { p { "On a new computer, " a href=(address) { "set up " (client_name(format)) } " first." } }
+            }
+        }
+    }
+
+    fn format(&self) -> Format {
+        match self {
+            Install::Crate { .. } | Install::Mirrored { .. } => Format::Crate,
+            Install::Package { id, .. } => id.format(),
+            Install::Image { .. } => Format::Image,
+            Install::PublicNpm { .. } => Format::Npm,
+        }
+    }
+
+    /// Returns what people do once on each computer, and what they do for this package.
+    fn steps(&self, registry: &Registry<'_>) -> (Step, Step) {
+        let format = self.format();
+        let usual = |name: &str, version: &str, elements: &[(&'static str, String)]| {
+            let wanted = Wanted {
+                name,
+                version,
+                elements,
+            };
+            (
+                registry.connect(format, wanted),
+                registry.install(format, wanted),
+            )
+        };
+        match *self {
+            Install::Package {
+                id,
+                version,
+                elements,
+            } => usual(id.name(), version, elements),
+            Install::PublicNpm { name, version } => usual(name, version, &[]),
+            Install::Crate {
+                name,
+                version,
+                exact,
+                library,
+                programs,
+            } => (
+                cargo::connect(registry),
+                cargo::install(registry, (name, version), exact, library, programs),
+            ),
+            Install::Mirrored {
+                upstream,
+                name,
+                version,
+            } => (
+                cargo::connect_mirror(registry, upstream),
+                cargo::add_mirrored(upstream, name, version),
+            ),
+            Install::Image {
+                name,
+                tag,
+                digest,
+                artifact_type,
+            } => {
+                let mut pull = images::pull(registry, name, tag, artifact_type);
+                if let Some(digest) = digest.filter(|_| is_runnable(artifact_type)) {
+                    pull = images::pin(pull, registry, name, digest);
+                }
+                (images::connect(registry, artifact_type), pull)
+            }
+        }
+    }
+}

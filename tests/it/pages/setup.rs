@@ -1,0 +1,96 @@
+//! The steps that set up a client name only what the visitor may know, and lead to a token that works.
+
+use cratekeeper_tests::{Cluster, IdentityProvider, NpmPackage, Visitor};
+use reqwest::Method;
+use serde_json::json;
+
+use crate::sign_in::signing_in;
+
+const NPM: &str = "/setup?format=npm";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_steps_fit_the_visitor() {
+    let provider = IdentityProvider::start().await;
+    let setup = signing_in(1, &provider)
+        .set("sign_in.publisher_groups", vec!["developers"])
+        .set("packages.formats", vec!["npm"])
+        .set("registry.read_access", "authenticated");
+    let cluster = setup.start("steps_of_the_setup").await;
+    publish_one_hidden_package_and_another(&cluster).await;
+
+    let anyone = Visitor::new(&cluster.public_url);
+    let outside = anyone.get(NPM).await.expect_ok("the steps").text();
+    assert!(outside.contains("value=\"npm\" checked") && !outside.contains("pip install"));
+    assert!(!outside.contains("@acme"), "{outside}");
+
+    // This token is only for crates, and cannot create a stronger one.
+    let bob = anyone.with_token(cluster.admin().publisher("bob").await.token());
+    let limited = bob.get(NPM).await.text();
+    assert!(limited.contains("Your token can install, but not publish npm packages."));
+    assert!(limited.contains("npm install @acme/ui@1.0.0") && !limited.contains("@acme/secret"));
+
+    let claims = json!({"sub": "1", "preferred_username": "alice", "groups": ["developers"]});
+    provider.set_person(&claims);
+    let alice = anyone.copy();
+    assert_eq!(alice.sign_in().await.status, 303);
+    let package = "/packages/npm:@acme/ui";
+    let before = alice.get(package).await.text();
+    assert!(before.contains("You need a token for npm packages."));
+    let created = press_token_button(&alice, package, "npm").await;
+    assert!(created.contains("value=\"npm\" checked"));
+    assert!(created.contains(&format!("<a href=\"{package}\">Back to the package")));
+    let npm = cluster.admin().with_token(&text_to_copy(&created, "ck_"));
+    let own = NpmPackage::new("@acme/hello-alice", "1.0.0");
+    npm.publish_npm(&own).await.expect_ok("a first package");
+    let after = alice.get(package).await.text();
+    assert!(after.contains("Your token “my computer” works here, too."));
+
+    let form = [("id", "0123456789abcdef"), ("back", "https://example.com/")];
+    let elsewhere = alice.submit("/setup", &form).await;
+    assert_eq!(elsewhere.header("cache-control"), Some("no-store"));
+    assert!(elsewhere.text().contains("<a href=\"/\">Back to"));
+    let again = alice.submit("/setup", &form).await;
+    assert_eq!(again.status, 409, "a reload creates no second token");
+}
+
+async fn publish_one_hidden_package_and_another(cluster: &Cluster) {
+    let admin = cluster.admin();
+    for name in ["@acme/secret", "@acme/ui"] {
+        let package = NpmPackage::new(name, "1.0.0");
+        admin.publish_npm(&package).await.expect_ok(name);
+    }
+    let no_readers = json!({"readers": []}).to_string().into();
+    let path = "/api/v1/limits/npm:@acme%2Fsecret";
+    let limited = admin.send(Method::PUT, path, Some(no_readers)).await;
+    limited.expect_ok("a reading limit");
+}
+
+/// Presses the button of a page that creates a token. Returns the page that follows.
+pub(super) async fn press_token_button(visitor: &Visitor, path: &str, format: &str) -> String {
+    let page = visitor.get(path).await.expect_ok(path).text();
+    let (_, rest) = page.split_once("action=\"/setup\">").expect("a form");
+    let (form, _) = rest.split_once("</form>").expect("the end of the form");
+    let inputs = form.split("<input type=\"hidden\" name=\"").skip(1);
+    let hidden = inputs.filter_map(|field| field.split_once("\">")?.0.split_once("\" value=\""));
+    let fields: Vec<(&str, &str)> = hidden.chain([("format", format)]).collect();
+    let created = visitor.submit("/setup", &fields).await;
+    created.expect_ok("a new token").text()
+}
+
+pub(super) fn texts_to_copy(page: &str) -> Vec<String> {
+    let figures = page.split("<figure class=\"copy\">").skip(1);
+    let texts = figures.filter_map(|figure| {
+        let html = figure.split_once("<code>")?.1.split_once("</code>")?.0;
+        let text = html.replace("&quot;", "\"").replace("&lt;", "<");
+        Some(text.replace("&gt;", ">").replace("&amp;", "&"))
+    });
+    texts.collect()
+}
+
+/// Returns the first text to copy that contains `part`.
+pub(super) fn text_to_copy(page: &str, part: &str) -> String {
+    let texts = texts_to_copy(page);
+    let text = texts.iter().find(|text| text.contains(part));
+    text.unwrap_or_else(|| panic!("no text with `{part}`: {texts:?}"))
+        .clone()
+}
