@@ -206,13 +206,11 @@ impl Registry {
             assert_eq!(alice, bob.map(|total| total + 1), "{path}");
         }
         let [alice, bob] = [&self.alice, &self.bob].map(|client| self.visitor(client.token()));
-        // All visitors share the lists of this page.
-        for visitor in [&alice, &bob] {
+        // The lists of this page stay in memory.
+        for (visitor, sees) in [(&alice, true), (&bob, false)] {
             let page = visitor.get("/").await.expect_ok("the start page").text();
-            assert!(
-                page.contains("anvils") && !page.contains("alices"),
-                "{page}"
-            );
+            assert!(page.contains("anvils"), "{page}");
+            assert_eq!(page.contains("alices"), sees, "{page}");
         }
         // An account that only owns hidden crates looks like one that does not exist.
         let [owner, ghost] = [bob.get("/users/alice").await, bob.get("/users/ghost").await];

@@ -407,14 +407,6 @@ pub struct CrateSummary {
 /// The history of a crate begins with its creation, its owner and its first version.
 pub const FIRST_VERSION_POSITION: u64 = 3;
 
-/// Crates in order of time, newest first.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewestCrates {
-    pub created: Vec<CrateName>,
-    /// Crates with several versions, by the time of the last one.
-    pub updated: Vec<CrateName>,
-}
-
 /// The usable version of a package that was created last.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewestVersion {

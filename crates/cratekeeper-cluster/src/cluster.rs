@@ -25,8 +25,8 @@ use tokio::time::Instant;
 
 use crate::api::{
     ClusterStatus, CrateSummary, Dependent, ExecuteError, Executed, Failure, FirstUse, Foreseen,
-    FoundCrates, HistoryHead, IndexFile, MembershipError, NewestCrates, NodeOptions, Presented,
-    ReadError, Readiness, Rebuilt, Request, StartError, TarballEntry, UpstreamFile, VersionSummary,
+    FoundCrates, HistoryHead, IndexFile, MembershipError, NodeOptions, Presented, ReadError,
+    Readiness, Rebuilt, Request, StartError, TarballEntry, UpstreamFile, VersionSummary,
 };
 use crate::node::gauges::Gauges;
 use crate::node::removal_notice::RemovalNotice;
@@ -278,18 +278,6 @@ impl Cluster {
         let state = self.node.state();
         let is_visible = |name: &CanonicalName| state.can_see(visibility, name);
         Ok(queries::crates(&state.live(), after, limit, is_visible)?)
-    }
-
-    /// Returns up to `limit` visible crates each that were created and updated last. This looks at every crate, so it blocks for a while.
-    pub fn newest_crates(
-        &self,
-        limit: usize,
-        visibility: &Visibility,
-    ) -> Result<NewestCrates, ReadError> {
-        self.must_have_caught_up()?;
-        let state = self.node.state();
-        let is_visible = |name: &CanonicalName| state.can_see(visibility, name);
-        Ok(store::newest_crates(&state.live(), limit, is_visible)?)
     }
 
     /// Returns the database for a query that reads the rows of search. `None` while this node still prepares them.

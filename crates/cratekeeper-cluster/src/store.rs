@@ -21,7 +21,6 @@ pub(crate) mod memory;
 mod moment;
 mod named_objects;
 pub(crate) mod neighbors;
-mod newest_crates;
 mod package_queries;
 mod package_rows;
 pub(crate) mod package_search;
@@ -60,7 +59,6 @@ pub(crate) use families::{Family, META_APPLIED, META_MEMBERSHIP, STATE_FORMAT, r
 pub(crate) use folded::Folded;
 pub(crate) use generation::{Generation, live_path, sync_directory, sync_tree, write_durably};
 pub(crate) use named_objects::named_objects;
-pub(crate) use newest_crates::newest_crates;
 pub(crate) use package_rows::catch_up as catch_up_packages;
 pub(crate) use past_files::read as past_index_file;
 pub(crate) use rebuild::rebuild;

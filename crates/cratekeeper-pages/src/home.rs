@@ -1,219 +1,263 @@
-//! `/`: the most important crates, and how to use the registry.
+//! `/`: answers, in this order: what do I look for, what is wrong, what is mine, what is new, and how do I start.
 
-use cratekeeper_domain::Format;
-use maud::{Markup, html};
+mod entrance;
+mod own;
 
-use crate::crate_list::cards;
-use crate::formats::title_of;
-use crate::search::format_address;
-use crate::setup::{cargo_configuration, cargo_login, first_publish, first_token};
-use crate::words::counted;
-use crate::{Frame, ListedCrate};
+use maud::{Markup, Render, html};
+
+use crate::addresses::version_page;
+use crate::malware::alarm;
+use crate::moment::ago;
+use crate::rows::Row;
+use crate::words::number;
+use crate::{Frame, ListedPackage, Malware, Matches, Setup};
+pub use entrance::EntrancePage;
+pub use own::{OwnPackage, OwnPackages};
+
+/// Maximum size of the rows of a list, in bytes. Only very long names and descriptions reach it.
+const LIST_BYTES_MAX: usize = 6_000;
+/// Below so few own packages, there is space for as many of the most used ones.
+const FEW_PACKAGES: usize = 3;
 
 #[derive(Debug)]
 pub struct HomePage<'a> {
-    /// `None` for visitors who must sign in before they see crates.
+    /// `None` if it cannot be read at the moment.
     pub catalog: Option<&'a Catalog>,
-    /// Other formats that this registry serves.
-    pub formats: &'a [Format],
+    /// The first line of the changelog of each package in [`Catalog::new`].
+    pub headlines: &'a [Option<String>],
+    /// `None` for visitors who are signed out, and if they cannot be read at the moment.
+    pub own: Option<&'a OwnPackages>,
+    /// Malware that concerns the visitor, the worst first.
+    pub malware: &'a [Malware],
+    /// True if the visitor's packages or their problems cannot be read at the moment.
+    pub is_incomplete: bool,
+    pub setup: Setup,
 }
 
-/// What the registry contains.
+/// What the registry contains, as far as the visitor can see it.
 #[derive(Debug)]
 pub struct Catalog {
-    /// Number of crates that can be used.
-    pub crates: usize,
-    /// Crates on which others depend, the most used first.
-    pub used: Vec<ListedCrate>,
-    /// Crates with new versions, newest first.
-    pub updated: Vec<ListedCrate>,
+    pub matches: Matches,
+    /// The most used first.
+    pub used: Vec<ListedPackage>,
+    /// The newest first.
+    pub new: Vec<ListedPackage>,
 }
 
 impl HomePage<'_> {
+    /// Returns whether the page begins with the steps for each client.
+    pub fn begins_with_setup(&self) -> bool {
+        let is_empty = self.catalog.is_some_and(|it| it.matches.total() == 0);
+        let owns_nothing = self.own.is_some_and(|own| own.packages.is_empty());
+        is_empty || (owns_nothing && self.setup.is_newcomer())
+    }
+
     pub fn render(&self, frame: &Frame<'_>) -> String {
+        let total = self.catalog.map(|catalog| catalog.matches.total());
         let content = html! {
-            h1 { (frame.registry) }
-            (self.other_formats(frame))
-            @match self.catalog {
-                None => {
-                    p.lead { "Sign in to see the crates of this registry." }
-                    p { a.button.main href="/login/token?next=/" { "Sign in" } }
-                    (steps(frame))
-                }
-                Some(Catalog { crates: 0, .. }) => {
-                    p.lead { "This registry is ready for its first crate." }
-                    (steps(frame))
-                }
-                Some(catalog) => {
-                    p.lead { a href=(self.all_crates()) { (counted(catalog.crates as u64, "crate")) } " on " (frame.host()) }
-                    @if let Some(visitor) = frame.visitor {
-                        p.me { a href={ "/users/" (visitor.login) } { "Your packages" } " " a href="/me/problems" { "Their problems" } }
-                    }
-                    details.setup { summary { "Set up cargo, or publish a crate" } (steps(frame)) }
-                    div.columns {
-                        (list("Most used", &catalog.used, frame.now_ms))
-                        (list("New and updated", &catalog.updated, frame.now_ms))
-                    }
-                }
+            h1.hidden { (frame.registry) }
+            @if let Some(catalog) = self.catalog { div.start-formats { (catalog.matches.links("")) } }
+            (alarm(self.malware, frame))
+            (self.gaps())
+            div.pile.start {
+                @if self.begins_with_setup() { (self.setup.chooser(frame, &welcome(frame))) }
+                @if total == Some(0) { (nothing_yet(frame)) } @else { (self.lists(frame)) }
+                @if !self.begins_with_setup() { (self.setup_card(frame)) }
             }
         };
-        frame.document("", &content)
-    }
-}
-
-impl HomePage<'_> {
-    /// Returns the address of the list of all crates.
-    fn all_crates(&self) -> String {
-        match self.formats {
-            [] => "/search".to_owned(),
-            _ => format_address("", Format::Crate),
-        }
+        let hint = match total {
+            Some(total @ 2..) => format!("Search {} packages", number(total as u64)),
+            _ => "Search packages".to_owned(),
+        };
+        frame.document_with_search("", &hint, &content)
     }
 
-    /// Links to the packages of other formats, and to how they are published.
-    fn other_formats(&self, frame: &Frame<'_>) -> Markup {
+    /// Names what the page lacks, because a missing warning would look like good news.
+    fn gaps(&self) -> Markup {
         html! {
-            @if !self.formats.is_empty() && frame.may_read() {
-                nav.tabs aria-label="Formats" {
-                    a href="/" aria-current="page" { "Crates" }
-                    @for format in self.formats { a href=(format_address("", *format)) { (title_of(*format)) } }
+            @if self.catalog.is_none() {
+                p.notice.warn role="status" { "This node cannot list the packages yet. Load this page again in a moment." }
+            } @else if self.is_incomplete {
+                p.notice.warn role="status" {
+                    "This node has not checked your packages yet, so warnings may be missing. Load this page again in a moment."
                 }
+            }
+        }
+    }
+
+    fn lists(&self, frame: &Frame<'_>) -> Markup {
+        let own = self.own.filter(|own| !own.packages.is_empty());
+        let used = self.catalog.map_or(&[][..], |catalog| &catalog.used);
+        let first = match own {
+            Some(own) if own.packages.len() <= FEW_PACKAGES => Some(html! {
+                div.pile { (own.card(frame)) (most_used(&used[..used.len().min(FEW_PACKAGES)]).unwrap_or_default()) }
+            }),
+            Some(own) => Some(own.card(frame)),
+            None => most_used(used),
+        };
+        // Both columns get about the same length.
+        let length = match own {
+            Some(own) => own.packages.len(),
+            None => used.iter().filter_map(ListedPackage::use_in_words).count(),
+        };
+        let rows_max = if length > FEW_PACKAGES {
+            length
+        } else {
+            usize::MAX
+        };
+        let new = self
+            .catalog
+            .map(|catalog| self.new_card(catalog.new.iter().take(rows_max), frame.now_ms));
+        match (first, new) {
+            (Some(first), Some(new)) => html! { div.split { (first) (new) } },
+            (first, new) => first.or(new).unwrap_or_default(),
+        }
+    }
+
+    fn new_card<'p>(
+        &self,
+        packages: impl Iterator<Item = &'p ListedPackage>,
+        now_ms: u64,
+    ) -> Markup {
+        let row = |(place, package): (usize, &ListedPackage)| {
+            let row = package.row();
+            let headline = self.headlines.get(place).and_then(Option::as_deref);
+            let version = package.own().zip(package.version.as_deref());
+            Row {
+                address: version.map_or(row.address, |(id, it)| version_page(id, it)),
+                text: headline.map_or(row.text, |line| html! { span.headline { (line) } }),
+                end: html! { @if let Some(time_ms) = package.time_ms { span.end { (ago(now_ms, time_ms)) } } },
+                ..row
+            }
+        };
+        html! {
+            section.card #new {
+                h2 { "New" }
+                (rows(packages.enumerate().map(row)))
+                p.start-links { a href="/search?sort=recent-updates" { "More new versions" } }
+            }
+        }
+    }
+
+    fn setup_card(&self, frame: &Frame<'_>) -> Markup {
+        html! {
+            section.card #setup {
+                div.heading {
+                    h2 { "Set up a computer" }
+                    @if frame.visitor.is_some() { a href="/teams#invite" { "Invite a colleague" } }
+                }
+                (self.setup.links())
             }
         }
     }
 }
 
-fn steps(frame: &Frame<'_>) -> Markup {
+fn welcome(frame: &Frame<'_>) -> String {
+    match frame.visitor {
+        Some(visitor) => format!("Welcome, {}. What do you use?", visitor.login),
+        None => "Welcome. What do you use?".to_owned(),
+    }
+}
+
+fn nothing_yet(frame: &Frame<'_>) -> Markup {
     html! {
-        ol.steps {
-            li {
-                h2 { "Tell cargo about this registry" }
-                p { "Append these lines to cargo's configuration. Create the file if it does not exist." }
-                (cargo_configuration(frame))
-            }
-            li {
-                h2 { "Log in" }
-                p {
-                    @if frame.members_only { "You need a token to use and publish crates. " }
-                    @else { "You need a token only to publish. " }
-                    @if frame.visitor.is_some() { "Create one on " a href="/me" { "your account page" } ". " }
-                    @else { (first_token(frame)) " " }
-                    "Run this, and paste it:"
-                }
-                (cargo_login(frame))
-            }
-            li {
-                h2 { "Publish a crate" }
-                p {
-                    "These commands create and publish a small one. "
-                    "To publish a crate that you have, run only the last command in its folder."
-                }
-                (first_publish(frame))
-            }
+        section.card {
+            h2 { "Ready for the first package" }
+            p.muted { "After you publish it, this page shows what is new, what needs attention, and who still uses an old version." }
+            @if frame.visitor.is_some() { p.start-links { a href="/teams#invite" { "Invite a colleague" } } }
         }
     }
 }
 
-fn list(title: &str, crates: &[ListedCrate], now_ms: u64) -> Markup {
-    html! {
-        @if !crates.is_empty() {
-            section {
-                h2 { (title) }
-                (cards(crates, now_ms))
+/// Returns `None` until someone uses a package.
+fn most_used(packages: &[ListedPackage]) -> Option<Markup> {
+    let row = |package: &ListedPackage| {
+        let used = package.use_in_words()?;
+        Some(Row {
+            end: html! { span.end { (used) } },
+            ..package.row()
+        })
+    };
+    let used: Vec<Row> = packages.iter().filter_map(row).collect();
+    (!used.is_empty()).then(|| {
+        html! {
+            section.card #used {
+                h2 { "Most used " small { "Open one to see who still uses an old version" } }
+                (rows(used.into_iter()))
+                p.start-links { a href="/search?sort=downloads" { "All packages" } }
             }
         }
-    }
+    })
+}
+
+/// Returns a list with as many rows as [`LIST_BYTES_MAX`] allows.
+fn rows(rows: impl Iterator<Item = Row>) -> Markup {
+    let mut bytes = 0;
+    let fitting = rows.map(|row| row.render()).take_while(|row| {
+        bytes += row.0.len();
+        bytes <= LIST_BYTES_MAX
+    });
+    html! { ul.rows { @for row in fitting { (row) } } }
 }
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::Login;
+    use cratekeeper_domain::Format;
 
     use super::*;
-    use crate::Visitor;
 
-    fn catalog(names: &[&str]) -> Catalog {
-        let crates = || names.iter().map(|name| ListedCrate::example(name, &[]));
+    fn catalog(ids: &[&str]) -> Catalog {
+        let packages = || ids.iter().map(|id| ListedPackage::example(id, &[]));
         Catalog {
-            crates: names.len(),
-            used: crates().collect(),
-            updated: crates().collect(),
+            matches: Matches(vec![(Format::Npm, ids.len())]),
+            used: packages().collect(),
+            new: packages().collect(),
         }
     }
 
+    fn render(catalog: Option<&Catalog>) -> String {
+        let page = HomePage {
+            catalog,
+            headlines: &[Some("Adds <Toast>".to_owned())],
+            own: None,
+            malware: &[],
+            is_incomplete: false,
+            setup: Setup::default(),
+        };
+        page.render(&Frame::EXAMPLE)
+    }
+
     #[test]
-    fn newcomers_can_copy_every_step() {
-        for catalog in [None, Some(catalog(&[])), Some(catalog(&["anvils"]))] {
-            let page = HomePage {
-                catalog: catalog.as_ref(),
-                formats: &[],
-            };
-            let html = page.render(&Frame::EXAMPLE);
-            for text in [
-                "[registries.acme-crates]\nindex = &quot;sparse+https://crates.example.com/index/&quot;",
-                "cargo login --registry acme-crates",
-                "cargo publish --registry acme-crates",
-            ] {
-                assert!(html.contains(text), "{text} in {html}");
-            }
+    fn an_empty_registry_begins_with_the_setup() {
+        let empty = render(Some(&catalog(&[])));
+        assert!(empty.contains("What do you use?") && !empty.contains("Most used"));
+        let full = render(Some(&catalog(&["npm:@acme/ui", "anvils"])));
+        assert!(!full.contains("What do you use?") && full.contains("Search 2 packages"));
+        assert!(full.contains("who still uses an old version"), "{full}");
+    }
+
+    #[test]
+    fn a_new_version_shows_its_changelog_or_its_description() {
+        let page = render(Some(&catalog(&["npm:@acme/ui", "anvils"])));
+        let (_, new) = page.split_once("id=\"new\"").expect("a list");
+        assert!(new.contains("Adds &lt;Toast&gt;"), "{new}");
+        assert_eq!(new.matches("Heavy &lt;b&gt;things").count(), 1, "{new}");
+    }
+
+    #[test]
+    fn a_failure_does_not_look_like_an_empty_registry() {
+        let page = render(None);
+        assert!(page.contains("cannot list the packages") && !page.contains("first package"));
+    }
+
+    #[test]
+    fn long_texts_make_lists_shorter() {
+        let name = format!("npm:{}", "x".repeat(200));
+        let mut catalog = catalog(&[name.as_str(); 8]);
+        for package in catalog.used.iter_mut().chain(&mut catalog.new) {
+            package.description = "\"".repeat(5_000);
         }
-    }
-
-    #[test]
-    fn lists_appear_with_the_first_crate() {
-        let shown = |names: &[&str]| {
-            let catalog = catalog(names);
-            let page = HomePage {
-                catalog: Some(&catalog),
-                formats: &[Format::Npm],
-            };
-            page.render(&Frame::EXAMPLE)
-        };
-        let empty = shown(&[]);
-        assert!(empty.contains("ready for its first crate") && !empty.contains("Most used"));
-        let full = shown(&["anvils"]);
-        assert!(full.contains("<h1>acme-crates</h1>") && full.contains(">1 crate</a>"));
-        assert!(full.contains("Most used") && full.contains("New and updated"));
-        let npm = r#"<a href="/search?q=format%3Anpm&amp;page=1">npm</a>"#;
-        assert!(full.contains(npm), "{full}");
-    }
-
-    #[test]
-    fn visitors_who_must_sign_in_see_only_the_setup() {
-        let frame = Frame {
-            members_only: true,
-            ..Frame::EXAMPLE
-        };
-        let page = HomePage {
-            catalog: None,
-            formats: &[Format::Npm],
-        };
-        let html = page.render(&frame);
-        assert!(
-            html.contains(r#"href="/login/token?next=/""#) && !html.contains(r#"href="/search"#)
-        );
-    }
-
-    #[test]
-    fn newcomers_get_different_names_for_their_first_crates() {
-        let page = HomePage {
-            catalog: None,
-            formats: &[],
-        };
-        let login = Login::parse("j.doe").expect("a login");
-        let visitor = Visitor {
-            login: &login,
-            admin: false,
-        };
-        let frame = Frame {
-            visitor: Some(visitor),
-            ..Frame::EXAMPLE
-        };
-        assert!(page.render(&frame).contains("--vcs none hello-j-doe\n"));
-        let later = Frame {
-            now_ms: Frame::EXAMPLE.now_ms + 1000,
-            ..Frame::EXAMPLE
-        };
-        assert_ne!(page.render(&Frame::EXAMPLE), page.render(&later));
+        let page = render(Some(&catalog));
+        assert!(page.contains("xxxx") && page.len() < 18_000, "{page}");
     }
 }

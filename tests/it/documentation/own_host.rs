@@ -49,7 +49,7 @@ async fn documentation_needs_the_same_sign_in() {
     browser.open(&registry).await;
     browser.tab_to("Sign out").await;
     browser.press(&ENTER.to_string()).await;
-    browser.wait_text("Sign in to see the crates").await;
+    browser.wait_text("Sign in to see the packages").await;
     browser.open(&page).await;
     browser.wait_text("No token yet?").await;
 

@@ -58,7 +58,7 @@ pub(crate) fn in_words(problem: &Problem) -> Markup {
 }
 
 /// Explains a problem in one or two sentences.
-pub(super) fn explanation(problem: &Problem) -> Markup {
+pub(crate) fn explanation(problem: &Problem) -> Markup {
     html! {
         @match &problem.fault {
             Fault::Vulnerable(ids) => {
@@ -77,7 +77,7 @@ pub(super) fn explanation(problem: &Problem) -> Markup {
 }
 
 /// Marks a version or a dependency with each kind of problem that it has.
-pub(super) fn marks(problems: &[Problem]) -> Markup {
+pub(crate) fn marks(problems: &[Problem]) -> Markup {
     let has = |kind: &str| problems.iter().any(|problem| problem.fault.kind() == kind);
     let names = [
         ("vulnerable", "vulnerable"),
@@ -88,15 +88,23 @@ pub(super) fn marks(problems: &[Problem]) -> Markup {
     html! { @for (kind, name) in names { @if has(kind) { " " span.badge.bad { (name) } } } }
 }
 
+/// Links to an advisory. Databases of companies have no public pages.
+pub(crate) fn advisory(id: &str) -> Markup {
+    html! {
+        @if id.starts_with("RUSTSEC-") {
+            a href={ "https://rustsec.org/advisories/" (id) ".html" } rel="nofollow noopener" { (id) }
+        } @else if id.starts_with("GHSA-") {
+            a href={ "https://osv.dev/vulnerability/" (id) } rel="nofollow noopener" { (id) }
+        } @else { (id) }
+    }
+}
+
 fn advisories(ids: &[String]) -> Markup {
     let more = ids.len().saturating_sub(ADVISORIES_SHOWN_MAX);
     html! {
         @for (place, id) in ids.iter().take(ADVISORIES_SHOWN_MAX).enumerate() {
             @if place > 0 { ", " }
-            // Databases of companies have no public pages.
-            @if id.starts_with("RUSTSEC-") {
-                a href={ "https://rustsec.org/advisories/" (id) ".html" } rel="nofollow noopener" { (id) }
-            } @else { (id) }
+            (advisory(id))
         }
         @if more > 0 { " and " (plural(more as u64, "other advisory", "other advisories")) }
     }

@@ -30,7 +30,7 @@ use crate::new_versions;
 /// What decides which packages a reader can see, in addition to the reading limits: the login, whether it is an administrator, its groups, and the
 /// patterns of a credential that can only read some packages.
 /// `None` for clients without an account, and for everyone if there are no limits.
-type Audience = Option<(Login, bool, BTreeSet<String>, Vec<String>)>;
+pub(super) type Audience = Option<(Login, bool, BTreeSet<String>, Vec<String>)>;
 
 /// The feeds that were read last.
 #[derive(Clone)]
@@ -173,7 +173,7 @@ impl Feeds {
     }
 }
 
-fn audience(account: &Account, visibility: &Visibility) -> Audience {
+pub(super) fn audience(account: &Account, visibility: &Visibility) -> Audience {
     let is_admin = account.role == Role::Admin;
     let patterns = visibility.patterns().iter().map(ToString::to_string);
     let login = account.login.clone();

@@ -1,15 +1,18 @@
-//! Problems of the version that a page shows, and lists of all crates that have some.
+//! Problems of the version that a page shows, and lists of all malware and all packages that have some.
 
-use std::collections::{BTreeSet, HashSet};
+mod findings;
+mod gaps;
+mod malware;
+mod npm;
+mod owned;
+
 use std::sync::Arc;
 
+use axum::extract::Extension;
 use axum::response::Response;
-use cratekeeper_cluster::{ReadError, VersionSummary};
-use cratekeeper_domain::{
-    Account, CanonicalName, CrateName, Fault, FaultyCrate, Format, Namespace, Owner, Problem,
-    SearchQuery, VersionFacts, Visibility,
-};
-use cratekeeper_pages::{FaultyCratesPage, Problems};
+use cratekeeper_cluster::VersionSummary;
+use cratekeeper_domain::{Fault, Owner, VersionFacts, Visibility};
+use cratekeeper_pages::{FaultyPackage, Gaps, ProblemListPage, Problems};
 use http::Uri;
 
 use super::admin::administrator;
@@ -17,27 +20,20 @@ use super::list_parts::part_at;
 use super::visit::Visit;
 use crate::app::App;
 use crate::http::error::ApiError;
-use crate::http::limits::SEARCH_RESULTS_MAX;
-use crate::http::request::look_through::{look_through, not_prepared};
-use crate::http::request::lookup::packages;
+use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
-use crate::http::time::now_ms;
 use crate::problems::Examiner;
+pub(super) use findings::Findings;
+pub(crate) use findings::KnownFindings;
+pub(super) use owned::{Owned, Reader};
 
-/// Number of crates on a page. Some have several problems.
-const ROWS_MAX: usize = 40;
+/// Number of packages on a page. Some have several problems.
+const ROWS_MAX: usize = 12;
+/// Number of packages with malware above them.
+const MALWARE_MAX: usize = 5;
 
-/// A crate and its owners.
-type OwnedCrate = (Arc<FaultyCrate>, Vec<Owner>);
-
-/// What no namespace contains.
-#[derive(Default)]
-struct Unclaimed {
-    /// npm scopes that are ours only because they contain a package.
-    scopes: BTreeSet<String>,
-    /// Packages next to which new names would reach an upstream.
-    packages: Vec<String>,
-}
+/// A package and its owners.
+type WithOwners = (Arc<FaultyPackage>, Vec<Owner>);
 
 /// Returns the problems of a version. Blocks for a moment if it has many dependencies.
 pub(super) fn of_version(
@@ -58,178 +54,91 @@ pub(super) fn of_version(
 }
 
 /// `/admin/problems`.
-pub(super) async fn all(visit: Visit, uri: Uri) -> Response {
+pub(super) async fn all(
+    visit: Visit,
+    Extension(known): Extension<Arc<KnownFindings>>,
+    uri: Uri,
+) -> Response {
     let page = async {
         administrator(&visit)?;
-        let crates = visit.app.faulty_crates.current(&visit.app).await?;
-        page(&visit, &uri, crates, false).await
+        page(&visit, &known, &uri, false).await
     };
     visit.answer(page.await)
 }
 
-/// `/me/problems`: the same for crates of the visitor.
-pub(super) async fn own(visit: Visit, uri: Uri) -> Response {
-    let page = async {
-        let account = Arc::clone(&visit.caller()?.account);
-        let visibility = visit.app.visibility(visit.signed_in());
-        let crates = visit.app.faulty_crates.current(&visit.app).await?;
-        let app = Arc::clone(&visit.app);
-        let crates = look_through(move || owned(&app, &account, &visibility, &crates));
-        page(&visit, &uri, crates.await?, true).await
-    };
-    visit.answer(page.await)
+/// `/me/problems`: the same for packages of the visitor.
+pub(super) async fn own(
+    visit: Visit,
+    Extension(known): Extension<Arc<KnownFindings>>,
+    uri: Uri,
+) -> Response {
+    visit.answer(page(&visit, &known, &uri, true).await)
 }
 
 async fn page(
     visit: &Visit,
+    known: &Arc<KnownFindings>,
     uri: &Uri,
-    mut crates: Vec<Arc<FaultyCrate>>,
     is_own: bool,
 ) -> Result<String, ApiError> {
-    let has = |krate: &FaultyCrate, kind: &str| {
-        let mut problems = krate.problems.iter();
-        problems.any(|problem| problem.fault.kind() == kind)
-    };
-    let counts = Fault::KINDS.map(|kind| crates.iter().filter(|it| has(it, kind)).count());
-    let total = crates.len();
-    let kind = parameter(uri.query(), "kind").unwrap_or_default();
-    let kind = Fault::KINDS.into_iter().find(|known| *known == kind);
-    let kind = kind.unwrap_or_default();
-    crates.retain(|krate| kind.is_empty() || has(krate, kind));
+    let (app, reader) = (
+        Arc::clone(&visit.app),
+        Reader::new(&visit.app, visit.caller()?),
+    );
+    let findings = known.current(&app).await?;
+    let is_incomplete = !findings.is_complete;
+    let reading = look_through(move || {
+        let owned = is_own.then(|| Owned::read(&app, &reader)).transpose()?;
+        let faulty = match &owned {
+            Some(owned) => findings.faulty_of(&app, &reader.visibility, owned)?,
+            None => findings.faulty.clone(),
+        };
+        Ok((findings.malware_for(&app, &reader, owned.as_ref())?, faulty))
+    });
+    let (mut malware, mut faulty) = reading.await?;
+    let counts = Fault::KINDS.map(|kind| faulty.iter().filter(|it| it.has(kind)).count());
+    let (malware_total, total) = (malware.len(), faulty.len());
+    let asked = parameter(uri.query(), "kind").unwrap_or_default();
+    let mut kinds = Fault::KINDS.into_iter().chain(["malware"]);
+    let kind = kinds.find(|known| *known == asked).unwrap_or_default();
     let number = parameter(uri.query(), "page").unwrap_or_default();
     let address = format!("{}?kind={kind}&page=", uri.path());
-    let (crates, neighbors) = part_at(crates, &address, &number, ROWS_MAX);
+    faulty.retain(|package| kind.is_empty() || package.has(kind));
+    let (shown, mut neighbors) = part_at(faulty, &address, &number, ROWS_MAX);
+    match kind {
+        "malware" => (malware, neighbors) = part_at(malware, &address, &number, ROWS_MAX),
+        "" if neighbors.before.is_none() => malware.truncate(MALWARE_MAX),
+        _ => malware.clear(),
+    }
     let app = Arc::clone(&visit.app);
-    let crates = look_through(move || with_owners(&app, crates)).await?;
-    let unclaimed = if is_own {
-        Unclaimed::default()
-    } else {
-        unclaimed(visit).await?
-    };
-    let page = FaultyCratesPage {
+    let packages = look_through(move || with_owners(&app, shown)).await?;
+    let page = ProblemListPage {
         address: uri.path(),
         is_own,
         kind,
         counts,
         total,
-        crates: &crates,
+        malware_total,
+        malware: &malware,
+        packages: &packages,
         neighbors,
+        is_incomplete,
         advisories_ms: Examiner::new(&visit.app, None)?.advisories_ms(),
-        lacks_namespaces: !is_own && lacks_namespaces(&visit.app),
-        lacks_osv: !is_own && lacks_osv(&visit.app),
-        unprotected: if is_own {
-            Vec::new()
+        checks_npm: npm::checked_mirror(&visit.app).is_some(),
+        gaps: if is_own {
+            Gaps::default()
         } else {
-            unprotected(&visit.app)?
+            gaps::find(visit).await?
         },
-        unclaimed_scopes: unclaimed.scopes,
-        unclaimed_packages: unclaimed.packages,
     };
     Ok(page.render(&visit.frame()))
 }
 
-fn lacks_namespaces(app: &App) -> bool {
-    let mut formats = app.settings.packages.formats.iter();
-    formats.any(|it| !matches!(it, Format::Crate | Format::Image))
-        && !app.cluster.access().requires_namespaces
-}
-
-fn lacks_osv(app: &App) -> bool {
-    app.mirrors.all_public().next().is_some() && !app.mirrors.osv.has_source()
-}
-
-/// Returns the upstreams of public packages whose malware no rule refuses.
-fn unprotected(app: &App) -> Result<Vec<String>, ReadError> {
-    let policy = app.cluster.policy()?;
-    let is_unprotected = |upstream: &String| {
-        let mut rules = policy.rules.values();
-        !rules.any(|rule| rule.denies_malware_of(upstream, now_ms()))
-    };
-    let upstreams = app.mirrors.all_public().map(|it| it.name.to_string());
-    Ok(upstreams.filter(is_unprotected).collect())
-}
-
-async fn unclaimed(visit: &Visit) -> Result<Unclaimed, ApiError> {
-    let app = &visit.app;
-    let known = packages(app, Format::Npm, app.visibility(visit.signed_in())).await?;
-    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
-    let opening = known.iter().filter(|it| access.opens_scope(it, &policy));
-    let has_upstream = app.mirrors.public(Format::Npm).is_some();
-    // A package keeps its whole scope private.
-    let exposing = known.iter().filter(|it| {
-        has_upstream && it.npm_scope().is_none() && access.namespace_of(it, &policy).is_none()
+fn with_owners(app: &App, faulty: Vec<Arc<FaultyPackage>>) -> Result<Vec<WithOwners>, ApiError> {
+    let with_owners = faulty.into_iter().map(|faulty| {
+        let package = app.cluster.package_parts(&faulty.id, &[])?;
+        let owners = package.iter().flat_map(|it| &it.ownership.owners);
+        Ok((faulty, owners.cloned().collect()))
     });
-    Ok(Unclaimed {
-        scopes: opening.map(Namespace::suggested_for).collect(),
-        packages: exposing.map(ToString::to_string).collect(),
-    })
-}
-
-fn with_owners(app: &App, crates: Vec<Arc<FaultyCrate>>) -> Result<Vec<OwnedCrate>, ApiError> {
-    let crates = crates.into_iter().map(|krate| {
-        let summary = app.cluster.krate(&krate.name.canonical())?;
-        Ok((krate, summary.map_or_else(Vec::new, |it| it.owners)))
-    });
-    crates.collect()
-}
-
-/// Returns the crates of an account and its teams, with the problems that it may see.
-fn owned(
-    app: &App,
-    account: &Account,
-    visibility: &Visibility,
-    crates: &[Arc<FaultyCrate>],
-) -> Result<Vec<Arc<FaultyCrate>>, ApiError> {
-    let names = names_owned(app, account, visibility)?;
-    let mut owned = Vec::new();
-    for krate in crates {
-        if !names.contains(&krate.name.canonical()) {
-            continue;
-        }
-        let mut krate = FaultyCrate::clone(krate);
-        let mut problems = Vec::new();
-        for problem in krate.problems {
-            if is_visible(app, visibility, &problem)? {
-                problems.push(problem);
-            }
-        }
-        krate.problems = problems;
-        if !krate.problems.is_empty() {
-            owned.push(Arc::new(krate));
-        }
-    }
-    Ok(owned)
-}
-
-/// Returns the names of the crates of an account and its teams. A search finds them without reading the history of each crate.
-fn names_owned(
-    app: &App,
-    account: &Account,
-    visibility: &Visibility,
-) -> Result<HashSet<CanonicalName>, ApiError> {
-    let access = app.cluster.access();
-    let teams = access.teams_of(account);
-    let teams = teams.map(|team| Owner::Team(team.clone()));
-    let owners = [Owner::Account(account.login.clone())];
-    let mut names = HashSet::new();
-    for owner in owners.into_iter().chain(teams) {
-        let query = SearchQuery::parse(&format!("owner:{owner}"));
-        let found = app
-            .cluster
-            .search(&query, 0, SEARCH_RESULTS_MAX, visibility)?;
-        for name in found.ok_or_else(not_prepared)?.names {
-            names.insert(CrateName::parse(&name)?.canonical());
-        }
-    }
-    Ok(names)
-}
-
-/// Returns false for the problem of a dependency that a reading limit hides.
-fn is_visible(app: &App, visibility: &Visibility, problem: &Problem) -> Result<bool, ReadError> {
-    let needed = problem.dependency.as_ref();
-    let own = needed.filter(|needed| needed.registry.is_none());
-    match own.map(|needed| CrateName::parse(&needed.name)) {
-        Some(Ok(name)) => app.cluster.can_see(visibility, &name.canonical()),
-        _ => Ok(true),
-    }
+    with_owners.collect()
 }

@@ -1,20 +1,10 @@
 //! What versions of packages need, and which other packages need them. The facts about each upload say so, and only the code of a format reads them.
 
-use std::hash::{BuildHasher, RandomState};
-use std::sync::Arc;
-
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     Event, Format, NeededPackage, PackageEvent, PackageId, PackageNeeds, PackageVersion, Recorded,
-    Visibility,
 };
 use cratekeeper_formats::needs::needs;
-use parking_lot::Mutex;
-
-use crate::http::error::ApiError;
-use crate::http::limits::PACKAGE_NEEDS_KEPT_BYTES_MAX;
-use crate::http::request::look_through::not_prepared;
-use crate::kept::Kept;
 
 /// Number of events that are read at the same time to find the facts about the newest version.
 const EVENTS_READ: usize = 8;
@@ -57,67 +47,6 @@ fn facts(event: &Recorded) -> Option<(&str, &[u8])> {
     }
 }
 
-/// Hashes of the packages that one needs, after the position of its stream at which they were read.
-type Hashes = (u64, Arc<[u64]>);
-
-/// What the newest versions of packages need. Looking for the dependents of one package reads events only about those that have changed since.
-pub(crate) struct KnownNeeds {
-    hasher: RandomState,
-    kept: Mutex<Kept<PackageId, Hashes>>,
-}
-
-impl Default for KnownNeeds {
-    fn default() -> KnownNeeds {
-        KnownNeeds {
-            hasher: RandomState::new(),
-            kept: Mutex::new(Kept::new(PACKAGE_NEEDS_KEPT_BYTES_MAX)),
-        }
-    }
-}
-
-impl KnownNeeds {
-    /// Returns the packages whose newest version needs this one and that the client can see, in order. Looks at all packages of the format, so it
-    /// blocks for a while.
-    pub(crate) fn dependents(
-        &self,
-        cluster: &Cluster,
-        id: &PackageId,
-        visibility: &Visibility,
-    ) -> Result<Vec<PackageId>, ApiError> {
-        let all = cluster.packages(id.format(), visibility)?;
-        let needed = self.hasher.hash_one(id);
-        let mut dependents = Vec::new();
-        for other in all.ok_or_else(not_prepared)? {
-            if other != *id && self.of(cluster, &other)?.contains(&needed) {
-                dependents.push(other);
-            }
-        }
-        Ok(dependents)
-    }
-
-    fn of(&self, cluster: &Cluster, id: &PackageId) -> Result<Arc<[u64]>, ReadError> {
-        // Read first, so that a change in the meantime is not missed.
-        let position = cluster.position(&id.stream())?;
-        let known = self.kept.lock().get(id);
-        if let Some((_, needed)) = known.filter(|(read_at, _)| *read_at == position) {
-            return Ok(needed);
-        }
-        let needs = match cluster.newest_version(id)? {
-            Some(newest) => needs_of_newest(cluster, id, &newest.version)?,
-            None => PackageNeeds::default(),
-        };
-        let ids = needs
-            .packages
-            .iter()
-            .filter_map(|it| PackageId::new(id.format(), &it.name).ok());
-        let needed: Arc<[u64]> = ids.map(|it| self.hasher.hash_one(it)).collect();
-        let value = (position, Arc::clone(&needed));
-        let bytes = size_of_val(&*needed);
-        self.kept.lock().insert(id.clone(), value, bytes);
-        Ok(needed)
-    }
-}
-
 /// Returns how the newest version of a package needs another one.
 pub(crate) fn dependent(
     cluster: &Cluster,
@@ -141,7 +70,7 @@ pub(crate) fn dependent(
 }
 
 /// Like [`needs_of`]. Does not fold the package, because a search looks at thousands of them.
-fn needs_of_newest(
+pub(crate) fn needs_of_newest(
     cluster: &Cluster,
     id: &PackageId,
     newest: &str,

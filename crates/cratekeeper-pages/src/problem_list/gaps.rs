@@ -1,0 +1,99 @@
+//! Gaps in the configuration through which bad packages can reach builds. Only administrators see them.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+
+use crate::words::counted;
+
+/// Maximum size of the names in one notice, in bytes.
+const NAMES_BYTES_MAX: usize = 1_000;
+
+#[derive(Debug, Default)]
+pub struct Gaps {
+    /// True if publishers can create packages that clients would prefer to public ones.
+    pub lacks_namespaces: bool,
+    /// True if the node mirrors public packages, but has no source of advisories about them.
+    pub lacks_osv: bool,
+    /// Upstreams of public packages whose malware no rule refuses.
+    pub unprotected: Vec<String>,
+    /// npm scopes that are ours only because they contain a package, such as `npm:@types`.
+    pub unclaimed_scopes: BTreeSet<String>,
+    /// Own packages without a namespace. An upstream would be asked for new names like theirs.
+    pub unclaimed_packages: Vec<String>,
+}
+
+impl Gaps {
+    /// Returns a card. Empty if there is no gap.
+    pub(super) fn card(&self) -> Markup {
+        let gaps = html! { (self.malware()) (self.names()) };
+        html! {
+            @if !gaps.0.is_empty() {
+                section.card #gaps { h2 { "Gaps in the protection" } ul { (gaps) } }
+            }
+        }
+    }
+
+    /// Says why builds can download known malware.
+    fn malware(&self) -> Markup {
+        html! {
+            @if self.lacks_osv {
+                li {
+                    strong.state.bad { "This node learns of no malware in public packages." }
+                    " Set " code { "policy.osv" } " in the configuration of all nodes."
+                }
+            }
+            @for upstream in &self.unprotected {
+                li {
+                    strong.state.bad { "No rule refuses malware from the upstream " (upstream) "." } " Add "
+                    code { "{ name = \"malware from " (upstream) "\", deny = { upstream = \"" (upstream) "\", advisory = \"malicious\" } }" }
+                    " with " code { "cratekeeper policy apply" } "."
+                }
+            }
+        }
+    }
+
+    fn names(&self) -> Markup {
+        html! {
+            @if self.lacks_namespaces {
+                li {
+                    strong.state.bad { "Every publisher can replace a public Python, npm, Maven, Go or Ruby package" }
+                    " in everyone’s builds, by creating one with its name. To end that, run "
+                    code { "cratekeeper namespace require --dry-run" } ", claim the names of your company, and run "
+                    code { "cratekeeper namespace require" } "."
+                }
+            }
+            @if !self.unclaimed_scopes.is_empty() {
+                li {
+                    strong { "Every publisher can create packages in these npm scopes" } ", only because they contain one already: "
+                    (first_names(self.unclaimed_scopes.iter(), "other scope"))
+                    br;
+                    "If a scope belongs to your company, run " code { "cratekeeper namespace claim npm:@SCOPE" }
+                    ". If it is public, claim your packages in it, and then the scope with " code { "--public" } "."
+                }
+            }
+            @if !self.unclaimed_packages.is_empty() {
+                li {
+                    strong { "These packages have no namespace" } ", so builds look for new packages with similar names in the public registry: "
+                    (first_names(self.unclaimed_packages.iter(), "other package"))
+                    br;
+                    "A stranger could register such a name first. Claim the beginnings that belong to your company, and try it first: "
+                    code { "cratekeeper namespace claim 'npm:PREFIX-*' --dry-run" }
+                }
+            }
+        }
+    }
+}
+
+fn first_names<'a>(names: impl ExactSizeIterator<Item = &'a String>, others: &str) -> Markup {
+    let (total, mut bytes) = (names.len(), 0);
+    let fitting = names.take_while(|name| {
+        bytes += name.len();
+        bytes <= NAMES_BYTES_MAX
+    });
+    let shown: Vec<&String> = fitting.collect();
+    html! {
+        @for name in &shown { code { (name) } " " }
+        @if shown.len() < total { "and " (counted((total - shown.len()) as u64, others)) }
+    }
+}

@@ -1,0 +1,135 @@
+//! The start page and the problems: what each visitor finds there, and what stays hidden.
+
+use bytes::Bytes;
+use cratekeeper_tests::{
+    Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, PUBLISHER_SCOPES,
+    Package, Visitor, wait_for,
+};
+use reqwest::Method;
+use serde_json::json;
+
+use super::{CARD, links_after};
+use crate::public::{WITHIN, mirroring_npm, recorded, set_rules, tarball_path};
+
+/// Returns a page as soon as it contains all texts. A node that is slow shows an older state for a moment.
+async fn page_with(cluster: &Cluster, token: &str, path: &str, texts: &[&str]) -> String {
+    let visitor = Visitor::new(&cluster.public_url).with_token(token);
+    wait_for(&format!("{path} shows {texts:?}"), WITHIN, async || {
+        let page = visitor.get(path).await.expect_ok(path).text();
+        texts.iter().all(|it| page.contains(it)).then_some(page)
+    })
+    .await
+}
+
+/// Returns the names in the card with this ID.
+fn names_in<'a>(page: &'a str, id: &str) -> Vec<&'a str> {
+    let card = page.split(&format!("id=\"{id}\"")).nth(1);
+    let card = card.and_then(|rest| rest.split("</section>").next());
+    links_after(card.unwrap_or_default(), CARD)
+}
+
+async fn publish_npm(client: &Client, name: &str, needed: &str, requirement: &str) {
+    let package = NpmPackage::new(name, "1.0.0");
+    let package = package.field("dependencies", json!({ needed: requirement }));
+    client.publish_npm(&package).await.expect_ok(name);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_start_page_knows_its_visitor_on_one_node() {
+    let (upstream, osv) = (NpmUpstream::start().await, OsvDatabase::start().await);
+    let worm = NpmPackage::new("colors", "1.0.1");
+    upstream.add(&worm);
+    osv.add(OsvReport::malware("MAL-2026-1", "colors", &["1.0.1"]));
+    osv.add(OsvReport::vulnerability("GHSA-1", "pad", "2.0.0", "HIGH"));
+    let setup = mirroring_npm(1, &upstream)
+        .set("policy.osv", osv.url())
+        .set("registry.read_access", "authenticated");
+    let cluster = setup.start("start_page").await;
+    let admin = cluster.admin();
+    admin.publisher("alice").await;
+    let bob = admin.publisher("bob").await;
+    let both = json!({"name": "both", "scopes": PUBLISHER_SCOPES, "crates": ["*", "npm:*"]});
+    let alice = admin.with_token(&admin.create_token("alice", &both).await.1);
+    page_with(&cluster, bob.token(), "/", &["Welcome, bob."]).await;
+
+    lists_have_all_formats(&cluster, &alice, &bob).await;
+    malware_reaches_those_it_concerns(&cluster, &alice, &bob, &worm).await;
+    reading_limits_apply_immediately(&cluster, &alice, &bob).await;
+}
+
+async fn lists_have_all_formats(cluster: &Cluster, alice: &Client, bob: &Client) {
+    let forge = Package::new("forge", "1.0.0").depends_on("coal", "1", &cluster.index());
+    for package in [
+        Package::new("coal", "1.0.0"),
+        forge,
+        Package::new("coal", "2.0.0"),
+    ] {
+        alice.publish(&package).await.expect_ok(&package.name);
+    }
+    publish_npm(alice, "@acme/ui", "pad", "1.0.0").await;
+    let texts = ["1 vulnerable dependency", "on 1.x", "Search 3 packages"];
+    let page = page_with(cluster, alice.token(), "/", &texts).await;
+    assert_eq!(names_in(&page, "new"), ["@acme/ui", "coal", "forge"]);
+    assert_eq!(names_in(&page, "yours"), ["@acme/ui", "coal", "forge"]);
+    // This registry has no advisories about crates.
+    assert!(!page.contains("No known problems"), "{page}");
+    let texts = ["GHSA-1", "Fixed in 2.0.0"];
+    page_with(cluster, alice.token(), "/me/problems", &texts).await;
+    let page = page_with(cluster, bob.token(), "/", &["Most used"]).await;
+    assert_eq!(names_in(&page, "used"), ["coal"]);
+}
+
+async fn malware_reaches_those_it_concerns(
+    cluster: &Cluster,
+    alice: &Client,
+    bob: &Client,
+    worm: &NpmPackage,
+) {
+    let admin = cluster.admin();
+    set_rules(&admin, json!([])).await;
+    bob.get(&tarball_path(worm)).await.expect_ok("malware");
+    recorded(&admin, "public_file_used", 1).await;
+    let texts = ["It is not blocked, and 1 person has it."];
+    page_with(cluster, admin.token(), "/", &texts).await;
+    let rule = json!({"name": "malware", "deny": {"upstream": "npm", "advisory": "malicious"}});
+    set_rules(&admin, json!([rule])).await;
+    let users = "/upstream/npm/colors?tab=users";
+    for path in ["/", "/admin/problems"] {
+        let texts = ["It is blocked now, but 1 person has it.", users];
+        page_with(cluster, admin.token(), path, &texts).await;
+    }
+    page_with(cluster, admin.token(), users, &["bob"]).await;
+    page_with(cluster, bob.token(), "/", &["but you have it."]).await;
+    for token in [alice.token(), NO_TOKEN] {
+        let page = page_with(cluster, token, "/", &[]).await;
+        assert!(!page.contains("colors"), "{page}");
+    }
+
+    publish_npm(alice, "@acme/secret", "colors", "^1").await;
+    let texts = ["someone has downloaded it. The package @acme/secret needs it."];
+    let page = page_with(cluster, alice.token(), "/", &texts).await;
+    assert_eq!(names_in(&page, "yours")[0], "@acme/secret");
+    page_with(cluster, bob.token(), "/", &["@acme/secret needs it."]).await;
+}
+
+async fn reading_limits_apply_immediately(cluster: &Cluster, alice: &Client, bob: &Client) {
+    let admin = cluster.admin();
+    let limit = Some(Bytes::from_static(br#"{"readers":[]}"#));
+    let limited = admin.send(Method::PUT, "/api/v1/limits/npm:@acme/secret", limit);
+    limited.await.expect_ok("a reading limit");
+    let texts = ["@acme/secret", "Search 4 packages"];
+    page_with(cluster, alice.token(), "/", &texts).await;
+    for (token, path) in [
+        (bob.token(), "/"),
+        (bob.token(), "/me/problems"),
+        (NO_TOKEN, "/"),
+    ] {
+        let page = page_with(cluster, token, path, &[]).await;
+        let is_hidden = !page.contains("@acme/secret") && !page.contains("Search 4");
+        assert!(is_hidden, "{page}");
+    }
+    let crates = json!({"name": "pull", "scopes": ["read"], "crates": ["*"]});
+    let (_, crates) = admin.create_token("alice", &crates).await;
+    let page = page_with(cluster, &crates, "/", &["Your packages"]).await;
+    assert!(!page.contains("@acme/secret"), "{page}");
+}
