@@ -72,10 +72,11 @@ async fn found(client: &Client, query: &str) -> Vec<String> {
     names.map(str::to_owned).collect()
 }
 
-fn names_on(page: &str) -> Vec<&str> {
-    let cards = page.split("<a class=\"name\" ").skip(1);
-    let texts = cards.filter_map(|card| card.split("</a>").next()?.rsplit('>').next());
-    texts.collect()
+fn names_on(page: &str) -> Vec<String> {
+    let unmarked = page.replace("<mark>", "").replace("</mark>", "");
+    let rows = unmarked.split("<a class=\"name\" ").skip(1);
+    let texts = rows.filter_map(|row| row.split("</a>").next()?.rsplit('>').next());
+    texts.map(str::to_owned).collect()
 }
 
 async fn all_formats_are_results(cluster: &Cluster, alice: &Client) {
@@ -95,11 +96,11 @@ async fn all_formats_are_results(cluster: &Cluster, alice: &Client) {
     assert_eq!(names_on(&page), ["the-json", "acme-json", "@acme/json"]);
     for part in [
         "<h1>3 packages match “json”</h1>",
-        "<span class=\"badge\">npm package</span>",
+        "aria-label=\"npm package\"",
         ">All <span class=\"count\">3</span>",
         ">npm <span class=\"count\">1</span>",
         "owner%3Aalice&amp;page=1\">Owned by me</a>",
-        "owner%3Ateam%3Asmiths&amp;page=1\">team:smiths</a>",
+        "owner%3Ateam%3Asmiths&amp;page=1\">team smiths</a>",
     ] {
         assert!(page.contains(part), "{part} in {page}");
     }
@@ -124,7 +125,8 @@ async fn searches_suggest_only_visible_crates(alice: &Visitor, bob: &Visitor) {
             assert_eq!(suggests, !suggested.is_empty(), "{page}");
         }
         let page = visitor.get("/search?q=alice").await.text();
-        assert!(page.contains(&format!(">{owned} packages</a>")), "{page}");
+        assert!(page.contains(&format!("Owns {owned} packages")), "{page}");
+        assert_eq!(page.contains("/crates/secret"), owned == 4, "{page}");
     }
 }
 
@@ -153,8 +155,8 @@ async fn a_team_lead_sees_who_uses_an_old_version() {
     searches_suggest_only_visible_crates(&alice, &bob).await;
     let address = "/crates/anvils/reverse_dependencies";
     for (visitor, summary) in [
-        (&alice, "2 of 3 crates are on 1.x, 1 on 0.4.x. "),
-        (&bob, "1 of 2 crates is on 0.4.x, 1 on 1.x. "),
+        (&alice, "2 of 3 crates cannot use version"),
+        (&bob, "1 of 2 crates cannot use version"),
     ] {
         let page = visitor.get(address).await.expect_ok(address).text();
         assert!(page.contains(summary), "{page}");

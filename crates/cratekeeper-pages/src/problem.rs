@@ -2,9 +2,9 @@
 
 use maud::{Markup, html};
 
-use crate::crate_list::cards;
+use crate::package_list::package_rows;
 use crate::words::sentence;
-use crate::{Frame, ListedCrate};
+use crate::{Frame, ListedPackage};
 
 #[derive(Debug)]
 pub struct ProblemPage<'a> {
@@ -14,19 +14,21 @@ pub struct ProblemPage<'a> {
     pub message: &'a str,
     /// What the visitor may have looked for. `None` if it is not about something that is missing.
     pub searched: Option<&'a str>,
-    /// Crates with a similar name.
-    pub similar: &'a [ListedCrate],
+    /// Packages with a similar name.
+    pub similar: &'a [ListedPackage],
 }
 
 impl ProblemPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let content = html! {
-            section.narrow {
+            section.narrow.problem {
                 h1 { (self.status) }
                 p.lead { (sentence(self.message)) }
                 @if !self.similar.is_empty() {
-                    h2 { "Did you mean one of these?" }
-                    (cards(self.similar, frame.now_ms))
+                    div.card {
+                        h2 { "Did you mean one of these?" }
+                        (package_rows(self.similar, frame.now_ms))
+                    }
                 }
                 @if let Some(searched) = self.searched { (search(searched)) }
                 p { a href="/" { "Go to the start page" } }
@@ -53,12 +55,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missing_crate_leads_to_similar_ones_and_to_a_search() {
+    fn a_missing_package_leads_to_similar_ones_and_to_a_search() {
         let page = ProblemPage {
             status: "404 Not Found",
             message: "there is no crate `an<vlis`",
             searched: Some("anvlis"),
-            similar: &[ListedCrate::example("anvils", &[])],
+            similar: &[ListedPackage::example("anvils", &[])],
         };
         let html = page.render(&Frame::EXAMPLE);
         for part in [

@@ -46,6 +46,16 @@ impl Cluster {
         Ok(public_queries::packages(&self.node.state().live())?)
     }
 
+    /// Returns the first of them whose names begin with that of `id`, in order. Looks at no others.
+    pub fn public_packages_beginning(
+        &self,
+        id: &PublicId,
+        limit: usize,
+    ) -> Result<Vec<PublicId>, ReadError> {
+        let live = self.node.state().live();
+        Ok(public_queries::packages_beginning(&live, id, limit)?)
+    }
+
     /// Returns a page of all recorded files. `after` is the last file of the previous page, with its package.
     pub fn public_files(
         &self,

@@ -76,6 +76,22 @@ pub(crate) fn packages(database: &Database) -> Result<Vec<PublicId>, StorageErro
     Ok(packages)
 }
 
+/// Returns the first of them whose names begin with that of `id`, in order.
+pub(crate) fn packages_beginning(
+    database: &Database,
+    id: &PublicId,
+    limit: usize,
+) -> Result<Vec<PublicId>, StorageError> {
+    let beginning = StreamId::Public(id.clone()).to_string();
+    let mut packages = Vec::new();
+    for stream in streams(database, &beginning, &beginning)?.take(limit) {
+        if let StreamId::Public(found) = stream? {
+            packages.push(found);
+        }
+    }
+    Ok(packages)
+}
+
 /// Returns the files that follow `after`, in the order of their keys.
 pub(crate) fn files(
     database: &Database,

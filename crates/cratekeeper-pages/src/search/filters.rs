@@ -1,57 +1,60 @@
-//! Links next to the results that narrow a search or widen it again.
+//! Links next to the results that sort a search, narrow it or widen it again.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::{Owner, SearchOrder};
 use maud::{Markup, html};
 
-use super::{SearchPage, search_address};
+use super::query::{ORDERS, split_filters};
+use super::{SearchPage, first_page};
 use crate::Frame;
+use crate::addresses::encode_value;
+use crate::package_list::owner_in_words;
 
-/// Number of owners, of keywords and of the visitor's teams that narrow a search with a click.
-const FILTERS_MAX: usize = 6;
-/// Filters that can be removed with a click. Those for formats have tabs.
-const REMOVABLE: [&str; 3] = ["owner:", "keyword:", "needs:"];
+/// Number of links in each group.
+const FILTERS_MAX: usize = 5;
+/// Number of filters in use that get a link.
+const IN_USE_MAX: usize = 3;
+/// Size of the addresses and texts of one group. Each address repeats the query.
+const GROUP_BYTES_MAX: usize = 600;
+
+/// A filter, and the text of the link that adds it.
+type Filter = (String, String);
 
 impl SearchPage<'_> {
-    pub(super) fn filters(&self, frame: &Frame<'_>) -> Markup {
-        let found = self.results.found.iter();
-        let owners = found.clone().flat_map(|result| result.owners());
-        let keywords = found.flat_map(|result| result.keywords());
+    /// Returns the column next to the results.
+    pub(super) fn filters(&self, frame: &Frame<'_>, has_words: bool) -> Markup {
+        let found = self.results.packages.iter();
+        let owners = most_common(found.clone().flat_map(|it| &it.owners));
+        let keywords = most_common(found.flat_map(|it| &it.keywords));
+        let keywords = keywords.into_iter();
+        let me = frame
+            .visitor
+            .map(|it| (format!("owner:{}", it.login), "Owned by me".to_owned()));
+        let teams = self.teams.iter();
+        let teams = teams.map(|team| owned_by(&Owner::Team((*team).clone())));
         html! {
-            (self.in_use())
-            (self.own(frame))
-            (self.narrowing("Owners", "owner", owners.map(ToString::to_string)))
-            (self.narrowing("Keywords", "keyword", keywords.cloned()))
-            h2 { "Filters" }
-            p { "Type them next to other words, here or in " code { "cargo search" } ":" }
-            dl.facts {
-                (explained("owner:alice", "packages of an account"))
-                (explained("owner:team:platform", "packages of a team"))
-                (explained("keyword:http", "crates with a keyword"))
-                (explained("needs:some-crate", "crates that depend on another one"))
-                @if self.matches.has_others() { (explained("format:npm", "packages of a format, on this page")) }
-            }
+            (self.orders(has_words))
+            (self.group("Yours", me.into_iter().chain(teams)))
+            (self.group("Owner", owners.into_iter().map(owned_by)))
+            (self.group("Keyword", keywords.map(|it| (format!("keyword:{it}"), it.clone()))))
         }
     }
 
     /// Returns a link for each filter of this search that removes it.
-    fn in_use(&self) -> Markup {
-        let parts = self.query.split_whitespace();
-        let filters: Vec<&str> = parts.clone().filter(|part| is_removable(part)).collect();
+    pub(super) fn in_use(&self) -> Markup {
+        let (filters, _) = split_filters(self.query);
         let without = |filter: &str| {
-            let rest: Vec<&str> = parts.clone().filter(|part| *part != filter).collect();
-            search_address(&rest.join(" "), self.order) + "1"
+            let parts = self.query.split_whitespace();
+            let rest: Vec<&str> = parts.filter(|part| *part != filter).collect();
+            first_page(&rest.join(" "), self.order)
         };
         html! {
             @if !filters.is_empty() {
-                h2 { "Filters in use" }
-                ul.tags {
-                    @for filter in filters {
-                        li {
-                            a href=(without(filter)) {
-                                span.hidden { "Remove " } (filter) span aria-hidden="true" { " ×" }
-                            }
-                        }
+                ul.tags aria-label="Filters in use" {
+                    @for filter in filters.into_iter().take(IN_USE_MAX) {
+                        li { a href=(without(filter)) { span.hidden { "Remove " } (filter) span aria-hidden="true" { " ×" } } }
                     }
                 }
             }
@@ -60,76 +63,86 @@ impl SearchPage<'_> {
 
     /// Returns the address of this search without its filters, if it has words and filters.
     pub(super) fn without_filters(&self) -> Option<String> {
-        let parts = self.query.split_whitespace();
-        let (filters, words): (Vec<&str>, Vec<&str>) = parts.partition(|part| is_removable(part));
-        let can_widen = !filters.is_empty() && !words.is_empty();
-        can_widen.then(|| search_address(&words.join(" "), self.order) + "1")
+        let (filters, rest) = split_filters(self.query);
+        let can_widen = !filters.is_empty() && !rest.is_empty();
+        can_widen.then(|| first_page(&rest, self.order))
     }
 
-    /// Returns links to what the visitor and their teams own.
-    fn own(&self, frame: &Frame<'_>) -> Markup {
-        let login = frame.visitor.map(|visitor| visitor.login.to_string());
-        let teams = self.teams.iter().take(FILTERS_MAX);
-        let owners = login
-            .into_iter()
-            .chain(teams.map(|team| format!("team:{team}")));
-        let owners: Vec<String> = owners.filter(|owner| !self.has("owner", owner)).collect();
+    /// Explains the filters that people can type.
+    pub(super) fn help(&self) -> Markup {
         html! {
-            @if !owners.is_empty() {
-                h2 { "Yours" }
-                ul.tags {
-                    @for owner in &owners {
-                        li {
-                            a href=(self.narrowed("owner", owner)) {
-                                @if owner.starts_with("team:") { (owner) } @else { "Owned by me" }
-                            }
-                        }
+            details.help {
+                summary title="How to search" { span aria-hidden="true" { "?" } span.hidden { "How to search" } }
+                div.card {
+                    p { "Type words, the name of a package, a person or a team. Add filters to narrow the results:" }
+                    dl {
+                        dt { code { "owner:alice" } } dd { "packages of an account" }
+                        dt { code { "owner:team:web" } } dd { "packages of a team" }
+                        @if self.results.matches.has_others() { dt { code { "format:npm" } } dd { "packages of a format" } }
+                        dt { code { "keyword:http" } } dd { "crates with a keyword" }
+                        dt { code { "needs:serde" } } dd { "crates that depend on it" }
                     }
+                    p.muted { "Filters for crates also work in " code { "cargo search" } ". Downloads are those of the last 90 days." }
                 }
             }
         }
     }
 
-    /// Returns links that add a filter with the most common values of the results on this page.
-    fn narrowing(&self, title: &str, filter: &str, values: impl Iterator<Item = String>) -> Markup {
-        let mut counts = BTreeMap::new();
-        for value in values {
-            *counts.entry(value).or_insert(0_usize) += 1;
-        }
-        let mut counts: Vec<(String, usize)> = counts.into_iter().collect();
-        // This keeps the order of names where the numbers are equal.
-        counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        counts.retain(|(value, _)| !self.has(filter, value));
+    /// Returns links that sort the list, with the current order marked.
+    fn orders(&self, has_words: bool) -> Markup {
+        // Without words, nothing but use makes a package relevant.
+        let (choice, current) = match (has_words, self.order) {
+            (false, SearchOrder::Relevance) => (&ORDERS[1..], SearchOrder::Use),
+            (false, order) => (&ORDERS[1..], order),
+            (true, order) => (&ORDERS[..], order),
+        };
         html! {
-            @if 1 < counts.len() {
-                h2 { (title) }
-                ul.tags {
-                    @for (value, _) in counts.iter().take(FILTERS_MAX) {
-                        li { a href=(self.narrowed(filter, value)) { (value) } }
-                    }
+            div {
+                h2 { "Sort by" }
+                @for (order, _, name) in choice {
+                    a href=(first_page(self.query, *order)) aria-current=[(*order == current).then_some("true")] { (name) }
                 }
             }
         }
     }
 
-    /// Returns whether the search already has this filter.
-    fn has(&self, filter: &str, value: &str) -> bool {
-        let wanted = format!("{filter}:{value}");
-        self.query.split_whitespace().any(|word| word == wanted)
-    }
-
-    /// Returns the address of this search with another filter.
-    fn narrowed(&self, filter: &str, value: &str) -> String {
-        let query = format!("{} {filter}:{value}", self.query.trim());
-        search_address(query.trim(), self.order) + "1"
+    /// Returns links that each add a filter which the search does not have yet.
+    fn group(&self, title: &str, filters: impl Iterator<Item = Filter>) -> Markup {
+        let has = |filter: &str| self.query.split_whitespace().any(|part| part == filter);
+        let new = filters.filter(|(filter, _)| !has(filter)).take(FILTERS_MAX);
+        let queries = new.map(|(filter, text)| (format!("{} {filter}", self.query.trim()), text));
+        let mut bytes = 0;
+        let fitting = queries.take_while(|(query, text)| {
+            bytes += encode_value(query).len() + text.len();
+            bytes <= GROUP_BYTES_MAX
+        });
+        let links: Vec<_> = fitting.collect();
+        html! {
+            @if !links.is_empty() {
+                div {
+                    h2 { (title) }
+                    @for (query, text) in links { a href=(first_page(&query, self.order)) { (text) } }
+                }
+            }
+        }
     }
 }
 
-fn is_removable(part: &str) -> bool {
-    REMOVABLE.iter().any(|filter| part.starts_with(filter))
+fn owned_by(owner: &Owner) -> Filter {
+    (format!("owner:{owner}"), owner_in_words(owner))
 }
 
-/// Explains a filter that a search can contain.
-fn explained(filter: &str, meaning: &str) -> Markup {
-    html! { div { dt { code { (filter) } } dd { (meaning) } } }
+/// Returns the different values, the most common first. Returns none if there is nothing to choose.
+fn most_common<T: Ord>(values: impl Iterator<Item = T>) -> Vec<T> {
+    let mut counts = BTreeMap::new();
+    for value in values {
+        *counts.entry(value).or_insert(0_usize) += 1;
+    }
+    if counts.len() < 2 {
+        return Vec::new();
+    }
+    let mut counted: Vec<(T, usize)> = counts.into_iter().collect();
+    // This keeps the order of names where the numbers are equal.
+    counted.sort_by_key(|(_, count)| Reverse(*count));
+    counted.into_iter().map(|(value, _)| value).collect()
 }

@@ -1,0 +1,107 @@
+//! Packages of upstreams next to the results: those that builds use, and where to look for one that no build has used yet.
+
+use cratekeeper_domain::{Format, PublicId, SearchOrder, UpstreamName};
+use maud::{Markup, html};
+
+use super::first_page;
+use crate::formats::silent_tile;
+use crate::package_list::Marks;
+use crate::rows::Row;
+use crate::setup::Install;
+use crate::{Frame, ListedPackage, Setup};
+
+/// What a search knows about upstreams without asking them.
+#[derive(Debug, Default)]
+pub struct Elsewhere {
+    /// The public package with the name that was searched, if builds use it.
+    pub exact: Option<ListedPackage>,
+    /// The same if only an advisory knows it. Malware has many ordinary names, so it comes after the results.
+    pub malware: Option<ListedPackage>,
+    /// Other public packages in use whose names begin like that.
+    pub used: Vec<ListedPackage>,
+    /// The public package that would have this name. A search does not know whether it exists.
+    pub maybe_public: Option<PublicId>,
+    /// The mirror that may have a crate with this name.
+    pub maybe_in: Option<UpstreamName>,
+}
+
+impl Elsewhere {
+    pub(super) fn has_packages(&self) -> bool {
+        self.exact.is_some() || self.malware.is_some() || !self.used.is_empty()
+    }
+
+    pub(super) fn in_use(&self, marks: &Marks) -> Markup {
+        html! {
+            @if !self.used.is_empty() {
+                div.card {
+                    h2 { "Public packages that builds use" }
+                    ul.rows { @for package in &self.used { (package.marked_row(marks)) } }
+                }
+            }
+        }
+    }
+
+    /// Says how to get a package that no build has used yet. The name may not be that of a crate, so only those who look for crates get a command.
+    pub(super) fn unused(
+        &self,
+        frame: &Frame<'_>,
+        setup: &Setup,
+        name: &str,
+        wants_crates: bool,
+    ) -> Markup {
+        match &self.maybe_in {
+            Some(upstream) if wants_crates => unused_crate(frame, setup, name, upstream),
+            None if self.maybe_public.is_none() => Markup::default(),
+            _ => html! {
+                div.card {
+                    h2 { "Looking for a public package?" }
+                    ul.rows {
+                        @if let Some(id) = &self.maybe_public { (to_public(id)) }
+                        @if let Some(upstream) = &self.maybe_in { (to_crate(name, upstream)) }
+                    }
+                }
+            },
+        }
+    }
+}
+
+/// Opening this page asks the upstream, so crawlers must not follow the link.
+fn to_public(id: &PublicId) -> Markup {
+    html! {
+        li {
+            (silent_tile(id.format()))
+            div.about {
+                a.name href={ "/upstream/" (id) } rel="nofollow" { "Look it up on " (id.upstream()) }
+                p { "See whether it exists, and whether builds can use it" }
+            }
+        }
+    }
+}
+
+fn to_crate(name: &str, upstream: &UpstreamName) -> Row {
+    Row {
+        picture: silent_tile(Format::Crate),
+        address: first_page(&format!("{name} format:crate"), SearchOrder::default()),
+        name: html! { "Get a crate from " (upstream) },
+        text: html! { "It appears here after its first use" },
+        ..Row::default()
+    }
+}
+
+fn unused_crate(frame: &Frame<'_>, setup: &Setup, name: &str, upstream: &UpstreamName) -> Markup {
+    let install = Install::Mirrored {
+        upstream: upstream.as_str(),
+        name,
+        version: None,
+    };
+    html! {
+        div.card {
+            h2 { "Looking for “" (name) "” from " (upstream) "?" }
+            p {
+                "Crates of " (upstream) " appear here when a build uses them for the first time. "
+                "Check the spelling first, because attackers publish crates with similar names."
+            }
+        }
+        (setup.install(frame, &install))
+    }
+}

@@ -1,0 +1,124 @@
+//! What this registry knows about a searched name in its upstreams. A search sends no name to them, because it could be a private one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use cratekeeper_domain::{CrateName, Format, PublicId, UpstreamName, Visibility};
+use cratekeeper_pages::{Elsewhere, Listed, ListedPackage, Usability};
+
+use crate::app::App;
+use crate::http::error::ApiError;
+use crate::http::pages::upstream::usability;
+use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::public_packages::seems_public;
+use crate::mirror::public::owner::{is_public, must_be_enabled};
+use crate::mirror::public::verdicts::PublicVerdicts;
+
+/// Number of public packages that a search looks at.
+const PUBLIC_MAX: usize = 4;
+/// If the stored list of versions takes longer to read, the result has no version.
+const VERSIONS_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// `is_found` means that a package or a person of this registry has the name, so the visitor needs no advice on where else to look.
+pub(super) async fn find(
+    visit: &Visit,
+    name: &str,
+    format: Option<Format>,
+    is_found: bool,
+) -> Result<Elsewhere, ApiError> {
+    let wants = |wanted| format.is_none_or(|format| format == wanted);
+    let mirror = visit.app.mirrors.public(Format::Npm);
+    let id = mirror.and_then(|mirror| mirror.id(name));
+    let mut found = Elsewhere::default();
+    if let Some(id) = id.filter(|_| wants(Format::Npm)) {
+        let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
+        let visibility = app.visibility(visit.signed_in());
+        found = look_through(move || public(&app, &visibility, id, now_ms)).await?;
+    }
+    if let Some(exact) = &mut found.exact {
+        exact.version = latest(visit, exact).await;
+    }
+    if is_found || found.exact.is_some() {
+        found.maybe_public = None;
+        found.malware = None;
+    } else if wants(Format::Crate) {
+        found.maybe_in = mirror_for(visit, name)?;
+    }
+    Ok(found)
+}
+
+/// Returns the public package with this name, and others whose names begin with it.
+fn public(
+    app: &App,
+    visibility: &Visibility,
+    id: PublicId,
+    now_ms: u64,
+) -> Result<Elsewhere, ApiError> {
+    let mut found = Elsewhere::default();
+    let known = app.cluster.public_packages_beginning(&id, PUBLIC_MAX)?;
+    for other in known.iter().filter(|other| **other != id) {
+        found.used.extend(list(app, visibility, other, now_ms)?);
+    }
+    match list(app, visibility, &id, now_ms)? {
+        Some(it) if known.contains(&id) => found.exact = Some(it),
+        Some(it) if it.usability >= Usability::SomeMalware => found.malware = Some(it),
+        Some(_) => found.maybe_public = Some(id),
+        None => {}
+    }
+    Ok(found)
+}
+
+/// Returns `None` if the visitor cannot get a public package with this name. Hidden packages make no difference, or this would reveal them.
+fn list(
+    app: &App,
+    visibility: &Visibility,
+    id: &PublicId,
+    now_ms: u64,
+) -> Result<Option<ListedPackage>, ApiError> {
+    let (cluster, package) = (&app.cluster, id.package());
+    let is_offered = visibility.shows_public(package)
+        && must_be_enabled(cluster, id).is_ok()
+        && (is_public(cluster, package)? || seems_public(app, visibility, package)?);
+    if !is_offered {
+        return Ok(None);
+    }
+    Ok(Some(ListedPackage {
+        usability: usability::of_public(app, visibility, id, now_ms)?,
+        ..ListedPackage::new(Listed::Public(id.clone()))
+    }))
+}
+
+/// Returns the version that new builds get, according to the stored list. Without it, the result only leads to the page of the package.
+async fn latest(visit: &Visit, package: &ListedPackage) -> Option<String> {
+    let Listed::Public(id) = package.id.clone() else {
+        return None;
+    };
+    let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
+    let documents = &visit.app.mirrors.public(id.format())?.documents;
+    let stored = tokio::time::timeout(VERSIONS_TIMEOUT, documents.recorded(&id)).await;
+    let versions = stored.ok()?.ok()??;
+    let choosing = look_through(move || {
+        let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &id)?;
+        let (standings, _) = verdicts.standings(&versions, now_ms);
+        let latest = versions.latest(&standings);
+        let free = latest.filter(|version| !standings.contains_key(*version));
+        Ok(free.map(str::to_owned))
+    });
+    choosing.await.ok()?
+}
+
+/// Returns the mirror that may have a crate with this name, although no build has used it yet.
+fn mirror_for(visit: &Visit, name: &str) -> Result<Option<UpstreamName>, ApiError> {
+    let app = &visit.app;
+    if CrateName::parse(name).is_err() || !app.visibility(visit.signed_in()).shows_all_crates() {
+        return Ok(None);
+    }
+    let policy = app.cluster.policy()?;
+    let mut mirrors = app.mirrors.all().filter(|mirror| !mirror.is_offline());
+    let mirror = mirrors.find(|mirror| {
+        let krate = mirror.krate(&name.to_ascii_lowercase());
+        krate.is_some_and(|krate| !policy.keeps_private(&krate, false, visit.now_ms()))
+    });
+    Ok(mirror.map(|mirror| mirror.name.clone()))
+}

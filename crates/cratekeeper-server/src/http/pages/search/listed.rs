@@ -1,0 +1,114 @@
+//! Reads what lists show of one package.
+
+use cratekeeper_domain::{
+    CrateName, CrateVerdicts, Format, PackageId, UpstreamCrateId, Visibility,
+};
+use cratekeeper_pages::{Listed, ListedPackage};
+
+use crate::app::App;
+use crate::http::api::package::attachments::newest_tag;
+use crate::http::api::package::versions::{newest_version, parts_for_newest};
+use crate::http::cargo::crates::max_version;
+use crate::http::error::ApiError;
+use crate::http::pages::downloads::recent_of_package;
+use crate::http::pages::upstream::usability;
+use crate::http::request::look_through::not_prepared;
+use crate::http::request::lookup::crates::visible;
+use crate::http::request::lookup::visible_parts;
+use crate::http::time::now_ms;
+
+/// Returns `None` if the package has changed since a search has returned its name, and no longer belongs into the list.
+pub(super) fn list_found(
+    app: &App,
+    visibility: &Visibility,
+    name: &str,
+) -> Result<Option<ListedPackage>, ApiError> {
+    // IDs of other formats can contain a slash, too, but they always contain a colon.
+    match UpstreamCrateId::parse(name) {
+        Ok(krate) if !name.contains(':') => list_mirrored(app, krate),
+        _ => list_own(app, visibility, &PackageId::parse(name)?),
+    }
+}
+
+/// Returns `None` if the package is hidden, or a crate without a usable version.
+pub(in crate::http::pages) fn list_own(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+) -> Result<Option<ListedPackage>, ApiError> {
+    if id.format() == Format::Crate {
+        return list_crate(app, visibility, &CrateName::parse(id.name())?);
+    }
+    let parts = parts_for_newest(id.format());
+    let Some(package) = visible_parts(app, visibility, id, parts)? else {
+        return Ok(None);
+    };
+    let mut listed = ListedPackage {
+        owners: package.ownership.owners.iter().cloned().collect(),
+        downloads: recent_of_package(app, id),
+        ..ListedPackage::new(Listed::Own(id.clone()))
+    };
+    if let Some(image) = id.image() {
+        if let Some((tag, stored)) = newest_tag(&app.cluster, &image)? {
+            let manifest = app.cluster.image_manifest(&image, &stored.digest)?;
+            listed.artifact_type = manifest.and_then(|it| it.manifest.artifact_type);
+            listed.version = Some(tag.to_string());
+            listed.time_ms = Some(stored.set_at_ms);
+        }
+    } else if let Some(newest) = newest_version(&app.cluster, id, &package)? {
+        listed.version = Some(newest.version);
+        listed.time_ms = Some(newest.published_ms);
+        listed.description = newest.description;
+    }
+    Ok(Some(listed))
+}
+
+fn list_crate(
+    app: &App,
+    visibility: &Visibility,
+    name: &CrateName,
+) -> Result<Option<ListedPackage>, ApiError> {
+    let Some(krate) = visible(app, visibility, name)? else {
+        return Ok(None);
+    };
+    let Some(newest) = max_version(&krate.versions) else {
+        return Ok(None);
+    };
+    let (id, canonical) = (krate.name.id(), name.canonical());
+    let facts = app.cluster.version(&canonical, &newest.version)?;
+    let (description, keywords) = facts
+        .map(|(_, facts)| (facts.description, facts.keywords))
+        .unwrap_or_default();
+    let dependents = app.cluster.count_dependents(&canonical, visibility)?;
+    Ok(Some(ListedPackage {
+        version: Some(newest.version.to_string()),
+        time_ms: Some(newest.published_at_ms),
+        description: description.unwrap_or_default(),
+        keywords,
+        owners: krate.owners.clone(),
+        dependents: dependents.ok_or_else(not_prepared)?,
+        downloads: recent_of_package(app, &id),
+        ..ListedPackage::new(Listed::Own(id))
+    }))
+}
+
+/// Returns `None` if no one can use the crate, because its name is private here.
+fn list_mirrored(app: &App, krate: UpstreamCrateId) -> Result<Option<ListedPackage>, ApiError> {
+    let Some(recorded) = app.cluster.upstream_crate(&krate)? else {
+        return Ok(None);
+    };
+    let policy = app.cluster.policy()?;
+    let verdicts = CrateVerdicts::new(&krate, &recorded, &policy, now_ms());
+    if verdicts.is_private {
+        return Ok(None);
+    }
+    let usability = usability::of_verdicts(&verdicts, &policy.about(&krate));
+    let newest = verdicts.newest_usable().map(|newest| newest.recorded);
+    Ok(Some(ListedPackage {
+        name: recorded.name().unwrap_or(krate.lower_name()).to_owned(),
+        version: newest.map(|newest| newest.line.version.to_string()),
+        time_ms: newest.and_then(|newest| newest.published_ms),
+        usability,
+        ..ListedPackage::new(Listed::Mirrored(krate))
+    }))
+}
