@@ -12,6 +12,6 @@ pub use equal_files::distinct_part;
 pub use equal_versions::{gem_segments, version_numbers};
 pub use file::{OtherHashes, PackageFile};
 pub use mark::Mark;
-pub use needs::{NeededPackage, PackageNeeds};
+pub use needs::{Fit, NeededPackage, PackageNeeds};
 pub use python_version::PythonVersion;
 pub use snapshot::UNNAMED_BUILD;

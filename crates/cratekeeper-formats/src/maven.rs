@@ -19,3 +19,4 @@ pub use completed::{could_choose, is_completed_by};
 pub use dependency::dependency_elements;
 pub(crate) use needs::needs;
 pub use pom::about;
+pub(crate) use version_order::VersionOrder;

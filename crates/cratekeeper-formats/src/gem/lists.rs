@@ -57,7 +57,7 @@ pub(crate) fn is_prerelease(version: &str) -> bool {
 }
 
 /// Compares versions as RubyGems does: `1.0.rc1` is before `1`, which equals `1.0`.
-fn compare(left: &str, right: &str) -> Ordering {
+pub(crate) fn compare(left: &str, right: &str) -> Ordering {
     let (mut left, mut right) = (segments(left), segments(right));
     loop {
         let (ours, theirs) = match (left.next(), right.next()) {

@@ -21,10 +21,10 @@ type Number = (usize, String);
 
 /// A key by which versions are sorted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct VersionOrder(Vec<Part>);
+pub(crate) struct VersionOrder(Vec<Part>);
 
 impl VersionOrder {
-    pub(super) fn of(version: &str) -> VersionOrder {
+    pub(crate) fn of(version: &str) -> VersionOrder {
         let mut parts = Vec::new();
         for text in version.split(['.', '-', '_']) {
             if text.is_empty() {

@@ -1,0 +1,154 @@
+//! Which version of a package a requirement leads to, by the rules of each format.
+
+mod candidate;
+mod syntax;
+
+use std::cmp::Ordering;
+use std::collections::HashMap;
+
+use cratekeeper_domain::{Fit, Format};
+
+use candidate::Candidate;
+use syntax::Range;
+
+/// The versions of a package that new builds can choose.
+pub struct Choices {
+    format: Format,
+    /// In the order in which clients prefer them: the highest release first, and prereleases last.
+    versions: Vec<Candidate>,
+    /// Most dependents have one of a few requirements.
+    known: HashMap<String, Fit>,
+}
+
+impl Choices {
+    /// Ignores versions that do not begin with a number, because no range can choose them.
+    pub fn new(format: Format, versions: impl Iterator<Item: AsRef<str>>) -> Choices {
+        let parsed = versions.filter_map(|text| Candidate::parse(format, text.as_ref()));
+        let mut versions: Vec<Candidate> = parsed.collect();
+        // Of the spellings and platforms of a version, the shortest comes first.
+        versions.sort_by(|one, other| {
+            let by_stage = one.is_prerelease.cmp(&other.is_prerelease);
+            let by_order = by_stage.then_with(|| other.compare(one));
+            by_order.then(one.text.len().cmp(&other.text.len()))
+        });
+        Choices {
+            format,
+            versions,
+            known: HashMap::new(),
+        }
+    }
+
+    /// Returns the highest release. A fix for an old line may have been published after it.
+    pub fn newest(&self) -> Option<&str> {
+        self.versions.first().map(|newest| newest.text.as_str())
+    }
+
+    /// Returns what a new build without a lock file gets for a requirement.
+    pub fn fit(&mut self, requirement: &str) -> Fit {
+        if let Some(known) = self.known.get(requirement) {
+            return known.clone();
+        }
+        let fit = match syntax::parse(self.format, requirement.trim()) {
+            None => Fit::Unknown,
+            Some(Range::Named(version)) => self.fit_of(Some(&version)),
+            Some(Range::AnyOf(alternatives)) => self.fit_of(self.versions.iter().find(|version| {
+                let mut alternatives = alternatives.iter();
+                alternatives.any(|tests| tests.iter().all(|test| test(version)))
+            })),
+        };
+        self.known.insert(requirement.to_owned(), fit.clone());
+        fit
+    }
+
+    fn fit_of(&self, chosen: Option<&Candidate>) -> Fit {
+        let Some((chosen, newest)) = chosen.zip(self.versions.first()) else {
+            return Fit::Nothing;
+        };
+        match chosen.compare(newest) {
+            Ordering::Less => Fit::Older(chosen.line()),
+            Ordering::Equal => Fit::Newest(chosen.line()),
+            Ordering::Greater => Fit::Later(chosen.line()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each case is `REQUIREMENT -> FIT`. A line alone means an older version, and `=` before it the newest one.
+    fn check(format: Format, versions: &str, cases: &[&str]) {
+        let mut choices = Choices::new(format, versions.split(' '));
+        for case in cases {
+            let (requirement, expected) = case.split_once(" -> ").unwrap();
+            let found = match choices.fit(requirement) {
+                Fit::Newest(line) => format!("={line}"),
+                Fit::Later(line) => format!(">{line}"),
+                Fit::Older(line) => line,
+                Fit::Nothing => "nothing".to_owned(),
+                Fit::Unknown => "unknown".to_owned(),
+            };
+            assert_eq!(found, expected, "{requirement}");
+        }
+    }
+
+    #[test]
+    fn the_newest_version_is_the_highest_release() {
+        for (format, versions, newest) in [
+            (Format::Npm, "2.0.0 3.0.0-rc.1 1.9.1", "2.0.0"),
+            (Format::Crate, "1.0.0-rc.2 1.0.0-rc.10", "1.0.0-rc.10"),
+            (Format::Pypi, "1.10 1.9 2.0.dev1 1.10.post1", "1.10.post1"),
+            (Format::Gem, "1.10-java 1.10 2.0.rc1 1.9", "1.10"),
+            (Format::Maven, "2-rc1 1.1-jre 3-SNAPSHOT main", "1.1-jre"),
+            (Format::Go, "v1.10.0 v1.9.0 v1.11.0-rc.1", "v1.10.0"),
+        ] {
+            let choices = Choices::new(format, versions.split(' '));
+            assert_eq!(choices.newest(), Some(newest));
+        }
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn cargo_and_npm_read_a_plain_version_differently() {
+        let versions = "0.0.7 0.4.2 1.2.0 1.4.0 2.0.0 3.0.0-rc.1";
+        check(Format::Crate, versions, &[
+            "1.2.0 -> 1.x", "1.3.0 -> 1.x", ">=1.2, <4 -> =2.x", "^0.4 -> 0.4.x", "^0.0.7 -> 0.0.7", "^4 -> nothing", "* -> =2.x",
+        ]);
+        check(Format::Npm, versions, &[
+            "1.2.0 -> 1.x", "1.3.0 -> nothing", "v2.0.0 -> =2.x", "1.x -> 1.x", "^1.x.x -> 1.x", "~0.4 -> 0.4.x", "~>1.2 -> 1.x",
+            ">= 1.0.0 < 2 -> 1.x", "^1 || ^2 -> =2.x", "0.1 - 1 -> 1.x", "1 - 2.0 -> =2.x", " -> =2.x", "* -> =2.x", "x -> =2.x",
+            "^3.0.0-rc.0 -> >3.x", "^3 -> nothing", "latest -> unknown", "workspace:* -> unknown", "acme/ui#main -> unknown", ">= -> unknown",
+        ]);
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn python_follows_pep_440() {
+        check(Format::Pypi, "0.9 1.4 1.4.post1 2.0rc1 2.1+cpu", &[
+            " -> =2.x", "[fast] -> =2.x", "[a,b]>=1,<2 -> 1.x", "~=1.2 -> 1.x", "~=1.2.0 -> nothing", "==1.* -> 1.x", "==1.4.0.* -> 1.x",
+            "!=2.* -> 1.x", "==2.1.0 -> =2.x", "!=2.1 -> 1.x", "<=2.1 -> =2.x", ">1.4,<2 -> nothing", "==2.0rc1 -> 2.x", "===0.9 -> 0.9.x",
+            "@ https://example.com/kit.whl -> unknown", "~=1 -> unknown", "1.4 -> unknown",
+        ]);
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn ruby_allows_the_last_number_to_grow() {
+        check(Format::Gem, "1.2.5 1.9.0 2.0.0 2.0.0-java", &[
+            ">= 0 -> =2.x", "~> 1.2 -> 1.x", "~> 1 -> 1.x", "~> 1.3.0 -> nothing", "~> 2.0, != 2.0.0 -> nothing", "= 2 -> =2.x",
+            "~> 2.0.0.rc1 -> =2.x", "> 1, < 2 -> 1.x", "any -> unknown",
+        ]);
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn maven_and_go_use_the_version_that_is_named() {
+        check(Format::Maven, "1.0 1.5 2.0 2.1", &[
+            "2.0 -> 2.x", "2.1.0 -> =2.x", "3.0-SNAPSHOT -> >3.x", "[1.0,2.0) -> 1.x", "[1.0, ) -> =2.x", "(,1.0],[2.1,) -> =2.x", "[1.5] -> 1.x",
+            "(1.5,2.0) -> nothing", "1.+ -> 1.x", "RELEASE -> =2.x", " -> unknown", "${kit.version} -> unknown", "1.${minor} -> unknown", "[1.0 -> unknown",
+        ]);
+        check(Format::Go, "v0.3.0 v1.2.0", &[
+            "v1.2.0 -> =v1.x", "v1.1.0 -> v1.x", "v0.3.0 -> v0.3.x", "v1.2.1-0.20261222101500-abcdef123456 -> >v1.x", "main -> unknown",
+        ]);
+    }
+}
