@@ -287,6 +287,7 @@ async fn assert_pages_hide_it(cluster: &Cluster, client: &Client, format: &str) 
     let tabs = [
         "?tab=versions",
         "?tab=history",
+        "?tab=dependents&as=csv",
         "?tab=changes",
         "?tab=files&path=README.md",
     ];

@@ -36,7 +36,7 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
     for format in FORMATS {
         publish_both(&alice, format).await;
         let (kit, app) = (id(format, "kit"), id(format, "app"));
-        let link = |id: &str| format!("<a href=\"/packages/{id}\">");
+        let link = |id: &str| format!("<a class=\"name\" href=\"/packages/{id}\">");
         let (_, name) = kit.split_once(':').expect("an ID");
         let sees = async |visitor: &Visitor| {
             let needs = open(visitor, &app, "dependencies").await;
@@ -45,6 +45,8 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
             (needs.contains(&link(&kit)), needed.contains(&link(&app)))
         };
         assert_eq!(sees(&bobs).await, (true, true), "{format}");
+        let needed = open(&bobs, &kit, "dependents").await;
+        assert!(needed.contains(">the newest<"), "{format}: {needed}");
         limit(&admin, &app).await;
         let needed = open(&bobs, &kit, "dependents").await;
         assert!(!needed.contains(&app), "{format}: {needed}");
@@ -65,6 +67,49 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
     published.expect_ok("a version without dependencies");
     let needed = open(&alices, &id("npm", "kit"), "dependents").await;
     assert!(needed.contains("No npm package"), "{needed}");
+    pages_say_who_uses_old_versions(&admin, &alice, [&alices, &bobs]).await;
+}
+
+async fn pages_say_who_uses_old_versions(
+    admin: &Client,
+    alice: &Client,
+    [alices, bobs]: [&Visitor; 2],
+) {
+    // A fix for the old line is published last.
+    let ui = ["1.0.0", "2.0.0", "1.0.1"].map(|it| NpmPackage::new("@acme/ui", it));
+    let users = [
+        ("new", "^1 || ^2"),
+        ("old", "1.x"),
+        ("tagged", "next"),
+        ("secret", "~1.0.0"),
+    ];
+    let users = users.map(|(name, range)| {
+        let package = NpmPackage::new(&format!("@acme/{name}"), "1.0.0");
+        package.field("dependencies", json!({"@acme/ui": range}))
+    });
+    for package in ui.iter().chain(&users) {
+        alice.publish_npm(package).await.expect_ok(&package.version);
+    }
+    limit(admin, "npm:@acme/secret").await;
+    for (visitor, behind, sees_all) in [(alices, "2 of 4", true), (bobs, "1 of 3", false)] {
+        for tab in ["", "dependents", "dependents&show=behind"] {
+            let page = open(visitor, "npm:@acme/ui", tab).await;
+            let verdict = format!("{behind} packages cannot use version 2.0.0 yet.");
+            assert!(page.contains(&verdict), "{tab}: {page}");
+            assert!(page.contains("<strong>1</strong> unknown"), "{tab}: {page}");
+            assert_eq!(page.contains("@acme/secret"), sees_all, "{tab}: {page}");
+            assert_eq!(page.contains("@acme/new"), tab == "dependents", "{tab}");
+        }
+    }
+    let table = open(bobs, "npm:@acme/ui", "dependents&as=csv&show=behind").await;
+    let [columns, old] = table.lines().collect::<Vec<_>>()[..] else {
+        panic!("{table}");
+    };
+    assert!(columns.starts_with("package,version,"), "{table}");
+    assert!(
+        old.ends_with(r#""1.x","normal","1.x","no","alice","""#),
+        "{table}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -95,7 +140,7 @@ async fn files_can_be_downloaded_on_pages() {
 
     let changes = open(&visitor, ui, "dependencies").await;
     for part in [
-        "<span>Node.js &gt;=20</span>",
+        "This version needs Node.js &gt;=20.",
         "Not needed any more since 1.0.0: old.",
     ] {
         assert!(changes.contains(part), "{part} in {changes}");

@@ -1,11 +1,12 @@
 //! `/crates/{name}/downloads`: the downloads of the last 90 days by version. If a crate needs a token, its owners see who uses which version.
 
-use cratekeeper_domain::{Login, Version};
+use cratekeeper_domain::{Login, Mark};
 use maud::{Markup, html};
 
-use super::{CrateHead, CrateTab, table};
+use super::table;
 use crate::addresses::account;
 use crate::moment::day_of;
+use crate::package::{PackageHead, PackageTab, nothing, version_with_state};
 use crate::words::number;
 use crate::{DownloadCount, DownloadsChart, Frame, Neighbors};
 
@@ -14,7 +15,7 @@ const ACCOUNTS_FIRST: usize = 5;
 
 #[derive(Debug)]
 pub struct CrateDownloadsPage {
-    pub head: CrateHead,
+    pub head: PackageHead,
     pub recent: DownloadCount,
     /// Those of pipelines.
     pub by_pipelines: u64,
@@ -38,9 +39,8 @@ pub enum KnownAccounts {
 /// A version with downloads in the last 90 days.
 #[derive(Debug)]
 pub struct DownloadedVersion {
-    pub version: Version,
-    pub yanked: bool,
-    pub removed: bool,
+    pub version: String,
+    pub mark: Mark,
     pub count: u64,
     /// Those of pipelines.
     pub by_pipelines: u64,
@@ -54,25 +54,30 @@ pub struct DownloadedVersion {
 
 impl CrateDownloadsPage {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let name = &self.head.name;
-        let content = html! {
-            (self.head.render(frame, CrateTab::Downloads))
-            @if self.versions.is_empty() {
-                @if self.recent.lacks_some { p { "No downloads are known, but some from the last 90 days may be missing." } }
-                @else { p { "No one has downloaded " (name) " in the last 90 days." } }
-            }
+        let name = self.head.id.name();
+        let none = html! {
+            @if self.recent.lacks_some { p { "No downloads are known, but some from the last 90 days may be missing." } }
+            @else { p { "No one has downloaded " (name) " in the last 90 days." } }
+        };
+        let body = html! {
+            @if self.versions.is_empty() { (nothing(&none)) }
             @else {
-                @if self.by_pipelines > 0 {
-                    p { "Pipelines made " (number(self.by_pipelines)) " of " (self.recent.recent_in_words()) "." }
+                div.pile {
+                    section.card {
+                        h2 { (self.recent.recent_in_words()) }
+                        @if self.by_pipelines > 0 { p.muted { "Pipelines made " (number(self.by_pipelines)) " of them." } }
+                        (self.chart.render())
+                    }
+                    div.card.sheet {
+                        div.toolbar { h2 { "By version" } a href={ "/crates/" (name) "/downloads.csv" } { "Download each day as CSV" } }
+                        (self.table(frame.now_ms))
+                    }
                 }
-                (self.chart.render())
-                (self.table(frame.now_ms))
                 (self.neighbors.render("Newer versions", "Older versions"))
                 (self.explain_accounts())
-                p { a href={ "/crates/" (name) "/downloads.csv" } { "Download the numbers of each day as CSV" } }
             }
         };
-        frame.document(&format!("Downloads of {name}"), &content)
+        self.head.document(frame, PackageTab::Downloads, &body)
     }
 
     fn table(&self, now_ms: u64) -> Markup {
@@ -85,15 +90,9 @@ impl CrateDownloadsPage {
     }
 
     fn row(&self, row: &DownloadedVersion, now_ms: u64) -> Markup {
-        let is_newest = self.head.newest.as_ref() == Some(&row.version);
         html! {
             tr {
-                th scope="row" {
-                    a href={ "/crates/" (self.head.name) "/" (row.version) } { (row.version) }
-                    @if row.removed { " " span.badge.bad { "removed" } }
-                    @else if row.yanked { " " span.badge.bad { "yanked" } }
-                    @else if is_newest { " " span.badge.good { "current" } }
-                }
+                th scope="row" { (version_with_state(&self.head, &row.version, row.mark)) }
                 td data-column="Downloads" { (number(row.count)) }
                 td data-column="By pipelines" { @if row.by_pipelines > 0 { (number(row.by_pipelines)) } }
                 td data-column="Last" { (day_of(now_ms, row.last_ms)) }
@@ -105,8 +104,8 @@ impl CrateDownloadsPage {
     fn explain_accounts(&self) -> Markup {
         html! {
             @match self.accounts {
-                KnownAccounts::Shown => p.muted { "Only owners and administrators see accounts. The registry keeps them for 90 days." },
-                KnownAccounts::NotRecorded if self.head.manages => p.muted {
+                KnownAccounts::Shown => p.footnote { "Only owners and administrators see accounts. The registry keeps them for 90 days." },
+                KnownAccounts::NotRecorded if self.head.manages => p.footnote {
                     "Everyone can read this crate, so the registry does not record who downloads it."
                 },
                 KnownAccounts::NotRecorded | KnownAccounts::Hidden => {}
@@ -137,7 +136,7 @@ fn accounts(row: &DownloadedVersion, now_ms: u64) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use super::super::samples::{head, login, version};
+    use super::super::samples::{head, login};
     use super::*;
     use crate::DownloadsLayer;
     use crate::moment::DAY_MS;
@@ -147,7 +146,7 @@ mod tests {
     fn render(accounts: KnownAccounts, manages: bool) -> String {
         let users = (0..7).map(|number| (login(&format!("user-{number}")), NOW_MS - DAY_MS));
         let page = CrateDownloadsPage {
-            head: CrateHead { manages, ..head() },
+            head: PackageHead { manages, ..head() },
             recent: DownloadCount {
                 known: 1204,
                 lacks_some: true,
@@ -162,9 +161,8 @@ mod tests {
                 }],
             },
             versions: vec![DownloadedVersion {
-                version: version("1.2.0"),
-                yanked: false,
-                removed: false,
+                version: "1.2.0".to_owned(),
+                mark: Mark::Usable,
                 count: 1204,
                 by_pipelines: 1100,
                 last_ms: NOW_MS,
@@ -181,7 +179,8 @@ mod tests {
     fn owners_see_who_uses_which_version() {
         let text = render(KnownAccounts::Shown, true);
         for part in [
-            "Pipelines made 1,100 of 1,204+ downloads in 90 days.",
+            "<h2>1,204+ downloads in 90 days</h2>",
+            "Pipelines made 1,100 of them.",
             r#"<td data-column="Last">today</td>"#,
             r#"<a href="/users/user-0">user-0</a> (Nov 20, 2026), <a href="/users/user-1">"#,
             "<summary>2 more</summary>",

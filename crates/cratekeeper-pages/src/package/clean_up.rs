@@ -3,6 +3,7 @@
 use cratekeeper_domain::{ContentDigest, Tag};
 use maud::{Markup, html};
 
+use super::cells::nothing;
 use super::{PackageHead, PackageTab};
 use crate::changes::{ask_first, notice};
 use crate::krate::table;
@@ -46,20 +47,19 @@ impl CleanUpPage {
         let prune =
             format!("cratekeeper package prune {id} --keep 20 --unpulled 30d --untagged --dry-run");
         let content = html! {
-            (self.head.render(PackageTab::CleanUp))
             @if self.removed > 0 {
                 (notice(&html! { strong { (plural(self.removed, "version is", "versions are")) " removed." } }, None))
             }
-            @if self.versions.is_empty() { p { "There is nothing to remove on this page." } }
-            @else { (self.form(frame.now_ms)) }
+            @if self.versions.is_empty() { (nothing(&html! { p { "There is nothing to remove on this page." } })) }
+            @else { section.card.sheet { h2 { "Remove old versions" } (self.form(frame.now_ms)) } }
             (self.neighbors.render("Previous", "Next"))
-            section {
+            section.card {
                 h2 { "Clean up regularly" }
                 p { "Without " code { "--dry-run" } ", this command removes what no one has pulled for a month, except for the 20 newest tags." }
                 (copyable("Terminal", &prune))
             }
         };
-        frame.document(&format!("Clean up {}", id.name()), &content)
+        self.head.document(frame, PackageTab::CleanUp, &content)
     }
 
     fn form(&self, now_ms: u64) -> Markup {
@@ -69,7 +69,7 @@ impl CleanUpPage {
         let consequence = "No one can pull them any more, not even by their digests. You cannot undo this. \
                            The space is free some days later, because backups can still need it.";
         html! {
-            p {
+            p.muted {
                 "Versions without a tag come first, and then the oldest ones. "
                 "What belongs to a version, such as its signatures, is removed with it."
             }
@@ -126,7 +126,7 @@ mod tests {
         let page = CleanUpPage {
             head: PackageHead {
                 manages: true,
-                ..PackageHead::example()
+                ..PackageHead::example("image:platform/api")
             },
             versions: (0..count).map(row).collect(),
             neighbors: Neighbors::default(),

@@ -6,22 +6,19 @@ use std::sync::Arc;
 use cratekeeper_domain::{ContentDigest, Login};
 use maud::{Markup, html};
 
-use super::image::is_runnable;
+use super::cells::shorten;
 use super::{PackageHead, PackageTab};
 use crate::Frame;
-use crate::addresses::account;
 use crate::diff::fitting;
 use crate::krate::table;
 use crate::moment::ago;
-use crate::setup::copyable;
+use crate::setup::{copyable, is_runnable};
 use crate::words::size;
 
 /// Maximum size of each list. The whole page should stay below 30 KB.
 const LIST_BYTES_MAX: usize = 4_500;
 /// Commands that create layers can be whole scripts.
 const TEXT_CHARS_MAX: usize = 300;
-/// A digest next to the title is cut.
-const REFERENCE_CHARS_MAX: usize = 40;
 
 #[derive(Debug)]
 pub struct ContentsPage {
@@ -37,8 +34,6 @@ pub struct ContentsPage {
 /// A manifest that is not an index.
 #[derive(Debug)]
 pub struct ShownImage {
-    /// Tag or digest that the visitor has asked for.
-    pub reference: String,
     pub digest: ContentDigest,
     pub artifact_type: Option<String>,
     /// `None` if the store is too slow.
@@ -87,13 +82,6 @@ pub struct Attachment {
 }
 
 impl ImageContents {
-    /// Returns one of the settings.
-    pub fn setting(&self, name: &str) -> Option<&str> {
-        let mut settings = self.settings.iter();
-        let found = settings.find(|(other, _)| *other == name);
-        found.map(|(_, value)| value.as_str())
-    }
-
     /// Returns the size of all texts.
     pub fn bytes(&self) -> usize {
         let length = |(name, value): (&String, &String)| name.len() + value.len();
@@ -112,28 +100,23 @@ impl ImageContents {
 
 impl ContentsPage {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let (id, shown) = (&self.head.id, &self.shown);
-        let about = html! { " " span.version { (shorten(&shown.reference, REFERENCE_CHARS_MAX)) } };
-        let contents = shown.contents.as_deref();
-        let content = html! {
-            (self.head.render_with(PackageTab::Contents, &about, &Markup::default()))
-            @if !self.platforms.is_empty() { (self.platforms()) }
-            (self.pull_command(frame))
-            @match contents {
-                None => { p.notice { "The tarball store is slow at the moment. Reload the page to see what the image contains." } }
-                Some(contents) => {
-                    (settings(contents))
-                    (self.layers(contents))
-                    (pairs("Environment", contents.environment.iter().map(|(name, value)| (name, value))))
-                    (pairs("Labels", contents.labels.iter()))
+        let body = html! {
+            div.pile {
+                @if !self.platforms.is_empty() { (self.platforms()) }
+                div.card { (self.pull_command(frame)) }
+                @match self.shown.contents.as_deref() {
+                    None => { p.notice { "The tarball store is slow at the moment. Reload the page to see what the image contains." } }
+                    Some(contents) => {
+                        (settings(contents))
+                        (self.layers(contents))
+                        (pairs("Environment", contents.environment.iter().map(|(name, value)| (name, value))))
+                        (pairs("Labels", contents.labels.iter()))
+                    }
                 }
+                (self.attachments(frame.now_ms))
             }
-            (self.attachments(frame.now_ms))
         };
-        frame.document(
-            &format!("Contents of {}:{}", id.name(), shown.reference),
-            &content,
-        )
+        self.head.document(frame, PackageTab::Files, &body)
     }
 
     /// A digest never gets other content, and that of a platform means only this one.
@@ -153,15 +136,13 @@ impl ContentsPage {
 
     /// Lets the visitor choose a platform.
     fn platforms(&self) -> Markup {
-        let page = self
-            .head
-            .address(PackageTab::Contents, self.head.version.as_deref());
+        let page = self.head.address(PackageTab::Files, self.head.version());
         let rows = self.platforms.iter().map(|row| {
             let is_shown = row.digest == self.shown.digest;
             html! {
                 tr {
                     th scope="row" {
-                        a href={ (page) "&digest=" (row.digest) } aria-current=[is_shown.then_some("true")] { (row.name) }
+                        a.name href={ (page) "&digest=" (row.digest) } aria-current=[is_shown.then_some("true")] { (row.name) }
                         @if is_shown { " " span.badge { "shown below" } }
                     }
                     td { (row.bytes.map(size).unwrap_or_default()) }
@@ -188,10 +169,10 @@ impl ContentsPage {
         let rows = self.attachments.iter().map(|it| {
             html! {
                 tr {
-                    th scope="row" { a href={ "?tab=contents&digest=" (it.digest) } { (it.kind) } }
+                    th scope="row" { a.name href={ "?tab=contents&digest=" (it.digest) } { (it.kind) } }
                     td {
                         (ago(now_ms, it.pushed_at_ms))
-                        @if let Some(login) = &it.pushed_by { " by " (account(login.as_str())) }
+                        @if let Some(login) = &it.pushed_by { " by " (login) }
                     }
                     td.path { (it.digest) }
                 }
@@ -207,8 +188,8 @@ impl ContentsPage {
 fn settings(contents: &ImageContents) -> Markup {
     html! {
         @if !contents.settings.is_empty() {
-            section {
-                h2 { "Settings" }
+            section.card {
+                h2 { "How it runs" }
                 dl.facts.settings {
                     @for (name, value) in &contents.settings {
                         div { dt { (name) } dd { code { (shorten(value, TEXT_CHARS_MAX)) } } }
@@ -240,19 +221,12 @@ fn section(title: &str, columns: &[&str], rows: Vec<Markup>) -> Markup {
     let (rows, others) = fitting(rows, LIST_BYTES_MAX);
     html! {
         @if !rows.is_empty() {
-            section {
+            section.card.sheet {
                 h2 { (title) }
                 (table(title, columns, &html! { @for row in &rows { (row) } }))
                 @if others > 0 { p { (others) " more" } }
             }
         }
-    }
-}
-
-fn shorten(text: &str, chars_max: usize) -> String {
-    match text.char_indices().nth(chars_max) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
     }
 }
 
@@ -283,12 +257,8 @@ mod tests {
             bytes: Some(12_345_678),
         };
         ContentsPage {
-            head: PackageHead {
-                version: Some("1.4.0".to_owned()),
-                ..PackageHead::example()
-            },
+            head: PackageHead::example("image:platform/api"),
             shown: ShownImage {
-                reference: "1.4.0".to_owned(),
                 digest,
                 artifact_type: None,
                 contents: Some(Arc::new(contents)),
@@ -313,12 +283,12 @@ mod tests {
         for part in [
             &*format!("docker pull crates.example.com/platform/api@{digest}"),
             &format!(
-                r#"href="/packages/image:platform/api?tab=contents&amp;tag=1.4.0&amp;digest={digest}" aria-current="true">0&lt;x&gt;"#
+                r#"href="/packages/image:platform/api?tab=contents&amp;tag=1.2.0&amp;digest={digest}" aria-current="true">0&lt;x&gt;"#
             ),
             "<td>12.3 MB</td>",
             "<dt>Command</dt><dd><code>serve --port 80</code></dd>",
             r#"<th class="path" scope="row">0&lt;x&gt;&lt;x&gt;</th><td>12.3 kB</td>"#,
-            &format!(r#"<a href="?tab=contents&amp;digest={digest}">0&lt;x&gt;"#),
+            &format!(r#"<a class="name" href="?tab=contents&amp;digest={digest}">0&lt;x&gt;"#),
         ] {
             assert!(text.contains(part), "{part} in {text}");
         }

@@ -1,181 +1,299 @@
 //! What a version of a package needs, and how that has changed since the version before.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use cratekeeper_domain::{NeededPackage, PackageId, PackageNeeds};
+use cratekeeper_domain::{
+    CRATES_IO, Dependency, DependencyKind, NeededPackage, PackageId, PackageNeeds, Problem,
+    UpstreamCrateId,
+};
 use maud::{Markup, html};
 
-use crate::Neighbors;
+use super::cells::{nothing, requirement, shorten};
+use super::{PackageHead, PackageTab};
 use crate::addresses::package_page;
-use crate::krate::table;
+use crate::krate::{explanation, marks, table};
 use crate::words::counted;
+use crate::{Frame, Neighbors};
 
 /// Number of packages that are named as no longer needed.
-const DROPPED_MAX: usize = 20;
+const DROPPED_MAX: usize = 10;
+/// Publishers can write anything into names and conditions.
+const TEXT_CHARS_MAX: usize = 250;
 
-#[derive(Debug, Default)]
-pub struct PackageDependencies {
-    /// What the version needs.
+#[derive(Debug)]
+pub struct DependenciesPage {
+    pub head: PackageHead,
+    /// Everything that the version needs.
     pub needs: PackageNeeds,
-    /// The packages on this page.
-    pub part: Vec<NeededPackage>,
-    /// Those that the visitor can see in this registry, by name.
-    pub known: BTreeMap<String, PackageId>,
-    /// The version before, and what it needed.
-    pub before: Option<(String, PackageNeeds)>,
+    /// The packages on this page, sorted by kind.
+    pub rows: Vec<DependencyRow>,
+    /// What the previous version needed.
+    pub before: Option<PackageNeeds>,
     pub neighbors: Neighbors,
 }
 
-impl PackageDependencies {
-    pub(super) fn render(&self) -> Markup {
-        let before = self.before.as_ref();
-        let since = before.map(|(version, _)| format!("Since {version}"));
-        let mut columns = vec!["Package", "Requires", "When"];
-        columns.extend(since.as_deref());
-        let rows = html! { @for package in &self.part { (self.row(package)) } };
-        html! {
-            @if self.part.is_empty() { p { "This version names no dependencies." } }
-            @else { (table("Dependencies", &columns, &rows)) }
-            @if let Some((version, before)) = &self.before { (self.changes(version, before)) }
+#[derive(Debug)]
+pub struct DependencyRow {
+    pub need: NeededPackage,
+    pub kind: DependencyKind,
+    pub source: DependencySource,
+    pub problem: Option<Problem>,
+}
+
+/// Where a dependency comes from.
+#[derive(Debug)]
+pub enum DependencySource {
+    Here(PackageId),
+    /// A crate about which this registry has a page.
+    Mirrored(UpstreamCrateId),
+    /// The index of another registry of crates.
+    Index(String),
+    /// Only crates name their registry. A package that the visitor cannot see looks like one of another registry.
+    Unknown,
+}
+
+/// Describes a dependency of a crate like one of any package.
+pub fn need_of_crate(dependency: &Dependency) -> NeededPackage {
+    let mut conditions = details(dependency);
+    if dependency.package.is_some() {
+        conditions.insert(0, format!("as {}", dependency.name));
+    }
+    NeededPackage {
+        name: dependency.crate_name().to_owned(),
+        versions: dependency.req.clone(),
+        condition: conditions.join(", "),
+    }
+}
+
+/// Describes everything but the requirement, such as `optional`, `with derive`.
+pub(crate) fn details(dependency: &Dependency) -> Vec<String> {
+    let mut details = Vec::new();
+    if dependency.optional {
+        details.push("optional".to_owned());
+    }
+    if let Some(target) = &dependency.target {
+        details.push(format!("only for {target}"));
+    }
+    if !dependency.default_features {
+        details.push("without default features".to_owned());
+    }
+    if !dependency.features.is_empty() {
+        details.push(format!("with {}", dependency.features.join(", ")));
+    }
+    details
+}
+
+impl DependenciesPage {
+    pub fn render(&self, frame: &Frame<'_>) -> String {
+        let head = &self.head;
+        let body = html! {
+            div.pile {
+                @if self.rows.is_empty() {
+                    (nothing(&html! { p { (head.id.name()) @if let Some(version) = head.version() { " " (version) } " has no dependencies." } }))
+                }
+                @for rows in self.rows.chunk_by(|one, next| one.kind == next.kind) { (self.section(rows)) }
+            }
+            (self.notes())
             (self.neighbors.render("Previous", "Next"))
+        };
+        head.document(frame, PackageTab::Dependencies, &body)
+    }
+
+    fn previous(&self) -> Option<(&String, &PackageNeeds)> {
+        self.head.previous.as_ref().zip(self.before.as_ref())
+    }
+
+    /// Shows dependencies of the same kind.
+    fn section(&self, rows: &[DependencyRow]) -> Markup {
+        let title = match rows.first().map(|row| row.kind) {
+            Some(DependencyKind::Build) => "Build dependencies",
+            Some(DependencyKind::Dev) => "Development dependencies",
+            Some(DependencyKind::Normal) | None => "Dependencies",
+        };
+        let rows = html! { @for row in rows { (row.render(self.previous())) } };
+        html! {
+            section.card.sheet.needs {
+                h2 { (title) }
+                (table(title, &["Package", "Requires", "From", "Details"], &rows))
+            }
         }
     }
 
-    fn row(&self, package: &NeededPackage) -> Markup {
-        let NeededPackage {
-            name,
-            versions,
-            condition,
-        } = package;
+    /// Says what is not in the tables: the version of the language, and packages that are no longer needed.
+    fn notes(&self) -> Markup {
+        let short = |text: &String| shorten(text, TEXT_CHARS_MAX);
+        let mut notes = Vec::new();
+        let language = self.needs.language.as_ref();
+        notes.extend(language.map(|it| format!("This version needs {}.", short(it))));
+        if let Some((version, before)) = self.previous() {
+            let other = before
+                .language
+                .as_ref()
+                .filter(|old| Some(*old) != language);
+            notes.extend(other.map(|old| format!("Version {version} needed {}.", short(old))));
+            let mut dropped: BTreeSet<&String> =
+                before.packages.iter().map(|it| &it.name).collect();
+            for package in &self.needs.packages {
+                dropped.remove(&package.name);
+            }
+            if !dropped.is_empty() {
+                let named = dropped.iter().take(DROPPED_MAX).map(|it| it.as_str());
+                let mut named = short(&named.collect::<Vec<_>>().join(", "));
+                if let others @ 1.. = dropped.len().saturating_sub(DROPPED_MAX) {
+                    named = format!("{named} and {}", counted(others as u64, "other"));
+                }
+                notes.push(format!("Not needed any more since {version}: {named}."));
+            } else if self.needs == *before && !self.rows.is_empty() {
+                notes.push(format!("Version {version} needed the same."));
+            }
+        }
+        html! { @if !notes.is_empty() { p.footnote { (notes.join(" ")) } } }
+    }
+}
+
+impl DependencyRow {
+    /// Returns about how many bytes the row of this package needs on a page.
+    pub fn bytes(need: &NeededPackage) -> usize {
+        let texts =
+            html! { (shorten(&need.condition, TEXT_CHARS_MAX)) (requirement(&need.versions)) };
+        300 + texts.0.len() + 2 * html! { (shorten(&need.name, TEXT_CHARS_MAX)) }.0.len()
+    }
+
+    fn render(&self, previous: Option<(&String, &PackageNeeds)>) -> Markup {
+        let name = shorten(&self.need.name, TEXT_CHARS_MAX);
+        let (address, from) = match &self.source {
+            DependencySource::Here(id) => (Some(package_page(id)), "this registry"),
+            DependencySource::Mirrored(krate) => (Some(format!("/upstream/{krate}")), "the mirror"),
+            DependencySource::Index(index) if index == CRATES_IO => (
+                Some(format!("https://crates.io/crates/{name}")),
+                "crates.io",
+            ),
+            DependencySource::Index(index) => (None, index.as_str()),
+            DependencySource::Unknown => (None, ""),
+        };
         html! {
             tr {
                 th scope="row" {
-                    @if let Some(id) = self.known.get(name) { a href=(package_page(id)) { (name) } } @else { (name) }
+                    @if let Some(address) = address { a.name href=(address) { (name) } } @else { (name) }
+                    (marks(self.problem.as_slice()))
                 }
-                td { @if !versions.is_empty() { code { (versions) } } }
-                td { (condition) }
-                @if let Some((_, before)) = &self.before { td { (change(package, before)) } }
-            }
-        }
-    }
-
-    /// Says what is not in the table: packages that are no longer needed, and another version of the language.
-    fn changes(&self, version: &str, before: &PackageNeeds) -> Markup {
-        let names = |needs: &PackageNeeds| -> BTreeSet<String> {
-            needs.packages.iter().map(|it| it.name.clone()).collect()
-        };
-        let dropped: Vec<String> = names(before)
-            .difference(&names(&self.needs))
-            .cloned()
-            .collect();
-        let named = dropped.iter().take(DROPPED_MAX).map(String::as_str);
-        let named = named.collect::<Vec<_>>().join(", ");
-        let others = dropped.len().saturating_sub(DROPPED_MAX);
-        let (old, new) = (&before.language, &self.needs.language);
-        let is_same = self.needs == *before;
-        html! {
-            @if is_same { p { "Version " (version) " needed the same." } }
-            @if !dropped.is_empty() {
-                p {
-                    "Not needed any more since " (version) ": " (named)
-                    @if others > 0 { " and " (counted(others as u64, "other")) }
-                    "."
+                td {
+                    (requirement(&self.need.versions))
+                    @if let Some((version, before)) = previous { (change(&self.need, version, before)) }
                 }
-            }
-            @if let (Some(old), true) = (old, old != new) {
-                p { "Version " (version) " needed " (old) "." }
+                td data-column="from" { (shorten(from, TEXT_CHARS_MAX)) }
+                td {
+                    (shorten(&self.need.condition, TEXT_CHARS_MAX))
+                    @if let Some(problem) = &self.problem { div { (explanation(problem)) } }
+                }
             }
         }
     }
 }
 
 /// Says whether a package is new, or which versions were required before.
-fn change(package: &NeededPackage, before: &PackageNeeds) -> Markup {
+fn change(package: &NeededPackage, version: &str, before: &PackageNeeds) -> Markup {
     let mut same = before.packages.iter().filter(|it| it.name == package.name);
     let old = same.clone().next();
     // A package can be required several times, under different conditions.
     let is_same = same.any(|old| old.versions == package.versions);
+    let version = shorten(version, 20);
     html! {
         @match old {
             _ if is_same => {}
-            None => { span.badge { "new" } }
-            Some(old) if old.versions.is_empty() => { "any version before" }
-            Some(old) => { code { (old.versions) } " before" }
+            None => { " " span.badge { "new" } }
+            Some(old) if old.versions.is_empty() => { " " small { "any version in " (version) } }
+            Some(old) => { " " small { (shorten(&old.versions, 30)) " in " (version) } }
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use cratekeeper_domain::Fault;
 
-    fn needs(language: &str, packages: &[(&str, &str, &str)]) -> PackageNeeds {
-        let packages = packages
-            .iter()
-            .map(|(name, versions, condition)| NeededPackage {
-                name: (*name).to_owned(),
-                versions: (*versions).to_owned(),
-                condition: (*condition).to_owned(),
-            });
+    use super::*;
+    use crate::krate::samples::dependency;
+
+    fn needs(language: &str, packages: &[(&str, &str)]) -> PackageNeeds {
+        let packages = packages.iter().map(|(name, versions)| NeededPackage {
+            name: (*name).to_owned(),
+            versions: (*versions).to_owned(),
+            condition: String::new(),
+        });
         PackageNeeds {
             language: Some(language.to_owned()),
             packages: packages.collect(),
         }
     }
 
-    fn shown(needs: PackageNeeds, before: Option<PackageNeeds>) -> String {
-        let kit = PackageId::parse("npm:@acme/kit").expect("an ID");
-        let page = PackageDependencies {
-            part: needs.packages.clone(),
+    fn page(needs: PackageNeeds, before: Option<PackageNeeds>) -> DependenciesPage {
+        let rows = needs.packages.iter().map(|need| DependencyRow {
+            need: need.clone(),
+            kind: DependencyKind::Normal,
+            source: DependencySource::Unknown,
+            problem: None,
+        });
+        DependenciesPage {
+            head: PackageHead::example("anvils"),
+            rows: rows.collect(),
             needs,
-            known: [("@acme/kit".to_owned(), kit)].into(),
-            before: before.map(|needs| ("1.0.0".to_owned(), needs)),
+            before,
             neighbors: Neighbors::default(),
-        };
-        page.render().into_string()
+        }
     }
 
     #[test]
-    fn only_packages_of_this_registry_are_links() {
-        let text = shown(
-            needs(
-                "Node.js >=20",
-                &[("@acme/kit", "^1.0", ""), ("react", "", "peer")],
-            ),
-            None,
-        );
+    fn dependencies_show_their_kind_source_and_problem() {
+        let public = Dependency {
+            package: Some("serde".to_owned()),
+            optional: true,
+            default_features: false,
+            features: vec!["derive".to_owned(), "std".to_owned()],
+            target: Some("cfg(unix)".to_owned()),
+            ..dependency("data", DependencyKind::Normal)
+        };
+        let all = [("iron", "^1"), ("", ""), ("tokio", "^1"), ("other", "")];
+        let mut page = page(needs("Rust 1.85", &all), None);
+        let mirrored = UpstreamCrateId::parse("crates-io/tokio").expect("an ID");
+        page.rows[0].source = DependencySource::Here(PackageId::parse("iron").expect("an ID"));
+        page.rows[0].problem = Some(Problem::new(None, Fault::Withdrawn));
+        page.rows[1].need = need_of_crate(&public);
+        page.rows[1].source = DependencySource::Index(CRATES_IO.to_owned());
+        page.rows[2].source = DependencySource::Mirrored(mirrored);
+        page.rows[3].kind = DependencyKind::Dev;
+        let text = page.render(&Frame::EXAMPLE);
         for part in [
-            r#"<a href="/packages/npm:@acme/kit">@acme/kit</a></th><td><code>^1.0</code></td><td></td></tr>"#,
-            r#"<th scope="row">react</th><td></td><td>peer</td></tr>"#,
+            r#"href="/crates/iron">iron</a> <span class="badge bad">yanked dependency</span>"#,
+            "<div>All versions that match are yanked or removed.</div>",
+            r#"/crates/serde">serde</a></th>"#,
+            "<td>as data, optional, only for cfg(unix), without default features, with derive, std</td>",
+            r#"href="/upstream/crates-io/tokio">tokio</a></th>"#,
+            "<h2>Development dependencies</h2>",
+            r#"<th scope="row">other</th>"#,
         ] {
             assert!(text.contains(part), "{part} in {text}");
         }
-        let nothing = shown(PackageNeeds::default(), None);
-        assert!(nothing.contains("names no dependencies"), "{nothing}");
+        assert!(!text.contains("Build dependencies"));
     }
 
     #[test]
     fn changes_since_the_version_before_are_marked() {
-        let before = needs(
-            "Node.js >=18",
-            &[("a", "1", ""), ("b", "1", ""), ("c", "", "")],
-        );
-        let after = needs(
-            "Node.js >=20",
-            &[("a", "2", ""), ("b", "1", ""), ("d", "1", "")],
-        );
-        let text = shown(after.clone(), Some(before));
+        let before = needs("Node.js >=18", &[("a", "1"), ("b", "1"), ("c", "")]);
+        let after = needs("Node.js >=20", &[("a", "2"), ("b", "1"), ("d", "1")]);
+        let text = page(after.clone(), Some(before)).render(&Frame::EXAMPLE);
         for part in [
-            "Since 1.0.0</th>",
-            "<td><code>1</code> before</td>",
-            r#"<td><span class="badge">new</span></td>"#,
-            "Not needed any more since 1.0.0: c.",
-            "Version 1.0.0 needed Node.js &gt;=18.",
+            "<code>2</code> <small>1 in 1.1.0</small>",
+            r#"<code>1</code> <span class="badge">new</span>"#,
+            "Not needed any more since 1.1.0: c.",
+            "Version 1.1.0 needed Node.js &gt;=18.",
         ] {
             assert!(text.contains(part), "{part} in {text}");
         }
-        assert_eq!(text.matches(" before</td>").count(), 1, "{text}");
-        let same = shown(after.clone(), Some(after));
-        assert!(same.contains("Version 1.0.0 needed the same."), "{same}");
+        assert_eq!(text.matches(" in 1.1.0<").count(), 1, "{text}");
+        let same = page(after.clone(), Some(after)).render(&Frame::EXAMPLE);
+        assert!(same.contains("Version 1.1.0 needed the same."), "{same}");
+        let none = page(PackageNeeds::default(), None).render(&Frame::EXAMPLE);
+        assert!(none.contains("anvils 1.2.0 has no dependencies."));
     }
 }

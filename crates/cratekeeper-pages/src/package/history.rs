@@ -1,14 +1,20 @@
-//! `/packages/{id}?tab=history`: who has pushed, tagged and removed what, and who has changed the owners.
+//! Everything that happened to a package, with its author.
 
 use std::collections::BTreeMap;
 
-use cratekeeper_domain::{Recorded, Tag};
-use maud::html;
+use cratekeeper_domain::{CrateName, Format, Job, Recorded, Tag};
+use maud::{Markup, html};
 
+use super::cells::nothing;
 use super::{PackageHead, PackageTab};
+use crate::diff::fitting;
 use crate::event_sentence::{Names, event_sentence, is_first_publish, is_part_of_publish};
-use crate::krate::event_details;
-use crate::{EventRow, Frame, Neighbors};
+use crate::moment::minute;
+use crate::pipelines::run;
+use crate::{Frame, Neighbors};
+
+/// Maximum size of the head and the list. The whole page should stay below 30 KB.
+const CONTENT_BYTES_MAX: usize = 24_000;
 
 #[derive(Debug)]
 pub struct PackageHistoryPage {
@@ -19,45 +25,93 @@ pub struct PackageHistoryPage {
     pub events: Vec<EventRow>,
     /// Removed tags that the visitor may restore, each with the sequence of its removal.
     pub restorable: BTreeMap<u64, Tag>,
-    pub neighbors: Neighbors,
+    /// True if there are no newer events.
+    pub is_first: bool,
+    /// The parameter `before` of the page with earlier events, if there are any.
+    pub earlier: Option<u64>,
+}
+
+/// An event in the history of a package.
+#[derive(Debug)]
+pub struct EventRow {
+    pub recorded: Recorded,
+    /// Name of the author's token, if the visitor may see that.
+    pub token: Option<String>,
+    /// The job that has caused the event, if a pipeline did.
+    pub job: Option<Job>,
 }
 
 impl PackageHistoryPage {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let all: Vec<&Recorded> = self.events.iter().map(|it| &it.recorded).collect();
-        let shown = self.events.iter();
-        let shown = shown.filter(|event| !is_part_of_publish(&event.recorded, &all));
-        let content = html! {
-            (self.head.render(PackageTab::History))
+        let mut shown: Vec<&EventRow> = self.events.iter().collect();
+        shown.retain(|event| !is_part_of_publish(&event.recorded, &all));
+        let items = shown.iter().map(|event| self.item(event, &all));
+        let head_bytes = self.head.render(frame, PackageTab::History).0.len();
+        let space = CONTENT_BYTES_MAX - head_bytes.min(CONTENT_BYTES_MAX * 3 / 4);
+        let (items, others) = fitting(items.collect(), space);
+        let cut_after = shown[..items.len()].last().filter(|_| others > 0);
+        let body = html! {
             @if let Some(tag) = &self.tag {
                 p { "Changes of the tag " strong { (tag) } ". " a href="?tab=history" { "Show all events" } }
             }
-            @if self.events.is_empty() { p { "There are no events on this page." } }
-            ul.cards {
-                @for event in shown {
-                    li {
-                        (event_sentence(&event.recorded, Names::default()))
-                        @if is_first_publish(&event.recorded, &all) { ", the first version" }
-                        (event_details(event))
-                        @if let Some(tag) = self.restorable.get(&event.recorded.sequence) {
-                            form method="post" {
-                                button.small name="restore" value=(tag) { "Restore the tag " (tag) }
-                            }
-                        }
-                    }
+            @if items.is_empty() { (nothing(&html! { p { "There are no events on this page." } })) }
+            @else { div.card { ol.timeline { @for item in &items { (item) } } } }
+            (self.neighbors(cut_after.map(|it| &it.recorded)).render("Newest events", "Earlier events"))
+        };
+        self.head.document(frame, PackageTab::History, &body)
+    }
+
+    fn is_crate(&self) -> bool {
+        self.head.id.format() == Format::Crate
+    }
+
+    fn item(&self, event: &EventRow, all: &[&Recorded]) -> Markup {
+        let krate = CrateName::parse(self.head.id.name()).ok();
+        let names = Names {
+            krate: krate.as_ref().filter(|_| self.is_crate()),
+            ..Names::default()
+        };
+        html! {
+            li {
+                (minute(event.recorded.time_ms))
+                div {
+                    (event_sentence(&event.recorded, names))
+                    @if is_first_publish(&event.recorded, all) { ", the first version" }
+                    @if let Some(token) = &event.token { " " span { "with the token “" (token) "”" } }
+                    @if let Some(run) = event.job.as_ref().and_then(run) { " " span { (run) } }
+                }
+                @if let Some(tag) = self.restorable.get(&event.recorded.sequence) {
+                    form method="post" { button.small name="restore" value=(tag) { "Restore the tag " (tag) } }
                 }
             }
-            (self.neighbors.render("Newest events", "Earlier events"))
+        }
+    }
+
+    /// `cut_after` is the last event on the page, if others had no space.
+    fn neighbors(&self, cut_after: Option<&Recorded>) -> Neighbors {
+        let mut first = self.head.address(PackageTab::History, None);
+        first.extend(self.tag.as_ref().map(|tag| format!("&tag={tag}")));
+        // A crate has one stream, and other packages can have several.
+        let (separator, place) = if self.is_crate() {
+            ('?', cut_after.map(|it| it.position))
+        } else {
+            ('&', cut_after.map(|it| it.sequence))
         };
-        frame.document(&format!("History of {}", self.head.id.name()), &content)
+        let earlier = place.or(self.earlier);
+        Neighbors {
+            after: earlier.map(|before| format!("{first}{separator}before={before}")),
+            before: (!self.is_first).then_some(first),
+            position: None,
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use cratekeeper_domain::{
-        Actor, ContentDigest, Event, ImageEvent, ImageManifest, ImageName, ManifestType, ObjectId,
-        OwnershipEvent, PackageEvent, PackageId, RequestId, StreamId, Upload,
+        Actor, ContentDigest, CrateEvent, Event, ImageEvent, ImageManifest, ImageName,
+        ManifestType, ObjectId, OwnershipEvent, PackageEvent, RequestId, StreamId, Upload,
     };
 
     use super::*;
@@ -78,17 +132,14 @@ mod tests {
         };
         EventRow {
             recorded,
-            token: None,
+            token: Some("<ci>".to_owned()),
             job: Some(job()),
         }
     }
 
     #[test]
     fn the_first_publish_of_a_package_is_one_entry() {
-        let head = PackageHead {
-            id: PackageId::parse("npm:@acme/ui").expect("an ID"),
-            ..PackageHead::example()
-        };
+        let head = PackageHead::example("npm:@acme/ui");
         let upload = Upload {
             version: "1.0.0".to_owned(),
             files: Vec::new(),
@@ -117,10 +168,11 @@ mod tests {
             head,
             restorable: BTreeMap::new(),
             tag: None,
-            neighbors: Neighbors::default(),
+            is_first: true,
+            earlier: None,
         };
         let text = page.render(&Frame::EXAMPLE);
-        assert_eq!(text.matches("<li>").count(), 1, "{text}");
+        assert_eq!(text.matches("<li><time").count(), 1, "{text}");
         assert!(text.contains(" 1.0.0, the first version"), "{text}");
     }
 
@@ -145,16 +197,37 @@ mod tests {
         let set = ImageEvent::TagSet { tag, digest };
         let row = |event: ImageEvent, request| row(event.in_stream(&image), request);
         let page = PackageHistoryPage {
-            head: PackageHead::example(),
+            head: PackageHead::example("image:platform/api"),
             restorable: BTreeMap::new(),
             tag: None,
             events: vec![row(set, 2), row(pushed(), 2), row(pushed(), 1)],
-            neighbors: Neighbors::default(),
+            is_first: true,
+            earlier: None,
         };
         let text = page.render(&Frame::EXAMPLE);
-        assert_eq!(text.matches("<li>").count(), 2, "{text}");
+        assert_eq!(text.matches("<li><time").count(), 2, "{text}");
         assert!(text.contains("set the tag 1.4.0 of the image"));
         assert!(text.contains("pushed sha256:abababababab to the image"));
         assert!(text.contains("<span>job 4711, commit 1a2b3c</span>"));
+        assert!(text.contains("with the token “&lt;ci&gt;”"));
+    }
+
+    #[test]
+    fn events_that_do_not_fit_are_on_the_next_page() {
+        let head = PackageHead::example("anvils");
+        let krate = CrateName::parse("anvils").expect("a name");
+        let version = crate::krate::samples::version(&format!("1.0.0-{}", "a".repeat(140)));
+        let yank = CrateEvent::VersionYanked { version }.in_stream(&krate);
+        let page = PackageHistoryPage {
+            head,
+            restorable: BTreeMap::new(),
+            tag: None,
+            events: (0..50).map(|it| row(yank.clone(), it)).collect(),
+            is_first: true,
+            earlier: None,
+        };
+        let text = page.render(&Frame::EXAMPLE);
+        assert!(text.len() < 30_000, "{}", text.len());
+        assert!(text.contains("/crates/anvils/history?before=4"), "{text}");
     }
 }

@@ -64,7 +64,7 @@ pub(crate) async fn list(
 }
 
 /// Returns events of a crate, newest first, each with the name of its token. Without `sees_tokens`, its ID, name and session are left out.
-pub(crate) fn crate_events(
+fn crate_events(
     app: &App,
     krate: &CrateName,
     sees_tokens: bool,

@@ -5,6 +5,7 @@ pub(crate) mod history;
 pub(crate) mod last_downloads;
 pub(crate) mod list;
 pub(crate) mod manifests;
+pub(crate) mod known_needs;
 pub(crate) mod needs;
 pub(crate) mod overview;
 pub(crate) mod owners;

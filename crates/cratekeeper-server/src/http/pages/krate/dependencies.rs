@@ -3,14 +3,16 @@
 use axum::extract::Path;
 use axum::response::Response;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Dependency, StreamId, UpstreamCrateId};
-use cratekeeper_pages::{DependenciesPage, DependencyRow};
+use cratekeeper_domain::{
+    Dependency, Format, PackageId, PackageNeeds, Problem, StreamId, VersionFacts,
+};
+use cratekeeper_pages::{DependenciesPage, DependencyRow, DependencySource, need_of_crate};
 use http::Uri;
 
-use super::OpenCrate;
+use super::{OpenCrate, find};
 use crate::app::App;
 use crate::http::error::ApiError;
-use crate::http::pages::list_parts::part_of;
+use crate::http::pages::list_parts::part_that_fits;
 use crate::http::pages::visit::Visit;
 use crate::problems::mirrored_source;
 
@@ -32,32 +34,61 @@ async fn page(
     version: Option<&str>,
     uri: &Uri,
 ) -> Result<String, ApiError> {
-    let OpenCrate { facts, head, .. } = OpenCrate::load(visit, name, version).await?;
-    let mut dependencies = facts.dependencies;
-    dependencies.sort_by(|one, other| {
-        let (name, other_name) = (one.crate_name(), other.crate_name());
-        (one.kind, name).cmp(&(other.kind, other_name))
-    });
-    let (dependencies, neighbors) = part_of(dependencies, uri);
-    let rows = dependencies.into_iter().map(|dependency| {
+    let OpenCrate {
+        krate, facts, head, ..
+    } = OpenCrate::load(visit, name, version).await?;
+    let mut all: Vec<&Dependency> = facts.dependencies.iter().collect();
+    all.sort_by_key(|it| (it.kind, it.crate_name()));
+    let (part, neighbors) = part_that_fits(all, uri, |it| DependencyRow::bytes(&need_of_crate(it)));
+    let rows = part.into_iter().map(|dependency| {
+        let is_about_it = |problem: &&Problem| {
+            let faulty = problem.dependency.as_ref();
+            dependency.is_for_users() && faulty.is_some_and(|faulty| faulty.is(dependency))
+        };
         Ok(DependencyRow {
-            mirrored: known_here(&visit.app, &dependency)?,
-            dependency,
+            need: need_of_crate(dependency),
+            kind: dependency.kind,
+            source: source(&visit.app, dependency)?,
+            problem: head.problems.found.iter().find(is_about_it).cloned(),
         })
     });
+    let previous = head
+        .previous
+        .as_ref()
+        .and_then(|it| find(&krate.versions, it));
+    let before = previous.map(|it| {
+        visit
+            .app
+            .cluster
+            .version(&krate.name.canonical(), &it.version)
+    });
     let page = DependenciesPage {
+        rows: rows.collect::<Result<_, ReadError>>()?,
+        before: before.transpose()?.flatten().map(|(_, it)| needs(&it)),
+        needs: needs(&facts),
         head,
-        dependencies: rows.collect::<Result<_, ReadError>>()?,
         neighbors,
     };
     Ok(page.render(&visit.frame()))
 }
 
-/// Returns the mirrored crate that a dependency names, if a build has used it through this registry. Only then, it has a page.
-fn known_here(app: &App, dependency: &Dependency) -> Result<Option<UpstreamCrateId>, ReadError> {
-    let Some((_, krate)) = mirrored_source(app, dependency) else {
-        return Ok(None);
+fn needs(facts: &VersionFacts) -> PackageNeeds {
+    PackageNeeds {
+        language: facts.rust_version.as_ref().map(|it| format!("Rust {it}")),
+        packages: facts.dependencies.iter().map(need_of_crate).collect(),
+    }
+}
+
+fn source(app: &App, dependency: &Dependency) -> Result<DependencySource, ReadError> {
+    let Some(index) = &dependency.registry else {
+        let id = PackageId::new(Format::Crate, dependency.crate_name());
+        return Ok(id.map_or(DependencySource::Unknown, DependencySource::Here));
     };
-    let position = app.cluster.position(&StreamId::Upstream(krate.clone()))?;
-    Ok((position > 0).then_some(krate))
+    // A mirrored crate only has a page after a build has used it through this registry.
+    if let Some((_, krate)) = mirrored_source(app, dependency)
+        && app.cluster.position(&StreamId::Upstream(krate.clone()))? > 0
+    {
+        return Ok(DependencySource::Mirrored(krate));
+    }
+    Ok(DependencySource::Index(index.clone()))
 }

@@ -12,12 +12,12 @@ use cratekeeper_domain::Login;
 use cratekeeper_pages::{CrateDownloadsPage, DownloadCount, DownloadedVersion, KnownAccounts};
 use http::Uri;
 
-use super::{OpenCrate, find};
+use super::{OpenCrate, find, mark_of};
 use crate::app::{App, ReadAccess};
 use crate::downloads::{AccountDownloads, Accounts, PackageDownloads};
 use crate::http::error::ApiError;
 use crate::http::pages::downloads::{begin_ms, chart};
-use crate::http::pages::list_parts::part_of;
+use crate::http::pages::list_parts::part_that_fits;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::lookup::read_access;
@@ -45,7 +45,8 @@ async fn page(visit: &Visit, name: &str, uri: &Uri) -> Result<String, ApiError> 
         Ok((downloads, shown.unwrap_or_default()))
     });
     let (downloads, accounts) = reading.await?;
-    let (versions, neighbors) = part_of(rows(&krate.versions, &downloads, &accounts), uri);
+    let all = rows(&krate.versions, &downloads, &accounts);
+    let (versions, neighbors) = part_that_fits(all, uri, row_bytes);
     let recent = downloads.recent();
     let page = CrateDownloadsPage {
         head,
@@ -83,19 +84,25 @@ fn rows(
         };
         let count = downloads.recent_of(text);
         let (users, by_others) = latest(accounts.get(text), count.all);
-        rows.push(DownloadedVersion {
-            version: version.version.clone(),
-            yanked: version.yanked,
-            removed: version.removed,
+        let row = DownloadedVersion {
+            version: version.version.to_string(),
+            mark: mark_of(version),
             count: count.all,
             by_pipelines: count.by_jobs,
             last_ms: begin_ms(*last),
             accounts: users,
             by_others,
-        });
+        };
+        rows.push((&version.version, row));
     }
-    rows.sort_by(|one, other| other.version.cmp(&one.version));
-    rows
+    rows.sort_by_key(|(version, _)| Reverse(*version));
+    rows.into_iter().map(|(_, row)| row).collect()
+}
+
+/// Returns about twice the size of a row, because the chart needs half of the page.
+fn row_bytes(row: &DownloadedVersion) -> usize {
+    let logins = row.accounts.iter().map(|(login, _)| login.as_str().len());
+    2 * (300 + 2 * row.version.len() + logins.map(|bytes| 40 + 2 * bytes).sum::<usize>())
 }
 
 /// Returns the accounts with the latest downloads, each with the beginning of that day. Then follows how many of `all` downloads others made.

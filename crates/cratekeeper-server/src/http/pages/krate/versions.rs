@@ -5,18 +5,19 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::Path;
 use axum::response::Response;
-use cratekeeper_cluster::VersionSummary;
-use cratekeeper_domain::{CrateCommand, CrateName, Scope, Version, Visibility};
+use cratekeeper_cluster::{CrateSummary, VersionSummary};
+use cratekeeper_domain::{CrateCommand, CrateName, Mark, Scope, Version, Visibility};
 use cratekeeper_pages::{VersionRow, VersionsPage};
 use http::{HeaderMap, Uri};
 
-use super::{OpenCrate, before, find, job};
+use super::{OpenCrate, describe, find, mark_of};
 use crate::app::App;
 use crate::http::cargo::documentation::first_page;
 use crate::http::error::ApiError;
 use crate::http::pages::downloads::recent_of;
 use crate::http::pages::form::{Form, report_change};
-use crate::http::pages::list_parts::part_of;
+use crate::http::pages::list_parts::part_that_fits;
+use crate::http::pages::package::versions::row_bytes;
 use crate::http::pages::visit::Visit;
 use crate::http::request::caller::Caller;
 use crate::http::request::look_through::look_through;
@@ -28,58 +29,53 @@ pub(super) async fn list(visit: Visit, Path(name): Path<String>, uri: Uri) -> Re
 
 async fn page(visit: &Visit, name: &str, uri: &Uri) -> Result<String, ApiError> {
     let OpenCrate { krate, head, .. } = OpenCrate::load(visit, name, None).await?;
-    let may_yank = |visitor: &Caller| visitor.require(Scope::Yank, Some(&krate.name.id())).is_ok();
+    let may_yank = |visitor: &Caller| visitor.require(Scope::Yank, Some(&head.id)).is_ok();
     let may_yank = head.manages && visit.signed_in().is_some_and(may_yank);
     let changed = find(&krate.versions, visit.done());
-    let changed = changed.map(|it| (it.version.clone(), it.yanked));
-    let (app, name, all) = (Arc::clone(&visit.app), krate.name, krate.versions);
+    let changed = changed.map(|it| (it.version.to_string(), mark_of(it)));
+    let (app, uri) = (Arc::clone(&visit.app), uri.clone());
     let visibility = app.visibility(visit.signed_in());
-    let mut versions = all.clone();
-    versions.sort_by(|one, other| other.version.cmp(&one.version));
-    let (versions, neighbors) = part_of(versions, uri);
-    let rows = look_through(move || rows(&app, &visibility, &name, versions, &all));
-    let page = VersionsPage {
-        head,
-        versions: rows.await?,
-        neighbors,
-        may_yank,
-        changed,
-    };
-    Ok(page.render(&visit.frame()))
+    let reading = look_through(move || {
+        let mut all: Vec<&VersionSummary> = krate.versions.iter().collect();
+        all.sort_by(|one, other| other.version.cmp(&one.version));
+        let (part, neighbors) = part_that_fits(all, &uri, |it| {
+            let removal = krate.removals.get(&it.version).map_or("", String::as_str);
+            row_bytes(&head.id, &it.version.to_string(), removal)
+        });
+        Ok(VersionsPage {
+            versions: rows(&app, &visibility, &krate, &part)?,
+            head,
+            neighbors,
+            may_yank,
+            changed,
+        })
+    });
+    Ok(reading.await?.render(&visit.frame()))
 }
 
 fn rows(
     app: &App,
     visibility: &Visibility,
-    krate: &CrateName,
-    versions: Vec<VersionSummary>,
-    all: &[VersionSummary],
+    krate: &CrateSummary,
+    versions: &[&VersionSummary],
 ) -> Result<Vec<VersionRow>, ApiError> {
-    let downloads = app.downloads.of(&krate.id());
-    let canonical = krate.canonical();
+    let downloads = app.downloads.of(&krate.name.id());
+    let canonical = krate.name.canonical();
     let mut rows = Vec::with_capacity(versions.len());
     let mut examiner = Examiner::new(app, Some(visibility))?;
     for version in versions {
+        let about = describe(app, krate, version)?;
         let published = app.cluster.version(&canonical, &version.version)?;
-        let usable = published
-            .as_ref()
-            .filter(|_| !version.yanked && !version.removed);
+        let usable = published.as_ref().filter(|_| about.mark == Mark::Usable);
         let problems = usable.map(|(_, facts)| examiner.problems(facts));
-        let session = version.published_in.as_ref();
-        let docs = first_page(app, krate, &version);
         rows.push(VersionRow {
-            previous: before(all, &version),
-            downloads: recent_of(&downloads, &version.version.to_string()),
-            version: version.version,
-            yanked: version.yanked,
-            removed: version.removed,
-            published_at_ms: version.published_at_ms,
-            job: job(app, version.published_by.as_ref(), session)?,
-            published_by: version.published_by,
-            docs,
+            downloads: recent_of(&downloads, &about.version),
+            about,
+            docs: first_page(app, &krate.name, version),
             rust_version: published.and_then(|(_, facts)| facts.rust_version),
-            tarball_bytes: version.tarball_bytes,
+            bytes: version.tarball_bytes,
             problems: problems.transpose()?.unwrap_or_default(),
+            ..VersionRow::default()
         });
     }
     Ok(rows)

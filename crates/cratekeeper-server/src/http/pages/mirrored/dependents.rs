@@ -2,33 +2,34 @@
 
 use std::sync::Arc;
 
-use cratekeeper_domain::{CanonicalName, Dependency, UpstreamCrateId, Version, Visibility};
+use cratekeeper_cluster::Dependent;
+use cratekeeper_domain::{CanonicalName, Dependency, Format, UpstreamCrateId, Version, Visibility};
+use cratekeeper_formats::ranges::Choices;
 use cratekeeper_pages::{DependentRow, MirroredTab};
 
 use crate::app::App;
 use crate::http::cargo::crates::max_version;
 use crate::http::error::ApiError;
-use crate::http::pages::krate::used_by::{excludes, series};
 use crate::http::pages::list_parts::part_at;
+use crate::http::pages::package::usage::row_of_crate;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::problems::mirrored_source;
 
 /// Number of crates on a page. Their descriptions need space.
-const ROWS_MAX: usize = 40;
+const ROWS_MAX: usize = 25;
 
 /// Lists the crates that the visitor can see. `versions` are those of the mirrored crate that new builds can use.
 pub(super) async fn list(
     visit: &Visit,
     krate: &UpstreamCrateId,
-    newest: Option<&Version>,
-    mut versions: Vec<Version>,
+    versions: Vec<Version>,
 ) -> Result<MirroredTab<'static>, ApiError> {
     let app = Arc::clone(&visit.app);
     let users = app.faulty_crates.users_of(&app, krate).await?;
     let visibility = app.visibility(visit.signed_in());
     let number = visit.parameter("page").unwrap_or_default();
-    let (krate, newest) = (krate.clone(), newest.cloned());
+    let krate = krate.clone();
     let reading = look_through(move || {
         let mut visible = Vec::with_capacity(users.len());
         for name in users {
@@ -38,15 +39,10 @@ pub(super) async fn list(
         }
         let address = format!("/upstream/{krate}?tab=dependents&page=");
         let (shown, neighbors) = part_at(visible, &address, &number, ROWS_MAX);
-        versions.sort_by(|one, other| other.rank().cmp(&one.rank()));
+        let mut choices = Choices::new(Format::Crate, versions.iter().map(ToString::to_string));
         let mut rows = Vec::with_capacity(shown.len());
         for name in shown {
-            let row = row(&app, &visibility, &name, &krate)?;
-            rows.extend(row.map(|row| DependentRow {
-                is_behind: excludes(&row.dependency.req, newest.as_ref()),
-                series: series(&row.dependency.req, &versions),
-                ..row
-            }));
+            rows.extend(row(&app, &visibility, &name, &krate, &mut choices)?);
         }
         Ok(MirroredTab::Dependents { rows, neighbors })
     });
@@ -59,6 +55,7 @@ fn row(
     visibility: &Visibility,
     name: &CanonicalName,
     krate: &UpstreamCrateId,
+    choices: &mut Choices,
 ) -> Result<Option<DependentRow>, ApiError> {
     let Some(summary) = app.cluster.krate(name)? else {
         return Ok(None);
@@ -77,15 +74,12 @@ fn row(
     };
     let dependency = facts.dependencies.into_iter().find(is_on_this);
     let dependents = app.cluster.count_dependents(name, visibility)?;
-    let dependents = u32::try_from(dependents.unwrap_or_default()).unwrap_or(u32::MAX);
-    Ok(dependency.map(|dependency| DependentRow {
+    let dependent = Dependent {
         name: summary.name,
         version: newest.version,
-        description: facts.description,
-        dependency,
-        is_behind: false,
-        series: None,
-        owners: summary.owners,
-        dependents,
-    }))
+        owners: summary.owners.into_iter().collect(),
+        only_dev: false,
+        dependents: u32::try_from(dependents.unwrap_or_default()).unwrap_or(u32::MAX),
+    };
+    Ok(dependency.map(|it| row_of_crate(dependent, facts.description, it, choices)))
 }

@@ -60,7 +60,7 @@ async fn change_content(
 ) -> Result<Response, ApiError> {
     visit.caller()?;
     let form = Form::read(&visit.app, headers, body).await?;
-    let open = OpenPackage::load(visit, &PackageId::parse(id)?)?;
+    let open = OpenPackage::load(visit, &PackageId::parse(id)?, None).await?;
     let changed = match open.head.id.image() {
         Some(image) if parameter(uri.query(), "tab").as_deref() == Some("clean-up") => {
             clean_up::remove(visit, &open, image, &form).await?

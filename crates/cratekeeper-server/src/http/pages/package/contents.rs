@@ -96,10 +96,11 @@ pub(super) async fn page(
         (Some(tag), _) => manifest_of(app, &image, tag)?,
         (None, Some(digest)) => app.cluster.image_manifest(&image, digest)?,
         // This page says that there are no tags.
-        (None, None) => return tags::page(visit, inspector, open, image, uri).await,
+        (None, None) => return tags::page(visit, open, image, uri).await,
     };
     let reference = tag.as_ref().map(Tag::to_string);
-    open.head.version.clone_from(&reference);
+    // A digest alone can mean any tag, or none.
+    open.head.shown.take_if(|_| tag.is_none());
     let digest_text = || digest.map(|it| it.to_string()).unwrap_or_default();
     let reference = reference.unwrap_or_else(digest_text);
     let missing = || ApiError::missing(format!("the image `{image}` has no content `{reference}`"));
@@ -117,7 +118,6 @@ pub(super) async fn page(
     let page = ContentsPage {
         head: open.head,
         shown: ShownImage {
-            reference,
             digest: shown.digest,
             artifact_type: shown.artifact_type,
             contents: inside.of_platform.image.clone(),

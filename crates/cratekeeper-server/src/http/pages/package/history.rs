@@ -1,13 +1,13 @@
-//! `/packages/{id}?tab=history`: the events of an image, or only those about one tag.
+//! The tab with the events of a package of any format, or only those about one tag of an image.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cratekeeper_domain::{Event, ImageEvent, ImageName, PackageId, Recorded, Tag};
-use cratekeeper_pages::{EventRow, Neighbors, PackageHistoryPage};
+use cratekeeper_cluster::{FIRST_VERSION_POSITION, ReadError};
+use cratekeeper_domain::{Event, Format, ImageEvent, ImageName, PackageId, Recorded, Tag};
+use cratekeeper_pages::{EventRow, PackageHead, PackageHistoryPage};
 use http::Uri;
 
-use super::OpenPackage;
 use super::restoration::is_recent;
 use crate::app::App;
 use crate::http::api::actors::{job, token_name};
@@ -18,69 +18,72 @@ use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::query::{number, parameter};
 
-pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<String, ApiError> {
+pub(in crate::http::pages) async fn page(
+    visit: &Visit,
+    head: PackageHead,
+    may_restore: bool,
+    uri: &Uri,
+) -> Result<String, ApiError> {
+    let (app, image) = (Arc::clone(&visit.app), head.id.image());
     let before = number(uri.query(), "before")?;
-    let tag_text = parameter(uri.query(), "tag");
+    let tag_text = parameter(uri.query(), "tag").filter(|_| image.is_some());
     let tag = tag_text.map(|tag| Tag::parse(&tag)).transpose()?;
-    let may_restore = open.may_restore(visit);
-    let head = open.head;
-    let (app, id, sees_tokens) = (Arc::clone(&visit.app), head.id.clone(), head.manages);
-    let wanted = tag.clone();
     let reading = look_through(move || {
-        let (events, earlier) = rows(&app, &id, wanted.as_ref(), sees_tokens, before)?;
-        let restorable = match id.image().filter(|_| may_restore) {
+        let (recorded, earlier) = events(&app, &head.id, tag.as_ref(), before)?;
+        let rows = recorded.into_iter().map(|it| row(&app, it, head.manages));
+        let events = rows.collect::<Result<Vec<_>, _>>()?;
+        let restorable = match image.filter(|_| may_restore) {
             Some(image) => removed_tags(&app, &image, &events)?,
             None => BTreeMap::new(),
         };
-        Ok((events, restorable, earlier))
+        Ok(PackageHistoryPage {
+            head,
+            tag,
+            events,
+            restorable,
+            is_first: before.is_none(),
+            earlier,
+        })
     });
-    let (events, restorable, earlier) = reading.await?;
-    let address = match &tag {
-        Some(tag) => format!("?tab=history&tag={tag}"),
-        None => "?tab=history".to_owned(),
-    };
-    let page = PackageHistoryPage {
-        head,
-        tag,
-        events,
-        restorable,
-        neighbors: Neighbors {
-            after: earlier.map(|before| format!("{address}&before={before}")),
-            before: before.map(|_| address),
-            position: None,
-        },
-    };
-    Ok(page.render(&visit.frame()))
+    Ok(reading.await?.render(&visit.frame()))
 }
 
-/// Everyone may see the job of a pipeline, but only some visitors the name of a token.
-fn rows(
+/// Returns the events of one page, and where the next one begins: a position in the stream of a crate, and otherwise a sequence.
+fn events(
     app: &App,
     id: &PackageId,
     tag: Option<&Tag>,
-    sees_tokens: bool,
     before: Option<u64>,
-) -> Result<(Vec<EventRow>, Option<u64>), ApiError> {
-    let is_wanted = |event: &Event| match tag {
-        Some(tag) => changes_tag(event, tag),
-        None => !is_about_blobs(event),
-    };
-    let (events, earlier) = package_events(&app.cluster, id, is_wanted, before, PAGE_ROWS_MAX)?;
-    let row = |recorded: Recorded| -> Result<EventRow, ApiError> {
-        let actor = &recorded.actor;
-        let token = if sees_tokens {
-            token_name(app, actor)?
-        } else {
-            None
+) -> Result<(Vec<Recorded>, Option<u64>), ReadError> {
+    if id.format() != Format::Crate {
+        let is_wanted = |event: &Event| match tag {
+            Some(tag) => changes_tag(event, tag),
+            None => !is_about_blobs(event),
         };
-        Ok(EventRow {
-            job: job(app, actor.login.as_ref(), actor.session.as_ref())?,
-            token,
-            recorded,
-        })
+        return package_events(&app.cluster, id, is_wanted, before, PAGE_ROWS_MAX);
+    }
+    let read = |before| {
+        app.cluster
+            .stream_events(&id.stream(), before, PAGE_ROWS_MAX)
     };
-    let rows = events.into_iter().map(row);
-    Ok((rows.collect::<Result<_, _>>()?, earlier))
+    let mut events = read(before)?;
+    // The events up to the first version are a single row, so they are on the same page.
+    if let earliest @ Some(2..=FIRST_VERSION_POSITION) = events.last().map(|it| it.position) {
+        events.extend(read(earliest)?);
+    }
+    let earliest = events.last().map(|it| it.position);
+    Ok((events, earliest.filter(|position| 1 < *position)))
+}
+
+/// Everyone may see the job of a pipeline, but only some visitors the name of a token.
+fn row(app: &App, recorded: Recorded, sees_tokens: bool) -> Result<EventRow, ApiError> {
+    let actor = &recorded.actor;
+    let token = sees_tokens.then(|| token_name(app, actor)).transpose()?;
+    Ok(EventRow {
+        job: job(app, actor.login.as_ref(), actor.session.as_ref())?,
+        token: token.flatten(),
+        recorded,
+    })
 }
 
 /// Returns the removals of tags that can be undone, by their sequence.
