@@ -21,6 +21,8 @@ pub use files::{ChangedFile, FileChange, FileDiff, TextDiff};
 
 /// Size of everything between the header and the footer. The list of files gets what the other parts leave.
 const CONTENT_BYTES_MAX: usize = 25_000;
+/// The dependencies are below a short changelog, and next to a longer one.
+const SHORT_CHANGELOG_BYTES_MAX: usize = 1_500;
 
 #[derive(Debug)]
 pub struct DiffPage<'a> {
@@ -175,13 +177,14 @@ impl DiffPage<'_> {
         frame: &Frame<'_>,
     ) -> Markup {
         let here = self.head.address(&self.from, &self.to);
+        let url = versions[1].code.as_ref();
+        let changelog = html! { @if !self.is_backward() { (changelog::card(news, files, url)) } };
+        let needs = facts::needs(versions, self.head.format(), &here, frame);
+        let is_long = changelog.0.len() > SHORT_CHANGELOG_BYTES_MAX;
         html! {
             div.split.compared {
-                div.pile {
-                    @if !self.is_backward() { (changelog::card(news, files, versions[1].code.as_ref())) }
-                    (facts::needs(versions, self.head.format(), &here, frame))
-                }
-                (facts::card(versions, files, frame.now_ms))
+                div.pile { (changelog) @if !is_long { (needs) } }
+                div.pile { (facts::card(versions, files, frame.now_ms)) @if is_long { (needs) } }
             }
         }
     }

@@ -75,6 +75,7 @@ fn without_references(line: &str) -> &str {
         .split_once("! - ")
         .filter(|(it, _)| it.contains("Thanks "));
     let mut rest = thanked.map_or(line, |(_, entry)| entry);
+    rest = rest.split(", closes #").next().unwrap_or(rest);
     while let Some((first, others)) = rest.split_once(' ')
         && (is_reference(first) || first == "-")
     {

@@ -94,7 +94,7 @@ fn the_first_line_is_plain_and_says_something() {
     let long = "word ".repeat(100);
     for (entry, expected) in [
         (
-            "- 1a2b3c4: Add **Toast**\n  and `Tab` (#12)",
+            "- 1a2b3c4: Add **Toast**\n  and `Tab` (#12), closes #3",
             "Add Toast and Tab",
         ),
         (
