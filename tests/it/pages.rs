@@ -1,12 +1,20 @@
 //! The web pages, in a real browser, with real cargo, and next to the API. Who may open them is in `access_matrix/pages.rs`.
 
 mod changes;
+mod comparisons;
 mod copied_commands;
+mod head;
 mod hostile_content;
 mod invitations;
 mod keyboard;
+mod people;
+mod public;
 mod rights;
+mod search;
+mod setup;
 mod site;
+mod start;
+mod stories;
 mod tour;
 
 use std::time::Duration;
@@ -45,26 +53,24 @@ async fn pages_load_nothing_from_other_hosts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn crate_pages_stay_within_budget() {
-    let pages = tour::pages().await.iter();
-    let pages: Vec<_> = pages
-        .filter(|page| page.path.starts_with("/crates/") || page.path.starts_with("/packages/"))
-        .collect();
+async fn pages_stay_within_budget() {
+    let pages = tour::pages().await;
     let over = pages.iter().filter_map(|page| {
         // Images of the package are not counted, and neither is the icon, which browsers keep.
         let requests = page.requests.iter();
         let requests = requests.filter(|url| !url.contains("/files/") && !url.contains("/icon-"));
         let (bytes, requests, time) = (page.bytes, requests.count(), page.node_time);
-        let is_within =
-            bytes <= PAGE_BYTES_MAX && requests <= REQUESTS_MAX && time <= within(NODE_TIME_MAX);
+        let is_fast = !page.is_about_package() || time <= within(NODE_TIME_MAX);
+        let is_within = bytes <= PAGE_BYTES_MAX && requests <= REQUESTS_MAX && is_fast;
         let name = &page.name;
         (!is_within).then(|| format!("{name}: {bytes} bytes, {requests} requests, {time:?}"))
     });
     assert_none("pages over budget", &over.collect::<Vec<_>>());
     let largest = pages.iter().map(|page| page.bytes).max();
-    let slowest = pages.iter().map(|page| page.node_time).max();
+    let of_packages = pages.iter().filter(|page| page.is_about_package());
+    let slowest = of_packages.map(|page| page.node_time).max();
     figure(
-        "largest page of a crate, bytes",
+        "largest page, bytes",
         largest.unwrap_or_default(),
     );
     let slowest = slowest.unwrap_or_default().as_millis();
@@ -83,7 +89,7 @@ fn assert_none(what: &str, found: &[String]) {
 /// How links to the items of a list begin on pages.
 const ROW: &str = "<th scope=\"row\"><a ";
 const CARD: &str = "<a class=\"name\" ";
-const OWNER: &str = "<li><a href=\"/users/";
+const OWNER: &str = "<a class=\"name\" href=\"/users/";
 
 /// Pages with a list, how their links begin, and where the API has the same list: path, name and field.
 #[rustfmt::skip]
@@ -126,30 +132,10 @@ async fn pages_and_api_agree() {
     let events = admin.get("/api/v1/crates/anvils/history").await.json();
     let events = events["events"].as_array().map(Vec::len);
     // The first publish has also created the crate, and made alice its owner.
-    assert_eq!(Some(shown.matches("<li>").count() + 2), events);
+    assert_eq!(Some(shown.matches("<li><time").count() + 2), events);
     assert_eq!(shown.matches(", the first version").count(), 1);
     changes_and_errors_agree(&visitor, &admin).await;
     other_accounts_are_private(&visitor, &admin).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_start_page_lists_the_newest_crates_on_one_node() {
-    let mut cluster = Setup::nodes(1).start("start_page").await;
-    let alice = cluster.admin().publisher("alice").await;
-    let shown = async || {
-        let page = alice.get("/").await.expect_ok("the start page").text();
-        links_after(&page, CARD).join(" ")
-    };
-    assert_eq!(shown().await, "");
-    for (name, version) in [("anvils", "1.0.0"), ("coal", "1.0.0"), ("anvils", "1.1.0")] {
-        let package = Package::new(name, version);
-        alice.publish(&package).await.expect_ok(name);
-    }
-    let expected = "anvils coal";
-    assert_eq!(shown().await, expected, "the newest version comes first");
-    cluster.nodes[0].stop().await;
-    cluster.nodes[0].start_and_wait().await;
-    assert_eq!(shown().await, expected, "after a restart");
 }
 
 async fn changes_and_errors_agree(visitor: &Visitor, admin: &Client) {

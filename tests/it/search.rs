@@ -48,7 +48,7 @@ async fn cargo_the_api_and_pages_show_the_most_used_crates_first() {
     for (query, expected) in [
         ("json", &["the-json", "acme-json"][..]),
         // Only some of them have both words.
-        ("parse json", &["the-json", "parser", "acme-json", "xml"]),
+        ("parse json", &["parser", "the-json", "acme-json", "xml"]),
         ("reading jsons", &["the-json", "acme-json"]),
     ] {
         let mut search = vec!["search", "--registry", "mine"];

@@ -25,6 +25,12 @@ const TAB_STOPS_MAX: usize = 250;
 const ELEMENT: &str = "element-6066-11e4-a52e-4f735466cecf";
 const LOAD_WITHIN: Duration = Duration::from_secs(30);
 
+const CLICKABLE: &str = r"
+    const text = (element) => element.innerText.replace(/\s+/g, ' ');
+    const all = [...document.querySelectorAll('a[href], label, summary')];
+    const found = all.filter((element) => element.checkVisibility() && text(element).includes(arguments[0]));
+    return found.sort((one, other) => text(one).length - text(other).length)[0];";
+
 const ARGUMENTS: [&str; 12] = [
     "--headless=new",
     "--hide-scrollbars",
@@ -115,6 +121,42 @@ impl Browser {
             passed.push(label);
         }
         panic!("the keyboard does not reach `{name}`, only {passed:?}");
+    }
+
+    /// Returns whether a visible link, label or summary contains this text.
+    pub async fn can_click(&self, text: &str) -> bool {
+        self.clickable(text).await.is_some()
+    }
+
+    /// Clicks with the mouse on the shortest visible link, label or summary that contains this text.
+    pub async fn click(&self, text: &str) {
+        let Some(element) = self.clickable(text).await else {
+            let page = self.run("return document.body.innerText").await;
+            panic!("there is no `{text}` to click on: {page}");
+        };
+        let path = format!("/element/{element}/click");
+        self.post(&path, &json!({})).await;
+    }
+
+    async fn clickable(&self, text: &str) -> Option<String> {
+        let script = json!({ "script": CLICKABLE, "args": [text] });
+        let found = self.post("/execute/sync", &script).await;
+        found[ELEMENT].as_str().map(str::to_owned)
+    }
+
+    /// Decides whether the next pages get their scripts. They have none inline.
+    pub async fn allow_scripts(&self, is_allowed: bool) {
+        let blocked: &[&str] = if is_allowed { &[] } else { &["*.js"] };
+        self.devtools("Network.enable", json!({})).await;
+        self.devtools("Network.setBlockedURLs", json!({ "urls": blocked }))
+            .await;
+    }
+
+    /// Chooses `light` or `dark`.
+    pub async fn use_theme(&self, theme: &str) {
+        let theme = json!({ "name": "prefers-color-scheme", "value": theme });
+        self.devtools("Emulation.setEmulatedMedia", json!({ "features": [theme] }))
+            .await;
     }
 
     /// Waits until the page contains this text.

@@ -1,4 +1,5 @@
 //! Visits every page once, for all tests that judge what pages contain and load. `CRATEKEEPER_PICTURES=DIR` also saves pictures of them.
+//! `CRATEKEEPER_AXE=FILE` also applies the rules of axe-core, from its `axe.min.js`.
 
 use std::fs;
 use std::path::PathBuf;
@@ -69,9 +70,15 @@ const PUBLIC: &[(&str, &str)] = &[
     ("user-without-crates", "/users/bob"),
     ("team", "/teams/smiths"),
     ("me-signed-out", "/me"),
+    ("setup", "/setup"),
+    ("setup-maven", "/setup?format=maven"),
     ("sign-in", "/login?next=/crates/anvils"),
     ("mirrored", ROCKETS),
     ("mirrored-versions", "/upstream/crates-io/rockets?page=1"),
+    (
+        "mirrored-blocked",
+        "/upstream/crates-io/rockets?version=1.0.0",
+    ),
     (
         "mirrored-changes",
         "/upstream/crates-io/rockets/diff/1.1.0...1.2.0",
@@ -80,6 +87,7 @@ const PUBLIC: &[(&str, &str)] = &[
     ("public-refused", "/upstream/npm/@types/diff"),
     ("public-usable", "/upstream/npm/@types/diff?version=1.0.0"),
     ("image", "/packages/image:forge/server"),
+    ("image-tags", "/packages/image:forge/server?tab=versions"),
     (
         "image-older",
         "/packages/image:forge/server?before=git-c0ffee010",
@@ -108,6 +116,11 @@ const PUBLIC: &[(&str, &str)] = &[
         "/packages/npm:@forge/ui?tab=dependents",
     ),
     ("package-files", "/packages/pypi:acme-kit?tab=files"),
+    ("package-changes", "/packages/npm:@forge/ui?tab=changes"),
+    (
+        "package-file",
+        "/packages/npm:@forge/ui?tab=files&path=package.json",
+    ),
     ("package-history", "/packages/npm:@forge/ui?tab=history"),
     ("search-packages", "/search?q=format:npm"),
     ("package-python", "/packages/pypi:acme-kit"),
@@ -136,6 +149,12 @@ pub(super) struct Seen {
     pub(super) node_time: Duration,
 }
 
+impl Seen {
+    pub(super) fn is_about_package(&self) -> bool {
+        self.path.starts_with("/crates/") || self.path.starts_with("/packages/")
+    }
+}
+
 /// Visits all pages with the first call.
 pub(super) async fn pages() -> &'static [Seen] {
     static PAGES: OnceCell<Vec<Seen>> = OnceCell::const_new();
@@ -161,6 +180,7 @@ async fn visit_all() -> Vec<Seen> {
         visitor: Visitor::new(&cluster.public_url),
         url: cluster.public_url.clone(),
         pictures: std::env::var_os("CRATEKEEPER_PICTURES").map(PathBuf::from),
+        check: check(),
         seen: Vec::new(),
     };
     tour.visit("home-empty", "/").await;
@@ -179,6 +199,18 @@ async fn visit_all() -> Vec<Seen> {
     tour.visit_as_administrator(&cluster).await;
     tour.visit_closed_registry().await;
     tour.seen
+}
+
+fn check() -> String {
+    let Some(path) = std::env::var_os("CRATEKEEPER_AXE") else {
+        return ACCESSIBLE.to_owned();
+    };
+    let axe = fs::read_to_string(path).expect("CRATEKEEPER_AXE names a file");
+    format!(
+        "if (!window.axe) {{ {axe}\n }}
+         const own = (() => {{ {ACCESSIBLE} }})();
+         return window.axe.run().then((found) => own.concat(found.violations.map((it) => `${{it.id}}: ${{it.nodes[0].html.slice(0, 150)}}`)));"
+    )
 }
 
 /// Downloads a mirrored crate. Then rules refuse one of its versions, and one of a public package.
@@ -234,6 +266,8 @@ struct Tour {
     url: String,
     /// Directory for pictures.
     pictures: Option<PathBuf>,
+    /// The script that finds problems.
+    check: String,
     seen: Vec<Seen>,
 }
 
@@ -247,10 +281,12 @@ impl Tour {
         self.visit("error-forbidden", "/admin/cluster").await;
         self.visit("problems-owner", "/me/problems").await;
         self.visit("me", "/me").await;
-        self.browser.tab_to("Create a token for cargo").await;
+        self.browser
+            .tab_to("Create a token for this computer")
+            .await;
         self.browser.press(&ENTER.to_string()).await;
         self.browser.wait_text("Your new token").await;
-        self.look("me-new-token", "/me/tokens").await;
+        self.look("me-new-token", "/setup").await;
     }
 
     async fn visit_as_administrator(&mut self, cluster: &Cluster) {
@@ -269,21 +305,23 @@ impl Tour {
             .await;
         self.visit("image-clean-up", &format!("{image}?tab=clean-up"))
             .await;
-        let versions = format!("{ROCKETS}?page=1");
-        self.visit("mirrored-with-users", &versions).await;
+        let users = format!("{ROCKETS}?tab=users");
+        self.visit("mirrored-with-users", &users).await;
         self.visit("history", "/admin/history").await;
         self.visit(
             "history-filtered",
             "/admin/history?account=bob&type=crate_created",
         )
         .await;
+        self.visit("history-today", "/admin/history?when=today&type=rights")
+            .await;
         self.visit("problems", "/admin/problems").await;
         self.visit("accounts", "/admin/accounts").await;
         self.visit("account-with-packages", "/admin/accounts/admin")
             .await;
         self.visit("account", "/admin/accounts/bob?owner=team:smiths")
             .await;
-        self.visit("teams", "/admin/teams").await;
+        self.visit("teams", "/teams").await;
         self.visit("team-administrator", "/teams/smiths").await;
         self.visit("trusts", "/admin/trusts").await;
         self.visit("limits-public", "/admin/limits").await;
@@ -297,7 +335,7 @@ impl Tour {
         self.browser.requests().await;
         self.browser.open(&link).await;
         self.look("invitation", "/invitation").await;
-        self.browser.tab_to("Create a token for cargo").await;
+        self.browser.tab_to("Accept the invitation").await;
         self.browser.press(&ENTER.to_string()).await;
         self.browser.wait_text("Welcome, jane").await;
         self.look("welcome", "/invitation").await;
@@ -356,7 +394,7 @@ impl Tour {
         let mut problems = Vec::new();
         for (theme, width) in CHECKED {
             self.show(theme, width, 900).await;
-            let found = browser.run(ACCESSIBLE).await;
+            let found = browser.run(&self.check).await;
             let found = found
                 .as_array()
                 .into_iter()
@@ -378,11 +416,7 @@ impl Tour {
     }
 
     async fn show(&self, theme: &str, width: u64, height: u64) {
-        let theme = json!({ "name": "prefers-color-scheme", "value": theme });
-        let media = json!({ "features": [theme] });
-        self.browser
-            .devtools("Emulation.setEmulatedMedia", media)
-            .await;
+        self.browser.use_theme(theme).await;
         self.browser.resize(width, height).await;
     }
 
