@@ -158,7 +158,7 @@ async fn readers_find_the_way(cluster: &Cluster, page: &str) {
         ),
         (
             "big-anvils",
-            "Readme",
+            "Overview",
             "/crates/big-anvils/1.1.0".to_owned(),
         ),
     ] {

@@ -63,11 +63,6 @@ impl DownloadCount {
         format!("{} {noun} in 90 days", self.short())
     }
 
-    /// The same for the line below a title, if there are some.
-    pub(crate) fn at_a_glance(self) -> Markup {
-        html! { @if self.known > 0 { " " span { (self.recent_in_words()) } } }
-    }
-
     /// Such as `1,204`, or `1,204+` if there may have been more. For tables.
     pub(crate) fn short(self) -> String {
         let more = if self.lacks_some { "+" } else { "" };
@@ -80,19 +75,25 @@ impl DownloadsBox {
         html! {
             div.downloads {
                 dt { "Downloads" }
-                dd {
-                    (self.chart())
-                    (self.recent.in_words()) " in 90 days"
-                    @if self.by_pipelines > 0 { ", " (number(self.by_pipelines)) " by pipelines" }
-                    @if let (Some((version, count)), 1..) = (&self.version, self.recent.known) {
-                        br; (number(*count)) " of version " (version)
-                    }
-                    br; (self.total.in_words())
-                    @if let Some(since_ms) = self.counted_since_ms { " since " (day(since_ms)) }
-                    @else { " in total" }
-                    @if let (Some(address), 1..) = (&self.details, self.recent.known) { br; a href=(address) { "By version" } }
+                dd { (self.recent.in_words()) " in 90 days" }
+                // Without any download, the rest would only repeat that.
+                @if self.total != DownloadCount::default() || self.recent.known > 0 || self.counted_since_ms.is_some() {
+                    dd.details { (self.chart()) (self.numbers()) }
                 }
             }
+        }
+    }
+
+    fn numbers(&self) -> Markup {
+        html! {
+            @if self.by_pipelines > 0 { (number(self.by_pipelines)) " by pipelines, " }
+            @if let (Some((version, count)), 1..) = (&self.version, self.recent.known) {
+                (number(*count)) " of version " (version) ", "
+            }
+            (self.total.in_words())
+            @if let Some(since_ms) = self.counted_since_ms { " since " (day(since_ms)) }
+            @else { " in total" }
+            @if let (Some(address), 1..) = (&self.details, self.recent.known) { ". " a href=(address) { "By version" } }
         }
     }
 
@@ -156,7 +157,7 @@ mod tests {
 
     /// Returns the text between the tags.
     fn text(shown: &DownloadsBox) -> String {
-        let html = shown.render().into_string().replace("<br>", "; ");
+        let html = shown.render().into_string().replace("</dd><dd", "; <dd");
         let parts = html.split('<').filter_map(|part| part.split('>').nth(1));
         parts.collect()
     }
@@ -166,7 +167,7 @@ mod tests {
         let mut shown = DownloadsBox::example();
         assert_eq!(
             text(&shown),
-            "Downloads12,040 in 90 days, 11,000 by pipelines; 310 of version 1.2.0; 1,234,567 in total"
+            "Downloads12,040 in 90 days; 11,000 by pipelines, 310 of version 1.2.0, 1,234,567 in total"
         );
         shown.by_pipelines = 0;
         shown.version = None;
@@ -187,7 +188,7 @@ mod tests {
     fn the_chart_has_a_bar_for_each_day_with_downloads_and_their_numbers() {
         let shown = DownloadsBox {
             days: vec![0, 1, 1000, 500],
-            ..DownloadsBox::default()
+            ..DownloadsBox::example()
         };
         let html = shown.render().into_string();
         assert!(
@@ -200,7 +201,7 @@ mod tests {
             days: vec![0; 30],
             ..DownloadsBox::default()
         };
-        assert_eq!(text(&unused), "Downloads0 in 90 days; 0 in total");
+        assert_eq!(text(&unused), "Downloads0 in 90 days");
         assert!(!unused.render().into_string().contains("svg"));
     }
 

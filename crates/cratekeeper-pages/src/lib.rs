@@ -7,14 +7,13 @@ mod admin;
 pub mod assets;
 mod badge;
 mod changes;
+mod code;
 mod colors;
-mod crate_list;
 mod diff;
 mod docs_bar;
 mod docs_problem;
 mod downloads;
 mod event_sentence;
-mod faulty_crates;
 mod feed;
 mod file_content;
 mod formats;
@@ -22,14 +21,16 @@ mod frame;
 mod home;
 mod invitation;
 mod krate;
-mod mirrored;
+mod malware;
 mod moment;
 mod neighbors;
+mod news;
 mod owners;
 mod package;
+mod package_list;
 mod pipelines;
 mod problem;
-mod public_package;
+mod problem_list;
 mod readme;
 #[cfg(test)]
 mod readme_tests;
@@ -43,19 +44,20 @@ mod settings;
 mod setup;
 mod sign_in;
 mod team;
+mod upstream;
 mod user;
 mod words;
 
 pub use account::{AccountPage, EXPIRY_DAYS, TokenOutcome};
-pub use addresses::{VersionUrl, package_page, version_page};
+pub use addresses::{VersionUrl, changes_page, package_page, version_page};
 pub use admin::{
-    AccountRightsPage, AccountsPage, ClusterHealth, ClusterPage, HistoryFilter, HistoryPage,
-    LastBackup, LimitsPage, ListedEvent, MirrorRow, NewInvitation, NodeRole, NodeRow,
-    PackageOwnership, TeamsPage, TrustsPage, WebhookRow, WebhooksPage,
+    AccountRightsPage, AccountsPage, ClusterHealth, ClusterPage, ClusterState, EventGroup,
+    HistoryFilter, HistoryPage, LastBackup, LimitsPage, ListedEvent, MirrorRow, NewInvitation,
+    NodeRole, NodeRow, PackageOwnership, Period, TrustsPage, WebhookRow, WebhooksPage,
 };
 pub use badge::Badge;
+pub use code::{CodePage, FileContent, FileRow, ListedFile, PackageEntry};
 pub use colors::is_hidden;
-pub use crate_list::{CrateList, ListedCrate};
 pub use diff::{
     BuildFacts, ChangedFile, ComparedVersion, DiffContent, DiffHead, DiffPage, FileChange,
     FileDiff, TextDiff,
@@ -63,35 +65,31 @@ pub use diff::{
 pub use docs_bar::DocsBar;
 pub use docs_problem::DocsProblemPage;
 pub use downloads::{DownloadCount, DownloadsBox, DownloadsChart, DownloadsLayer};
-pub use faulty_crates::FaultyCratesPage;
 pub use feed::{Feed, FeedSubject};
 pub use file_content::image_type;
 pub use frame::{Frame, Visitor};
-pub use home::{Catalog, HomePage};
-pub use invitation::{InvitationPage, WelcomePage};
-pub use krate::{
-    CodePage, CrateDownloadsPage, CrateHead, CrateHistoryPage, CratePage, DependenciesPage,
-    DependencyRow, DependentRow, DependentsPage, DownloadedVersion, EventRow, FileContent,
-    KnownAccounts, License, ListedFile, LoggedVersion, PackageEntry, Problems, UsedBy, VersionRow,
-    VersionsPage,
-};
-pub use mirrored::{MirroredCratePage, MirroredPackage, MirroredRow, MirroredTab};
+pub use home::{Catalog, EntrancePage, HomePage, OwnPackage, OwnPackages};
+pub use invitation::InvitationPage;
+pub use krate::{CrateAbout, CrateDownloadsPage, DownloadedVersion, KnownAccounts, LoggedVersion, Problems};
+pub use malware::Malware;
 pub use neighbors::Neighbors;
-pub use package::{
-    Attachment, CleanUpPage, ContentsPage, FileRow, ImageAbout, ImageContents, ImageLayer,
-    ImagePage, PackageContent, PackageDependencies, PackageDependentRow, PackageDependents,
-    PackageHead, PackageHistoryPage, PackagePage, PackageVersionRow, PlatformRow, Referrers,
-    RemovableRow, ShownImage, ShownVersion, TagRow, has_readme,
-};
+pub use news::{Changelog, News, NewsScope, is_changelog};
+pub use owners::{Contact, Contacts};
+pub use package::{Attachment, CleanUpPage, ContentsPage, DependenciesPage, DependencyRow, DependencySource, DependentRow, DependentsPage, EventRow, FileAbout, ImageAbout, ImageContents, ImageLayer, OverviewPage, PackageHead, PackageHistoryPage, PlatformRow, Referrers, RemovableRow, ShownImage, ShownVersion, Specifics, TagRow, TagsPage, Usage, UsedLine, VersionRow, VersionsPage, dependents_address, need_of_crate};
+pub use package_list::{Listed, ListedPackage, Matches, PackageList};
+pub use pipelines::{CiKind, PipelineFields};
 pub use problem::ProblemPage;
-pub use public_package::{PublicPackagePage, PublicVersionRow};
+pub use problem_list::{FaultyPackage, Gaps, ProblemListPage};
 pub use readme::Readme;
 pub use refused_form::{RefusedForm, explains};
 pub use repository_files::RepositoryFiles;
-pub use search::{
-    ListedPackage, Matches, SearchPage, SearchResult, SearchResults, search_address, split_format,
-};
-pub use settings::{CiSystem, OwnerRow, SettingsHead, SettingsPage};
+pub use search::{Elsewhere, FoundOwner, SearchPage, limit_query, search_address, split_format};
+pub use settings::{CiSystem, OwnerRow, SettingsPage};
+pub use setup::{ClientSetup, FittingToken, NewToken, Setup, SetupPage, TokenSource};
 pub use sign_in::{ChooseLoginPage, ConfirmLoginPage, SignInPage, SignedOutPage};
-pub use team::TeamPage;
+pub use team::{Administrator, Inviting, Member, TeamPage, TeamsPage};
+pub use upstream::{
+    KnownProblem, MirroredAnswer, MirroredHead, MirroredId, MirroredOverview, MirroredPackage,
+    MirroredPage, MirroredRow, MirroredTab, MirroredUser, MirroredUsers, Usability,
+};
 pub use user::UserPage;

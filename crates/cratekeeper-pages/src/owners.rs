@@ -1,12 +1,71 @@
-//! Owners and readers of packages, as links to their pages.
+//! Owners and readers of packages: links to their pages, and the card that says whom to ask.
 
-use cratekeeper_domain::Owner;
+use cratekeeper_domain::{Login, Owner};
 use maud::{Markup, html};
 
 use crate::addresses::account;
+use crate::rows::{Row, avatar};
 
-/// Number of owners that are visible before the visitor opens the list.
-const OWNERS_FIRST: usize = 10;
+/// Number of further owners that the closed list names.
+const OTHERS_MAX: usize = 95;
+
+/// The owners of a package, as people to ask.
+#[derive(Debug, Default)]
+pub struct Contacts {
+    pub first: Vec<Contact>,
+    pub others: Vec<Owner>,
+}
+
+#[derive(Debug)]
+pub struct Contact {
+    pub owner: Owner,
+    /// Name of the account.
+    pub name: Option<String>,
+    /// True if it has published the version that the page shows.
+    pub has_published: bool,
+    /// The first members of a team.
+    pub members: Vec<Login>,
+    /// True if the team has more of them.
+    pub has_more: bool,
+}
+
+impl Contacts {
+    pub(crate) fn card(&self) -> Markup {
+        let owners = self.first.len() + self.others.len();
+        html! {
+            section.card.contacts {
+                h2 { "Ask " small { @if owners == 1 { "the owner" } @else { "the owners" } } }
+                @if owners == 0 { p.muted { "No one owns it. Ask an administrator." } }
+                @else { ul.rows { @for contact in &self.first { (contact.row()) } } }
+                @if !self.others.is_empty() {
+                    details { summary { (self.others.len()) " more" } p { (first_owners(&self.others, OTHERS_MAX)) } }
+                }
+            }
+        }
+    }
+}
+
+impl Contact {
+    fn row(&self) -> Row {
+        let (kind, name) = match &self.owner {
+            Owner::Account(login) => ("users", login.to_string()),
+            Owner::Team(team) => ("teams", team.to_string()),
+        };
+        let members: Vec<&str> = self.members.iter().map(Login::as_str).collect();
+        Row {
+            picture: avatar(&name),
+            address: format!("/{kind}/{name}"),
+            name: html! { (self.owner) },
+            after: html! { @if let Some(name) = &self.name { span.version { (name) } } },
+            text: html! {
+                @if self.has_published { "Published this version" }
+                (members.join(", "))
+                @if self.has_more && !members.is_empty() { " and others" }
+            },
+            ..Row::default()
+        }
+    }
+}
 
 /// Links to the page of an account or a team.
 pub(crate) fn owner(owner: &Owner) -> Markup {
@@ -32,16 +91,6 @@ pub(crate) fn first_owners<'a>(
     }
 }
 
-/// Links to all owners. The list is closed after the first ones.
-pub(crate) fn owner_list(owners: &[Owner]) -> Markup {
-    let (first, others) = owners.split_at(owners.len().min(OWNERS_FIRST));
-    let list = |owners: &[Owner]| html! { ul.tags { @for one in owners { li { (owner(one)) } } } };
-    html! {
-        (list(first))
-        @if !others.is_empty() { details { summary { (others.len()) " more" } (list(others)) } }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -53,5 +102,24 @@ mod tests {
             first_owners(&owners, 2).into_string(),
             r#"<a href="/users/alice">alice</a>, <a href="/teams/platform">team:platform</a> and 1 more"#
         );
+    }
+
+    #[test]
+    fn a_team_names_its_first_members() {
+        let team = Contact {
+            owner: Owner::parse("team:web").expect("an owner"),
+            name: None,
+            has_published: false,
+            members: ["ivan", "julia"].map(crate::samples::login).into(),
+            has_more: true,
+        };
+        let contacts = Contacts {
+            first: vec![team],
+            others: vec![crate::samples::login("bob").into(); 1000],
+        };
+        let text = contacts.card().into_string();
+        assert!(text.contains(r#"href="/teams/web">team:web</a>"#), "{text}");
+        assert!(text.contains("<p>ivan, julia and others</p>"), "{text}");
+        assert!(text.contains("<summary>1000 more</summary>") && text.len() < 5000);
     }
 }

@@ -26,14 +26,20 @@ async fn the_page_of_an_image_shows_its_tags_on_one_node() {
     }
     image.assert_has("latest", &content).await;
     let host = cluster.public_url.trim_start_matches("http://");
-    let first = open(PAGE).await;
+    let overview = open(PAGE).await;
     for part in [
-        &format!("docker pull {host}/platform/api:git-49<"),
+        &*format!("docker pull {host}/platform/api:git-49<"),
         &format!("{host}/platform/api@{}", content.digest()),
+        "<dt>Platform</dt><dd><code>linux/amd64</code></dd>",
+    ] {
+        assert!(overview.contains(part), "{part} in {overview}");
+    }
+    let first = open(&format!("{PAGE}?tab=versions")).await;
+    for part in [
         "?tag=git-0\"",
         "<td>1 signature</td>",
         "<td data-column=\"Pulled\">today</td>",
-        "?before=git-0\"",
+        "?tab=versions&amp;before=git-0\"",
     ] {
         assert!(first.contains(part), "{part} in {first}");
     }

@@ -45,9 +45,9 @@ async fn pages_of_packages_show_their_readme() {
     for part in [
         "Buttons</h2>",
         r#"src="/packages/npm:@acme/ui?version=1.0.0&amp;file=img/logo.png""#,
-        r#"href="/packages/npm:@acme/ui?version=1.0.0&amp;file=docs/API.md""#,
-        "<span>MIT</span>",
-        r#"href="https://git.example.com/acme/ui" rel="nofollow noopener">Repository</a>"#,
+        r#"href="/packages/npm:@acme/ui?tab=files&amp;version=1.0.0&amp;path=docs/API.md""#,
+        "<dd>MIT</dd>",
+        r#"href="https://git.example.com/acme/ui" rel="nofollow noopener">git.example.com/acme/ui</a>"#,
     ] {
         assert!(page.contains(part), "{part} in {page}");
     }
@@ -63,7 +63,7 @@ async fn pages_of_packages_show_their_readme() {
             "<em>Fast</em> tools",
         ),
         ("gem", "/packages/gem:acme_kit", "<em>Fast</em> tools"),
-        ("maven", "/packages/maven:com.acme:kit", "<span>MIT</span>"),
+        ("maven", "/packages/maven:com.acme:kit", "<dd>MIT</dd>"),
     ] {
         let published = publish(&admin, format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());

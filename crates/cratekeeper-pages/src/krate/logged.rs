@@ -41,7 +41,7 @@ impl LoggedVersion {
         ];
         let command = format!("cratekeeper verify --server {}", frame.public_url);
         html! {
-            div.logged {
+            div.logged.wide {
                 dt { "Version log" }
                 dd {
                     details {

@@ -2,13 +2,11 @@
 
 mod code;
 mod dependencies;
-mod dependents;
 mod diff;
 mod downloads;
 mod files;
-mod history;
 mod overview;
-pub(super) mod used_by;
+mod tabs;
 mod versions;
 
 use std::sync::Arc;
@@ -16,11 +14,11 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 use cratekeeper_cluster::{CrateSummary, VersionSummary};
-use cratekeeper_domain::{Version, VersionFacts, Visibility};
-use cratekeeper_pages::{CrateHead, License};
+use cratekeeper_domain::{Mark, Version, VersionFacts, Visibility};
+use cratekeeper_pages::{PackageHead, ShownVersion};
 
 use super::diff::{choose, previous};
-use super::downloads::recent_of_package;
+use super::package::bare_head;
 use super::search::suggest_similar;
 use super::visit::Visit;
 use super::{badge, problems, settings};
@@ -32,9 +30,6 @@ use crate::http::error::ApiError;
 use crate::http::request::look_through::look_through;
 use crate::http::request::lookup::crates::{no_version, summary};
 use crate::http::request::owners::manages;
-
-/// Number of versions in the menu next to the name of a crate. The page with all versions has the others.
-const VERSIONS_OFFERED_MAX: usize = 20;
 
 pub(crate) fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -58,15 +53,15 @@ pub(crate) fn routes() -> Router<Arc<App>> {
         .route("/crates/{name}/{version}/download", get(files::tarball_of))
         .route("/crates/{name}/diff", get(choose))
         .route("/crates/{name}/diff/{*versions}", get(diff::show))
-        .route("/crates/{name}/reverse_dependencies", get(dependents::list))
+        .route("/crates/{name}/reverse_dependencies", get(tabs::dependents))
         .route(
             "/crates/{name}/reverse_dependencies.csv",
-            get(dependents::download),
+            get(tabs::dependents_file),
         )
         .route("/crates/{name}/downloads", get(downloads::show))
         .route("/crates/{name}/downloads.csv", get(downloads::download))
         .route("/crates/{name}/badge.svg", get(badge::of_crate))
-        .route("/crates/{name}/history", get(history::list))
+        .route("/crates/{name}/history", get(tabs::history))
         .route(
             "/crates/{name}/settings",
             get(settings::show).post(settings::change),
@@ -78,7 +73,7 @@ pub(crate) struct OpenCrate {
     pub(crate) krate: CrateSummary,
     pub(crate) version: VersionSummary,
     pub(crate) facts: VersionFacts,
-    pub(crate) head: CrateHead,
+    pub(crate) head: PackageHead,
 }
 
 impl OpenCrate {
@@ -145,9 +140,8 @@ fn head(
     krate: &CrateSummary,
     version: &VersionSummary,
     facts: &VersionFacts,
-) -> Result<CrateHead, ApiError> {
-    let removal = krate.removals.get(&version.version);
-    let newest = max_version(&krate.versions);
+) -> Result<PackageHead, ApiError> {
+    let newest = max_version(&krate.versions).map(|newest| &newest.version);
     let (documented, documentation) = match nearest(app, krate, version) {
         Some((documented, page)) => (
             Some(documented).filter(|it| **it != version.version),
@@ -155,49 +149,51 @@ fn head(
         ),
         None => (None, facts.documentation.clone()),
     };
-    let access = app.cluster.access();
-    let limit = access.limit_of(&krate.name.id());
-    Ok(CrateHead {
-        name: krate.name.clone(),
-        version: version.version.clone(),
-        description: facts.description.clone(),
-        published_at_ms: version.published_at_ms,
-        published_by: version.published_by.clone(),
-        job: job(
-            app,
-            version.published_by.as_ref(),
-            version.published_in.as_ref(),
-        )?,
-        license: license(facts),
-        rust_version: facts.rust_version.clone(),
-        documentation,
-        documented: documented.cloned(),
-        repository: facts.repository.clone(),
-        downloads: recent_of_package(app, &krate.name.id()),
-        previous: before(&krate.versions, version),
-        yanked: version.yanked,
-        removal: version
-            .removed
-            .then(|| removal.cloned().unwrap_or_default()),
-        newest: newest.map(|newest| newest.version.clone()),
+    Ok(PackageHead {
+        description: facts.description.clone().unwrap_or_default(),
+        shown: Some(describe(app, krate, version)?),
+        is_chosen: newest != Some(&version.version),
+        newest: newest.map(ToString::to_string),
         yanked_newest: highest(&krate.versions, |one| !one.removed)
             .filter(|highest| highest.yanked)
-            .map(|highest| highest.version.clone()),
+            .map(|highest| highest.version.to_string()),
+        previous: before(&krate.versions, version).map(|it| it.to_string()),
         choice: choice(&krate.versions),
-        versions: krate.versions.len(),
-        dependencies: facts.dependencies.len(),
+        documentation,
+        documented: documented.map(ToString::to_string),
+        problems: problems::of_version(app, visibility, version, facts)?,
+        versions: Some(krate.versions.len()),
+        dependencies: Some(facts.dependencies.len()),
         dependents: app
             .cluster
             .count_dependents(&krate.name.canonical(), visibility)?,
-        readers: limit.map(|limit| limit.readers.clone()),
-        manages: false,
-        problems: problems::of_version(app, visibility, version, facts)?,
+        ..bare_head(app, krate.name.id(), krate.owners.clone())
     })
 }
 
-fn license(facts: &VersionFacts) -> Option<License> {
-    let expression = facts.license.clone().map(License::Expression);
-    expression.or_else(|| facts.license_file.clone().map(License::File))
+fn describe(
+    app: &App,
+    krate: &CrateSummary,
+    version: &VersionSummary,
+) -> Result<ShownVersion, ApiError> {
+    let by = version.published_by.as_ref();
+    let removal = krate.removals.get(&version.version);
+    Ok(ShownVersion {
+        version: version.version.to_string(),
+        mark: mark_of(version),
+        message: removal.cloned().unwrap_or_default(),
+        published_ms: version.published_at_ms,
+        published_by: by.cloned(),
+        job: job(app, by, version.published_in.as_ref())?,
+    })
+}
+
+fn mark_of(version: &VersionSummary) -> Mark {
+    match (version.removed, version.yanked) {
+        (true, _) => Mark::Removed,
+        (false, true) => Mark::Yanked,
+        (false, false) => Mark::Usable,
+    }
 }
 
 /// Returns the version with which people compare another one.
@@ -212,12 +208,14 @@ fn before(versions: &[VersionSummary], version: &VersionSummary) -> Option<Versi
 }
 
 /// Returns the versions for the menu next to the name of the crate.
-fn choice(versions: &[VersionSummary]) -> Vec<Version> {
-    let usable = versions.iter().filter(|one| !one.yanked && !one.removed);
-    let mut usable: Vec<Version> = usable.map(|one| one.version.clone()).collect();
-    usable.sort_by(|one, other| other.cmp(one));
-    usable.truncate(VERSIONS_OFFERED_MAX);
-    usable
+fn choice(versions: &[VersionSummary]) -> Vec<(String, u64)> {
+    let is_usable = |one: &&VersionSummary| !one.yanked && !one.removed;
+    let mut usable: Vec<_> = versions.iter().filter(is_usable).collect();
+    usable.sort_by(|one, other| other.version.cmp(&one.version));
+    let first = usable.into_iter().take(PackageHead::CHOICE_MAX);
+    first
+        .map(|one| (one.version.to_string(), one.published_at_ms))
+        .collect()
 }
 
 #[cfg(test)]

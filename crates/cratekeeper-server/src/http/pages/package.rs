@@ -1,48 +1,39 @@
-//! `/packages/{id}`: an image or a file package, with its tags or versions and its history. Crates have their own pages.
+//! `/packages/{id}`: the tabs of an image or a file package. Those of crates are at `/crates/{name}`.
 
 mod changes;
 mod clean_up;
+mod code;
 mod contents;
 mod dependencies;
+pub(super) mod dependents;
+mod diff;
 mod files;
-mod history;
+mod head;
+pub(super) mod history;
+mod overview;
 mod restoration;
 mod tags;
-mod versions;
+pub(super) mod usage;
+pub(super) mod versions;
 
 use std::sync::Arc;
 
 use axum::extract::{Extension, Path};
 use axum::response::Response;
-use cratekeeper_domain::{Format, Owner, Package, PackageId, PackageNeeds};
-use cratekeeper_pages::{PackageHead, RefusedForm};
+use cratekeeper_domain::{Format, ImageName, PackageId};
+use cratekeeper_pages::RefusedForm;
 use http::{HeaderMap, Uri};
 
 use super::contents::Inspector;
 use super::visit::Visit;
 use super::{badge, settings};
-use crate::app::App;
-use crate::http::api::package::needs::needs_of;
-use crate::http::api::package::versions::recommended;
 use crate::http::error::{ApiError, see_other};
-use crate::http::request::lookup::{no_package, package};
-use crate::http::request::owners::manages_package;
 use crate::http::request::query::parameter;
 
 pub(super) use changes::change;
+pub(super) use head::{OpenPackage, bare_head};
 pub(super) use history::is_about_blobs;
-
-/// An image or a file package that the visitor can see.
-pub(super) struct OpenPackage {
-    package: Arc<Package>,
-    pub(super) owners: Vec<Owner>,
-    pub(super) only_jobs_publish: bool,
-    pub(super) head: PackageHead,
-    /// The version that the visitor has chosen, or the newest usable one. Images have none.
-    shown: Option<String>,
-    /// What that version needs.
-    needs: PackageNeeds,
-}
+pub(super) use overview::Overview;
 
 pub(super) async fn show(
     visit: Visit,
@@ -51,96 +42,87 @@ pub(super) async fn show(
     uri: Uri,
     headers: HeaderMap,
 ) -> Response {
-    let answer = match PackageId::parse(&id) {
-        Ok(id) if id.format() == Format::Crate => see_other(&format!("/crates/{id}")),
-        Ok(id) if parameter(uri.query(), "tab").as_deref() == Some("badge") => {
-            return badge::of_package(&visit, &id, &headers);
-        }
-        Ok(id) => {
-            let wanted = |key| parameter(uri.query(), key);
-            match (wanted("file"), wanted("download")) {
-                (Some(path), _) => files::file(&visit, &id, &uri, &path, &headers).await,
-                (None, Some(name)) => files::download(&visit, &id, &uri, &name).await,
-                (None, None) => return visit.answer(page(&visit, &inspector, &id, &uri).await),
-            }
-        }
-        Err(rejection) => Err(rejection.into()),
-    };
+    let answer = Box::pin(answer(&visit, &inspector, &id, &uri, &headers)).await;
     answer.unwrap_or_else(|error| visit.answer(Err(error)))
 }
 
-async fn page(
+async fn answer(
     visit: &Visit,
     inspector: &Arc<Inspector>,
-    id: &PackageId,
+    address: &str,
+    uri: &Uri,
+    headers: &HeaderMap,
+) -> Result<Response, ApiError> {
+    let (id, wanted) = (PackageId::parse(address)?, |key| {
+        parameter(uri.query(), key)
+    });
+    if id.format() == Format::Crate {
+        return see_other(&format!("/crates/{id}"));
+    }
+    let tab = match wanted("tab") {
+        Some(tab) => tab,
+        // The list was once the first tab of images and of Maven artifacts.
+        None if wanted("before").is_some() => "versions".to_owned(),
+        None if id.image().is_some() && !visit.done().is_empty() => "versions".to_owned(),
+        None => String::new(),
+    };
+    let page = match (tab.as_str(), wanted("file"), wanted("download"), id.image()) {
+        ("badge", ..) => return Ok(badge::of_package(visit, &id, headers)),
+        (_, Some(path), ..) => return files::file(visit, &id, uri, &path, headers).await,
+        (_, _, Some(name), _) => return files::download(visit, &id, uri, &name).await,
+        ("settings", ..) => settings::page(visit, id.as_str(), uri, RefusedForm::default()).await,
+        (.., Some(image)) => of_image(visit, inspector, image, &tab, uri).await,
+        (.., None) => return of_file_package(visit, inspector, &id, &tab, uri).await,
+    };
+    Ok(visit.answer(page))
+}
+
+async fn of_image(
+    visit: &Visit,
+    inspector: &Arc<Inspector>,
+    image: ImageName,
+    tab: &str,
     uri: &Uri,
 ) -> Result<String, ApiError> {
-    let open = || OpenPackage::load(visit, id);
-    match (parameter(uri.query(), "tab").as_deref(), id.image()) {
-        (Some("history"), _) => history::page(visit, open()?, uri).await,
-        (Some("settings"), _) => {
-            settings::page(visit, id.as_str(), uri, RefusedForm::default()).await
+    // The history of a tag remains after its removal.
+    let tag = parameter(uri.query(), "tag").filter(|_| tab != "history");
+    let mut open = OpenPackage::load(visit, &image.id(), tag.as_deref()).await?;
+    if !tab.is_empty() {
+        tags::try_to_describe(&visit.app, inspector, &mut open.head, &image).await?;
+    }
+    match tab {
+        "versions" => tags::page(visit, open, image, uri).await,
+        "contents" => contents::page(visit, inspector, open, image, uri).await,
+        "history" => {
+            let may_restore = open.may_restore(visit);
+            history::page(visit, open.head, may_restore, uri).await
         }
-        (Some("contents"), Some(image)) => {
-            contents::page(visit, inspector, open()?, image, uri).await
-        }
-        (Some("clean-up"), Some(image)) => clean_up::page(visit, open()?, image, uri).await,
-        (_, Some(image)) => tags::page(visit, inspector, open()?, image, uri).await,
-        (_, None) => versions::page(visit, inspector, open()?, uri).await,
+        "clean-up" => clean_up::page(visit, open, image, uri).await,
+        _ => tags::overview(visit, inspector, open, image).await,
     }
 }
 
-impl OpenPackage {
-    pub(super) fn load(visit: &Visit, id: &PackageId) -> Result<OpenPackage, ApiError> {
-        // Crates have pages and forms of their own.
-        if id.format() == Format::Crate {
-            return Err(no_package(id));
+async fn of_file_package(
+    visit: &Visit,
+    inspector: &Arc<Inspector>,
+    id: &PackageId,
+    tab: &str,
+    uri: &Uri,
+) -> Result<Response, ApiError> {
+    let version = parameter(uri.query(), "version");
+    let mut open = OpenPackage::load(visit, id, version.as_deref()).await?;
+    open.head.dependents = usage::count(visit, inspector, id).await;
+    let page = match tab {
+        "versions" => versions::page(visit, open, uri).await,
+        "changes" => return Ok(diff::show(visit, open, uri).await),
+        "dependencies" => dependencies::page(visit, open, uri).await,
+        "dependents" if parameter(uri.query(), "as").as_deref() == Some("csv") => {
+            return dependents::file(visit, inspector, id, uri).await;
         }
-        let (app, visitor) = (&visit.app, visit.signed_in());
-        let known = package(app, &app.visibility(visitor), id)?;
-        let only_jobs_publish = known.ownership.only_jobs_publish;
-        let owners = known.ownership.owners.clone();
-        let access = app.cluster.access();
-        let limit = access.limit_of(id);
-        let mut open = OpenPackage {
-            head: PackageHead {
-                id: id.clone(),
-                version: None,
-                readers: limit.map(|limit| limit.readers.clone()),
-                manages: visitor.is_some_and(|it| manages_package(app, it, id, &owners)),
-                versions: known.versions.len(),
-                dependencies: 0,
-            },
-            package: known,
-            owners: owners.into_iter().collect(),
-            only_jobs_publish,
-            shown: None,
-            needs: PackageNeeds::default(),
-        };
-        open.choose(app, None)?;
-        Ok(open)
-    }
-
-    /// Shows this version, or the newest one.
-    fn choose(&mut self, app: &App, version: Option<String>) -> Result<(), ApiError> {
-        let (id, package) = (&self.head.id, Arc::clone(&self.package));
-        let shown = match &version {
-            Some(version) => {
-                let equal = package.equal_versions(id.format(), version);
-                let (known, _) = equal.first().ok_or_else(|| {
-                    let what = id.in_words();
-                    ApiError::missing(format!("{what} has no version `{version}`"))
-                })?;
-                Some(*known)
-            }
-            None => recommended(&app.cluster, id, &package)?,
-        };
-        let available = shown.and_then(|version| package.available(version));
-        let needs = available.map(|known| needs_of(&app.cluster, id.format(), known));
-        self.needs = needs.transpose()?.unwrap_or_default();
-        self.head.dependencies = self.needs.packages.len();
-        self.head.version = version;
-        self.shown = shown.map(str::to_owned);
-        Ok(())
-    }
+        "dependents" => dependents::page(visit, inspector, open.head, uri).await,
+        "files" => return code::show(visit, open, uri).await,
+        "history" => history::page(visit, open.head, false, uri).await,
+        _ => overview::page(visit, inspector, open).await,
+    };
+    Ok(visit.answer(page))
 }

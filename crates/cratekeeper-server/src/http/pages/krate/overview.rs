@@ -7,20 +7,19 @@ use axum::extract::{Extension, Path};
 use axum::response::Response;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{CrateCommand, CrateName, Version};
-use cratekeeper_pages::{CratePage, DownloadsBox, LoggedVersion, VersionUrl};
+use cratekeeper_formats::about::About;
+use cratekeeper_pages::{CrateAbout, LoggedVersion, Specifics, VersionUrl};
 use http::HeaderMap;
 
 use super::OpenCrate;
-use super::used_by::used_by;
 use crate::app::App;
 use crate::http::cargo::documentation::must_be_shown;
 use crate::http::error::{ApiError, see_other};
 use crate::http::pages::admin::administrators_form;
 use crate::http::pages::contents::{Inspector, Tarball};
-use crate::http::pages::downloads::downloads_box;
 use crate::http::pages::form::unknown_change;
+use crate::http::pages::package::Overview;
 use crate::http::pages::visit::Visit;
-use crate::http::request::look_through::look_through;
 
 pub(super) async fn newest(
     visit: Visit,
@@ -73,52 +72,44 @@ async fn page(
     version: Option<&str>,
 ) -> Result<String, ApiError> {
     let open = OpenCrate::load(visit, name, version).await?;
-    let OpenCrate { krate, version, .. } = &open;
+    let (krate, shown, facts, head) = (open.krate, open.version, open.facts, open.head);
     // A version may have been removed because of what its tarball contains.
-    let contents = if version.removed {
+    let contents = if shown.removed {
         None
     } else {
         let tarball = Tarball {
             name: krate.name.clone(),
-            checksum: version.checksum,
-            url: VersionUrl::new(&krate.name, &version.version),
+            checksum: shown.checksum,
+            url: VersionUrl::new(&krate.name, &shown.version),
         };
         Some(inspector.contents(&visit.app, tarball).await)
     };
-    let (app, visibility) = (
-        Arc::clone(&visit.app),
-        visit.app.visibility(visit.signed_in()),
-    );
-    let (head, created_at_ms) = (open.head.clone(), krate.created_at_ms);
-    let reading = look_through(move || {
-        let downloads = app.downloads.of(&head.name.id());
-        let version = head.version.to_string();
-        let downloads = DownloadsBox {
-            details: Some(format!("/crates/{}/downloads", head.name)),
-            ..downloads_box(&downloads, created_at_ms, Some(&version))
-        };
-        let used_by = used_by(&app, &visibility, &head)?;
-        Ok((downloads, used_by, logged(&app, &head.name, &head.version)?))
-    });
-    let (downloads, used_by, logged) = reading.await?;
+    let about = About {
+        license: facts.license.clone(),
+        homepage: facts.homepage.clone(),
+        repository: facts.repository.clone(),
+        documentation: facts.documentation.clone(),
+    };
     // The manifest can name documentation elsewhere.
-    let is_documented = open.head.documentation.is_some() && open.head.documented.is_none();
-    let can_show = !version.removed && must_be_shown(&visit.app, &krate.name).is_ok();
-    let programs = contents.as_ref().map(|it| it.programs.as_slice());
-    let page = CratePage {
-        head: open.head.clone(),
-        facts: &open.facts,
-        tarball_bytes: version.tarball_bytes,
-        downloads,
-        used_by,
-        owners: &krate.owners,
-        logged,
-        readme: contents.as_ref().map(|it| &it.readme),
+    let is_documented = head.documentation.is_some() && head.documented.is_none();
+    let can_show = !shown.removed && must_be_shown(&visit.app, &krate.name).is_ok();
+    let programs = contents.as_ref().map(|it| it.programs.clone());
+    let specifics = CrateAbout {
+        facts,
+        tarball_bytes: shown.tarball_bytes,
+        logged: logged(&visit.app, &krate.name, &shown.version)?,
         has_library: contents.as_ref().is_none_or(|it| it.has_library),
         programs: programs.unwrap_or_default(),
-        lacks_docs: open.head.manages && !is_documented && can_show,
+        lacks_docs: head.manages && !is_documented && can_show,
     };
-    Ok(page.render(&visit.frame()))
+    let overview = Overview {
+        head,
+        created_at_ms: krate.created_at_ms,
+        contents,
+        about,
+        specifics: Specifics::Crate(Box::new(specifics)),
+    };
+    overview.page(visit, inspector).await
 }
 
 /// Returns what the version log says about a version.

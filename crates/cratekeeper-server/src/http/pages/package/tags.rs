@@ -1,166 +1,168 @@
-//! `/packages/{id}`: the tags of an image, newest first.
+//! The tags of an image, newest first: all of them in their tab, and the first ones in the overview.
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{ContentDigest, ImageName, StoredTag, Tag};
+use cratekeeper_formats::about::About;
 use cratekeeper_formats::image::attached::SIGNATURE;
-use cratekeeper_pages::{DownloadsBox, ImageAbout, ImagePage, Neighbors, Referrers, TagRow};
+use cratekeeper_pages::{
+    ImageAbout, Neighbors, PackageHead, Referrers, Specifics, TagRow, TagsPage,
+};
 use http::Uri;
+use tokio::time::timeout;
 
 use super::OpenPackage;
 use super::contents::Inside;
-use super::versions::links_of;
+use super::overview::Overview;
 use crate::app::App;
 use crate::downloads::PackageDownloads;
 use crate::http::api::actors::job;
-use crate::http::api::package::attachments::{Attached, newest_tag, set_by_people};
+use crate::http::api::package::attachments::{Attached, set_by_people};
 use crate::http::api::package::manifests::Reader;
 use crate::http::error::ApiError;
 use crate::http::limits::PAGE_ROWS_MAX;
 use crate::http::pages::contents::Inspector;
-use crate::http::pages::downloads::{begin_ms, downloads_box};
+use crate::http::pages::downloads::begin_ms;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 
-/// What a visitor has asked for.
-struct Asked {
-    /// The tag for the commands. Without one, they name the newest.
-    tag: Option<Tag>,
-    /// The last tag of the page before.
-    before: Option<Tag>,
-    /// The tag that a form has just changed.
-    changed: Option<Tag>,
-}
-
-/// One page of tags.
-struct Found {
-    shown: Option<TagRow>,
-    tags: Vec<TagRow>,
-    downloads: DownloadsBox,
-    /// The tag after which the next page begins.
-    last: Option<Tag>,
-    /// The changed tag, if it does not exist any more.
-    removed: Option<Tag>,
-}
+/// Number of tags in the overview.
+const NEWEST_MAX: usize = 5;
+/// After this time, a page that does not otherwise need the store is sent without the description of the image.
+const DESCRIPTION_WAIT_MAX: Duration = Duration::from_millis(50);
 
 pub(super) async fn page(
     visit: &Visit,
-    inspector: &Arc<Inspector>,
-    mut open: OpenPackage,
+    open: OpenPackage,
     image: ImageName,
     uri: &Uri,
 ) -> Result<String, ApiError> {
-    let tag = |key| {
-        let text = parameter(uri.query(), key);
-        text.map(|text| Tag::parse(&text)).transpose()
+    let before = parameter(uri.query(), "before").map(|text| Tag::parse(&text));
+    let (app, after) = (Arc::clone(&visit.app), before.transpose()?);
+    let first_page = after
+        .as_ref()
+        .map(|_| format!("{}?tab=versions", uri.path()));
+    let removed = match Tag::parse(visit.done()) {
+        Ok(tag) if open.may_yank(visit) => {
+            app.cluster.removed_image_tag(&image, &tag)?.map(|_| tag)
+        }
+        _ => None,
     };
-    let asked = Asked {
-        tag: tag("tag")?,
-        before: tag("before")?,
-        changed: Tag::parse(visit.done()).ok(),
-    };
-    let is_first = asked.before.is_none();
-    open.head.version = asked.tag.as_ref().map(Tag::to_string);
-    let (app, name) = (Arc::clone(&visit.app), image.clone());
-    let created_at_ms = open.package.created_at_ms;
-    let found = look_through(move || find(&app, &name, created_at_ms, &asked)).await?;
-    let about = match &found.shown {
-        Some(shown) => about(&visit.app, inspector, &image, &shown.digest).await?,
-        None => ImageAbout::default(),
-    };
-    let page = ImagePage {
-        may_remove: open.may_yank(visit),
+    let reading = look_through(move || {
+        let cluster = &app.cluster;
+        let mut tags = cluster.newest_tags(&image, after.as_ref(), PAGE_ROWS_MAX + 1)?;
+        let has_more = tags.len() > PAGE_ROWS_MAX;
+        tags.truncate(PAGE_ROWS_MAX);
+        let last = tags.last().filter(|_| has_more).map(|(tag, _)| tag.clone());
+        let downloads = app.downloads.of(&image.id());
+        let rows = Rows::new(&app, &image, &downloads).list(tags, PAGE_ROWS_MAX)?;
+        Ok((rows, last))
+    });
+    let (tags, last) = reading.await?;
+    let page = TagsPage {
         may_restore: open.may_restore(visit),
-        removed: found.removed,
+        removed,
         neighbors: Neighbors {
-            before: (!is_first).then(|| uri.path().to_owned()),
-            after: found.last.map(|last| format!("?before={last}")),
+            before: first_page,
+            after: last.map(|last| format!("?tab=versions&before={last}")),
             position: None,
         },
         head: open.head,
-        owners: open.owners,
-        shown: found.shown,
-        about,
-        tags: found.tags,
-        downloads: found.downloads,
+        tags,
     };
     Ok(page.render(&visit.frame()))
 }
 
-/// Returns what the image with this digest says about itself.
-async fn about(
-    app: &Arc<App>,
+pub(super) async fn overview(
+    visit: &Visit,
     inspector: &Arc<Inspector>,
-    image: &ImageName,
-    digest: &ContentDigest,
-) -> Result<ImageAbout, ApiError> {
-    let Some(known) = app.cluster.image_manifest(image, digest)? else {
-        return Ok(ImageAbout::default());
+    mut open: OpenPackage,
+    image: ImageName,
+) -> Result<String, ApiError> {
+    let inside = describe(&visit.app, inspector, &mut open.head, &image).await?;
+    let (app, tag) = (Arc::clone(&visit.app), shown_tag(&open.head));
+    let reading = look_through(move || {
+        let (cluster, downloads) = (&app.cluster, app.downloads.of(&image.id()));
+        let mut rows = Rows::new(&app, &image, &downloads);
+        let stored = tag.as_ref().map(|tag| cluster.image_tag(&image, tag));
+        let shown = tag.zip(stored.transpose()?.flatten());
+        let newest = rows.list(
+            cluster.newest_tags(&image, None, PAGE_ROWS_MAX)?,
+            NEWEST_MAX,
+        )?;
+        Ok((shown.map(|shown| rows.read(shown)).transpose()?, newest))
+    });
+    let (shown, newest) = reading.await?;
+    let running = inside.as_ref().and_then(|it| it.of_platform.image.clone());
+    let about = inside.as_ref().map(about).unwrap_or_default();
+    let mut platforms = inside.map(|it| it.platforms).unwrap_or_default();
+    platforms.retain(|(name, _)| !name.is_empty());
+    let specifics = ImageAbout {
+        shown,
+        newest,
+        platforms,
+        settings: running.map(|it| it.settings.clone()).unwrap_or_default(),
+        may_remove: open.may_yank(visit),
+        may_restore: open.may_restore(visit),
     };
-    let inside = Inside::read(app, inspector, image, known, None).await?;
-    // Builders often write labels only to the images for single platforms.
-    let [own, more] = [&inside.of_tag, &inside.of_platform];
-    let platforms = inside.platforms.iter().map(|(name, _)| name.as_str());
-    // An image for only one platform names it in its configuration.
-    let single = own.image.as_ref().and_then(|it| it.setting("Platform"));
-    let both = [own, more].map(|contents| links_of(&contents.about));
-    let links = both.into_iter().find(|links| !links.is_empty());
-    Ok(ImageAbout {
-        description: own.description.clone().or(more.description.clone()),
-        license: own.about.license.clone().or(more.about.license.clone()),
-        links: links.unwrap_or_default(),
-        platforms: platforms
-            .chain(single)
-            .filter(|name| !name.is_empty())
-            .map(str::to_owned)
-            .collect(),
-    })
+    let overview = Overview {
+        head: open.head,
+        created_at_ms: open.package.created_at_ms,
+        contents: None,
+        about,
+        specifics: Specifics::Image(Box::new(specifics)),
+    };
+    overview.page(visit, inspector).await
 }
 
-fn find(
-    app: &App,
+/// Adds the description of an image to the head of another tab, if that takes no time.
+pub(super) async fn try_to_describe(
+    app: &Arc<App>,
+    inspector: &Arc<Inspector>,
+    head: &mut PackageHead,
     image: &ImageName,
-    created_at_ms: u64,
-    asked: &Asked,
-) -> Result<Found, ApiError> {
-    let cluster = &app.cluster;
-    let shown = match &asked.tag {
-        Some(tag) => {
-            let known = cluster.image_tag(image, tag)?;
-            let missing = || ApiError::missing(format!("the image `{image}` has no tag `{tag}`"));
-            Some((tag.clone(), known.ok_or_else(missing)?))
-        }
-        None => newest_tag(cluster, image)?,
+) -> Result<(), ApiError> {
+    let describing = Box::pin(describe(app, inspector, head, image));
+    let described = timeout(DESCRIPTION_WAIT_MAX, describing).await;
+    described.ok().transpose().map(drop)
+}
+
+/// Reads what the shown tag says about itself, and adds its description to the head.
+async fn describe(
+    app: &Arc<App>,
+    inspector: &Arc<Inspector>,
+    head: &mut PackageHead,
+    image: &ImageName,
+) -> Result<Option<Inside>, ApiError> {
+    let stored = shown_tag(head).map(|tag| app.cluster.image_tag(image, &tag));
+    let digest = stored.transpose()?.flatten().map(|it| it.digest);
+    let known = digest.map(|digest| app.cluster.image_manifest(image, &digest));
+    let Some(manifest) = known.transpose()?.flatten() else {
+        return Ok(None);
     };
-    let mut removed = None;
-    if let Some(tag) = &asked.changed {
-        let known = cluster.removed_image_tag(image, tag)?;
-        removed = known.map(|_| tag.clone());
+    let inside = Inside::read(app, inspector, image, manifest, None).await?;
+    let [own, more] = [&inside.of_tag, &inside.of_platform].map(|it| it.description.clone());
+    head.description = own.or(more).unwrap_or_default();
+    Ok(Some(inside))
+}
+
+fn shown_tag(head: &PackageHead) -> Option<Tag> {
+    Tag::parse(head.version()?).ok()
+}
+
+/// Builders often write labels only to the images for single platforms.
+fn about(inside: &Inside) -> About {
+    let [own, more] = [&inside.of_tag, &inside.of_platform].map(|it| it.about.clone());
+    About {
+        license: own.license.or(more.license),
+        homepage: own.homepage.or(more.homepage),
+        repository: own.repository.or(more.repository),
+        documentation: own.documentation.or(more.documentation),
     }
-    let mut tags = cluster.newest_tags(image, asked.before.as_ref(), PAGE_ROWS_MAX + 1)?;
-    let has_more = tags.len() > PAGE_ROWS_MAX;
-    tags.truncate(PAGE_ROWS_MAX);
-    let last = tags.last().filter(|_| has_more).map(|(tag, _)| tag.clone());
-    let downloads = app.downloads.of(&image.id());
-    let mut rows = Rows {
-        app,
-        image,
-        downloads: &downloads,
-        reader: Reader::new(app, image, &downloads),
-        known: HashMap::new(),
-    };
-    let by_people = set_by_people(cluster, image, tags)?.into_iter();
-    let tags = by_people.map(|tag| rows.read(tag));
-    Ok(Found {
-        tags: tags.collect::<Result<_, _>>()?,
-        shown: shown.map(|shown| rows.read(shown)).transpose()?,
-        downloads: downloads_box(&downloads, created_at_ms, None),
-        last,
-        removed,
-    })
 }
 
 /// Reads what the table shows. Several tags often name the same manifest.
@@ -181,7 +183,23 @@ struct Facts {
     referrers: Referrers,
 }
 
-impl Rows<'_> {
+impl<'a> Rows<'a> {
+    fn new(app: &'a App, image: &'a ImageName, downloads: &'a PackageDownloads) -> Rows<'a> {
+        Rows {
+            app,
+            image,
+            downloads,
+            reader: Reader::new(app, image, downloads),
+            known: HashMap::new(),
+        }
+    }
+
+    /// Reads the rows of those tags that people have set.
+    fn list(&mut self, tags: Vec<(Tag, StoredTag)>, max: usize) -> Result<Vec<TagRow>, ReadError> {
+        let by_people = set_by_people(&self.app.cluster, self.image, tags)?.into_iter();
+        by_people.take(max).map(|tag| self.read(tag)).collect()
+    }
+
     fn read(&mut self, (tag, stored): (Tag, StoredTag)) -> Result<TagRow, ReadError> {
         let digest = stored.digest;
         let facts = match self.known.get(&digest) {

@@ -1,0 +1,255 @@
+//! What only the overview of a crate has: its programs, features and keywords, and its entry in the version log.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cratekeeper_domain::VersionFacts;
+use maud::{Markup, html};
+
+use super::LoggedVersion;
+use crate::addresses::encode_value;
+use crate::package::fact;
+use crate::setup::Install;
+use crate::words::size;
+use crate::{Frame, PackageHead, Setup, VersionUrl};
+
+/// Number of features that are visible before the visitor opens the list.
+const FEATURES_FIRST: usize = 10;
+/// Maximum number of features in the list.
+const FEATURES_MAX: usize = 200;
+
+#[derive(Debug)]
+pub struct CrateAbout {
+    pub facts: VersionFacts,
+    pub tarball_bytes: u64,
+    pub logged: Option<LoggedVersion>,
+    /// False if other crates cannot depend on this one.
+    pub has_library: bool,
+    /// Names of the programs that `cargo install` builds.
+    pub programs: Vec<String>,
+    /// True if the visitor can add documentation of this version here, and there is none yet.
+    pub lacks_docs: bool,
+}
+
+impl CrateAbout {
+    pub(crate) fn install(&self, frame: &Frame<'_>, setup: &Setup, head: &PackageHead) -> Markup {
+        let version = self.facts.version.without_build();
+        let install = Install::Crate {
+            name: head.id.name(),
+            version: &version.to_string(),
+            // cargo prefers the newest version, and never installs a prerelease that is not named.
+            exact: !head.is_newest() || !version.pre.is_empty(),
+            library: self.has_library,
+            programs: &self.programs,
+        };
+        setup.install(frame, &install)
+    }
+
+    pub(crate) fn facts(&self, frame: &Frame<'_>, head: &PackageHead) -> Markup {
+        let facts = &self.facts;
+        let rust = facts.rust_version.as_ref().map(|it| format!("Rust {it}"));
+        html! {
+            @if let (None, Some(path)) = (&facts.license, &facts.license_file) {
+                div {
+                    dt { "License" }
+                    dd { @if let Some(address) = self.code(head, path) { a href=(address) { (path) } } @else { (path) } }
+                }
+            }
+            (fact("Needs", rust.as_deref()))
+            (fact("Size", Some(&size(self.tarball_bytes))))
+            (fact("Categories", Some(&facts.categories.join(", "))))
+            @if !facts.keywords.is_empty() {
+                div.wide {
+                    dt { "Keywords" }
+                    dd { ul.tags { @for keyword in &facts.keywords { li { (keyword_link(keyword)) } } } }
+                }
+            }
+            (self.features(head))
+            @if self.lacks_docs && self.has_library {
+                div.wide {
+                    dt { "Documentation" }
+                    dd { "None for this version yet. Add it with " code { "cratekeeper docs publish " (head.id) "@" (facts.version) } }
+                }
+            }
+            @if let Some(logged) = &self.logged { (logged.render(frame)) }
+        }
+    }
+
+    fn features(&self, head: &PackageHead) -> Markup {
+        let features = &self.facts.features;
+        let defaults = enabled_by_default(features);
+        let names = features.keys().filter(|name| *name != "default");
+        let mut names: Vec<&String> = names.collect();
+        names.sort_by_cached_key(|name| (!defaults.contains(name.as_str()), in_order(name)));
+        html! {
+            @if !names.is_empty() {
+                div.wide {
+                    dt { "Features" }
+                    dd {
+                        ul.tags {
+                            @for name in names.iter().take(FEATURES_FIRST) {
+                                li { span { (name) @if defaults.contains(name.as_str()) { " " small { "default" } } } }
+                            }
+                        }
+                        (self.all_features(head, &names))
+                    }
+                }
+            }
+        }
+    }
+
+    /// Lists what each feature enables. The list is closed at first, because some crates have hundreds of features.
+    fn all_features(&self, head: &PackageHead, names: &[&String]) -> Markup {
+        let title = match names.len() {
+            0..=FEATURES_FIRST => "What they enable".to_owned(),
+            all => format!("All {all}, and what they enable"),
+        };
+        let hidden = names.len().saturating_sub(FEATURES_MAX);
+        let enable_nothing = names
+            .iter()
+            .all(|name| self.facts.features[*name].is_empty());
+        if enable_nothing && names.len() <= FEATURES_FIRST {
+            return Markup::default();
+        }
+        html! {
+            details {
+                summary { (title) }
+                ul.features {
+                    @for name in names.iter().take(FEATURES_MAX) {
+                        li {
+                            strong { (name) } " "
+                            span.muted {
+                                @match self.facts.features[*name].join(", ").as_str() {
+                                    "" => "nothing else",
+                                    enables => (enables),
+                                }
+                            }
+                        }
+                    }
+                }
+                @if let (1.., Some(manifest)) = (hidden, self.code(head, "Cargo.toml")) { a href=(manifest) { (hidden) " more in Cargo.toml" } }
+            }
+        }
+    }
+
+    /// Returns the address of a file in the package, or `None` if the version was removed.
+    fn code(&self, head: &PackageHead, path: &str) -> Option<String> {
+        let url = VersionUrl::new(&self.facts.name, &self.facts.version);
+        head.is_available().then(|| url.code(path))
+    }
+}
+
+/// Links to the crates with this keyword.
+fn keyword_link(keyword: &str) -> Markup {
+    html! { a href={ "/search?q=keyword:" (encode_value(keyword)) } { (keyword) } }
+}
+
+/// Returns a text that sorts `feature-2` before `feature-10`.
+fn in_order(name: &str) -> String {
+    let letters: Vec<char> = name.chars().collect();
+    let parts = letters.chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
+    let parts = parts.map(|part| match part.first() {
+        Some('0'..='9') => format!("{:0>20}", String::from_iter(part)),
+        _ => String::from_iter(part),
+    });
+    parts.collect()
+}
+
+/// Returns the features that are on unless a user turns them off, including those that other features enable.
+fn enabled_by_default(features: &BTreeMap<String, Vec<String>>) -> BTreeSet<&str> {
+    let mut enabled = BTreeSet::new();
+    let mut open = vec!["default"];
+    while let Some(name) = open.pop() {
+        // Other entries, such as `serde/std`, are not features of this crate.
+        let Some((name, enables)) = features.get_key_value(name) else {
+            continue;
+        };
+        if enabled.insert(name.as_str()) {
+            open.extend(enables.iter().map(String::as_str));
+        }
+    }
+    enabled
+}
+
+#[cfg(test)]
+mod tests {
+    use cratekeeper_domain::Mark;
+
+    use super::*;
+    use crate::samples::facts;
+    use crate::{OverviewPage, Specifics};
+
+    fn anvils(version: &str) -> VersionFacts {
+        let feature = |name: &str, enables: &[&str]| {
+            let enables: Vec<String> = enables.iter().map(|it| (*it).to_owned()).collect();
+            (name.to_owned(), enables)
+        };
+        VersionFacts {
+            features: BTreeMap::from([
+                feature("default", &["std"]),
+                feature("std", &["alloc", "serde/std"]),
+                feature("alloc", &[]),
+                feature("fire", &["std"]),
+            ]),
+            license_file: Some("LICENSE.txt".to_owned()),
+            license: None,
+            rust_version: Some("1.85".to_owned()),
+            keywords: vec!["c++ & iron".to_owned()],
+            categories: vec!["physics".to_owned(), "games".to_owned()],
+            ..facts("anvils", version)
+        }
+    }
+
+    fn render(version: &str, mark: Mark, has_library: bool) -> String {
+        let about = CrateAbout {
+            facts: anvils(version),
+            tarball_bytes: 12_345,
+            logged: None,
+            has_library,
+            programs: vec!["forge".to_owned()],
+            lacks_docs: true,
+        };
+        let head = PackageHead::example("anvils").showing(version, mark, "");
+        OverviewPage::example(head, Specifics::Crate(Box::new(about))).render(&Frame::EXAMPLE)
+    }
+
+    #[test]
+    fn only_commands_for_older_versions_name_the_version() {
+        let newest = render("1.2.0", Mark::Usable, true);
+        assert!(newest.contains("cargo add --registry acme-crates anvils<"));
+        assert!(newest.contains("<code>cratekeeper docs publish anvils@1.2.0</code>"));
+        let older = render("1.0.0+linux", Mark::Usable, true);
+        assert!(older.contains("cargo add --registry acme-crates anvils@=1.0.0<"));
+    }
+
+    #[test]
+    fn a_program_is_installed_and_needs_no_documentation() {
+        let program = render("1.2.0", Mark::Usable, false);
+        assert!(!program.contains("cargo add") && program.contains("cargo install"));
+        assert!(!program.contains("cratekeeper docs publish"), "{program}");
+    }
+
+    #[test]
+    fn features_with_numbers_are_in_order() {
+        let mut names = ["v2-10", "alloc", "v10", "v2-9", "v"];
+        names.sort_by_key(|name| in_order(name));
+        assert_eq!(names, ["alloc", "v", "v2-9", "v2-10", "v10"]);
+    }
+
+    #[test]
+    fn facts_mark_default_features_and_link_to_the_license() {
+        let text = render("1.2.0", Mark::Usable, true);
+        let license = r#"<a href="/crates/anvils/1.2.0/code/LICENSE.txt">LICENSE.txt</a>"#;
+        for part in [
+            license,
+            "<dd>Rust 1.85</dd>",
+            "<dd>physics, games</dd>",
+            "<span>alloc <small>default</small></span>",
+            "<span>fire</span>",
+            r#"<strong>std</strong> <span class="muted">alloc, serde/std</span>"#,
+            r#"<a href="/search?q=keyword:c%2B%2B%20%26%20iron">c++ &amp; iron</a>"#,
+        ] {
+            assert!(text.contains(part), "{part} in {text}");
+        }
+        assert!(!render("1.2.0", Mark::Removed, true).contains(license));
+    }
+}

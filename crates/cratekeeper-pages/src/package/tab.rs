@@ -1,0 +1,219 @@
+//! The tabs of a package: which ones it has, their names and their addresses.
+
+use cratekeeper_domain::Format;
+use maud::{Markup, html};
+
+use super::PackageHead;
+use crate::addresses::{encode_value, package_page};
+use crate::changes_page;
+
+/// Number of tabs that fit next to the menu with the others, even on the narrowest phone.
+const TABS_ON_PHONES: usize = 2;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PackageTab {
+    Overview,
+    /// Images have tags instead.
+    Versions,
+    Changes,
+    Dependencies,
+    Dependents,
+    /// What a version consists of.
+    Files,
+    Downloads,
+    History,
+    CleanUp,
+    Settings,
+}
+
+impl PackageTab {
+    const ALL: [PackageTab; 10] = [
+        PackageTab::Overview,
+        PackageTab::Versions,
+        PackageTab::Changes,
+        PackageTab::Dependencies,
+        PackageTab::Dependents,
+        PackageTab::Files,
+        PackageTab::Downloads,
+        PackageTab::History,
+        PackageTab::CleanUp,
+        PackageTab::Settings,
+    ];
+
+    /// Returns its name, and the word for it in addresses.
+    pub(super) fn names(self, format: Format) -> (&'static str, &'static str) {
+        match (self, format) {
+            (PackageTab::Overview, _) => ("Overview", ""),
+            (PackageTab::Versions, Format::Image) => ("Tags", "versions"),
+            (PackageTab::Versions, _) => ("Versions", "versions"),
+            (PackageTab::Changes, _) => ("Changes", "changes"),
+            (PackageTab::Dependencies, _) => ("Dependencies", "dependencies"),
+            (PackageTab::Dependents, Format::Crate) => ("Dependents", "reverse_dependencies"),
+            (PackageTab::Dependents, _) => ("Dependents", "dependents"),
+            (PackageTab::Files, Format::Crate) => ("Code", "code"),
+            (PackageTab::Files, Format::Image) => ("Contents", "contents"),
+            (PackageTab::Files, _) => ("Files", "files"),
+            (PackageTab::Downloads, _) => ("Downloads", "downloads"),
+            (PackageTab::History, _) => ("History", "history"),
+            (PackageTab::CleanUp, _) => ("Clean up", "clean-up"),
+            (PackageTab::Settings, _) => ("Settings", "settings"),
+        }
+    }
+
+    /// Returns whether the page is about one version. The others are about all of them.
+    pub(super) fn is_about_version(self) -> bool {
+        matches!(
+            self,
+            PackageTab::Overview
+                | PackageTab::Changes
+                | PackageTab::Dependencies
+                | PackageTab::Files
+        )
+    }
+}
+
+impl PackageHead {
+    /// Returns the address of a tab, for a version or tag, or else for the newest one.
+    pub(crate) fn address(&self, tab: PackageTab, version: Option<&str>) -> String {
+        let (page, format) = (package_page(&self.id), self.id.format());
+        let (_, word) = tab.names(format);
+        let asked = version.filter(|_| tab.is_about_version());
+        if format == Format::Crate {
+            return match (tab, asked.or(self.version())) {
+                (PackageTab::Overview, _) if asked.is_none() => page,
+                (PackageTab::Overview, Some(version)) => format!("{page}/{version}"),
+                (PackageTab::Changes, Some(version)) => changes_page(&self.id, None, version),
+                (_, Some(version)) if tab.is_about_version() => format!("{page}/{version}/{word}"),
+                _ => format!("{page}/{word}"),
+            };
+        }
+        let key = match format {
+            Format::Image => "tag",
+            _ => "version",
+        };
+        match (word, asked.map(encode_value)) {
+            ("", None) => page,
+            ("", Some(version)) => format!("{page}?{key}={version}"),
+            (_, None) => format!("{page}?tab={word}"),
+            (_, Some(version)) => format!("{page}?tab={word}&{key}={version}"),
+        }
+    }
+
+    /// Returns the address of a tab, for the version that the visitor has chosen.
+    pub(crate) fn address_of(&self, tab: PackageTab) -> String {
+        self.address(tab, self.version().filter(|_| self.is_chosen))
+    }
+
+    /// Returns the row of tabs. Phones show only the first ones, and a menu with the others.
+    pub(super) fn tabs(&self, current: PackageTab) -> Markup {
+        let all = PackageTab::ALL.into_iter();
+        let tabs: Vec<_> = all
+            .filter(|tab| *tab == current || self.has(*tab))
+            .collect();
+        let others = tabs.get(TABS_ON_PHONES..).unwrap_or_default();
+        let is_in_menu = others.contains(&current);
+        html! {
+            div.tab-row {
+                nav.tabs aria-label="Package" { @for tab in &tabs { (self.link(*tab, current)) } }
+                details.menu.current[is_in_menu] {
+                    summary { @if is_in_menu { (current.names(self.id.format()).0) } @else { "More" } }
+                    nav aria-label="More tabs" { @for tab in others { (self.link(*tab, current)) } }
+                }
+            }
+        }
+    }
+
+    fn has(&self, tab: PackageTab) -> bool {
+        let format = self.id.format();
+        let is_image = format == Format::Image;
+        match tab {
+            PackageTab::Overview | PackageTab::Versions | PackageTab::History => true,
+            PackageTab::Changes => !is_image && self.versions > Some(1) && self.is_available(),
+            PackageTab::Dependencies | PackageTab::Dependents => !is_image,
+            PackageTab::Files => self.is_available() || is_image,
+            PackageTab::Downloads => format == Format::Crate,
+            PackageTab::CleanUp => self.manages && is_image,
+            PackageTab::Settings => self.manages,
+        }
+    }
+
+    fn link(&self, tab: PackageTab, current: PackageTab) -> Markup {
+        let count = match tab {
+            PackageTab::Versions => self.versions,
+            PackageTab::Dependencies => self.dependencies,
+            PackageTab::Dependents => self.dependents,
+            _ => None,
+        };
+        // A comparison is too much work for a search engine.
+        let rel = (tab == PackageTab::Changes).then_some("nofollow");
+        html! {
+            a href=(self.address_of(tab)) rel=[rel] aria-current=[(tab == current).then_some("page")] {
+                (tab.names(self.id.format()).0)
+                @if let Some(count) = count { " " span.count { (count) } }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(id: &str, manages: bool) -> String {
+        let head = PackageHead {
+            manages,
+            ..PackageHead::example(id)
+        };
+        let tabs = PackageTab::ALL.into_iter().filter(|tab| head.has(*tab));
+        let names: Vec<_> = tabs.map(|tab| tab.names(head.id.format()).0).collect();
+        names.join(", ")
+    }
+
+    fn addresses(id: &str) -> Vec<String> {
+        let head = PackageHead::example(id);
+        let tabs = PackageTab::ALL.into_iter().filter(|tab| head.has(*tab));
+        let addresses = tabs.map(|tab| head.address(tab, Some("1.0.0+a")));
+        addresses
+            .map(|it| it.replace(&package_page(&head.id), ""))
+            .collect()
+    }
+
+    #[test]
+    fn each_format_has_its_tabs_and_only_owners_see_settings() {
+        assert_eq!(
+            names("anvils", true),
+            "Overview, Versions, Changes, Dependencies, Dependents, Code, Downloads, History, Settings"
+        );
+        assert_eq!(
+            names("maven:com.acme:kit", false),
+            "Overview, Versions, Changes, Dependencies, Dependents, Files, History"
+        );
+        assert_eq!(
+            names("image:api", true),
+            "Overview, Tags, Contents, History, Clean up, Settings"
+        );
+    }
+
+    #[test]
+    fn tabs_about_a_version_keep_it() {
+        assert_eq!(
+            addresses("anvils").join(" "),
+            "/1.0.0+a /versions /diff/1.0.0+a /1.0.0+a/dependencies /reverse_dependencies /1.0.0+a/code /downloads /history"
+        );
+        assert_eq!(
+            addresses("pypi:kit")[..3].join(" "),
+            "?version=1.0.0%2Ba ?tab=versions ?tab=changes&version=1.0.0%2Ba"
+        );
+        assert_eq!(
+            addresses("image:platform/api").join(" "),
+            "?tag=1.0.0%2Ba ?tab=versions ?tab=contents&tag=1.0.0%2Ba ?tab=history"
+        );
+    }
+
+    #[test]
+    fn the_menu_for_phones_names_the_open_tab() {
+        let text = |tab| PackageHead::example("anvils").tabs(tab).into_string();
+        assert!(text(PackageTab::Versions).contains("<summary>More</summary>"));
+        assert!(text(PackageTab::History).contains("<summary>History</summary>"));
+    }
+}

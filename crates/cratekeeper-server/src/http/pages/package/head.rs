@@ -1,0 +1,187 @@
+//! Loads an image or a file package, with what the head of its pages shows.
+
+use std::sync::Arc;
+
+use cratekeeper_cluster::ReadError;
+use cratekeeper_domain::{
+    Format, ImageName, Mark, Owner, Package, PackageId, PackageNeeds, PackageVersion,
+    PublishedFile, Tag, Visibility,
+};
+use cratekeeper_pages::{PackageHead, ShownVersion};
+
+use super::diff::previous_version;
+use super::versions::job_of;
+use crate::app::App;
+use crate::http::api::actors::job;
+use crate::http::api::package::attachments::{newest_tag, set_by_people};
+use crate::http::api::package::needs::needs_of;
+use crate::http::api::package::versions::{newest_first, recommended};
+use crate::http::error::ApiError;
+use crate::http::pages::search::suggest_similar;
+use crate::http::pages::visit::Visit;
+use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::{no_package, package};
+use crate::http::request::owners::manages_package;
+
+/// An image or a file package that the visitor can see.
+pub(in crate::http::pages) struct OpenPackage {
+    pub(super) package: Arc<Package>,
+    pub(in crate::http::pages) only_jobs_publish: bool,
+    pub(in crate::http::pages) head: PackageHead,
+    /// What the shown version needs.
+    pub(super) needs: PackageNeeds,
+}
+
+impl OpenPackage {
+    /// Without `version`, which is a tag for an image, the page shows the newest one.
+    pub(in crate::http::pages) async fn load(
+        visit: &Visit,
+        id: &PackageId,
+        version: Option<&str>,
+    ) -> Result<OpenPackage, ApiError> {
+        // Crates have addresses and forms of their own.
+        if id.format() == Format::Crate {
+            return Err(no_package(id));
+        }
+        let (app, visitor) = (Arc::clone(&visit.app), visit.signed_in());
+        let visibility = app.visibility(visitor);
+        let (asked, version) = (id.clone(), version.map(str::to_owned));
+        let loading =
+            look_through(move || OpenPackage::read(&app, &visibility, asked, version.as_deref()));
+        let loaded = loading.await;
+        if loaded.as_ref().is_err_and(ApiError::is_missing) {
+            suggest_similar(visit, id.name()).await;
+        }
+        let mut open = loaded?;
+        let owners = &open.package.ownership.owners;
+        open.head.manages = visitor.is_some_and(|it| manages_package(&visit.app, it, id, owners));
+        Ok(open)
+    }
+
+    fn read(
+        app: &App,
+        visibility: &Visibility,
+        id: PackageId,
+        version: Option<&str>,
+    ) -> Result<OpenPackage, ApiError> {
+        let package = package(app, visibility, &id)?;
+        let owners = package.ownership.owners.iter().cloned().collect();
+        let mut open = OpenPackage {
+            only_jobs_publish: package.ownership.only_jobs_publish,
+            package,
+            head: bare_head(app, id, owners),
+            needs: PackageNeeds::default(),
+        };
+        open.head.is_chosen = version.is_some();
+        match open.head.id.image() {
+            Some(image) => open.show_tag(app, &image, version)?,
+            None => open.show_version(app, version)?,
+        }
+        Ok(open)
+    }
+
+    fn show_version(&mut self, app: &App, asked: Option<&str>) -> Result<(), ApiError> {
+        let (head, package) = (&mut self.head, &*self.package);
+        let (id, format) = (&head.id, head.id.format());
+        let newest = recommended(&app.cluster, id, package)?;
+        let shown = match asked {
+            Some(asked) => {
+                let missing = format!("{} has no version `{asked}`", id.in_words());
+                let equal = package.equal_versions(format, asked);
+                Some(equal.first().ok_or_else(|| ApiError::missing(missing))?.0)
+            }
+            None => newest,
+        };
+        if let Some(known) = shown.and_then(|version| package.available(version)) {
+            self.needs = needs_of(&app.cluster, format, known)?;
+            head.dependencies = Some(self.needs.packages.len());
+            let previous = shown.and_then(|version| previous_version(id, package, version));
+            head.previous = previous.map(str::to_owned);
+        }
+        let known = shown.and_then(|version| package.versions.get_key_value(version));
+        let described = known.map(|(version, known)| describe(app, version, known));
+        let last = app.cluster.newest_version(id)?;
+        let all = newest_first(package).into_iter();
+        let usable = all.filter(|(_, known)| known.mark == Mark::Usable);
+        let choice = usable
+            .take(PackageHead::CHOICE_MAX)
+            .map(|(version, known)| {
+                let published_ms = first_file(known).map_or(0, |it| it.published_at_ms);
+                (version.to_owned(), published_ms)
+            });
+        head.shown = described.transpose()?;
+        head.description = last.map(|it| it.description).unwrap_or_default();
+        head.newest = newest.map(str::to_owned);
+        head.choice = choice.collect();
+        head.versions = Some(package.versions.len());
+        Ok(())
+    }
+
+    fn show_tag(
+        &mut self,
+        app: &App,
+        image: &ImageName,
+        asked: Option<&str>,
+    ) -> Result<(), ApiError> {
+        let (head, cluster) = (&mut self.head, &app.cluster);
+        let newest = newest_tag(cluster, image)?;
+        head.newest = newest.as_ref().map(|(tag, _)| tag.to_string());
+        let shown = match asked.map(Tag::parse).transpose()? {
+            Some(tag) => {
+                let missing = format!("the image `{image}` has no tag `{tag}`");
+                let known = cluster.image_tag(image, &tag)?;
+                Some((tag, known.ok_or_else(|| ApiError::missing(missing))?))
+            }
+            None => newest,
+        };
+        if let Some((tag, stored)) = shown {
+            head.shown = Some(ShownVersion {
+                version: tag.to_string(),
+                published_ms: stored.set_at_ms,
+                job: job(app, stored.set_by.as_ref(), stored.set_in.as_ref())?,
+                published_by: stored.set_by,
+                ..ShownVersion::default()
+            });
+        }
+        // A signed image can have two more tags for what is attached to it.
+        let tags = cluster.newest_tags(image, None, 3 * PackageHead::CHOICE_MAX)?;
+        let by_people = set_by_people(cluster, image, tags)?.into_iter();
+        let choice = by_people.map(|(tag, stored)| (tag.to_string(), stored.set_at_ms));
+        head.choice = choice.take(PackageHead::CHOICE_MAX).collect();
+        Ok(())
+    }
+}
+
+/// Returns what the heads of all formats have in common.
+pub(in crate::http::pages) fn bare_head(
+    app: &App,
+    id: PackageId,
+    owners: Vec<Owner>,
+) -> PackageHead {
+    let access = app.cluster.access();
+    PackageHead {
+        readers: access.limit_of(&id).map(|limit| limit.readers.clone()),
+        owners,
+        ..PackageHead::new(id)
+    }
+}
+
+pub(super) fn describe(
+    app: &App,
+    version: &str,
+    known: &PackageVersion,
+) -> Result<ShownVersion, ReadError> {
+    let first = first_file(known);
+    Ok(ShownVersion {
+        version: version.to_owned(),
+        mark: known.mark,
+        message: known.message.clone(),
+        published_ms: first.map_or(0, |it| it.published_at_ms),
+        published_by: first.and_then(|it| it.published_by.clone()),
+        job: first.map_or(Ok(None), |it| job_of(app, it.sequence))?,
+    })
+}
+
+fn first_file(version: &PackageVersion) -> Option<&PublishedFile> {
+    version.files.values().min_by_key(|file| file.sequence)
+}

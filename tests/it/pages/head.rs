@@ -1,0 +1,84 @@
+//! All formats have the same head and overview, and each of their tabs leads somewhere.
+
+use cratekeeper_tests::{Client, NO_TOKEN, Package, Visitor};
+use reqwest::Method;
+
+use crate::images::small_image;
+use crate::packages::all_formats::{FORMATS, publish};
+use crate::packages::serving_everything;
+
+/// The first page of each package, and the name of its format.
+const PACKAGES: [(&str, &str); 7] = [
+    ("/crates/kit", "crate"),
+    ("/packages/image:platform/kit", "image"),
+    ("/packages/npm:@acme/kit", "npm package"),
+    ("/packages/pypi:acme-kit", "Python package"),
+    ("/packages/maven:com.acme:kit", "Maven artifact"),
+    ("/packages/go:example.com/acme/kit", "Go module"),
+    ("/packages/gem:acme_kit", "gem"),
+];
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_formats_have_one_head_and_overview_on_one_node() {
+    let cluster = serving_everything().start("heads").await;
+    let admin = cluster.admin();
+    for version in ["1.0.0", "1.1.0"] {
+        let published = admin.publish(&Package::new("kit", version)).await;
+        published.expect_ok("a crate");
+    }
+    let image = admin.image("platform/kit");
+    image.push("1.0.0", &small_image(1)).await;
+    for format in FORMATS {
+        let published = publish(&admin, format, "kit").await;
+        assert!(published.status < 300, "{format}: {}", published.text());
+    }
+    let owner = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
+    let anyone = owner.with_token(NO_TOKEN);
+    for (path, format) in PACKAGES {
+        let page = anyone.get(path).await.expect_ok(path).text();
+        let tile = format!("role=\"img\" aria-label=\"{format}\"");
+        let contact = "<a class=\"name\" href=\"/users/admin\">";
+        for part in [&*tile, "card install", contact, "Published this version"] {
+            assert!(page.contains(part), "{part} in {page}");
+        }
+        assert_eq!(page.matches("in 90 days").count(), 1, "{page}");
+        assert!(!page.contains("Manage") && !page.contains(">Settings<"));
+        each_tab_marks_itself(&owner, path).await;
+    }
+    a_team_names_its_members(&admin, &anyone).await;
+}
+
+async fn each_tab_marks_itself(owner: &Visitor, path: &str) {
+    let page = owner.get(path).await.expect_ok(path).text();
+    let tabs = page.split("aria-label=\"Package\">").nth(1).expect("tabs");
+    let tabs = tabs.split("</nav>").next().expect("their end");
+    let links = tabs.split("href=\"").skip(1);
+    let addresses: Vec<&str> = links.filter_map(|it| it.split('"').next()).collect();
+    assert!(addresses.len() >= 6, "{tabs}");
+    for address in addresses {
+        let tab = owner.get(&address.replace("&amp;", "&")).await;
+        let tab = tab
+            .expect_ok(address)
+            .text()
+            .replace(" rel=\"nofollow\"", "");
+        let current = format!("<a href=\"{address}\" aria-current=\"page\">");
+        assert!(tab.contains(&current), "{current} in {tab}");
+    }
+}
+
+async fn a_team_names_its_members(admin: &Client, anyone: &Visitor) {
+    admin.publisher("hana").await;
+    for (path, body) in [
+        ("/api/v1/teams/web", Some(r#"{"groups":[]}"#)),
+        ("/api/v1/teams/web/members/hana", None),
+        (
+            "/api/v1/crates/kit/owners",
+            Some(r#"{"users":["team:web"]}"#),
+        ),
+    ] {
+        let changed = admin.send(Method::PUT, path, body.map(Into::into)).await;
+        changed.expect_ok(path);
+    }
+    let page = anyone.get("/crates/kit").await.text();
+    assert!(page.contains("team:web</a> <p>hana</p>"), "{page}");
+}
