@@ -17,6 +17,16 @@ pub(crate) fn plural(count: u64, one: &str, several: &str) -> String {
     format!("{count} {words}")
 }
 
+/// Returns `a, b or c`.
+pub(crate) fn alternatives(items: &[Markup]) -> Markup {
+    html! {
+        @for (place, item) in items.iter().enumerate() {
+            @if place > 0 { @if place + 1 == items.len() { " or " } @else { ", " } }
+            (item)
+        }
+    }
+}
+
 /// Formats a large number like `1,204`.
 pub(crate) fn number(count: u64) -> String {
     let digits = count.to_string();
