@@ -51,6 +51,25 @@ async fn the_steps_fit_the_visitor() {
     assert!(elsewhere.text().contains("<a href=\"/\">Back to"));
     let again = alice.submit("/setup", &form).await;
     assert_eq!(again.status, 409, "a reload creates no second token");
+    the_button_gives_only_what_clients_need(&cluster, &anyone).await;
+}
+
+async fn the_button_gives_only_what_clients_need(cluster: &Cluster, anyone: &Visitor) {
+    let admin = cluster.admin();
+    let created = press_token_button(&anyone.with_token(admin.token()), "/me", "").await;
+    let computer = admin.with_token(&text_to_copy(&created, "ck_"));
+    assert_eq!(computer.create_account("eve", "reader").await.status, 403);
+    let update = NpmPackage::new("@acme/ui", "1.1.0");
+    computer.publish_npm(&update).await.expect_ok("a version");
+
+    // Clients could not install anything with a token that this one creates.
+    let only_yanks = json!({"name": "yank", "scopes": ["yank"]});
+    let (_, token) = admin.create_token("bob", &only_yanks).await;
+    for path in ["/me", NPM] {
+        let page = anyone.with_token(&token).get(path).await;
+        let html = page.expect_ok(path).text();
+        assert!(!html.contains("action=\"/setup\"") && !html.contains("@acme/ui"));
+    }
 }
 
 async fn publish_one_hidden_package_and_another(cluster: &Cluster) {
