@@ -1,8 +1,10 @@
 //! Pages for people. Each handler collects data, has `cratekeeper-pages` render it, and answers with [`visit::Visit::answer`].
 
 mod admin;
+mod administrators;
 pub(crate) mod assets;
 mod badge;
+mod code;
 mod contents;
 mod diff;
 mod downloads;
@@ -12,6 +14,7 @@ pub(crate) mod home;
 mod invitation;
 mod issuers;
 mod krate;
+mod latest;
 mod list_parts;
 pub(crate) mod me;
 mod mirrored;
@@ -21,9 +24,12 @@ mod public_package;
 mod search;
 mod sessions;
 mod settings;
+mod setup;
 mod sign_in;
+mod team_list;
 mod teams;
 mod tokens;
+mod upstream;
 mod users;
 mod visit;
 
@@ -44,7 +50,10 @@ use crate::http::files::{
     without_gems_path, without_go_path, without_maven_path, without_npm_path, without_python_path,
 };
 use crate::http::response::protocol::{Protocol, format_of};
-use contents::Inspector;
+pub(crate) use admin::cluster_watch::ClusterWatch;
+use administrators::Administrators;
+pub(crate) use contents::Inspector;
+pub(crate) use problems::KnownFindings;
 use visit::Visit;
 
 /// Routes of the pages, except `/`, `/me` and `/feed.atom`, which the document of the API describes.
@@ -72,13 +81,15 @@ pub(crate) fn routes() -> Router<Arc<App>> {
             "/invitation",
             get(invitation::show).post(invitation::accept),
         )
+        .route("/setup", get(setup::show).post(tokens::create_for_computer))
         .route("/search", get(search::search))
         .route("/users/{login}", get(users::user))
+        .route("/teams", get(team_list::list).post(admin::teams::create))
         .route("/teams/{name}", get(teams::show).post(teams::change))
-        .route("/upstream/{upstream}/{name}", get(mirrored::krate))
+        .route("/upstream/{upstream}/{name}", get(upstream::show))
         .route(
             "/upstream/{upstream}/@{scope}/{name}",
-            get(public_package::scoped),
+            get(upstream::show_scoped),
         )
         .route("/upstream/{upstream}/{name}/diff", get(diff::choose))
         .route(
@@ -115,7 +126,7 @@ pub(crate) fn routes() -> Router<Arc<App>> {
             get(admin::webhooks::list).post(admin::webhooks::change),
         )
         .merge(krate::routes())
-        .layer(Extension(Arc::new(Inspector::default())))
+        .layer(Extension(Arc::new(Administrators::default())))
 }
 
 /// Answers requests that match no route, with a page if a browser asks.
