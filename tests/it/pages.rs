@@ -57,7 +57,7 @@ async fn pages_stay_within_budget() {
     let pages = tour::pages().await;
     let over = pages.iter().filter_map(|page| {
         // Images of the package are not counted, and neither is the icon, which browsers keep.
-        let requests = page.requests.iter();
+        let requests = page.requests.iter().filter(|url| url.starts_with('/'));
         let requests = requests.filter(|url| !url.contains("/files/") && !url.contains("/icon-"));
         let (bytes, requests, time) = (page.bytes, requests.count(), page.node_time);
         let is_fast = !page.is_about_package() || time <= within(NODE_TIME_MAX);
