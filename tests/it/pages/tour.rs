@@ -395,12 +395,9 @@ impl Tour {
         for (theme, width) in CHECKED {
             self.show(theme, width, 900).await;
             let found = browser.run(&self.check).await;
-            let found = found
-                .as_array()
-                .into_iter()
-                .flatten()
-                .filter_map(Value::as_str);
-            problems.extend(found.map(|problem| format!("{theme}, {width} pixels: {problem}")));
+            let found = found.as_array().expect("a list of problems");
+            let texts = found.iter().filter_map(Value::as_str);
+            problems.extend(texts.map(|problem| format!("{theme}, {width} pixels: {problem}")));
         }
         self.take_pictures(name).await;
         let node_time = self.measure(path).await;
