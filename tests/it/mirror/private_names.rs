@@ -34,7 +34,8 @@ async fn private_names_are_never_sent_upstream() {
     let refused = cargo.refused(&project, &["generate-lockfile"]).await;
     refused.says(&["got 403", "acme-core is private here"]);
     // People also search for such names, and for public ones that no build has used yet.
-    for name in ["acme-core", "our-tools", "public-crate"] {
+    cluster.command(&["namespace", "claim", "web-*"]).await;
+    for name in ["acme-core", "our-tools", "web-kit", "public-crate"] {
         let searched = client.get(&format!("/search?q={name}")).await;
         let offers_it = searched.text().contains(&format!("cargo add {name}"));
         assert_eq!(offers_it, name == "public-crate", "{}", searched.text());

@@ -27,10 +27,16 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     public_packages_are_found(&cluster, &upstream, &anyone).await;
     people_are_found(&cluster, &admin, &anyone).await;
 
-    let missing = anyone.get("/packages/npm:@acme/iu").await;
-    assert_eq!(missing.status, 404);
-    let link = "href=\"/packages/npm:@acme/ui\"";
-    assert!(missing.text().contains(link), "{}", missing.text());
+    for (path, is_similar) in [
+        ("/packages/npm:@acme/iu", true),
+        ("/crates/acme-uix", true),
+        ("/packages/npm:@acme/something", false),
+    ] {
+        let missing = anyone.get(path).await;
+        assert_eq!(missing.status, 404);
+        let suggests = missing.text().contains("href=\"/packages/npm:@acme/ui\"");
+        assert_eq!(suggests, is_similar, "{}", missing.text());
+    }
     let pasted = search(&anyone, &"%22%C3%BC+".repeat(700)).await;
     assert!(pasted.len() < 30_000, "{}", pasted.len());
 }

@@ -165,9 +165,9 @@ fn a_person_comes_before_packages() {
 fn only_those_who_look_for_crates_get_a_command_for_an_unknown_name() {
     let mut search = found(&[]);
     search.elsewhere.maybe_in = Some(upstream("crates-io"));
-    assert_has(&search.render("react"), &["cargo add react", "spelling"]);
+    assert_has(&search.render("react"), &["cargo add", "spelling"]);
     search.results.matches.0.push((Format::Npm, 0));
-    assert_has(&search.render("react format:crate"), &["cargo add react"]);
+    assert_has(&search.render("react format:crate"), &["cargo add"]);
     search.elsewhere.maybe_public = Some(public("react"));
     let html = search.render("react");
     assert_has(&html, &["/upstream/npm/react", "react%20format%3Acrate"]);

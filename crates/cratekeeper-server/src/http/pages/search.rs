@@ -8,7 +8,9 @@ mod people;
 use std::sync::Arc;
 
 use axum::response::Response;
-use cratekeeper_domain::{Closeness, SearchOrder, SearchQuery, TeamName};
+use cratekeeper_domain::{
+    Closeness, SearchOrder, SearchQuery, SearchedTexts, TeamName, searched_name,
+};
 use cratekeeper_pages::{
     Elsewhere, Frame, PackageList, SearchPage, limit_query, search_address, split_format,
 };
@@ -109,11 +111,26 @@ pub(super) async fn suggest_similar(visit: &Visit, name: &str) {
     let app = Arc::clone(&visit.app);
     let visibility = app.visibility(visit.signed_in());
     let query = with_mirrored(visit, name);
-    let looking = look_through(move || list_packages(&app, &visibility, query, 0, SIMILAR_MAX));
-    // Without them, the page is still useful. Packages that only share a word with the name are not similar.
-    if let Ok(found) = looking.await
-        && found.closeness != Closeness::SomeWords
-    {
-        visit.suggest(found.packages);
+    let looking = look_through(move || {
+        let mut found = list_packages(&app, &visibility, query.clone(), 0, SIMILAR_MAX)?;
+        // Packages that only share a word with the name are not similar.
+        if found.closeness == Closeness::SomeWords {
+            found.packages.retain(|it| is_similar(&query, &it.name));
+        }
+        Ok(found.packages)
+    });
+    // Without them, the page is still useful.
+    if let Ok(similar) = looking.await {
+        visit.suggest(similar);
     }
+}
+
+fn is_similar(query: &SearchQuery, name: &str) -> bool {
+    let texts = SearchedTexts {
+        name: &searched_name(name),
+        keywords: "",
+        categories: "",
+        description: "",
+    };
+    query.compare(&texts, Closeness::SimilarName).is_some()
 }

@@ -6,11 +6,13 @@ use std::time::Duration;
 use cratekeeper_domain::{CrateName, Format, PublicId, UpstreamName, Visibility};
 use cratekeeper_pages::{Elsewhere, Listed, ListedPackage, Usability};
 
+use super::listed::is_reserved;
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::pages::upstream::usability;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::crates::visible;
 use crate::http::request::lookup::public_packages::seems_public;
 use crate::mirror::public::owner::{is_public, must_be_enabled};
 use crate::mirror::public::verdicts::PublicVerdicts;
@@ -111,7 +113,15 @@ async fn latest(visit: &Visit, package: &ListedPackage) -> Option<String> {
 /// Returns the mirror that may have a crate with this name, although no build has used it yet.
 fn mirror_for(visit: &Visit, name: &str) -> Result<Option<UpstreamName>, ApiError> {
     let app = &visit.app;
-    if CrateName::parse(name).is_err() || !app.visibility(visit.signed_in()).shows_all_crates() {
+    let visibility = app.visibility(visit.signed_in());
+    let Ok(own) = CrateName::parse(name) else {
+        return Ok(None);
+    };
+    // A search does not find an own crate whose versions are all yanked.
+    if !visibility.shows_all_crates()
+        || is_reserved(app, &own.canonical())?
+        || visible(app, &visibility, &own)?.is_some()
+    {
         return Ok(None);
     }
     let policy = app.cluster.policy()?;

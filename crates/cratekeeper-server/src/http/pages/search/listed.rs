@@ -1,7 +1,7 @@
 //! Reads what lists show of one package.
 
 use cratekeeper_domain::{
-    CrateName, CrateVerdicts, Format, PackageId, UpstreamCrateId, Visibility,
+    CanonicalName, CrateName, CrateVerdicts, Format, PackageId, UpstreamCrateId, Visibility,
 };
 use cratekeeper_pages::{Listed, ListedPackage};
 
@@ -103,7 +103,11 @@ fn list_mirrored(app: &App, krate: UpstreamCrateId) -> Result<Option<ListedPacka
         return Ok(None);
     }
     let usability = usability::of_verdicts(&verdicts, &policy.about(&krate));
-    let newest = verdicts.newest_usable().map(|newest| newest.recorded);
+    // Without a version, the result has no command.
+    let newest = match krate.own_name() {
+        Some(name) if is_reserved(app, &name)? => None,
+        _ => verdicts.newest_usable().map(|newest| newest.recorded),
+    };
     Ok(Some(ListedPackage {
         name: recorded.name().unwrap_or(krate.lower_name()).to_owned(),
         version: newest.map(|newest| newest.line.version.to_string()),
@@ -111,4 +115,10 @@ fn list_mirrored(app: &App, krate: UpstreamCrateId) -> Result<Option<ListedPacka
         usability,
         ..ListedPackage::new(Listed::Mirrored(krate))
     }))
+}
+
+/// Returns whether a namespace of the company or of a team contains the name of a crate.
+pub(super) fn is_reserved(app: &App, name: &CanonicalName) -> Result<bool, ApiError> {
+    let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
+    Ok(!access.leaves_to_public(&name.id(), &policy, false, false))
 }
