@@ -10,7 +10,7 @@ mod marshal;
 mod needs;
 mod specification;
 
-pub use about::about;
+pub use about::{about, extensions};
 pub use archive::read;
 pub use dependencies::dependencies;
 pub use marshal::{Published, specification};

@@ -22,8 +22,6 @@ pub use downloads::FileRow;
 const LINES_MAX: usize = 20_000;
 /// Larger files are not colored.
 const COLORED_BYTES_MAX: usize = 256 * 1024;
-/// The same for other languages, whose pages are sent uncompressed.
-const OTHERS_COLORED_BYTES_MAX: usize = 64 * 1024;
 /// Larger files are shown as they are, and not as their authors see them on GitHub.
 const CONVERTED_BYTES_MAX: usize = 256 * 1024;
 /// Number of folders above a file that have a link.
@@ -238,16 +236,15 @@ impl CodePage<'_> {
 /// Returns each line with an ID such as `L12`, so that links can lead to it.
 fn lines(path: &str, text: &str) -> Markup {
     let text = text.strip_suffix('\n').unwrap_or(text);
-    let is_colored = extension(path) == "rs" && text.len() <= COLORED_BYTES_MAX;
-    let pieces: Box<dyn Iterator<Item = (Option<&'static str>, &str)>> = if is_colored {
-        Box::new(colors::pieces(text))
-    } else if let Some(syntax) =
-        Syntax::of(&extension(path)).filter(|_| text.len() <= OTHERS_COLORED_BYTES_MAX)
-    {
-        Box::new(syntax.pieces(text))
-    } else {
-        Box::new(std::iter::once((None, text)))
-    };
+    let language = Some(extension(path)).filter(|_| text.len() <= COLORED_BYTES_MAX);
+    let pieces: Box<dyn Iterator<Item = (Option<&'static str>, &str)>> =
+        if language.as_deref() == Some("rs") {
+            Box::new(colors::pieces(text))
+        } else if let Some(syntax) = language.as_deref().and_then(Syntax::of) {
+            Box::new(syntax.pieces(text))
+        } else {
+            Box::new(std::iter::once((None, text)))
+        };
     let mut html = String::with_capacity(2 * text.len());
     let mut number = 1;
     html.push_str("<span class=\"line\" id=\"L1\">");

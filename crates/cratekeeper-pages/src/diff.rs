@@ -2,6 +2,7 @@
 //! All formats and mirrored crates have the same pages.
 
 mod address;
+mod archives;
 mod changelog;
 mod facts;
 mod files;
@@ -16,6 +17,7 @@ use crate::words::sentence;
 use crate::{Frame, News, VersionUrl, colors};
 use address::DiffAddress;
 
+pub use archives::ComparedArchives;
 pub use facts::{BuildFacts, ComparedVersion};
 pub use files::{ChangedFile, FileChange, FileDiff, TextDiff};
 
@@ -31,6 +33,7 @@ pub struct DiffPage<'a> {
     pub to: String,
     /// Versions that the visitor can compare, highest first. Includes these two.
     pub choice: Vec<String>,
+    pub archives: ComparedArchives,
     pub content: DiffContent<'a>,
 }
 
@@ -118,7 +121,7 @@ impl DiffPage<'_> {
             _ => format!("Changes in {name} from {from} to {to}"),
         };
         // Relative addresses would fail if the visitor has typed a slash at the end of this one.
-        let here = self.head.address(from, to);
+        let here = self.address();
         let head = self.head.render(frame);
         let body = match &self.content {
             DiffContent::Refusal(why) => html! {
@@ -151,6 +154,23 @@ impl DiffPage<'_> {
         frame.document(&title, &html! { (head) (body) })
     }
 
+    /// Returns the address of the page, if it is about one file.
+    pub fn address_of_file(&self) -> Option<String> {
+        match &self.content {
+            DiffContent::File { file, .. } => Some(self.address().file(&file.path)),
+            DiffContent::Refusal(_) | DiffContent::Overview { .. } => None,
+        }
+    }
+
+    fn address(&self) -> DiffAddress {
+        let versions = self.head.address(&self.from, &self.to);
+        if self.archives.is_chosen {
+            versions.in_archive(&self.archives.shown)
+        } else {
+            versions
+        }
+    }
+
     fn is_backward(&self) -> bool {
         let place = |version: &String| self.choice.iter().position(|it| it == version);
         place(&self.from) < place(&self.to)
@@ -166,6 +186,7 @@ impl DiffPage<'_> {
                     a href=(self.head.address(to, from).0) { "Swap the versions" }
                 }
             }
+            (self.archives.notice(&self.head.address(from, to)))
         }
     }
 
@@ -176,7 +197,7 @@ impl DiffPage<'_> {
         files: &[ChangedFile],
         frame: &Frame<'_>,
     ) -> Markup {
-        let here = self.head.address(&self.from, &self.to);
+        let here = self.address();
         let url = versions[1].code.as_ref();
         let changelog = html! { @if !self.is_backward() { (changelog::card(news, files, url)) } };
         let needs = facts::needs(versions, self.head.format(), &here, frame);
@@ -250,6 +271,7 @@ mod tests {
             from: from.to_owned(),
             to: to.to_owned(),
             choice: vec!["1.2.0".to_owned(), "1.1.0".to_owned()],
+            archives: ComparedArchives::default(),
             content,
         };
         page.render(&Frame::EXAMPLE)

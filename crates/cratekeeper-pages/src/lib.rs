@@ -31,6 +31,8 @@ mod package_list;
 mod pipelines;
 mod problem;
 mod problem_list;
+#[cfg(test)]
+mod random_texts;
 mod readme;
 #[cfg(test)]
 mod readme_tests;
@@ -59,8 +61,8 @@ pub use badge::Badge;
 pub use code::{CodePage, FileContent, FileRow, ListedFile, PackageEntry};
 pub use colors::is_hidden;
 pub use diff::{
-    BuildFacts, ChangedFile, ComparedVersion, DiffContent, DiffHead, DiffPage, FileChange,
-    FileDiff, TextDiff,
+    BuildFacts, ChangedFile, ComparedArchives, ComparedVersion, DiffContent, DiffHead, DiffPage,
+    FileChange, FileDiff, TextDiff,
 };
 pub use docs_bar::DocsBar;
 pub use docs_problem::DocsProblemPage;
@@ -90,6 +92,6 @@ pub use sign_in::{ChooseLoginPage, ConfirmLoginPage, SignInPage, SignedOutPage};
 pub use team::{Administrator, Inviting, Member, TeamPage, TeamsPage};
 pub use upstream::{
     KnownProblem, MirroredAnswer, MirroredHead, MirroredId, MirroredOverview, MirroredPackage,
-    MirroredPage, MirroredRow, MirroredTab, MirroredUser, MirroredUsers, Usability,
+    MirroredPage, MirroredRow, MirroredTab, MirroredUser, MirroredUsers, Obstacle, Usability,
 };
 pub use user::UserPage;

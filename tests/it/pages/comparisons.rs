@@ -40,6 +40,8 @@ async fn all_formats_show_their_changes_and_files() {
     wheels_are_compared_with_wheels(&admin, &visitor).await;
     unreadable_archives_can_be_downloaded(&admin, &visitor).await;
     odd_packages_have_safe_and_small_pages(&admin, &visitor).await;
+    no_kind_of_entry_is_left_out(&admin, &visitor).await;
+    only_exact_addresses_of_files_are_compressed(&admin).await;
 }
 
 async fn assert_shows(visitor: &Visitor, path: &str, parts: &[&str]) -> String {
@@ -142,6 +144,19 @@ async fn wheels_are_compared_with_wheels(admin: &Client, visitor: &Visitor) {
         !page.contains("PKG-INFO") && !page.contains(">removed<"),
         "{page}"
     );
+    // Each archive can contain other code, so the page leads to all of them.
+    let source = format!("archive=tools-{NEW}.tar.gz");
+    assert_shows(visitor, changes, &["This page compares only", &source]).await;
+    assert_shows(
+        visitor,
+        &format!("{changes}&{source}"),
+        &[".whl</a>", "PKG-INFO"],
+    )
+    .await;
+    let file = format!("{changes}&{source}&path=src/new.txt");
+    assert_shows(visitor, &file, &[&source, "&lt;new&gt;"]).await;
+    let missing = visitor.get(&format!("{changes}&archive=a.whl")).await;
+    assert_eq!(missing.status, 404);
     let files = "/packages/pypi:tools?tab=files";
     assert_shows(visitor, files, &["PKG-INFO", "Look inside"]).await;
     let wheel = format!("{files}&archive={}", Wheel::new("tools", NEW).file_name());
@@ -211,6 +226,46 @@ async fn odd_packages_have_safe_and_small_pages(admin: &Client, visitor: &Visito
     assert_shows(visitor, &format!("{UI}?tab=files&{path}"), &["odd()"]).await;
 }
 
+/// Clients also install contiguous files and links. Of two long paths, the later one counts.
+async fn no_kind_of_entry_is_left_out(admin: &Client, visitor: &Visitor) {
+    let odd = tar("", NEW)
+        .entry(b'7', b"extconf.rb", "", b"run\n")
+        .entry(b'2', b"link.rb", "extconf.rb", b"")
+        .entry(b'L', b"././@LongLink", "", b"notes.txt\0")
+        .entry(b'x', b"header", "", b"16 path=main.rb\n")
+        .file("short", b"main\n");
+    let gem = gem("2.0.0", "extensions:\n- extconf.rb\n", odd);
+    send(admin, Method::POST, "/gems/api/v1/gems", gem).await;
+    let script = r#"Build script <span class="badge bad">new code</span>"#;
+    let parts = [script, "+run", "+A link to extconf.rb", "main.rb"];
+    assert_shows(visitor, "/packages/gem:acme_kit?tab=changes", &parts).await;
+}
+
+/// The size of a compressed page must not depend on a text that a stranger can put into its address.
+async fn only_exact_addresses_of_files_are_compressed(admin: &Client) {
+    let is_compressed = async |query: &str| {
+        let path = format!("{UI}?{query}");
+        let headers = [("accept-encoding", "gzip")];
+        let answer = admin.try_send(Method::GET, &path, None, &headers).await;
+        answer
+            .expect("an answer")
+            .header("content-encoding")
+            .is_some()
+    };
+    for tab in ["files".to_owned(), format!("changes&from={OLD}")] {
+        let exact = format!("tab={tab}&version={NEW}&path=package.json");
+        assert!(is_compressed(&exact).await, "{exact}");
+        for other in [
+            format!("{exact}&q=guess"),
+            format!("path=guess&{exact}"),
+            format!("{exact}/"),
+            format!("{exact}guess"),
+        ] {
+            assert!(!is_compressed(&other).await, "{other}");
+        }
+    }
+}
+
 /// Returns the files that packages of all formats have.
 fn files(version: &str) -> Vec<(&'static str, String)> {
     let mut changelog = format!("## {OLD}\n\n- The first one\n");
@@ -261,7 +316,11 @@ async fn publish(admin: &Client, format: &str, version: &str) {
             admin.publish_npm(&complete).await.expect_ok("a package");
         }
         "pypi" => publish_source(admin, "acme_kit", version).await,
-        "gem" => send(admin, Method::POST, "/gems/api/v1/gems", gem(version)).await,
+        "gem" => {
+            let needed = if_new(version, "dependencies:\n- name: clock\n  type: :runtime\n");
+            let gem = gem(version, needed, tar("", version));
+            send(admin, Method::POST, "/gems/api/v1/gems", gem).await;
+        }
         "go" => {
             let needed = if_new(version, "require example.com/clock v1.0.0\n");
             let module = format!("module example.com/acme/kit\ngo 1.22\n{needed}");
@@ -314,13 +373,12 @@ async fn publish_maven(admin: &Client, name: &str, version: &str, jar: (&str, Ve
     }
 }
 
-fn gem(version: &str) -> Vec<u8> {
-    let needed = if_new(version, "dependencies:\n- name: clock\n  type: :runtime\n");
+fn gem(version: &str, fields: &str, files: Tar) -> Vec<u8> {
     let description = format!(
-        "--- !ruby/object:Gem::Specification\nname: acme_kit\nversion:\n  version: {version}\nplatform: ruby\n{needed}summary: Made by a test\n"
+        "--- !ruby/object:Gem::Specification\nname: acme_kit\nversion:\n  version: {version}\nplatform: ruby\n{fields}summary: Made by a test\n"
     );
     Tar::new()
         .file("metadata.gz", &gzip(description.as_bytes()))
-        .file("data.tar.gz", &tar("", version).tarball())
+        .file("data.tar.gz", &files.tarball())
         .finish()
 }

@@ -1,6 +1,7 @@
 //! Tar archives with extensions for long paths, as Python and Ruby write them.
 
 use std::io::{self, Read};
+use std::ops::ControlFlow;
 
 use cratekeeper_domain::limits::PATH_BYTES_MAX;
 use cratekeeper_domain::{Bounded, Rejection, shown};
@@ -30,8 +31,23 @@ pub fn read_files<R: Read>(
     read(unpacked, bytes_max, Links::Rejected, add)
 }
 
+/// Passes path, size and content of each file of an accepted archive to `show`, so that people see the files that were validated. Other readers
+/// skip some kinds of files, or choose another one of two paths. The content of a link names its target.
+pub fn show_all(
+    unpacked: impl Read,
+    mut show: impl FnMut(&str, u64, &mut dyn Read) -> io::Result<ControlFlow<()>>,
+) -> io::Result<()> {
+    let mut add = |path: &str, bytes, content: &mut dyn Read| {
+        show(path, bytes, content).map_err(|it| corrupt(&it))
+    };
+    let shown = read_entries(&mut Archive::new(unpacked), Links::Described, &mut add);
+    shown.map_err(|rejection| io::Error::other(rejection.sentence))
+}
+
 #[derive(Clone, Copy, PartialEq)]
 enum Links {
+    /// They are files that name their target.
+    Described,
     /// They are files without content.
     Empty,
     Rejected,
@@ -48,7 +64,9 @@ fn read<R: Read>(
         left: bytes_max,
         exceeded: false,
     });
-    let read = read_entries(&mut archive, links, &mut add);
+    let mut add_all =
+        |path: &str, _, content: &mut dyn Read| add(path, content).map(ControlFlow::Continue);
+    let read = read_entries(&mut archive, links, &mut add_all);
     let mut unpacked = archive.into_inner();
     let ended = read.and_then(|()| must_end(&mut unpacked));
     if unpacked.exceeded {
@@ -72,7 +90,7 @@ fn must_end(unpacked: &mut impl Read) -> Result<(), Rejection> {
 fn read_entries<R: Read>(
     archive: &mut Archive<R>,
     links: Links,
-    add: &mut impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
+    add: &mut impl FnMut(&str, u64, &mut dyn Read) -> Result<ControlFlow<()>, Rejection>,
 ) -> Result<(), Rejection> {
     let mut extension = Extension::default();
     // In raw mode, the library does not read extensions of any size into memory.
@@ -111,7 +129,7 @@ fn read_entries<R: Read>(
         if kind.is_dir() {
             continue;
         }
-        if kind.is_symlink() || kind.is_hard_link() {
+        let flow = if kind.is_symlink() || kind.is_hard_link() {
             if links == Links::Rejected {
                 return invalid(format!(
                     "the archive contains the link `{}`; replace it by a file",
@@ -128,14 +146,19 @@ fn read_entries<R: Read>(
                     shown(path)
                 ));
             }
-            add(path, &mut io::empty())?;
+            let text = (links == Links::Described).then(|| format!("A link to {target}\n"));
+            let text = text.unwrap_or_default();
+            add(path, text.len() as u64, &mut text.as_bytes())?
         } else if kind.is_file() || kind.is_contiguous() {
-            add(path, &mut entry)?;
+            add(path, entry.size(), &mut entry)?
         } else {
             return invalid(format!(
                 "the archive contains `{}`, which is neither a file nor a link",
                 shown(path)
             ));
+        };
+        if flow.is_break() {
+            break;
         }
     }
     Ok(())

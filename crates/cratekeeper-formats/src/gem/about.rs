@@ -16,6 +16,16 @@ struct Yaml {
     metadata: BTreeMap<String, String>,
 }
 
+/// Returns the files that `gem` runs when it installs the gem, to build its native code.
+pub fn extensions(description: &[u8]) -> Vec<String> {
+    #[derive(Deserialize)]
+    struct Built {
+        extensions: Vec<String>,
+    }
+    let built = read_yaml::<Built>(&String::from_utf8_lossy(description));
+    built.map(|it| it.extensions).unwrap_or_default()
+}
+
 /// Returns what is known from the unpacked file `metadata.gz`.
 pub fn about(description: &[u8]) -> About {
     // Old gems can have other types here. They are installed without these fields, too.

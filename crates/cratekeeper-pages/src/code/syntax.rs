@@ -112,6 +112,22 @@ fn quoted(code: &str, quote: &str, ends_with_line: bool) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::random_texts::random_texts;
+
+    #[test]
+    fn the_pieces_of_any_text_add_up_to_it() {
+        let parts = [
+            "//", "/*", "*/", "#", "\n", "'", "\"", "'''", "\"\"\"", "`", "\\", ":", " ", "if", "1",
+        ];
+        for code in random_texts(&parts).take(2_000) {
+            for extension in ["ts", "java", "json", "py", "rb"] {
+                let syntax = Syntax::of(extension).expect("a known language");
+                // An empty piece would be repeated forever.
+                let pieces = syntax.pieces(&code).take(code.len());
+                assert_eq!(pieces.map(|(_, it)| it).collect::<String>(), code);
+            }
+        }
+    }
 
     #[test]
     fn comments_strings_numbers_and_keywords_have_colors() {

@@ -6,6 +6,11 @@ use crate::addresses::{encode, encode_value};
 pub(super) struct DiffAddress(pub(super) String);
 
 impl DiffAddress {
+    /// Returns the address that compares another archive of the same versions. Crates have only one.
+    pub(super) fn in_archive(&self, name: &str) -> DiffAddress {
+        DiffAddress(format!("{}&archive={}", self.0, encode_value(name)))
+    }
+
     /// Returns the address of the changes of one file.
     pub(super) fn file(&self, path: &str) -> String {
         if self.0.contains('?') {

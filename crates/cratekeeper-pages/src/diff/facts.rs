@@ -170,19 +170,29 @@ fn facts(
         @for (name, [before, after]) in &texts {
             (row(&html! { (name) }, &text_or_none(before.as_deref()), &text_or_none(after.as_deref())))
         }
-        (script_row("Build script", builds, files))
-        (script_row("Install script", installs, files))
+        (script_row("Build script", builds, files, false))
+        // Unlike build scripts, these are rare, and the file that they name can load any other.
+        (script_row("Install script", installs, files, installs[1].is_some()))
     }
 }
 
 /// Returns a row if code that runs on the user's computer during a build has changed: the script itself, or a file that it names.
-fn script_row(name: &str, [old, new]: [Option<&str>; 2], files: &[ChangedFile]) -> Markup {
-    let words = new.unwrap_or_default().split([' ', ',', ';']);
+fn script_row(
+    name: &str,
+    [old, new]: [Option<&str>; 2],
+    files: &[ChangedFile],
+    is_always_shown: bool,
+) -> Markup {
+    let words = new
+        .unwrap_or_default()
+        .split(|it| " ,;&|()'\"\\".contains(it));
     let paths: BTreeSet<&str> = words.map(|word| word.trim_start_matches("./")).collect();
-    let is_edited = files.iter().any(|file| paths.contains(file.path.as_str()));
+    let is_named =
+        |path: &str| paths.contains(path) || paths.contains(path.trim_end_matches(".js"));
+    let is_edited = files.iter().any(|file| is_named(&file.path));
     let is_new = new.is_some() && (is_edited || old != new);
     let title = html! { (name) @if is_new { " " span.badge.bad { "new code" } } };
-    html! { @if is_new || old != new { (row(&title, &text_or_none(old), &text_or_none(new))) } }
+    html! { @if is_always_shown || is_new || old != new { (row(&title, &text_or_none(old), &text_or_none(new))) } }
 }
 
 fn text_or_none(text: Option<&str>) -> Markup {
@@ -415,6 +425,24 @@ mod tests {
             r#"<tr><th scope="row">old <span class="badge bad">removed</span></th><td>enabled a</td></tr>"#,
         ];
         assert_eq!(rows, expected.concat());
+    }
+
+    #[test]
+    fn install_scripts_are_shown_even_if_they_are_the_same() {
+        let shown = |changed: &str| {
+            let version = ComparedVersion::example(BuildFacts {
+                install_scripts: Some(r#"postinstall: node -e "require('./setup')""#.to_owned()),
+                ..BuildFacts::default()
+            });
+            let file = ChangedFile {
+                path: changed.to_owned(),
+                change: FileChange::Edited,
+                diff: FileDiff::Binary,
+            };
+            facts(&version, &version, &[file], Frame::EXAMPLE.now_ms).0
+        };
+        assert!(shown("setup.js").contains("new code"));
+        assert!(shown("other.js").contains("Install script</th>"));
     }
 
     #[test]

@@ -53,7 +53,10 @@ pub(super) fn card(
     bytes_max: usize,
 ) -> Markup {
     let (totals, content) = match files {
-        Err(why) => (None, html! { p { (sentence(why)) } }),
+        Err(why) => (
+            None,
+            html! { p { (sentence(why)) " The license and scripts that run during a build or an installation were not compared, either." } },
+        ),
         Ok([]) => (None, html! { p { "No file has changed." } }),
         Ok(files) => (Some(totals(files)), list(here, files, skipped, bytes_max)),
     };

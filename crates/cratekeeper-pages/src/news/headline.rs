@@ -9,12 +9,13 @@ const CHARS_MAX: usize = 120;
 /// Number of blocks in which the line is looked for.
 const BLOCKS_MAX: usize = 12;
 /// Beginnings of lines that are about the release, and not about its content. In lower case.
-const FORMALITIES: [&str; 9] = [
+const FORMALITIES: [&str; 10] = [
     "compare the full",
     "date:",
     "full changelog",
     "full diff",
-    "http",
+    "http://",
+    "https://",
     "release date",
     "released",
     "unreleased",

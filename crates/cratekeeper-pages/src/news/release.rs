@@ -98,12 +98,13 @@ fn versions(text: &str) -> impl Iterator<Item = (usize, &str)> {
             return None;
         }
         let is_part = |it: char| it.is_ascii_alphanumeric() || matches!(it, '.' | '-' | '+');
-        let word = text[start..].split(|it| !is_part(it)).next()?;
-        let minor = word.trim_start_matches(|it: char| it.is_ascii_digit());
+        let minor = text[start..].trim_start_matches(|it: char| it.is_ascii_digit());
         let has_minor = minor
             .strip_prefix('.')?
             .starts_with(|it: char| it.is_ascii_digit());
-        has_minor.then_some((start, word))
+        // Only now the end of the word is searched. In `1-1-1-1`, each digit would search it again.
+        let rest = has_minor.then(|| &text[start..])?;
+        Some((start, rest.split(|it| !is_part(it)).next()?))
     })
 }
 

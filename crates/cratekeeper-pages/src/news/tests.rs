@@ -1,6 +1,9 @@
 //! Tests with the kinds of changelogs that people write.
 
+use std::time::{Duration, Instant};
+
 use super::*;
+use crate::random_texts::random_texts;
 
 fn find(path: &str, text: &str, version: &str, since: Option<&str>) -> Option<News> {
     let changelog = Changelog {
@@ -105,6 +108,7 @@ fn the_first_line_is_plain_and_says_something() {
             "- [Fix][a] \u{202e}it ([#2][a])\n\n[a]: https://a.example",
             "Fix it",
         ),
+        ("- HTTP/2 is the default", "HTTP/2 is the default"),
         (&long, &format!("{}…", long[..115].trim())),
     ] {
         let news = of("CHANGELOG.md", &format!("## 1.2.3\n\n### Patch\n\n{entry}"));
@@ -169,4 +173,40 @@ fn the_card_is_safe_and_small_for_any_changelog() {
         assert!(text.contains("More in the changelog") && text.contains("Compare with 1.2.2"));
     }
     assert_eq!(card(&id, "1.2.3", None, None).0, "");
+}
+
+#[test]
+fn any_text_has_small_news_or_none() {
+    let parts = [
+        "\n", "\n", "\n\n", " ", "  ", "\t", "## ", "1.2.3", "1.2", "v", ".", "- ", "---", "```",
+        "`", "``", ":pr:", "_", "<", ">", "[", "]", "]: ", "(", " (", ")", "#1", "word", "beta",
+    ];
+    for (place, text) in random_texts(&parts).take(3_000).enumerate() {
+        let heading = ["", "## 1.2.3\n", "1.2.3 "][place % 3];
+        let path = ["NEWS.md", "NEWS"][place % 2];
+        let since = (place % 5 == 0).then_some("1.2");
+        if let Some(news) = find(path, &format!("{heading}{text}"), "1.2.3", since) {
+            let line = news.headline().unwrap_or_default();
+            assert!(
+                line.chars().count() <= 120 && !line.contains(['\n', '\u{202e}']),
+                "{text:?}"
+            );
+            assert!(news.html.len() <= ON_COMPARISON.1, "{text:?}");
+        }
+    }
+}
+
+/// Each takes a fraction of a second. Quadratic work would take minutes.
+#[test]
+fn repetitive_changelogs_are_read_quickly() {
+    let digits = format!("{}\n", "1-".repeat(249));
+    for part in [
+        &digits, "## 1.5\n", "### a\n", "1.5\n", "[a]: b\n", "- [a]\n", "`", ":a", "- a (#1)", "[",
+        "```\n",
+    ] {
+        let text = format!("1.2.3\n{}\n1.0\n", part.repeat(250_000 / part.len()));
+        let began = Instant::now();
+        find("NEWS", &text, "1.2.3", Some("1.0"));
+        assert!(began.elapsed() < Duration::from_secs(20), "{part}");
+    }
 }

@@ -9,6 +9,7 @@ use super::list_parts::part_at;
 use super::visit::Visit;
 use crate::http::limits::{PAGE_ROWS_MAX, SHOWN_FILE_BYTES_MAX};
 use crate::http::request::query::parameter;
+use crate::http::response::text::with_own_address;
 
 /// Approximate size of the list of a folder, and of that of downloads. With long names, each part has fewer rows.
 const FOLDER_BYTES_MAX: usize = 14_000;
@@ -33,6 +34,8 @@ impl Code {
             }
             None => None,
         };
+        let address =
+            matches!(found, Some(Ok(PackageEntry::File { .. }))).then(|| self.url.code(path));
         let render =
             |entry: Result<PackageEntry, &str>| self.page(path, entry, uri).render(&visit.frame());
         let page = match found {
@@ -44,7 +47,7 @@ impl Code {
             }
             Some(Err(error)) => return visit.refuse(error, |why| render(Err(why))),
         };
-        visit.answer(Ok(page))
+        with_own_address(visit.answer(Ok(page)), address)
     }
 
     fn page<'a>(

@@ -3,7 +3,9 @@
 use axum::response::Response;
 use cratekeeper_domain::{Format, Version};
 use cratekeeper_formats::succession::{sort_highest_first, without_platform};
-use cratekeeper_pages::{ChangedFile, ComparedVersion, DiffContent, DiffHead, DiffPage, NewsScope};
+use cratekeeper_pages::{
+    ChangedFile, ComparedArchives, ComparedVersion, DiffContent, DiffHead, DiffPage, NewsScope,
+};
 use http::Uri;
 
 use super::contents::{Archive, PackageDiff, compare_files, compare_packages};
@@ -11,6 +13,7 @@ use super::visit::Visit;
 use crate::app::App;
 use crate::http::error::{ApiError, see_other};
 use crate::http::request::query::parameter;
+use crate::http::response::text::with_own_address;
 
 /// Approximate size of a menu of versions: about 50 short ones. The list of all versions leads to the other changes.
 const CHOICE_BYTES_MAX: usize = 1_200;
@@ -33,6 +36,7 @@ pub(super) struct Comparison {
     choice: Vec<String>,
     /// What the form suggests if the versions in the address cannot be compared.
     suggested: [String; 2],
+    pub(super) archives: ComparedArchives,
 }
 
 /// A version whose files are in the store.
@@ -103,6 +107,7 @@ impl Comparison {
             head,
             choice,
             suggested,
+            archives: ComparedArchives::default(),
         }
     }
 
@@ -164,7 +169,9 @@ impl Comparison {
                 _ => "choose two different versions",
             }),
         };
-        visit.answer(Ok(render(self.page(numbers, content))))
+        let page = self.page(numbers, content);
+        let address = page.address_of_file();
+        with_own_address(visit.answer(Ok(render(page))), address)
     }
 
     fn page(self, [from, to]: [String; 2], content: DiffContent<'_>) -> DiffPage<'_> {
@@ -178,6 +185,7 @@ impl Comparison {
             from,
             to,
             choice,
+            archives: self.archives,
             content,
         }
     }

@@ -17,21 +17,43 @@ const TEXTS: [&str; 4] = [
     "image/svg+xml",
 ];
 
+/// The address of a page, made only of the names of things that exist.
+#[derive(Clone)]
+struct OwnAddress(String);
+
+/// Lets a page be compressed despite its query, if it was requested by exactly this address. The caller makes the address from the package,
+/// versions and file that it has found, so the request has added no text of its own.
+pub(crate) fn with_own_address(mut response: Response, address: Option<String>) -> Response {
+    if let Some(address) = address {
+        response.extensions_mut().insert(OwnAddress(address));
+    }
+    response
+}
+
 /// Compresses a text for clients that accept it.
 pub(crate) async fn compress_texts(request: Request, next: Next) -> Response {
     let is_get = request.method() == Method::GET;
     let encoding = Encoding::accepted(request.headers()).filter(|_| is_get);
-    let has_query = request.uri().query().is_some();
+    let with_query = request
+        .uri()
+        .path_and_query()
+        .filter(|it| it.query().is_some())
+        .cloned();
     let response = next.run(request).await;
+    let own = response.extensions().get::<OwnAddress>();
+    let has_free_text =
+        with_query.is_some_and(|asked| own.is_none_or(|own| own.0 != asked.as_str()));
     match encoding {
-        Some(encoding) if is_suitable(&response, has_query) => compress(response, encoding).await,
+        Some(encoding) if is_suitable(&response, has_free_text) => {
+            compress(response, encoding).await
+        }
         _ => response,
     }
 }
 
 /// Returns whether the size of the compressed response reveals nothing. The size of a page that contains both a text from its URL and
 /// private data would show whether that text occurs in the data. New tokens are never compressed, either.
-fn is_suitable(response: &Response, has_query: bool) -> bool {
+fn is_suitable(response: &Response, has_free_text: bool) -> bool {
     let headers = response.headers();
     let value = |name| headers.get(name).map_or(&b""[..], HeaderValue::as_bytes);
     let is_page = value(CONTENT_TYPE).starts_with(b"text/html");
@@ -43,7 +65,7 @@ fn is_suitable(response: &Response, has_query: bool) -> bool {
             .any(|text| value(CONTENT_TYPE).starts_with(text.as_bytes()))
         && !headers.contains_key(CONTENT_ENCODING)
         && value(CACHE_CONTROL) != b"no-store"
-        && !(is_page && has_query)
+        && !(is_page && has_free_text)
 }
 
 async fn compress(response: Response, encoding: Encoding) -> Response {

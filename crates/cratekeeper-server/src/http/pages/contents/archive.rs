@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 
 use cratekeeper_domain::limits::UNPACKED_BYTES_MAX;
 use cratekeeper_domain::{Checksum, Format};
+use cratekeeper_formats::archive::tar::show_all;
 use cratekeeper_formats::archive::zip;
 use cratekeeper_store::StoredFile;
 use flate2::bufread::{GzDecoder, MultiGzDecoder};
@@ -28,6 +29,8 @@ pub(crate) struct Archive {
 pub(super) enum Packing {
     /// A gzipped tar archive with one folder, such as `anvils-1.2.0`.
     Tarball,
+    /// The same, but read with the library that cargo uses. Mirrored crates may have paths that other packages may not.
+    Crate,
     /// A tar archive with a description, and another archive with the files.
     Gem,
     /// A zip archive with one folder.
@@ -63,7 +66,7 @@ impl Archive {
         Archive {
             format: Format::Crate,
             stored: checksum.into(),
-            packing: Packing::Tarball,
+            packing: Packing::Crate,
             is_too_large: false,
         }
     }
@@ -115,7 +118,7 @@ impl Packing {
     fn in_package(self, path: &str) -> Option<Cow<'_, str>> {
         let path = path.strip_prefix("./").unwrap_or(path);
         let inner = match (self, path.split_once('/')) {
-            (Packing::Tarball | Packing::ZippedSource, split) => split?.1,
+            (Packing::Tarball | Packing::Crate | Packing::ZippedSource, split) => split?.1,
             (Packing::Module, _) => path.split_once('@')?.1.split_once('/')?.1,
             // A wheel has only one such folder.
             (Packing::Wheel, Some((folder, rest))) if folder.ends_with(".dist-info") => {
@@ -134,16 +137,23 @@ impl Packing {
         collector: &mut impl Collector,
     ) -> io::Result<()> {
         match self {
-            Packing::Tarball => {
-                let unpacked = GzDecoder::new(BufReader::new(packed));
-                self.walk_tar(&mut unpacked.take(unpacked_bytes_max), collector)
-            }
+            Packing::Tarball => self.walk_tar(&mut gunzip(packed, unpacked_bytes_max), collector),
+            Packing::Crate => self.walk_crate(&mut gunzip(packed, unpacked_bytes_max), collector),
             Packing::Gem => self.walk_gem(packed, unpacked_bytes_max, collector),
             _ => self.walk_zip(packed, unpacked_bytes_max, collector),
         }
     }
 
     fn walk_tar(self, unpacked: &mut dyn Read, collector: &mut impl Collector) -> io::Result<()> {
+        show_all(unpacked, |path, bytes, content| {
+            match self.in_package(path) {
+                Some(path) => collector.file(&path, bytes, content),
+                None => Ok(ControlFlow::Continue(())),
+            }
+        })
+    }
+
+    fn walk_crate(self, unpacked: &mut dyn Read, collector: &mut impl Collector) -> io::Result<()> {
         for entry in tar::Archive::new(unpacked).entries()? {
             let mut entry = entry?;
             let path = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
@@ -164,17 +174,15 @@ impl Packing {
         unpacked_bytes_max: u64,
         collector: &mut impl Collector,
     ) -> io::Result<()> {
-        for part in tar::Archive::new(gem).entries()? {
-            let part = part?;
-            let name = String::from_utf8_lossy(&part.path_bytes()).into_owned();
+        show_all(gem, |name, _, part| {
             let mut unpacked = MultiGzDecoder::new(BufReader::new(part)).take(unpacked_bytes_max);
-            match self.in_package(&name).as_deref() {
-                Some("metadata.gz") => collector.description(&mut unpacked)?,
-                Some("data.tar.gz") => self.walk_tar(&mut unpacked, collector)?,
+            match name {
+                "metadata.gz" => collector.description(&mut unpacked)?,
+                "data.tar.gz" => self.walk_tar(&mut unpacked, collector)?,
                 _ => {}
             }
-        }
-        Ok(())
+            Ok(ControlFlow::Continue(()))
+        })
     }
 
     /// The archive must be in memory, because the list of its files is at its end.
@@ -188,7 +196,8 @@ impl Packing {
         packed.take(SHOWN_ZIP_BYTES_MAX).read_to_end(&mut bytes)?;
         let opened = zip::open(Cursor::new(bytes), unpacked_bytes_max);
         let archive = opened.map_err(|rejection| io::Error::other(rejection.sentence))?;
-        for (path, file) in archive.files.iter().filter(|(_, file)| !file.is_link) {
+        // Links are included, because installers write them as files.
+        for (path, file) in archive.files.iter() {
             let Some(path) = self.in_package(path) else {
                 continue;
             };
@@ -199,6 +208,10 @@ impl Packing {
         }
         Ok(())
     }
+}
+
+fn gunzip(packed: &mut dyn Read, bytes_max: u64) -> impl Read {
+    GzDecoder::new(BufReader::new(packed)).take(bytes_max)
 }
 
 #[cfg(test)]

@@ -75,6 +75,21 @@ impl Archives {
         });
         alike.unwrap_or([self.best(), newer.best()])
     }
+
+    /// Returns the archive that is most like one of another version.
+    pub(crate) fn like(&self, other: &NamedArchive) -> Option<&NamedArchive> {
+        let likeness = |it: &&NamedArchive| {
+            (
+                it.kind != other.kind,
+                it.archive.packing != other.archive.packing,
+            )
+        };
+        self.0.iter().min_by_key(likeness)
+    }
+
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|it| it.name.as_str())
+    }
 }
 
 impl NamedArchive {

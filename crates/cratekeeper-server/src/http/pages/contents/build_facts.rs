@@ -27,6 +27,7 @@ pub(super) fn default_build_script(format: Format) -> Option<&'static str> {
     match format {
         Format::Crate => Some(DEFAULT_BUILD_SCRIPT),
         Format::Npm => Some("binding.gyp"),
+        Format::Pypi => Some("setup.py"),
         _ => None,
     }
 }
@@ -47,9 +48,13 @@ pub(super) fn facts_of(format: Format, manifest: &[u8]) -> BuildFacts {
     if format == Format::Crate {
         return build_facts(&String::from_utf8_lossy(manifest));
     }
+    let build_script = match format {
+        Format::Gem => Some(gem::extensions(manifest).join(", ")).filter(|it| !it.is_empty()),
+        _ => default_build_script(format).map(str::to_owned),
+    };
     BuildFacts {
         license: about(format, manifest).license,
-        build_script: default_build_script(format).map(str::to_owned),
+        build_script,
         install_scripts: npm::install_scripts(manifest),
         ..BuildFacts::default()
     }

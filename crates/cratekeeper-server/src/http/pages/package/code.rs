@@ -1,7 +1,7 @@
 //! `/packages/{id}?tab=files&version=&path=`: the files of a version. `archive` chooses among several archives.
 
 use axum::response::Response;
-use cratekeeper_domain::{Format, PackageVersion, PublishedFile};
+use cratekeeper_domain::{Format, PackageId, PackageVersion, PublishedFile};
 use cratekeeper_formats::pypi::built_for;
 use cratekeeper_pages::{FileRow, VersionUrl};
 use http::Uri;
@@ -13,6 +13,13 @@ use crate::http::pages::code::Code;
 use crate::http::pages::contents::Archives;
 use crate::http::pages::visit::Visit;
 use crate::http::request::query::parameter;
+
+pub(super) fn no_archive(id: &PackageId, name: &str) -> ApiError {
+    ApiError::missing(format!(
+        "{} has no archive `{name}` in this version",
+        id.in_words()
+    ))
+}
 
 pub(super) async fn show(
     visit: &Visit,
@@ -29,8 +36,7 @@ pub(super) async fn show(
     );
     let chosen = archives.choose(asked.as_deref());
     if let (None, Some(name)) = (chosen, asked) {
-        let sentence = format!("{} has no archive `{name}` in this version", id.in_words());
-        return Err(ApiError::missing(sentence));
+        return Err(no_archive(id, &name));
     }
     let mut files: Vec<&PublishedFile> = listed(id.format(), known).collect();
     // The newest build of a snapshot is the last.

@@ -1,14 +1,16 @@
-//! `/packages/{id}?tab=changes&from=&version=`: the changes between two versions. With `path`: those of one file.
+//! `/packages/{id}?tab=changes&from=&version=`: the changes between two versions. With `path`: those of one file. `archive` chooses among
+//! several archives.
 
 use std::sync::Arc;
 
 use axum::response::Response;
 use cratekeeper_domain::{Mark, Package, PackageId, PackageVersion};
 use cratekeeper_formats::succession::previous;
-use cratekeeper_pages::{BuildFacts, ComparedVersion, DiffHead};
+use cratekeeper_pages::{BuildFacts, ComparedArchives, ComparedVersion, DiffHead};
 use http::Uri;
 
 use super::OpenPackage;
+use super::code::no_archive;
 use crate::app::App;
 use crate::http::api::package::needs::needs_of;
 use crate::http::error::ApiError;
@@ -20,16 +22,20 @@ use crate::http::request::query::parameter;
 
 pub(super) async fn show(visit: &Visit, open: OpenPackage, uri: &Uri) -> Response {
     let (app, OpenPackage { package, head, .. }) = (Arc::clone(&visit.app), open);
-    let from = parameter(uri.query(), "from");
+    let [from, archive] = ["from", "archive"].map(|key| parameter(uri.query(), key));
     let reading = look_through(move || {
         let choice = available(&package).map(|(version, _)| version);
         // If all versions are yanked, none is shown.
         let to = head.version().or(choice.clone().last()).unwrap_or_default();
         let before = head.previous.as_deref().unwrap_or(to);
         let asked = [from.as_deref().unwrap_or(before), to];
-        let versions = comparables(&app, &head.id, &package, asked);
+        let found = comparables(&app, &head.id, &package, asked, archive.as_deref());
         let suggested = [before, to].map(str::to_owned);
-        let page = Comparison::new(DiffHead::Package(Box::new(head)), choice, suggested);
+        let mut page = Comparison::new(DiffHead::Package(Box::new(head)), choice, suggested);
+        let versions = found.map(|(versions, archives)| {
+            page.archives = archives;
+            versions
+        });
         Ok((page, versions))
     });
     let path = parameter(uri.query(), "path").unwrap_or_default();
@@ -60,14 +66,29 @@ fn comparables(
     id: &PackageId,
     package: &Package,
     [from, to]: [&str; 2],
-) -> Result<[Comparable; 2], ApiError> {
+    archive: Option<&str>,
+) -> Result<([Comparable; 2], ComparedArchives), ApiError> {
     let versions = [find(id, package, from)?, find(id, package, to)?];
     let [older, newer] = versions.map(|(version, known)| Archives::of(id, version, known));
-    let [old, new] = older.pair(&newer);
-    Ok([
+    let [old, new] = match archive {
+        Some(name) => {
+            let chosen = newer.choose(archive).ok_or_else(|| no_archive(id, name))?;
+            [older.like(chosen), Some(chosen)]
+        }
+        None => older.pair(&newer),
+    };
+    let shown = new.map(|it| it.name.clone()).unwrap_or_default();
+    let others = newer.names().filter(|name| *name != shown);
+    let archives = ComparedArchives {
+        others: others.map(str::to_owned).collect(),
+        is_chosen: archive.is_some(),
+        shown,
+    };
+    let both = [
         comparable(app, id, versions[0], old)?,
         comparable(app, id, versions[1], new)?,
-    ])
+    ];
+    Ok((both, archives))
 }
 
 fn find<'a>(
