@@ -2,6 +2,7 @@
 
 mod answer;
 mod head;
+mod obstacle;
 mod overview;
 #[cfg(test)]
 mod samples;
@@ -22,6 +23,7 @@ use head::Part;
 pub use answer::{KnownProblem, MirroredAnswer};
 pub use head::MirroredHead;
 pub(crate) use head::comparison_head;
+pub use obstacle::Obstacle;
 pub use overview::{MirroredOverview, MirroredPackage};
 pub use usability::Usability;
 pub use users::{MirroredUser, MirroredUsers};

@@ -4,10 +4,11 @@ use std::fs;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Upstream, Visitor,
+    Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Setup, Upstream, Visitor,
     wait_until,
 };
 use serde_json::json;
+use toml::Value;
 
 use super::PAGE_BYTES_MAX;
 use crate::mirror::{ago, apply, file_path, set_rules, tarball_path};
@@ -38,10 +39,7 @@ async fn pages_say_why_a_mirrored_version_cannot_be_used() {
     }
     let osv = OsvDatabase::start().await;
     osv.add(OsvReport::malware("MAL-1", "@shiny/paint", &[MALWARE]));
-    osv.add(OsvReport::vulnerability("GHSA-1", "leaky", "1.1.0", "HIGH"));
-    for version in ["1.0.0", "1.1.0", "2.0.0"] {
-        npm.add(&NpmPackage::new("leaky", version));
-    }
+    report_flaws(&osv, &npm);
     let setup = mirroring_npm(1, &npm)
         .set("upstream.crates-io", crates.settings())
         .set("policy.osv", osv.url());
@@ -62,13 +60,63 @@ async fn pages_say_why_a_mirrored_version_cannot_be_used() {
     }
     assert_eq!(crates.tarball_requests() + npm.tarball_requests(), fetched);
     shows(&stranger, CRATE, &["1 account has downloaded the malware."]).await;
-    let vulnerable = [
-        "but it has 1 known problem.",
-        "A flaw in leaky",
-        "leaky@1.1.0",
-    ];
-    shows(&stranger, "/upstream/npm/leaky?version=1.0.0", &vulnerable).await;
+    flaws_are_explained(&stranger).await;
     long_lists_stay_small(&cluster, &crates, &npm).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_page_of_a_crate_that_cannot_be_downloaded_says_so() {
+    let crates = Upstream::start().await;
+    for version in ["1.0.0", "2.0.0"] {
+        crates.add(&Package::new("paint", version));
+    }
+    let setup = Setup::nodes(1).set("upstream.crates-io", crates.settings());
+    let mut cluster = setup.start("mirrored_obstacles").await;
+    let stored = tarball_path("paint", "1.0.0");
+    cluster.admin().get(&stored).await.expect_ok(&stored);
+    let visitor = Visitor::new(&cluster.public_url);
+    let empty = cluster.scratch.path().join("advisories");
+    fs::create_dir(&empty).expect("the test's directory is writable");
+    let unreadable = empty.display().to_string();
+    let mut offline = crates.settings();
+    offline.insert("offline".to_owned(), true.into());
+    for (key, value, cause) in [
+        ("upstream.crates-io", Some(Value::from(offline)), "no copy"),
+        ("policy.advisories", Some(unreadable.into()), "not read"),
+        ("upstream.crates-io", None, "no longer has"),
+    ] {
+        let node = &mut cluster.nodes[0];
+        node.stop().await;
+        match value {
+            Some(value) => node.set(key, value),
+            None => node.unset(key),
+        }
+        node.start_and_wait().await;
+        let answer = ["Builds cannot download version 2.0.0 now.", cause];
+        assert!(!shows(&visitor, CRATE, &answer).await.contains("cargo add"));
+    }
+}
+
+fn report_flaws(osv: &OsvDatabase, npm: &NpmUpstream) {
+    osv.add(OsvReport::vulnerability("GHSA-1", "leaky", "1.1.0", "HIGH"));
+    let unfixed =
+        json!([{"package": {"ecosystem": "npm", "name": "leaky"}, "versions": ["2.0.0"]}]);
+    osv.add(OsvReport::vulnerability("GHSA-2", "leaky", "3.0.0", "LOW").field("affected", unfixed));
+    osv.add(OsvReport::malware("MAL-2", "leaky", &["1.1.1"]));
+    for version in ["1.0.0", "1.1.0", "2.0.0"] {
+        npm.add(&NpmPackage::new("leaky", version));
+    }
+}
+
+async fn flaws_are_explained(visitor: &Visitor) {
+    let page = |version| format!("/upstream/npm/leaky?version={version}");
+    let fixed = ["has 1 known problem.", "A flaw in leaky", "leaky@1.1.0"];
+    shows(visitor, &page("1.0.0"), &fixed).await;
+    let unfixed = shows(visitor, &page("2.0.0"), &["leaky@2.0.0"]).await;
+    assert!(!unfixed.contains("instead"), "{unfixed}");
+    let deleted = ["Version 1.1.1 is malware.", ">version 1.1.0</a> instead."];
+    shows(visitor, &page("1.1.1"), &deleted).await;
+    shows(visitor, &page("1.1.2"), &["There is no version"]).await;
 }
 
 fn report_malware(cluster: &mut Cluster) {

@@ -67,6 +67,25 @@ async fn listed_users(cluster: &Cluster, version: &str) -> Vec<String> {
     rows.collect()
 }
 
+async fn only_administrators_see_projects(cluster: &Cluster, others: [&Client; 2]) {
+    let address = "/upstream/npm/@types/node?tab=users&version=1.0.0";
+    let stranger = Visitor::new(&cluster.public_url);
+    let admin = stranger.with_token(&cluster.admin_token);
+    let page = admin.get(address).await.expect_ok(address).text();
+    for row in [
+        "gitlab:shop/api <small>project</small></th><td>1.0.0 </td>",
+        "gitlab:shop/web <small>project</small></th><td>1.0.0  <small>named in an audit",
+        "Clients without a name",
+    ] {
+        assert!(page.contains(row), "{row} in {page}");
+    }
+    for other in others {
+        let visitor = stranger.with_token(other.token());
+        let page = visitor.get(address).await.text();
+        assert!(!page.contains("gitlab:shop"), "{page}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn jobs_count_for_their_projects_through_all_nodes() {
     let (upstream, gitlab) = (NpmUpstream::start().await, IdentityProvider::start().await);
@@ -108,6 +127,7 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
     assert_eq!(downloaded, [false, false]);
     let path = "/api/v1/upstreams/npm/crates/@types%2Fnode/1.0.0/users";
     assert_eq!(alice.get(path).await.status, 403);
+    only_administrators_see_projects(&cluster, [&alice, &api]).await;
 
     recorded(&admin, "public_file_used", 1).await;
     let dry_run = async |name| {

@@ -4,7 +4,7 @@ use cratekeeper_domain::{AdvisoryKind, Condition, Login, Rule, Severity, Verdict
 use maud::{Markup, html};
 
 use super::head::{MirroredHead, Part};
-use super::{MirroredId, MirroredRow, version_address};
+use super::{MirroredId, MirroredRow, Obstacle, version_address};
 use crate::addresses::account;
 use crate::krate::advisory;
 use crate::moment::{DAY_MS, minute, until};
@@ -27,6 +27,7 @@ pub struct MirroredAnswer {
     pub rule: Option<Rule>,
     /// Names of all other rules that refuse the version.
     pub other_rules: Vec<String>,
+    pub obstacle: Option<Obstacle>,
     pub problems: Vec<KnownProblem>,
     /// The warning of its authors.
     pub deprecation: Option<String>,
@@ -59,13 +60,15 @@ pub struct KnownProblem {
 impl MirroredAnswer {
     pub(super) fn notice(&self, head: &MirroredHead, row: &MirroredRow, now_ms: u64) -> Markup {
         let is_bad = row.is_malware || row.is_blocked();
-        let is_good = row.is_usable() && self.problems.is_empty() && self.deprecation.is_none();
+        let has_warning = self.obstacle.is_some() || self.deprecation.is_some();
+        let is_good = row.is_usable() && self.problems.is_empty() && !has_warning;
         html! {
             div.notice.answer.good[is_good].warn[!is_good && !is_bad].bad[is_bad] {
                 p { strong { (self.headline(head, row)) } }
                 @if row.is_malware { (self.about_malware(head, row)) }
                 @else if self.is_private { p { "This name is private here, so no build gets it from " (head.id.upstream()) "." } }
                 @else { (self.reasons(head, row, now_ms)) }
+                @if let Some(obstacle) = self.obstacle.filter(|_| !is_bad) { p { (obstacle.words()) } }
                 @if let Some(text) = &self.deprecation { p { "Its authors have deprecated it: “" (cut(text, TEXT_BYTES_MAX)) "”" } }
                 @if self.needs_license { p { "A rule checks its license at the first download, and can still block it then." } }
                 @if let Some(version) = &self.instead {
@@ -75,6 +78,11 @@ impl MirroredAnswer {
                 }
             }
         }
+    }
+
+    /// Returns whether downloads of the version fail whatever the rules say.
+    pub(super) fn is_unavailable(&self) -> bool {
+        self.obstacle.is_some_and(Obstacle::is_certain)
     }
 
     fn headline(&self, head: &MirroredHead, row: &MirroredRow) -> String {
@@ -91,6 +99,12 @@ impl MirroredAnswer {
                 format!("Builds cannot use version {version}.")
             }
             Verdict::Free if row.is_yanked => format!("Its authors have yanked version {version}."),
+            Verdict::Free if self.is_unavailable() => {
+                format!("Builds cannot download version {version} now.")
+            }
+            Verdict::Free if self.obstacle.is_some() => {
+                format!("Builds may fail to get version {version}.")
+            }
             Verdict::Free if self.problems.is_empty() => {
                 format!("Builds can use version {version}.")
             }

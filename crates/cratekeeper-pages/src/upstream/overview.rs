@@ -88,7 +88,7 @@ impl MirroredOverview<'_> {
         let usable = usable.map(|it| it.version.as_str());
         let is_malware = head.shown.as_ref().is_some_and(|it| it.is_malware);
         let instead = self.answer.instead.as_deref().filter(|_| !is_malware);
-        let Some(version) = instead.or(usable) else {
+        let Some(version) = instead.or(usable).filter(|_| !self.answer.is_unavailable()) else {
             return html! {};
         };
         let is_default = self.default.as_deref() == Some(version);

@@ -11,8 +11,8 @@ use crate::moment::{day, day_of};
 use crate::package::onward;
 use crate::package_list::cut;
 
-/// Length from which on the name of a project is cut. The issuer of its jobs chooses it.
-const NAME_BYTES_MAX: usize = 80;
+/// Length from which on the name of a project is cut. The issuer of its jobs chooses it, and projects of one group differ only at the end.
+const NAME_BYTES_MAX: usize = 240;
 
 #[derive(Debug, Default)]
 pub struct MirroredUsers {
@@ -52,6 +52,9 @@ impl MirroredUsers {
                     h2 { "Version " (cut(version, NAME_BYTES_MAX)) " " small { a href=(head.address(Part::Users)) { "All versions" } } }
                 }
                 (self.list(now_ms))
+                @if self.since_ms.is_none() {
+                    p.muted { "Reload this page, or run " code { "cratekeeper upstream users " (head.id) "@VERSION" } ", which waits longer." }
+                }
             }
             (self.neighbors.render("Previous", "Next"))
         }
@@ -63,7 +66,8 @@ impl MirroredUsers {
             section.card.verdicts {
                 h2 { "Who has the malware" }
                 (self.list(now_ms))
-                @if self.neighbors.after.is_some() { (onward(&head.address(Part::Users), "All people and projects")) }
+                // The tab waits longer for the records.
+                @if self.neighbors.after.is_some() || self.since_ms.is_none() { (onward(&head.address(Part::Users), "All people and projects")) }
             }
         }
     }
@@ -79,7 +83,7 @@ impl MirroredUsers {
                     @if self.has_gaps { " " span.state.warn { "Some records are incomplete, so others may have it, too." } }
                 }
             } @else {
-                p.state.warn { "The records of downloads cannot be read now, so people and projects may be missing. Reload this page in a moment." }
+                p.state.warn { "The records of downloads were not read in time, so people and projects may be missing." }
             }
         }
     }
@@ -124,6 +128,8 @@ mod tests {
         };
         assert!(render(Some(0)).contains("No one is known to have it."));
         let unread = render(None);
-        assert!(unread.contains("cannot be read now") && !unread.contains("No one"));
+        assert!(unread.contains("not read in time") && !unread.contains("No one"));
+        let card = MirroredUsers::default().card(&head(), 0).into_string();
+        assert!(card.contains("serde?tab=users"), "{card}");
     }
 }

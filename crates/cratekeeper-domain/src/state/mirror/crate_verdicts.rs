@@ -93,7 +93,7 @@ impl<'a> CrateVerdicts<'a> {
     }
 
     /// Returns whether the yank of a version stays invisible. If builds can use a compatible one instead, the author may have withdrawn this one.
-    fn is_lure(&self, version: &UpstreamVersion) -> bool {
+    pub fn is_lure(&self, version: &UpstreamVersion) -> bool {
         let times = self.lured_since_ms.zip(version.yanked_ms);
         let replaces = |other: &VersionVerdict<'_>| {
             let line = &other.recorded.line;

@@ -11,7 +11,7 @@ use cratekeeper_domain::{
     UpstreamCrateId, Verdict, Version, VersionVerdict,
 };
 use cratekeeper_pages::{
-    KnownProblem, MirroredAnswer, MirroredId, MirroredRow, MirroredTab, VersionUrl,
+    KnownProblem, MirroredAnswer, MirroredId, MirroredRow, MirroredTab, Obstacle, VersionUrl,
 };
 
 use super::contents::{Contents, Inspector, Tarball};
@@ -35,7 +35,31 @@ pub(super) async fn listing(
 ) -> Result<Listing, ApiError> {
     let krate = requested(visit, upstream, name)?;
     let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
-    look_through(move || read(&app, krate, asked.as_deref(), now_ms)).await
+    let mirror = visit.app.mirrors.get(krate.upstream().as_str());
+    let mut listing = look_through(move || read(&app, krate, asked.as_deref(), now_ms)).await?;
+    listing.answer.obstacle = obstacle(&visit.app, mirror, &listing).await?;
+    Ok(listing)
+}
+
+/// Checks what a download checks in addition to the rules.
+async fn obstacle(
+    app: &App,
+    mirror: Option<&Arc<Mirror>>,
+    listing: &Listing,
+) -> Result<Option<Obstacle>, ApiError> {
+    let Some(mirror) = mirror else {
+        return Ok(Some(Obstacle::NoMirror));
+    };
+    if app.mirrors.has_advisories && app.cluster.policy()?.advisories_changed_ms.is_none() {
+        return Ok(Some(Obstacle::UnreadAdvisories));
+    }
+    let mut all = listing.rows.iter().zip(&listing.tarballs);
+    let shown = all.find(|(row, _)| listing.is_about(row));
+    let Some((_, (_, checksum))) = shown.filter(|_| mirror.is_offline()) else {
+        return Ok(None);
+    };
+    let is_missing = matches!(app.store.contains(checksum).await, Ok(false));
+    Ok(is_missing.then_some(Obstacle::Offline))
 }
 
 pub(super) async fn list_dependents(
@@ -80,7 +104,7 @@ pub(super) async fn stored_package(
     let name = CrateName::parse(&listing.name).ok()?;
     let all = listing.rows.iter().zip(&listing.tarballs);
     let mut usable: Vec<_> = all.filter(|(row, _)| row.is_usable()).collect();
-    usable.sort_by_key(|(row, _)| (!row.in_use, listing.shown.as_ref() != Some(&row.version)));
+    usable.sort_by_key(|(row, _)| (!row.in_use, !listing.is_about(row)));
     usable.truncate(LOOKED_FOR_MAX);
     for (_, (version, checksum)) in usable {
         let tarball = MirroredTarball {
@@ -127,7 +151,7 @@ fn read(
     let policy = app.cluster.policy()?;
     let verdicts = CrateVerdicts::new(&krate, &recorded, &policy, now_ms);
     let default = verdicts.newest_usable().map(|it| number(it).to_string());
-    let mut versions = verdicts.versions;
+    let mut versions = verdicts.versions.clone();
     versions.sort_by(|one, other| number(other).cmp(number(one)));
     if verdicts.is_private {
         for version in &mut versions {
@@ -162,7 +186,8 @@ fn read(
         verdict: version.verdict.clone(),
         is_malware: about.is_malicious(number(version)),
         is_vulnerable: about.advisories(number(version)).any(is_vulnerability),
-        is_yanked: version.recorded.line.yanked,
+        // cargo does not see a yank that could drive it to a young version.
+        is_yanked: version.recorded.line.yanked && !verdicts.is_lure(version.recorded),
         in_use: users.contains_key(number(version)),
         accounts: users.get(number(version)).map_or(0, BTreeSet::len),
         previous: None,
@@ -171,7 +196,7 @@ fn read(
     Ok(Listing {
         name: recorded.name().unwrap_or_default().to_owned(),
         rows: versions.iter().map(row).collect(),
-        shown: shown.map(|it| number(it).to_string()),
+        shown: shown.map(row),
         answer: answer.unwrap_or_default(),
         default,
         tarballs: lines.map(|it| (it.version.clone(), it.checksum)).collect(),

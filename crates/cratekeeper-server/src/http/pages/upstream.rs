@@ -116,7 +116,8 @@ async fn overview(
     asked: Option<String>,
 ) -> String {
     let mut malware_users = None;
-    if sees_names(visit) && !head.malware.is_empty() {
+    let shows_malware = head.shown.as_ref().is_some_and(|row| row.is_malware);
+    if sees_names(visit) && (shows_malware || !head.malware.is_empty()) {
         malware_users = Some(users::of_malware(visit, &listing).await);
     }
     let stored = mirrored::stored_package(&visit.app, inspector, &listing).await;

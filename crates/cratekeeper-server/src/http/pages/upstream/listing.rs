@@ -21,8 +21,8 @@ pub(in crate::http::pages) struct Listing {
     pub(in crate::http::pages) name: String,
     /// Highest version first.
     pub(in crate::http::pages) rows: Vec<MirroredRow>,
-    /// The version that the page is about.
-    pub(in crate::http::pages) shown: Option<String>,
+    /// The version that the page is about. Malware that the upstream has deleted is not among the rows.
+    pub(in crate::http::pages) shown: Option<MirroredRow>,
     /// The reasons for the verdict on it.
     pub(in crate::http::pages) answer: MirroredAnswer,
     /// The version that clients choose if a project asks for no other.
@@ -45,7 +45,7 @@ impl Listing {
         let victims = self.uses.iter().filter(has_malware);
         let logins: BTreeSet<_> = victims.filter_map(|first| first.login.as_ref()).collect();
         MirroredHead {
-            shown: self.shown().cloned(),
+            shown: self.shown.clone(),
             blocked: self.rows.iter().filter(|row| row.is_blocked()).count(),
             malware: malware.cloned().collect(),
             malware_accounts: logins.len(),
@@ -54,30 +54,38 @@ impl Listing {
         }
     }
 
-    fn shown(&self) -> Option<&MirroredRow> {
-        self.row(self.shown.as_deref()?)
-    }
-
-    fn row(&self, version: &str) -> Option<&MirroredRow> {
-        self.rows.iter().find(|row| row.version == version)
+    /// Returns whether this is the version of the page.
+    pub(in crate::http::pages) fn is_about(&self, row: &MirroredRow) -> bool {
+        let shown = self.shown.as_ref();
+        shown.is_some_and(|it| it.version == row.version)
     }
 
     /// Returns what to use if builds cannot use the version of the page, or if it is vulnerable.
     pub(super) fn instead(&self) -> Option<&MirroredRow> {
-        let is_sound = |row: &MirroredRow| row.is_usable() && !row.is_vulnerable;
-        let shown = self.shown().filter(|row| !is_sound(row))?;
-        match self.nearest(shown, is_sound).filter(|row| is_release(row)) {
-            None if !shown.is_usable() => self.nearest(shown, MirroredRow::is_usable),
-            sound => sound,
+        let shown = self.shown.as_ref();
+        let shown = shown.filter(|row| !row.is_usable() || row.is_vulnerable)?;
+        let all = self.rows.iter();
+        let usable = all.clone().filter(|row| row.is_usable());
+        let is_sound = |row: &&MirroredRow| !row.is_vulnerable && is_release(row);
+        // A version from before a vulnerability is not a fix, and can be many years old.
+        let higher = all.take_while(|row| row.version != shown.version);
+        let fixed = higher.filter(|row| row.is_usable()).filter(is_sound);
+        if shown.is_usable() || (shown.is_vulnerable && fixed.clone().next().is_some()) {
+            self.nearest(shown, fixed)
+        } else {
+            self.nearest(shown, usable)
         }
     }
 
     /// Prefers a release that is compatible with `other`, and then the version that clients choose.
-    fn nearest(&self, other: &MirroredRow, fits: fn(&MirroredRow) -> bool) -> Option<&MirroredRow> {
+    fn nearest<'a>(
+        &self,
+        other: &MirroredRow,
+        rows: impl Iterator<Item = &'a MirroredRow>,
+    ) -> Option<&'a MirroredRow> {
         let series = |row: &MirroredRow| Version::parse(&row.version).ok().map(|it| it.series());
         let wanted = series(other);
-        let fitting = self.rows.iter().filter(|row| fits(row));
-        fitting.min_by_key(|row| {
+        rows.min_by_key(|row| {
             let is_default = self.default.as_ref() == Some(&row.version);
             (!is_release(row), series(row) != wanted, !is_default)
         })
@@ -85,7 +93,7 @@ impl Listing {
 
     /// Returns the versions that the overview lists, highest first.
     pub(super) fn notable(&self) -> Vec<MirroredRow> {
-        let named = [self.shown(), self.instead()].map(|row| row.map(|it| &it.version));
+        let named = [self.shown.as_ref(), self.instead()].map(|row| row.map(|it| &it.version));
         let mut ranked: Vec<(usize, &MirroredRow)> = self.rows.iter().enumerate().collect();
         ranked.sort_by_cached_key(|(_, row)| {
             let is_named = named.contains(&Some(&row.version));
@@ -114,7 +122,7 @@ impl Listing {
 
     /// Compares with the last version that builds here have used, or else with the one before.
     fn comparison(&self) -> Option<[String; 2]> {
-        let offered = self.shown().filter(|row| !row.is_blocked());
+        let offered = self.shown.as_ref().filter(|row| !row.is_blocked());
         let newer = offered.or_else(|| self.instead())?;
         let used = self.previous(newer, |row| row.in_use);
         let older = used.or_else(|| self.previous(newer, |_| true))?;

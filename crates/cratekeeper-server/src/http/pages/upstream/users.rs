@@ -50,7 +50,7 @@ async fn read(visit: &Visit, listing: &Listing, wait_max: Duration) -> MirroredU
             MirroredId::Public(id) => records.users_by_version(id).await,
         }
     };
-    // Without a beginning of the records, the page says that they cannot be read.
+    // Without a beginning of the records, the page says that they were not read.
     let (by_version, coverage) = timeout(wait_max, reading).await.unwrap_or_default();
     MirroredUsers {
         rows: sorted(listing, joined(listing, by_version)),
