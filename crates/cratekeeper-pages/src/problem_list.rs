@@ -111,7 +111,7 @@ fn as_malware(problem: &Problem) -> Markup {
     html! {
         strong.state.bad {
             @match &problem.dependency {
-                Some(needed) => { "Needs the malware " (needed.name) "." }
+                Some(needed) => { "Depends on the malware " (needed.name) "." }
                 None => "This version is a copy of malware.",
             }
         }
@@ -177,7 +177,7 @@ impl ProblemListPage<'_> {
             section.card #packages {
                 @if self.packages.is_empty() {
                     h2 { "No package has " @if self.total == 0 { "a known problem" } @else { "such a problem" } }
-                    p.muted { "A package appears here if its newest version has a known problem, or needs something that has one." }
+                    p.muted { "A package appears here if its newest version has a known problem, or depends on something that has one." }
                 } @else {
                     h2 { "Packages that need attention " small { "The worst first" } }
                     ul.rows { @for (package, owners) in self.packages { (self.row(package, owners)) } }
@@ -228,7 +228,7 @@ impl ProblemListPage<'_> {
 
 #[cfg(test)]
 impl FaultyPackage {
-    /// `anvils` needs malware and a vulnerable crate, and a rule refuses its license.
+    /// `anvils` depends on malware and a vulnerable crate, and a rule refuses its license.
     pub(crate) fn example() -> FaultyPackage {
         let needing = |name: &str, advisory: &str| Problem {
             dependency: Some(cratekeeper_domain::FaultyDependency {
@@ -283,7 +283,7 @@ mod tests {
         let page = render("", None);
         let (malware, packages) = page.split_once("id=\"packages\"").expect("a list");
         assert!(malware.contains("4 people have it") && malware.contains("?tab=users"));
-        assert!(packages.contains("Needs the malware some-package."));
+        assert!(packages.contains("Depends on the malware some-package."));
     }
 
     #[test]

@@ -55,6 +55,7 @@ async fn the_start_page_knows_its_visitor_on_one_node() {
     lists_have_all_formats(&cluster, &alice, &bob).await;
     malware_reaches_those_it_concerns(&cluster, &alice, &bob, &worm).await;
     reading_limits_apply_immediately(&cluster, &alice, &bob).await;
+    malware_remains_after_its_name_is_claimed(&cluster, &bob).await;
 }
 
 async fn lists_have_all_formats(cluster: &Cluster, alice: &Client, bob: &Client) {
@@ -105,11 +106,11 @@ async fn malware_reaches_those_it_concerns(
         assert!(!page.contains("colors"), "{page}");
     }
 
-    publish_npm(alice, "@acme/secret", "colors", "^1").await;
-    let texts = ["someone has downloaded it. The package @acme/secret needs it."];
+    publish_npm(alice, "@acme/secret", "colors", "latest").await;
+    let texts = ["someone has downloaded it. The package @acme/secret depends on it."];
     let page = page_with(cluster, alice.token(), "/", &texts).await;
     assert_eq!(names_in(&page, "yours")[0], "@acme/secret");
-    page_with(cluster, bob.token(), "/", &["@acme/secret needs it."]).await;
+    page_with(cluster, bob.token(), "/", &["@acme/secret depends on it."]).await;
 }
 
 async fn reading_limits_apply_immediately(cluster: &Cluster, alice: &Client, bob: &Client) {
@@ -132,4 +133,13 @@ async fn reading_limits_apply_immediately(cluster: &Cluster, alice: &Client, bob
     let (_, crates) = admin.create_token("alice", &crates).await;
     let page = page_with(cluster, &crates, "/", &["Your packages"]).await;
     assert!(!page.contains("@acme/secret"), "{page}");
+}
+
+async fn malware_remains_after_its_name_is_claimed(cluster: &Cluster, bob: &Client) {
+    let admin = cluster.admin();
+    let owner = Some(Bytes::from_static(br#"{"owner":"company"}"#));
+    let claimed = admin.send(Method::PUT, "/api/v1/namespaces/npm:colors*", owner);
+    claimed.await.expect_ok("a claim");
+    let texts = ["It is blocked now, but you have it.", ">Advisory</a>"];
+    page_with(cluster, bob.token(), "/", &texts).await;
 }

@@ -46,15 +46,16 @@ impl OwnPackages {
                 h2 { "Your packages " small { "What needs attention, and who still uses an old version" } }
                 (rows(self.packages.iter().map(row)))
                 p.start-links {
+                    span.muted { "Show all:" } " "
                     @for (owner, count) in self.owners.iter().take(OWNERS_MAX) {
                         @match owner {
-                            Owner::Account(login) => a href={ "/users/" (login) } { "All of yours" (amount(*count)) },
-                            Owner::Team(team) => a href={ "/teams/" (team) } { "All of team " (team) (amount(*count)) },
+                            Owner::Account(login) => a href={ "/users/" (login) } { "Your own" (amount(*count)) },
+                            Owner::Team(team) => a href={ "/teams/" (team) } { "Team " (team) (amount(*count)) },
                         }
                         " "
                     }
                     @if self.owners.len() > OWNERS_MAX { a href="/teams" { "Your other teams" } " " }
-                    a href="/me/problems" { "Problems" @if self.faulty > 0 { (amount(self.faulty)) } }
+                    a.last href="/me/problems" { "Problems" @if self.faulty > 0 { (amount(self.faulty)) } }
                 }
             }
         }
@@ -62,7 +63,7 @@ impl OwnPackages {
 }
 
 fn amount(count: usize) -> Markup {
-    html! { " " span.count { (number(count as u64)) } }
+    html! { " " span.count { "(" (number(count as u64)) ")" } }
 }
 
 impl OwnPackage {
@@ -100,7 +101,7 @@ impl OwnPackage {
 fn worst_of(faulty: &FaultyPackage) -> String {
     if let Some(malware) = faulty.malware.first() {
         let words = match malware.dependency {
-            Some(_) => "Needs malware",
+            Some(_) => "Depends on malware",
             None => "Malware",
         };
         return words.to_owned();
@@ -157,7 +158,7 @@ mod tests {
     fn a_row_has_only_its_worst_state() {
         let mut faulty = FaultyPackage::example();
         let malware = state(Some(faulty.clone()), usage(4, 0), true);
-        assert!(malware.contains("Needs malware") && !malware.contains("users"));
+        assert!(malware.contains("Depends on malware") && !malware.contains("users"));
         faulty.malware.clear();
         assert!(state(Some(faulty), usage(4, 0), true).contains("1 vulnerable dependency"));
         assert!(state(None, usage(4, 0), true).contains("4 of 5 users on 1.x"));

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use super::contents::Inspector;
 use super::feed::{Audience, audience};
-use super::latest::Latest;
+use super::latest::{Latest, Recent};
 use super::problems::{KnownFindings, Reader};
 use super::setup;
 use super::visit::{AnyVisit, Visit};
@@ -80,12 +80,14 @@ async fn page(
         },
         lists.own(visit, findings, inspector),
     );
-    let is_complete = own.as_ref().is_some_and(|own| own.is_complete);
+    let is_complete = own
+        .as_ref()
+        .is_some_and(|own| own.value.is_complete && !own.is_outdated);
     let mut page = HomePage {
         catalog: catalog.as_ref().map(|(_, catalog)| &**catalog),
         headlines: catalog.as_ref().map_or(&[], |(headlines, _)| headlines),
-        own: own.as_ref().map(|own| &own.packages),
-        malware: own.as_ref().map_or(&[], |own| &own.malware),
+        own: own.as_ref().map(|own| &own.value.packages),
+        malware: own.as_ref().map_or(&[], |own| &own.value.malware),
         is_incomplete: visit.signed_in().is_some() && !is_complete,
         setup: setup::of(visit),
     };
@@ -113,7 +115,8 @@ impl StartLists {
         let lists = self.of(access, (audience, false));
         let seen = visibility.clone();
         let reading = look_through(move || catalog::read(&app, &seen));
-        Some((lists.catalog.recent(writes, reading).await?, visibility))
+        let catalog = lists.catalog.recent(writes, reading).await?;
+        Some((catalog.value, visibility))
     }
 
     async fn own(
@@ -121,17 +124,21 @@ impl StartLists {
         visit: &Visit,
         findings: &Arc<KnownFindings>,
         inspector: &Arc<Inspector>,
-    ) -> Option<Arc<Own>> {
+    ) -> Option<Recent<Own>> {
         let caller = visit.signed_in()?;
         let (app, inspector) = (Arc::clone(&visit.app), Arc::clone(inspector));
         let (writes, access) = (app.cluster.package_writes(), app.cluster.access());
         let reader = Reader::new(&app, caller);
         let audience = audience(&reader.account, &reader.visibility);
         let lists = self.of(access, (audience, reader.sees_logins));
-        let findings = findings.recent(&app).await;
+        let recent = findings.recent(&app).await;
+        let is_outdated = recent.as_ref().is_none_or(|it| it.is_outdated);
+        let findings = recent.map(|it| it.value);
         let changes = writes + findings.as_ref().map_or(0, |it| it.changes);
         let read = move || own::read(&app, &inspector, &reader, findings.as_deref());
-        lists.own.recent(changes, look_through(read)).await
+        let mut own = lists.own.recent(changes, look_through(read)).await?;
+        own.is_outdated |= is_outdated;
+        Some(own)
     }
 
     fn of(&self, access: Arc<Access>, reader: (Audience, bool)) -> Arc<Lists> {

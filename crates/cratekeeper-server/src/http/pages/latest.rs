@@ -10,7 +10,9 @@ use crate::http::error::ApiError;
 
 /// A value also depends on downloads and on the time, so it is read again even without a change.
 const CURRENT_FOR: Duration = Duration::from_secs(60);
-/// Maximum age of a value that stands in for the current one.
+/// Maximum age of a slow value that requests get without waiting for the current one.
+const STANDS_IN_FOR: Duration = Duration::from_secs(120);
+/// Maximum age of a value that they get if the current one cannot be read in time.
 const USABLE_FOR: Duration = Duration::from_secs(600);
 /// If reading took longer, requests do not wait for the next time.
 const SLOW: Duration = Duration::from_millis(50);
@@ -23,6 +25,12 @@ pub(super) struct Latest<T> {
     /// Held while the value is read.
     turn: Arc<tokio::sync::Mutex<()>>,
     state: Arc<Mutex<State<T>>>,
+}
+
+pub(super) struct Recent<T> {
+    pub(super) value: Arc<T>,
+    /// True if reading has failed or takes too long, so that the value can be some minutes old.
+    pub(super) is_outdated: bool,
 }
 
 struct State<T> {
@@ -86,25 +94,26 @@ impl<T: Send + Sync + 'static> Latest<T> {
         &self,
         changes: u64,
         read: impl Future<Output = Result<T, ApiError>> + Send + 'static,
-    ) -> Option<Arc<T>> {
+    ) -> Option<Recent<T>> {
+        let recent = |value, is_outdated| Recent { value, is_outdated };
         if let Some(value) = self.known_if(|known| known.includes(changes) || known.lasts()) {
-            return Some(value);
+            return Some(recent(value, false));
         }
-        let stand_in = self.known_if(|known| known.is_usable() && known.took > SLOW);
+        let stand_in = self.known_if(Known::stands_in);
         let since = self.state.lock().reading_since;
         let patience = match stand_in {
             Some(_) => Duration::ZERO,
             None => PATIENCE.saturating_sub(since.map_or(Duration::ZERO, |it| it.elapsed())),
         };
         match timeout(patience, self.current(changes, read)).await {
-            Ok(Ok(value)) => return Some(value),
+            Ok(Ok(value)) => return Some(recent(value, false)),
             Ok(Err(error)) => {
                 let error = error.described();
                 tracing::debug!(error, "cannot read a part of the start page");
             }
             Err(_) => {}
         }
-        self.known_if(Known::is_usable)
+        Some(recent(self.known_if(Known::is_usable)?, stand_in.is_none()))
     }
 
     fn known_if(&self, fits: impl Fn(&Known<T>) -> bool) -> Option<Arc<T>> {
@@ -121,6 +130,10 @@ impl<T> Known<T> {
 
     fn lasts(&self) -> bool {
         self.took > SLOW && self.read_at.elapsed() < CURRENT_FOR.min(self.took * SLOW_LASTS)
+    }
+
+    fn stands_in(&self) -> bool {
+        self.took > SLOW && self.read_at.elapsed() < STANDS_IN_FOR
     }
 
     fn is_usable(&self) -> bool {
@@ -140,7 +153,7 @@ mod tests {
             sleep(takes).await;
             Ok(changes)
         };
-        latest.recent(changes, read).await.map(|value| *value)
+        latest.recent(changes, read).await.map(|it| *it.value)
     }
 
     #[tokio::test(start_paused = true)]
@@ -167,5 +180,22 @@ mod tests {
         assert_eq!(ask(&latest, 3, takes).await, Some(2));
         sleep(USABLE_FOR).await;
         assert_eq!(ask(&latest, 3, takes).await, None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_visitor_who_returns_later_gets_the_current_value() {
+        let latest = Latest::default();
+        assert_eq!(ask(&latest, 1, 2 * SLOW).await, Some(1));
+        sleep(STANDS_IN_FOR).await;
+        assert_eq!(ask(&latest, 2, 2 * SLOW).await, Some(2));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn after_a_failure_the_old_value_is_marked() {
+        let latest = Latest::default();
+        assert_eq!(ask(&latest, 1, SLOW / 2).await, Some(1));
+        let failing = async { Err(ApiError::unavailable("not now")) };
+        let old = latest.recent(2, failing).await.unwrap();
+        assert_eq!((*old.value, old.is_outdated), (1, true));
     }
 }

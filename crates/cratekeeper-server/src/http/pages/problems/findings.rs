@@ -4,9 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{
-    AdvisoryKind, CrateName, Fault, FaultyCrate, Format, PackageId, Policy, Problem, Visibility,
-};
+use cratekeeper_domain::{CrateName, FaultyCrate, Format, Problem, Visibility};
 use cratekeeper_pages::{FaultyPackage, Malware};
 use parking_lot::Mutex;
 
@@ -15,7 +13,7 @@ use super::npm::Npm;
 use super::owned::{Owned, Reader};
 use crate::app::App;
 use crate::http::error::ApiError;
-use crate::http::pages::latest::Latest;
+use crate::http::pages::latest::{Latest, Recent};
 use crate::http::request::look_through::look_through;
 
 /// The findings that were read last.
@@ -51,7 +49,7 @@ impl KnownFindings {
     pub(in crate::http::pages) async fn recent(
         self: &Arc<Self>,
         app: &Arc<App>,
-    ) -> Option<Arc<Findings>> {
+    ) -> Option<Recent<Findings>> {
         let changes = changes(app);
         let reading = Arc::clone(self).read(Arc::clone(app), changes);
         self.latest.recent(changes, reading).await
@@ -62,7 +60,7 @@ impl KnownFindings {
         let reading = look_through(move || {
             let (policy, mut npm) = (app.cluster.policy()?, self.npm.lock());
             npm.begin(&app);
-            let mut faulty: Vec<_> = crates.iter().map(|it| of_crate(it, &policy)).collect();
+            let mut faulty: Vec<_> = crates.iter().map(|it| of_crate(it)).collect();
             faulty.extend(npm.faulty(&app)?);
             faulty.sort_by_cached_key(FaultyPackage::rank);
             let mut malware = malware::in_crates(&app, &policy)?;
@@ -84,14 +82,9 @@ fn changes(app: &App) -> u64 {
     sequence + app.mirrors.osv.revision()
 }
 
-fn of_crate(krate: &FaultyCrate, policy: &Policy) -> FaultyPackage {
-    let is_malicious = |id: &String| {
-        let advisory = policy.advisories.get(id);
-        advisory.is_some_and(|advisory| advisory.kind == AdvisoryKind::Malicious)
-    };
-    let (malware, problems) = krate.problems.iter().cloned().partition(
-        |problem| matches!(&problem.fault, Fault::Vulnerable(ids) if ids.iter().any(is_malicious)),
-    );
+fn of_crate(krate: &FaultyCrate) -> FaultyPackage {
+    let all = krate.problems.iter().cloned();
+    let (malware, problems) = all.partition(Problem::is_malware);
     FaultyPackage {
         id: krate.name.id(),
         version: krate.version.to_string(),
@@ -137,15 +130,19 @@ impl Findings {
             let Some(mut malware) = found.seen_by(reader) else {
                 continue;
             };
+            let mut is_needed = false;
             for id in &found.needed_by {
-                if app.cluster.can_see_package(&reader.visibility, id)? {
-                    malware.needed_by.push(id.clone());
+                if !app.cluster.can_see_package(&reader.visibility, id)? {
+                    continue;
                 }
+                let is_own = owned.is_none_or(|owned| owned.contains(id));
+                if malware.dependent.is_none() || (is_own && !is_needed) {
+                    malware.dependent = Some(id.clone());
+                }
+                malware.dependents += 1;
+                is_needed |= is_own;
             }
-            let is_own = |id: &PackageId| owned.is_none_or(|owned| owned.contains(id));
-            malware.needed_by.sort_by_key(|id| !is_own(id));
-            let is_needed = malware.needed_by.first().is_some_and(is_own);
-            let has_spread = !malware.versions.is_empty() || !malware.needed_by.is_empty();
+            let has_spread = !malware.versions.is_empty() || malware.dependents > 0;
             let sees_all = reader.sees_logins || owned.is_none();
             if is_needed || malware.has_visitor || (sees_all && has_spread) {
                 // Everyone may see how many accounts use a mirrored crate.

@@ -1,15 +1,16 @@
 //! Compares public npm packages with the advisories: those in use, and those that own packages need. Sends no request to the upstream. These
 //! functions read the store, so they must run on a thread that may block.
 
-use std::collections::HashMap;
+mod requirements;
+
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use cratekeeper_domain::{
-    AdvisoryKind, Fault, FaultyDependency, Fit, Format, NeededPackage, PackageId, Problem,
-    PublicAdvisory, PublicId, Verdict, Version, Visibility,
+    AdvisoryKind, Format, NeededPackage, PackageId, Problem, PublicAdvisory, PublicId, Verdict,
+    Visibility,
 };
-use cratekeeper_formats::ranges::Choices;
 use cratekeeper_pages::FaultyPackage;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
@@ -23,8 +24,11 @@ use crate::http::request::look_through::not_prepared;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::owner::is_public;
 use crate::mirror::public::verdicts::PublicVerdicts;
+use requirements::{Requirements, Unavoidable};
 
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The same for the page of one package. Without an answer, it shows only the problems that are certain.
+const PAGE_STORE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Time for which the people with malware are remembered. Finding them reads the records of 90 days.
 const USERS_CURRENT_FOR: Duration = Duration::from_secs(60);
 
@@ -36,11 +40,24 @@ pub(super) struct Npm {
     revision: u64,
     /// By the name of the package. Most have none.
     advisories: HashMap<String, Arc<[PublicAdvisory]>>,
-    /// Own packages that need nothing with an advisory, each with the position of its stream.
-    unaffected: HashMap<PackageId, u64>,
+    own: HashMap<PackageId, Arc<Newest>>,
+    /// By the name of the package that is needed.
+    requirements: HashMap<String, Requirements>,
     users: HashMap<UsedVersion, (Instant, Users)>,
     /// True if the store has failed since [`Npm::begin`]. It is not asked again until the next time.
     has_failed: bool,
+    /// Replaces [`STORE_TIMEOUT`].
+    patience: Option<Duration>,
+}
+
+/// The newest version of an own package.
+#[derive(Default)]
+struct Newest {
+    /// Position of the package's stream when this was read.
+    position: u64,
+    version: String,
+    /// The packages that it needs, if they have an advisory about any version.
+    reported: Vec<NeededPackage>,
 }
 
 impl Npm {
@@ -64,10 +81,7 @@ impl Npm {
         let mut found = Vec::new();
         for id in app.cluster.public_packages()? {
             let is_reported = self.about(app, id.name()).iter().any(is_malware);
-            if is_reported
-                && *id.upstream() == mirror.name
-                && is_public(&app.cluster, id.package())?
-            {
+            if is_reported && *id.upstream() == mirror.name {
                 found.extend(in_use(app, &id)?.map(|malware| (id, malware)));
             }
         }
@@ -103,6 +117,8 @@ impl Npm {
                 found.projects.insert(user.as_str().to_owned());
             } else if user.has_name() {
                 found.logins.insert(user.as_str().to_owned());
+            } else {
+                found.has_unnamed = true;
             }
         }
         found
@@ -113,60 +129,85 @@ impl Npm {
         let Some(mirror) = checked_mirror(app) else {
             return Ok(Vec::new());
         };
-        // Without reading limits, everyone sees all packages.
-        let everything = Visibility::new(Arc::default(), None);
-        let own = app.cluster.packages(Format::Npm, &everything)?;
-        let mut faulty = Vec::new();
-        for id in own.ok_or_else(not_prepared)? {
-            let position = app.cluster.position(&id.stream())?;
-            if self.unaffected.get(&id) != Some(&position) {
-                faulty.extend(self.examine(app, mirror, id, position)?);
+        let own = self.with_reported_needs(app)?;
+        let mut by_name: BTreeMap<&str, Vec<(usize, &NeededPackage)>> = BTreeMap::new();
+        let mut faulty = Vec::with_capacity(own.len());
+        for (place, (id, newest)) in own.iter().enumerate() {
+            for needed in &newest.reported {
+                by_name
+                    .entry(&needed.name)
+                    .or_default()
+                    .push((place, needed));
             }
+            faulty.push(FaultyPackage {
+                id: id.clone(),
+                version: newest.version.clone(),
+                malware: Vec::new(),
+                problems: Vec::new(),
+            });
         }
-        Ok(faulty)
-    }
-
-    fn examine(
-        &mut self,
-        app: &App,
-        mirror: &PublicMirror,
-        id: PackageId,
-        position: u64,
-    ) -> Result<Option<FaultyPackage>, ApiError> {
-        let Some(newest) = app.cluster.newest_version(&id)? else {
-            return Ok(None);
-        };
-        let mut reported = needs_of_newest(&app.cluster, &id, &newest.version)?.packages;
-        reported.retain(|needed| !self.about(app, &needed.name).is_empty());
-        if reported.is_empty() {
-            self.unaffected.insert(id, position);
-            return Ok(None);
-        }
-        let (mut malware, mut problems) = (Vec::new(), Vec::new());
-        for needed in reported {
+        for (name, needs) in by_name {
             // Strangers publish malware under the private names of others.
-            let public = match mirror.id(&needed.name) {
+            let public = match mirror.id(name) {
                 Some(public) if is_public(&app.cluster, public.package())? => public,
                 _ => continue,
             };
-            let advisories = self.about(app, &needed.name);
-            let versions = self.versions(mirror, &public);
-            let malicious: Vec<_> = advisories.iter().filter(|it| is_malware(it)).collect();
-            match problem(&public, &needed, &versions, &malicious) {
-                Some(problem) => malware.push(problem),
-                None => {
-                    let all = Vec::from_iter(&*advisories);
-                    problems.extend(problem(&public, &needed, &versions, &all));
+            let (advisories, versions) = (self.about(app, name), self.versions(mirror, &public));
+            let requirements = self.requirements.entry(name.to_owned()).or_default();
+            requirements.set_versions(versions);
+            for (place, needed) in needs {
+                match requirements.decide(&public, needed, &advisories) {
+                    Some(Unavoidable::Malware(it)) => faulty[place].malware.push(it.clone()),
+                    Some(Unavoidable::Other(it)) => faulty[place].problems.push(it.clone()),
+                    None => {}
                 }
             }
         }
-        let is_faulty = !malware.is_empty() || !problems.is_empty();
-        Ok(is_faulty.then_some(FaultyPackage {
-            id,
-            version: newest.version,
-            malware,
-            problems,
-        }))
+        faulty.retain(|it| !it.malware.is_empty() || !it.problems.is_empty());
+        Ok(faulty)
+    }
+
+    /// Returns the own packages that need one with an advisory. Reads only those that have changed.
+    fn with_reported_needs(
+        &mut self,
+        app: &App,
+    ) -> Result<Vec<(PackageId, Arc<Newest>)>, ApiError> {
+        // Without reading limits, everyone sees all packages.
+        let everything = Visibility::new(Arc::default(), None);
+        let own = app.cluster.packages(Format::Npm, &everything)?;
+        let mut found = Vec::new();
+        for id in own.ok_or_else(not_prepared)? {
+            let position = app.cluster.position(&id.stream())?;
+            let newest = match self.own.get(&id).filter(|it| it.position == position) {
+                Some(known) => Arc::clone(known),
+                None => self.read_newest(app, &id, position)?,
+            };
+            if !newest.reported.is_empty() {
+                found.push((id, newest));
+            }
+        }
+        Ok(found)
+    }
+
+    fn read_newest(
+        &mut self,
+        app: &App,
+        id: &PackageId,
+        position: u64,
+    ) -> Result<Arc<Newest>, ApiError> {
+        let mut read = Newest {
+            position,
+            ..Newest::default()
+        };
+        if let Some(newest) = app.cluster.newest_version(id)? {
+            let needs = needs_of_newest(&app.cluster, id, &newest.version)?.packages;
+            let is_reported = |it: &NeededPackage| !self.about(app, &it.name).is_empty();
+            read.reported = needs.into_iter().filter(is_reported).collect();
+            read.version = newest.version;
+        }
+        let newest = Arc::new(read);
+        self.own.insert(id.clone(), Arc::clone(&newest));
+        Ok(newest)
     }
 
     /// Returns the versions in the recorded document. There is none until a build has requested the package.
@@ -187,10 +228,41 @@ impl Npm {
         if self.has_failed {
             return None;
         }
-        let read = Handle::current().block_on(timeout(STORE_TIMEOUT, reading));
+        let patience = self.patience.unwrap_or(STORE_TIMEOUT);
+        let read = Handle::current().block_on(timeout(patience, reading));
         self.has_failed = read.is_err();
         read.ok()
     }
+}
+
+/// Returns the problems of a version that needs these packages.
+pub(in crate::http::pages) fn of_needs(
+    app: &App,
+    needs: &[NeededPackage],
+) -> Result<Vec<Problem>, ApiError> {
+    let Some(mirror) = checked_mirror(app) else {
+        return Ok(Vec::new());
+    };
+    let mut npm = Npm {
+        patience: Some(PAGE_STORE_TIMEOUT),
+        ..Npm::default()
+    };
+    let mut problems = Vec::new();
+    for needed in needs {
+        let advisories = npm.about(app, &needed.name);
+        let public = match mirror.id(&needed.name).filter(|_| !advisories.is_empty()) {
+            Some(public) if is_public(&app.cluster, public.package())? => public,
+            _ => continue,
+        };
+        let mut requirements = Requirements::default();
+        requirements.set_versions(npm.versions(mirror, &public));
+        if let Some(Unavoidable::Malware(it) | Unavoidable::Other(it)) =
+            requirements.decide(&public, needed, &advisories)
+        {
+            problems.push(it.clone());
+        }
+    }
+    Ok(problems)
 }
 
 /// Returns the mirror of public npm packages, if this node has advisories about them.
@@ -213,90 +285,10 @@ fn in_use(app: &App, id: &PublicId) -> Result<Option<Found>, ApiError> {
             found.versions.push(version.to_owned());
         }
     }
+    // Claiming the name is the usual answer to malware that imitates an own package. It ends the downloads, but cleans no computer.
+    if !is_public(&app.cluster, id.package())? {
+        let advisory = verdicts.advisories.iter().find(|it| is_malware(it));
+        (found.is_blocked, found.advisory) = (true, advisory.map(PublicAdvisory::url));
+    }
     Ok((!found.versions.is_empty()).then_some(found))
-}
-
-/// Returns a problem if builds cannot avoid these advisories. `recorded` may lack versions, so fixes and an exact requirement count, too.
-fn problem(
-    id: &PublicId,
-    needed: &NeededPackage,
-    recorded: &[String],
-    advisories: &[&PublicAdvisory],
-) -> Option<Problem> {
-    let ranges = advisories.iter().flat_map(|advisory| &advisory.ranges);
-    let fixes = ranges.filter_map(|range| Version::parse(&range.fix()?.to_string()).ok());
-    let fixes: Vec<Version> = fixes.collect();
-    let exact = Version::parse(&needed.versions).ok();
-    let named = fixes.iter().chain(&exact).map(Version::to_string);
-    let versions: Vec<String> = named.chain(recorded.iter().cloned()).collect();
-    let fit = |is_meant: &dyn Fn(&str) -> bool| {
-        let meant = versions.iter().filter(|version| is_meant(version));
-        Choices::new(Format::Npm, meant).fit(&needed.versions)
-    };
-    let is_safe = |version: &str| !advisories.iter().any(|it| it.affects(version));
-    if fit(&is_safe) != Fit::Nothing {
-        return None;
-    }
-    // A text that is not a version is affected only if all versions are.
-    let applies = |it: &PublicAdvisory| it.affects("") || fit(&|v| it.affects(v)) != Fit::Nothing;
-    let applying: Vec<_> = advisories.iter().filter(|it| applies(it)).collect();
-    let ids: Vec<String> = applying.iter().map(|it| it.id.clone()).collect();
-    let fixes_it = |fix: &&Version| {
-        let fix = fix.to_string();
-        is_safe(&fix) && applying.iter().any(|it| it.is_fixed_by(&fix))
-    };
-    (!ids.is_empty()).then(|| Problem {
-        dependency: Some(FaultyDependency {
-            name: needed.name.clone(),
-            requirement: needed.versions.clone(),
-            registry: Some(id.upstream().to_string()),
-        }),
-        fault: Fault::Vulnerable(ids),
-        fixed_in: fixes.iter().filter(fixes_it).max().cloned(),
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use cratekeeper_domain::AffectedRange;
-
-    use super::*;
-
-    /// `range` is written as [`AffectedRange::parse_stored`] expects it.
-    fn has_problem(requirement: &str, recorded: &[&str], range: &str) -> bool {
-        let advisory = PublicAdvisory {
-            id: "MAL-2026-1".to_owned(),
-            aliases: Vec::new(),
-            kind: AdvisoryKind::Malicious,
-            severity: None,
-            summary: String::new(),
-            weaknesses: Vec::new(),
-            ranges: vec![AffectedRange::parse_stored(range).unwrap()],
-        };
-        let needed = NeededPackage {
-            name: "ms".to_owned(),
-            versions: requirement.to_owned(),
-            condition: String::new(),
-        };
-        let recorded: Vec<String> = recorded.iter().map(ToString::to_string).collect();
-        let id = PublicId::parse_stored("npm/npm:ms").unwrap();
-        problem(&id, &needed, &recorded, &[&advisory]).is_some()
-    }
-
-    #[test]
-    fn a_need_is_a_problem_only_if_builds_cannot_avoid_it() {
-        let recorded = ["1.0.0", "1.0.1"];
-        assert!(!has_problem("^1.0.0", &recorded, "1.0.1"));
-        assert!(has_problem("^1.0.1", &recorded, "1.0.1"));
-        assert!(!has_problem("^1.0.0", &recorded, "!1.0.2"));
-        assert!(has_problem("~1.0.0", &recorded, "!1.1.0"));
-        assert!(!has_problem("file:../ms", &recorded, "*"));
-    }
-
-    #[test]
-    fn without_a_document_only_certain_problems_count() {
-        assert!(!has_problem("^1.0.1", &[], "1.0.1"));
-        assert!(has_problem("1.0.1", &[], "1.0.1"));
-        assert!(has_problem("^1.0.1", &[], "*"));
-    }
 }
