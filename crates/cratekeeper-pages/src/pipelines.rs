@@ -46,12 +46,15 @@ impl CiKind {
 #[derive(Debug, PartialEq, Eq)]
 pub struct PipelineFields<'a> {
     pub repository: &'a str,
-    /// Empty for all files of the repository.
+    /// The file with the job, or [`PipelineFields::ALL_FILES`].
     pub file: &'a str,
     pub only_protected: bool,
 }
 
 impl<'a> PipelineFields<'a> {
+    /// Lets every job of the repository publish. Owners must type it, so that a forgotten field does not have this effect.
+    pub const ALL_FILES: &'static str = "*";
+
     /// Returns `None` if the form cannot express these claims.
     pub fn of(kind: CiKind, claims: &'a Claims) -> Option<PipelineFields<'a>> {
         let (source, before_file) = match kind {
@@ -60,7 +63,7 @@ impl<'a> PipelineFields<'a> {
         };
         let mut fields = PipelineFields {
             repository: claims.get(source)?,
-            file: "",
+            file: PipelineFields::ALL_FILES,
             only_protected: false,
         };
         for (name, value) in claims.iter().filter(|(name, _)| *name != source) {
@@ -129,8 +132,9 @@ pub(crate) fn pipeline_item(
         div {
             strong { (fields.repository) } " " span.version { "on " (kind.name()) }
             div.more {
-                span { @if fields.file.is_empty() { "all workflows and files" } @else { (fields.file) } }
-                @if fields.only_protected { span { "only protected branches and tags" } }
+                span { @if fields.file == PipelineFields::ALL_FILES { "all workflows and files" } @else { (fields.file) } }
+                span { @if fields.only_protected { "only protected" } @else { "all" } " branches and tags" }
+                span { "as " (trusted.trust.login) ": " (scopes_in_words(&trusted.trust.scopes)) }
                 (origin(trusted, now_ms))
             }
         }

@@ -103,7 +103,7 @@ impl SettingsPage<'_> {
             (self.refused.reason("remove-owner"))
             @if self.may_change() { form.list method="post" { (form_name("remove-owner")) (list) } }
             @else { (list) }
-            (self.neighbors.render("Previous", "Next"))
+            (self.neighbors.render("First owners", "More owners"))
             @if self.may_change() { (self.addition()) }
         }
     }

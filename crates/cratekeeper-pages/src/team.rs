@@ -11,14 +11,15 @@ pub use list::TeamsPage;
 pub(crate) use list::team_row;
 
 use crate::changes::{ask_first, notice};
+use crate::diff::fitting;
 use crate::refused_form::form_name;
 use crate::rows::{Row, avatar};
 use crate::user::{owned_packages, profile};
 use crate::words::number;
 use crate::{Frame, Neighbors, PackageList, RefusedForm};
 
-/// Number of groups that the page names.
-const GROUPS_NAMED_MAX: usize = 8;
+/// Maximum size of the list of groups.
+const GROUP_LIST_BYTES_MAX: usize = 600;
 /// A form with more would make the page too large.
 const GROUPS_BYTES_MAX: usize = 2_000;
 
@@ -70,6 +71,8 @@ impl TeamPage<'_> {
 
     fn members(&self, administers: bool) -> Markup {
         let (count, groups) = (self.team.members.len(), &self.team.groups);
+        let tags = groups.iter().map(|group| html! { li { span { (group) } } });
+        let (tags, others) = fitting(tags.collect(), GROUP_LIST_BYTES_MAX);
         let rows = html! { @if count > 0 { ul.rows { @for member in self.members { (member.row(administers)) } } } };
         html! {
             section.card {
@@ -84,11 +87,11 @@ impl TeamPage<'_> {
                 (self.refused.reason("remove-member"))
                 // Without an address, a form is sent to the address of the page.
                 @if administers { form.list method="post" { (form_name("remove-member")) (rows) } } @else { (rows) }
-                (self.neighbors.render("Previous", "More members"))
+                (self.neighbors.render("First members", "More members"))
                 @if !groups.is_empty() {
                     p.muted { "Everyone in these groups of the sign-in provider is a member:" }
-                    ul.tags { @for group in groups.iter().take(GROUPS_NAMED_MAX) { li { span { (group) } } } }
-                    @if groups.len() > GROUPS_NAMED_MAX { p.muted { "And " (groups.len() - GROUPS_NAMED_MAX) " more." } }
+                    ul.tags { @for tag in tags { (tag) } }
+                    @if others > 0 { p.muted { "And " (others) " more." } }
                 }
                 @if administers { (self.addition()) }
             }

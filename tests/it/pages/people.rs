@@ -96,9 +96,14 @@ async fn errors_name_the_fields(admin: &Client, lead: &Visitor, gitlab: &Identit
             ("protected", protected),
         ]
     };
-    let same = "leave “Workflow or file” empty, and turn off “Only protected branches and tags”.";
+    let same = "enter <code>*</code> under “Workflow or file”, and turn off “Only protected branches and tags”.";
     for (fields, advice) in [
-        (form("anvils", "", ""), "“Repository” needs"),
+        (form("anvils", "*", ""), "“Repository” needs"),
+        (
+            form("https://example.com/acme/anvils", "*", ""),
+            "is not on",
+        ),
+        (form("acme/anvils", "", ""), "“Workflow or file” needs"),
         (form("acme/anvils", "*.yml", ""), "“Workflow or file” needs"),
         (form("acme/anvils", ".gitlab-ci.yml", "on"), same),
     ] {
@@ -109,10 +114,12 @@ async fn errors_name_the_fields(admin: &Client, lead: &Visitor, gitlab: &Identit
         );
     }
     let pasted = format!("{issuer}/acme/anvils.git");
-    send(lead, SETTINGS, &form(&pasted, "", "")).await;
+    send(lead, SETTINGS, &form(&pasted, "*", "")).await;
     let settings = page(lead, SETTINGS).await;
     for part in [
         "<strong>acme/anvils</strong>",
+        "all branches and tags",
+        "as gitlab.acme.anvils: read, publish-update",
         "id_tokens:",
         "cargo publish --registry",
     ] {
@@ -166,7 +173,45 @@ async fn long_lists_stay_small(admin: &Client, chief: &Visitor) {
             .await;
         removed.expect_ok("a long reason");
     }
-    for path in ["/teams", &team, "/admin/accounts", "/admin/history"] {
+    let owners = Vec::from_iter((0..41).map(long)).join(" ");
+    send(
+        chief,
+        SETTINGS,
+        &[("change", "add-owner"), ("owner", &owners)],
+    )
+    .await;
+    for number in 0..20 {
+        let claims = json!({"project_path": format!("acme/{number}"), "ref": groups[0], "sha": groups[1], "pipeline_id": groups[2]});
+        trust(
+            admin,
+            json!({"login": long(0), "issuer": "gitlab", "claims": claims}),
+        )
+        .await;
+        let krate = long(number);
+        admin
+            .publish(&Package::new(&krate, "1.0.0"))
+            .await
+            .expect_ok(&krate);
+        let settings = format!("/crates/{krate}/settings");
+        send(
+            chief,
+            &settings,
+            &[("change", "add-owner"), ("owner", &owners)],
+        )
+        .await;
+    }
+    let account = format!("/admin/accounts/{}", long(0));
+    let rights = page(chief, &account).await;
+    assert!(rights.contains("More packages") && rights.contains("all pipelines of this account"));
+    for path in [
+        "/teams",
+        &team,
+        "/admin/accounts",
+        "/admin/history",
+        "/admin/trusts",
+        &account,
+        SETTINGS,
+    ] {
         let bytes = page(chief, path).await.len() as u64;
         assert!(bytes <= PAGE_BYTES_MAX, "{path} has {bytes} bytes");
     }

@@ -46,6 +46,10 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
     for client in clients(&alice) {
         client.get(PATH).await.expect_ok("a new token");
     }
+    let chief = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
+    let colleague = chief.with_token(&ci);
+    make_alice_administrator(&chief).await;
+    assert!(is_told_to_ask_alice(&colleague).await);
 
     clocks.iter().for_each(|clock| clock.jump(31 * DAY));
     provider.shift_clock(31 * DAY);
@@ -68,6 +72,8 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
             .await
             .expect_ok("a token that is never suspended");
     }
+    // She may have left the company.
+    assert!(!is_told_to_ask_alice(&colleague).await);
 
     // The leader dates events by the clocks that the other nodes have last reported.
     let reactivated = cluster.admin_at(0).with_token(&alice);
@@ -88,4 +94,15 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
         )
         .await;
     }
+}
+
+async fn make_alice_administrator(chief: &Visitor) {
+    chief.submit("/teams", &[("name", "web")]).await;
+    let role = [("change", "role"), ("role", "admin")];
+    chief.submit("/admin/accounts/alice", &role).await;
+}
+
+async fn is_told_to_ask_alice(colleague: &Visitor) -> bool {
+    let page = colleague.get("/teams/web").await.expect_ok("a team").text();
+    page.contains("<strong>alice</strong>")
 }

@@ -6,12 +6,10 @@ use cratekeeper_domain::{Account, Token, TokenId};
 use maud::{Markup, html};
 
 use crate::changes::ask_first;
+use crate::diff::fitting;
 use crate::moment::{ago, until};
 use crate::refused_form::form_name;
 use crate::words::{counted, crates_in_words, scopes_in_words};
-
-/// Maximum number of tokens on the page, so that it stays small.
-const TOKENS_SHOWN_MAX: usize = 30;
 
 /// Who sees the list.
 #[derive(Debug, Clone, Copy)]
@@ -33,16 +31,17 @@ pub(crate) fn token_list(
     let tokens = tokens.filter(|token| !token.revoked);
     let mut tokens: Vec<&Token> = tokens.collect();
     tokens.sort_by_key(|token| (has_expired(token, now_ms), Reverse(token.created_at_ms)));
-    let hidden = tokens.len().saturating_sub(TOKENS_SHOWN_MAX);
+    // The page for administrators also needs space for the rights.
+    let bytes_max = match seen_by {
+        SeenBy::Owner(_) => 16_000,
+        SeenBy::Administrator => 10_000,
+    };
+    let items = tokens.iter().map(|token| {
+        html! { li { (description(token, held(token), suspended_at_ms, now_ms)) (revocation(token, held(token), seen_by)) } }
+    });
+    let (items, hidden) = fitting(items.collect(), bytes_max);
     html! {
-        ul.cards.tokens {
-            @for token in tokens.iter().take(TOKENS_SHOWN_MAX) {
-                li {
-                    (description(token, held(token), suspended_at_ms, now_ms))
-                    (revocation(token, held(token), seen_by))
-                }
-            }
-        }
+        ul.cards.tokens { @for item in items { (item) } }
         @if hidden != 0 {
             p {
                 (counted(hidden as u64, "older token")) " not shown. List all with "

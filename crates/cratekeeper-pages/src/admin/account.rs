@@ -7,13 +7,17 @@ use super::AccessTab;
 use super::invitation::{NewInvitation, invitation_of, role_field};
 use super::rights::{PackageOwnership, Rights};
 use crate::account::{SeenBy, role_in_words, token_list};
-use crate::addresses::{package_page, package_settings, teams};
+use crate::addresses::{package_page, package_settings, team};
 use crate::changes::notice;
+use crate::diff::fitting;
 use crate::moment::{ago, until};
 use crate::refused_form::form_name;
 use crate::user::profile;
 use crate::words::with_code;
 use crate::{Frame, Neighbors, RefusedForm};
+
+/// Maximum size of each list of links to teams or packages.
+const LINKS_BYTES_MAX: usize = 1_500;
 
 #[derive(Debug)]
 pub struct AccountRightsPage<'a> {
@@ -106,11 +110,16 @@ impl AccountRightsPage<'_> {
 
     fn facts(&self, now_ms: u64) -> Markup {
         let account = self.account;
-        let names: Vec<_> = self.access.teams_of(account).collect();
+        let teams: Vec<Markup> = self.access.teams_of(account).map(team).collect();
+        let ids = self
+            .without_owner
+            .iter()
+            .filter_map(|id| PackageId::parse(id).ok());
+        let without_owner = ids.map(|id| html! { a href=(package_settings(&id)) { (id) } });
         html! {
             dl.facts {
                 div { dt { "Role" } dd { (role_in_words(account)) } }
-                div { dt { "Teams" } dd { @if names.is_empty() { "none" } @else { (teams(&names)) } } }
+                div { dt { "Teams" } dd { @if teams.is_empty() { "none" } @else { (first_links(teams)) } } }
                 div {
                     dt { "Last sign-in" }
                     dd {
@@ -123,11 +132,7 @@ impl AccountRightsPage<'_> {
                 @if !self.without_owner.is_empty() {
                     div {
                         dt { "Without another owner" }
-                        dd {
-                            @for id in self.without_owner.iter().filter_map(|id| PackageId::parse(id).ok()) {
-                                a href=(package_settings(&id)) { (id) } " "
-                            }
-                        }
+                        dd { (first_links(without_owner.collect())) }
                     }
                 }
                 @if let Some(end) = self.tokens_sleep_at_ms {
@@ -189,6 +194,12 @@ impl AccountRightsPage<'_> {
             section.card #rights {
                 h2 { "Rights" }
                 ul { @for right in rights.general() { li { (with_code(&right)) } } }
+                @if rights.is_shortened() {
+                    p.muted {
+                        "Only the pipelines with the most rights are named. See "
+                        a href={ "/admin/trusts?filter=" (self.account.login) } { "all pipelines of this account" } "."
+                    }
+                }
                 form.line {
                     label {
                         "Rights to a package"
@@ -205,7 +216,7 @@ impl AccountRightsPage<'_> {
                         ul { @for right in rights.to(package) { li { (with_code(&right)) } } }
                     }
                 }
-                (self.neighbors.render("Previous", "Next"))
+                (self.neighbors.render("First packages", "More packages"))
             }
         }
     }
@@ -215,15 +226,20 @@ impl AccountRightsPage<'_> {
         let own = Owner::Account(self.account.login.clone());
         let teams = self.access.teams_of(self.account);
         let teams = teams.map(|team| Owner::Team(team.clone()));
-        html! {
-            nav.tabs aria-label="Owner" {
-                @for owner in [own].into_iter().chain(teams) {
-                    a href={ "?owner=" (owner) "#rights" } aria-current=[(self.owner == Some(&owner)).then_some("page")] {
-                        "Owned by " (owner)
-                    }
-                }
-            }
-        }
+        let links = [own].into_iter().chain(teams).map(|owner| {
+            let current = (self.owner == Some(&owner)).then_some("page");
+            html! { a href={ "?owner=" (owner) "#rights" } aria-current=[current] { "Owned by " (owner) } }
+        });
+        let (links, _) = fitting(links.collect(), LINKS_BYTES_MAX);
+        html! { nav.tabs aria-label="Owner" { @for link in links { (link) } } }
+    }
+}
+
+fn first_links(links: Vec<Markup>) -> Markup {
+    let (first, others) = fitting(links, LINKS_BYTES_MAX);
+    html! {
+        @for (place, link) in first.iter().enumerate() { @if place > 0 { ", " } (link) }
+        @if others > 0 { " and " (others) " more" }
     }
 }
 

@@ -23,6 +23,11 @@ pub struct LimitsPage<'a> {
 }
 
 impl LimitsPage<'_> {
+    /// Returns the size of the row of a limit.
+    pub fn bytes_of(limit: &ReadingLimit) -> usize {
+        row(limit).0.len()
+    }
+
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let columns = ["Packages", "Readers", "Change"];
         let rows = html! { @for limit in self.limits { (row(limit)) } };

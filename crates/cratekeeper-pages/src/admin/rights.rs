@@ -10,6 +10,7 @@ use maud::{Markup, html};
 
 use crate::addresses::package_page;
 use crate::krate::table;
+use crate::package_list::cut;
 use crate::words::with_code;
 
 /// What everyone with the right role may do.
@@ -24,6 +25,10 @@ const OF_A_PACKAGE: [(Scope, &str); 4] = [
     (Scope::Yank, "yank"),
     (Scope::ChangeOwners, "change the settings of"),
 ];
+
+/// An account can have thousands of pipelines, and a package hundreds of owners.
+const CREDENTIALS_NAMED_MAX: usize = 4;
+const OWNERS_BYTES_MAX: usize = 150;
 
 /// What the rights to a package depend on.
 #[derive(Debug)]
@@ -66,6 +71,30 @@ impl<'a> Rights<'a> {
         }
     }
 
+    /// Returns whether the account has more pipelines than the page names.
+    pub(super) fn is_shortened(&self) -> bool {
+        self.credentials.len() > CREDENTIALS_NAMED_MAX
+    }
+
+    /// Returns the credentials to name. If there are too many, it keeps those with the most of these rights, so that the account does not seem to lack them.
+    fn named(
+        &self,
+        rights: &[(Scope, &str)],
+        package: Option<&PackageOwnership>,
+    ) -> Vec<&(Credential, String)> {
+        let mut named: Vec<_> = self.credentials.iter().collect();
+        if self.is_shortened() {
+            named.sort_by_cached_key(|(credential, _)| {
+                let checked = rights
+                    .iter()
+                    .map(|(scope, _)| self.check(credential, *scope, package));
+                checked.filter(Result::is_err).count()
+            });
+            named.truncate(CREDENTIALS_NAMED_MAX);
+        }
+        named
+    }
+
     /// Returns a sentence for each right that does not depend on a package.
     pub(super) fn general(&self) -> Vec<String> {
         self.explain(&GENERAL, None)
@@ -76,7 +105,7 @@ impl<'a> Rights<'a> {
         let columns = ["Package", "Read", "Publish", "Yank", "Settings", "Reason"];
         let rows = html! {
             @for package in packages {
-                @for (credential, how) in &self.credentials { (self.row(package, credential, how)) }
+                @for (credential, how) in self.named(&OF_A_PACKAGE, Some(package)) { (self.row(package, credential, how)) }
             }
         };
         table("Rights to packages", &columns, &rows)
@@ -112,7 +141,7 @@ impl<'a> Rights<'a> {
     fn explain(&self, rights: &[(Scope, &str)], package: Option<&PackageOwnership>) -> Vec<String> {
         let name = package.map_or_else(String::new, |package| format!(" {}", package.id));
         let mut sentences = Vec::new();
-        for (credential, how) in &self.credentials {
+        for (credential, how) in self.named(rights, package) {
             for (scope, right) in rights {
                 sentences.push(match self.check(credential, *scope, package) {
                     Ok(reason) => format!("can {right}{name}{how}: {reason}"),
@@ -167,7 +196,7 @@ impl<'a> Rights<'a> {
         if !is_administrator && !access.includes(&package.owners, account) {
             return Err(format!(
                 "the {noun} is owned by {}",
-                Owner::in_words(&package.owners)
+                cut(&Owner::in_words(&package.owners), OWNERS_BYTES_MAX)
             ));
         }
         if scope == Scope::PublishUpdate && package.only_jobs_publish && !grant.is_job() {

@@ -24,6 +24,11 @@ pub struct TrustsPage<'a> {
 }
 
 impl TrustsPage<'_> {
+    /// Returns about how large the entry of a pipeline is.
+    pub fn bytes_of(trusted: &TrustedJobs) -> usize {
+        trust_item(trusted, true, trusted.since_ms).0.len()
+    }
+
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let content = html! {
             h1 { "Pipelines" }

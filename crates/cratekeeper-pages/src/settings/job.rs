@@ -4,7 +4,7 @@ use cratekeeper_domain::{Format, PackageId};
 use maud::{Markup, html};
 
 use crate::setup::{copyable, setup_address};
-use crate::{CiKind, Frame};
+use crate::{CiKind, Frame, PipelineFields};
 
 const TOKEN: &str = "CRATEKEEPER_TOKEN";
 
@@ -19,9 +19,9 @@ struct Steps {
     commands: Vec<String>,
 }
 
-/// Shows the job. `file` is that of the pipeline, and empty if any file may publish.
+/// Shows the job. `file` is that of the pipeline.
 pub(super) fn job(frame: &Frame<'_>, id: &PackageId, kind: CiKind, file: &str) -> Markup {
-    let name = if file.is_empty() {
+    let name = if file == PipelineFields::ALL_FILES {
         kind.usual_file()
     } else {
         file

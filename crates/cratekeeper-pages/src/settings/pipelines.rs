@@ -1,11 +1,12 @@
 //! The pipelines that can publish a package without a stored token.
 
-use cratekeeper_domain::TrustedJobs;
+use cratekeeper_domain::{Scope, TrustedJobs};
 use maud::{Markup, html};
 
 use super::SettingsPage;
 use super::job::job;
 use crate::changes::notice;
+use crate::diff::fitting;
 use crate::pipelines::{pipeline_item, trust_item};
 use crate::refused_form::form_name;
 use crate::{CiKind, Frame, PipelineFields};
@@ -62,29 +63,24 @@ impl SettingsPage<'_> {
                 None => trust_item(trusted, may_remove, frame.now_ms),
             }
         });
-        let mut bytes = 0;
-        let fitting = items.take_while(|item| {
-            bytes += item.0.len();
-            bytes <= LIST_BYTES_MAX
-        });
-        let shown: Vec<Markup> = fitting.collect();
-        let hidden = self.pipelines.len() - shown.len();
+        let (shown, hidden) = fitting(items.collect(), LIST_BYTES_MAX);
         html! {
             ul.entries { @for item in shown { li { (item) } } }
-            @if hidden > 0 { p { "And " (hidden) " more." } }
+            @if hidden > 0 { p { "And " (hidden) " more. List all with " code { "cratekeeper trust list " (self.head.id) } "." } }
         }
     }
 
-    /// The job for the pipeline that was added last.
+    /// The job for the pipeline that was added last. It would fail in a pipeline that cannot publish, or that expects other claims.
     fn newest_job(&self, frame: &Frame<'_>) -> Markup {
-        let known = self
-            .pipelines
-            .iter()
-            .filter_map(|it| Some((*it, self.kind_of(it)?)));
-        let Some((trusted, kind)) = known.max_by_key(|(it, _)| it.since_ms) else {
+        let suitable = self.pipelines.iter().filter_map(|it| {
+            let kind = self.kind_of(it)?;
+            let fields = PipelineFields::of(kind, &it.trust.claims)?;
+            let can_publish = it.trust.scopes.contains(&Scope::PublishUpdate);
+            can_publish.then_some((it.since_ms, kind, fields.file))
+        });
+        let Some((_, kind, file)) = suitable.max_by_key(|(since_ms, ..)| *since_ms) else {
             return Markup::default();
         };
-        let file = PipelineFields::of(kind, &trusted.trust.claims).map_or("", |it| it.file);
         html! {
             h3 { "The job for " (kind.name()) }
             p { "It publishes when you push a tag. Add the steps that build and test your " (self.noun()) "." }
@@ -131,8 +127,8 @@ impl SettingsPage<'_> {
                 }
                 label {
                     "Workflow or file"
-                    input name="file" value=(typed("file").unwrap_or(usual_file)) autocomplete="off" autocapitalize="none" spellcheck="false";
-                    small { "The file with the job that publishes" (hint) ". If you leave it empty, every job of the repository can publish." }
+                    input name="file" value=(typed("file").unwrap_or(usual_file)) required autocomplete="off" autocapitalize="none" spellcheck="false";
+                    small { "The file with the job that publishes" (hint) ". With " (PipelineFields::ALL_FILES) ", every job of the repository can publish." }
                 }
                 @if has(CiKind::GitLab) {
                     fieldset {
@@ -140,7 +136,13 @@ impl SettingsPage<'_> {
                             input type="checkbox" name="protected" value="on" checked[typed("repository").is_none() || self.refused.has("protected", "on")];
                             " Only protected branches and tags" @if has(CiKind::GitHub) { " (GitLab)" }
                         }
-                        small { "Then protect the tags of your releases in GitLab." }
+                        small { "Then protect the tags of your releases in GitLab. Without this, everyone who can push a branch can publish." }
+                    }
+                }
+                @if has(CiKind::GitHub) {
+                    p.muted {
+                        "On GitHub, everyone who can push a branch can publish. To require a protected environment, use "
+                        code { "cratekeeper trust github --environment" } " instead of this form."
                     }
                 }
                 button.main { "Add pipeline" }

@@ -10,7 +10,9 @@ use crate::owners::first_owners;
 use crate::refused_form::form_name;
 
 /// Number of readers that the page names.
-const READERS_NAMED_MAX: usize = 20;
+const READERS_NAMED_MAX: usize = 10;
+/// A form with more would make the page too large.
+const READERS_BYTES_MAX: usize = 2_000;
 
 impl SettingsPage<'_> {
     pub(super) fn readers(&self, frame: &Frame<'_>) -> Markup {
@@ -42,10 +44,14 @@ impl SettingsPage<'_> {
         let typed = self.refused.typed("limit", "readers");
         html! {
             (self.refused.reason("limit"))
-            form.stack method="post" {
-                (form_name("limit"))
-                (readers_field(typed.or(readers.as_deref()).unwrap_or_default()))
-                button { "Limit the readers" }
+            @if readers.as_ref().is_some_and(|it| it.len() > READERS_BYTES_MAX) {
+                p { "The limit has too many readers for this page. Change them with " code { "cratekeeper limit" } "." }
+            } @else {
+                form.stack method="post" {
+                    (form_name("limit"))
+                    (readers_field(typed.or(readers.as_deref()).unwrap_or_default()))
+                    button { "Limit the readers" }
+                }
             }
             (self.refused.reason("open"))
             @if own.is_some() {

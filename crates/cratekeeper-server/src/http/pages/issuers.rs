@@ -48,12 +48,14 @@ impl<'a> KnownIssuer<'a> {
         let mut of_all_files = with_file(example).map_err(|_| {
             ApiError::invalid("“Repository” needs the group and the name of the repository, such as `acme/anvils`")
         })?;
-        if fields.file.is_empty() {
+        if fields.file == PipelineFields::ALL_FILES {
             of_all_files.remove(kind.file_claim());
             return Ok(of_all_files);
         }
         with_file(fields.file).map_err(|_| {
-            ApiError::invalid(format!("“Workflow or file” needs the name of one file, such as `{example}`. You can also leave it empty"))
+            ApiError::invalid(format!(
+                "“Workflow or file” needs the name of one file, such as `{example}`"
+            ))
         })
     }
 }

@@ -2,6 +2,7 @@
 //! at `/packages/{id}?tab=settings`.
 
 mod pipelines;
+mod repository;
 
 use std::sync::Arc;
 
@@ -18,14 +19,13 @@ use http::{HeaderMap, Uri};
 use super::form::{Form, report_change, same_page, unknown_change};
 use super::issuers::known_issuers;
 use super::krate::OpenCrate;
-use super::list_parts::part_at;
+use super::list_parts::{first_and_next, page_that_fits, skipped_rows};
 use super::package::OpenPackage;
 use super::visit::Visit;
 use crate::app::App;
 use crate::http::api::reading_limits::check_read_access;
 use crate::http::error::{ApiError, see_other};
 use crate::http::request::owners::removal;
-use crate::http::request::query::parameter;
 use crate::http::response::owners::shown_name;
 use pipelines::add_pipeline;
 
@@ -47,7 +47,8 @@ struct Managed {
 struct OpenSettings {
     package: Managed,
     owners: Vec<OwnerRow>,
-    neighbors: Neighbors,
+    /// Number of owners on earlier pages.
+    skip: usize,
     access: Arc<Access>,
     /// Why the visitor may only look at them.
     refusal: Option<String>,
@@ -65,7 +66,7 @@ pub(super) async fn page(
     refused: RefusedForm,
 ) -> Result<String, ApiError> {
     let open = OpenSettings::load(visit, id, uri).await?;
-    Ok(open.page(visit, &refused))
+    Ok(open.page(visit, uri, &refused))
 }
 
 impl Managed {
@@ -114,17 +115,19 @@ impl OpenSettings {
         let account = &visitor.account;
         let permitted = account.permits(grant, Scope::ChangeOwners, Some(&package.id));
         let access = visit.app.cluster.access();
-        let (owners, neighbors) = part_of(&package, uri);
+        let last = package.owners.len().saturating_sub(1);
+        let skip = skipped_rows(uri, "page", OWNERS_PER_PAGE).min(last);
+        let owners = package.owners.iter().skip(skip).take(OWNERS_PER_PAGE);
         Ok(OpenSettings {
-            owners: rows(&visit.app, &access, owners)?,
-            neighbors,
+            owners: rows(&visit.app, &access, owners.cloned().collect())?,
+            skip,
             refusal: permitted.err().map(|rejection| rejection.sentence),
             package,
             access,
         })
     }
 
-    fn page(self, visit: &Visit, refused: &RefusedForm) -> String {
+    fn page(self, visit: &Visit, uri: &Uri, refused: &RefusedForm) -> String {
         let issuers = known_issuers(&visit.app);
         let ci_systems: Vec<_> = issuers.filter_map(|issuer| issuer.ci_system()).collect();
         let removed = visit.done().strip_prefix(REMOVED_OWNER);
@@ -132,12 +135,17 @@ impl OpenSettings {
         let package = self.package;
         let all_owners = package.owners.iter().cloned().collect();
         let pipelines = self.access.pipelines_of(&package.id, &all_owners);
-        let page = SettingsPage {
+        let tab = match package.id.format() {
+            Format::Crate => "",
+            _ => "tab=settings&",
+        };
+        let address = format!("{}?{tab}", uri.path());
+        let mut page = SettingsPage {
             removed_owner: removed.filter(|owner| !package.owners.contains(owner)),
             done: visit.done(),
             owners: self.owners,
             owners_total: package.owners.len(),
-            neighbors: self.neighbors,
+            neighbors: Neighbors::default(),
             pipelines: &pipelines.collect::<Vec<_>>(),
             ci_systems: &ci_systems,
             only_jobs_publish: package.only_jobs_publish,
@@ -146,19 +154,13 @@ impl OpenSettings {
             head: package.head,
             refused,
         };
-        page.render(&visit.frame())
+        page_that_fits(page.owners.len(), |count| {
+            page.owners.truncate(count);
+            page.neighbors =
+                first_and_next(&address, self.skip..self.skip + count, page.owners_total);
+            page.render(&visit.frame())
+        })
     }
-}
-
-/// Returns the owners that this page shows.
-fn part_of(package: &Managed, uri: &Uri) -> (Vec<Owner>, Neighbors) {
-    let tab = match package.id.format() {
-        Format::Crate => "",
-        _ => "tab=settings&",
-    };
-    let address = format!("{}?{tab}page=", uri.path());
-    let number = parameter(uri.query(), "page").unwrap_or_default();
-    part_at(package.owners.clone(), &address, &number, OWNERS_PER_PAGE)
 }
 
 fn rows(app: &App, access: &Access, owners: Vec<Owner>) -> Result<Vec<OwnerRow>, ApiError> {

@@ -6,13 +6,13 @@ use axum::body::Body;
 use axum::extract::{Extension, Path};
 use axum::response::Response;
 use cratekeeper_domain::{AccessCommand, Login, Rejection, SearchQuery, Team, TeamName};
-use cratekeeper_pages::{Member, Neighbors, RefusedForm, TeamPage};
+use cratekeeper_pages::{Member, RefusedForm, TeamPage};
 use http::{HeaderMap, Uri};
 
 use super::admin::administrators_form;
 use super::administrators::Administrators;
 use super::form::{Form, lines, report_change, same_page, unknown_change};
-use super::list_parts::part_at;
+use super::list_parts::{first_and_next, page_that_fits, skipped_rows};
 use super::search::find;
 use super::visit::Visit;
 use crate::http::api::teams::remove_team;
@@ -50,35 +50,29 @@ async fn page(
         Some(visitor) => Some(administrators.inviting(visit, visitor).await),
         None => None,
     };
-    let (members, neighbors) = members(visit, name, team)?;
+    // The parameter `page` is that of the packages.
+    let total = team.members.len();
+    let skip = skipped_rows(uri, "members", MEMBERS_PER_PAGE).min(total.saturating_sub(1));
+    let members = members(visit, team, skip)?;
     let removed = Login::parse(visit.done()).ok();
-    let page = TeamPage {
-        removed_member: removed.filter(|login| !team.members.contains_key(login)),
-        name,
-        team,
-        members: &members,
-        neighbors,
-        packages: &packages,
-        inviting: inviting.as_ref(),
-        refused: &refused,
-    };
-    Ok(page.render(&visit.frame()))
+    let removed_member = removed.filter(|login| !team.members.contains_key(login));
+    Ok(page_that_fits(members.len(), |count| {
+        let page = TeamPage {
+            removed_member: removed_member.clone(),
+            name,
+            team,
+            members: &members[..count],
+            neighbors: first_and_next(&format!("/teams/{name}?"), skip..skip + count, total),
+            packages: &packages,
+            inviting: inviting.as_ref(),
+            refused: &refused,
+        };
+        page.render(&visit.frame())
+    }))
 }
 
-/// Returns the members on this page. The parameter `page` is that of the packages.
-fn members(
-    visit: &Visit,
-    name: &TeamName,
-    team: &Team,
-) -> Result<(Vec<Member>, Neighbors), ApiError> {
-    let number = visit.parameter("members").unwrap_or_default();
-    let address = format!("/teams/{name}?members=");
-    let (logins, neighbors) = part_at(
-        team.members.keys().collect(),
-        &address,
-        &number,
-        MEMBERS_PER_PAGE,
-    );
+fn members(visit: &Visit, team: &Team, skip: usize) -> Result<Vec<Member>, ApiError> {
+    let logins = team.members.keys().skip(skip).take(MEMBERS_PER_PAGE);
     let mut members = Vec::with_capacity(logins.len());
     for login in logins {
         let account = visit.app.cluster.account(login)?;
@@ -87,7 +81,7 @@ fn members(
             name: account.and_then(|account| shown_name(&visit.app, &account)),
         });
     }
-    Ok((members, neighbors))
+    Ok(members)
 }
 
 pub(crate) async fn change(

@@ -9,9 +9,7 @@ use cratekeeper_domain::{
     Access, Account, AccountCommand, Format, IdentityHash, Login, Owner, PackageId, Rejection,
     Role, SearchQuery, TokenId, Visibility,
 };
-use cratekeeper_pages::{
-    AccountRightsPage, Neighbors, NewInvitation, PackageOwnership, RefusedForm,
-};
+use cratekeeper_pages::{AccountRightsPage, NewInvitation, PackageOwnership, RefusedForm};
 use http::{HeaderMap, Uri};
 
 use super::invitations::invite;
@@ -22,11 +20,11 @@ use crate::http::api::package::sole_owners::only_managed_by;
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCH_RESULTS_MAX;
 use crate::http::pages::form::{Form, report_change, unknown_change};
+use crate::http::pages::list_parts::{first_and_next, page_that_fits, skipped_rows};
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::{look_through, not_prepared};
 use crate::http::request::lookup::crates::no_crate;
 use crate::http::request::lookup::{as_published, package_parts};
-use crate::http::request::paging::page_number;
 use crate::http::request::query::parameter;
 use crate::random::random_bytes;
 
@@ -43,7 +41,8 @@ struct OpenAccount {
     without_owner: Vec<String>,
     /// Number of packages on all pages.
     total: usize,
-    page: usize,
+    /// Number of packages on earlier pages.
+    skip: usize,
 }
 
 pub(crate) async fn show(visit: Visit, Path(login): Path<String>, uri: Uri) -> Response {
@@ -71,7 +70,7 @@ impl OpenAccount {
             Vec::new()
         };
         let app = Arc::clone(&visit.app);
-        let page = page_number(uri.query(), PACKAGES_PER_PAGE);
+        let skip = skipped_rows(uri, "page", PACKAGES_PER_PAGE).min(SEARCH_RESULTS_MAX);
         let (owner, packages, total) = match parameter(uri.query(), "crate") {
             Some(id) => {
                 let found = look_through(move || ownership(&app, &visibility, id.trim()));
@@ -83,7 +82,7 @@ impl OpenAccount {
                     None => Owner::Account(account.login.clone()),
                 };
                 let wanted = owner.clone();
-                let owned = look_through(move || owned_by(&app, &visibility, &wanted, page));
+                let owned = look_through(move || owned_by(&app, &visibility, &wanted, skip));
                 let (packages, total) = owned.await?;
                 (Some(owner), packages, total)
             }
@@ -95,7 +94,7 @@ impl OpenAccount {
             packages,
             without_owner,
             total,
-            page,
+            skip,
         })
     }
 
@@ -105,30 +104,29 @@ impl OpenAccount {
         invitation: Option<&NewInvitation>,
         refused: &RefusedForm,
     ) -> String {
-        let last = self
-            .total
-            .min(SEARCH_RESULTS_MAX)
-            .div_ceil(PACKAGES_PER_PAGE);
-        let neighbors = self.owner.as_ref().map(|owner| {
-            let address = format!("/admin/accounts/{}?owner={owner}&page=", self.account.login);
-            Neighbors::numbered(&address, self.page, last.max(1))
-        });
+        let (login, total) = (&self.account.login, self.total.min(SEARCH_RESULTS_MAX));
         let rules = &visit.app.settings.domain.sign_in;
-        let page = AccountRightsPage {
-            account: &self.account,
-            access: &self.access,
-            tokens_sleep_at_ms: self.account.tokens_sleep_at_ms(rules),
-            with_provider: visit.app.sign_in.is_some(),
-            owner: self.owner.as_ref(),
-            packages: &self.packages,
-            without_owner: &self.without_owner,
-            neighbors: neighbors.unwrap_or_default(),
-            invitation,
-            next: &TokenId::from_random(random_bytes()),
-            refused,
-            done: visit.done(),
-        };
-        page.render(&visit.frame())
+        page_that_fits(self.packages.len(), |count| {
+            let neighbors = self.owner.as_ref().map(|owner| {
+                let address = format!("/admin/accounts/{login}?owner={owner}&");
+                first_and_next(&address, self.skip..self.skip + count, total)
+            });
+            let page = AccountRightsPage {
+                account: &self.account,
+                access: &self.access,
+                tokens_sleep_at_ms: self.account.tokens_sleep_at_ms(rules),
+                with_provider: visit.app.sign_in.is_some(),
+                owner: self.owner.as_ref(),
+                packages: &self.packages[..count],
+                without_owner: &self.without_owner,
+                neighbors: neighbors.unwrap_or_default(),
+                invitation,
+                next: &TokenId::from_random(random_bytes()),
+                refused,
+                done: visit.done(),
+            };
+            page.render(&visit.frame())
+        })
     }
 }
 
@@ -137,11 +135,10 @@ fn owned_by(
     app: &App,
     visibility: &Visibility,
     owner: &Owner,
-    page: usize,
+    skip: usize,
 ) -> Result<(Vec<PackageOwnership>, usize), ApiError> {
     let mut query = SearchQuery::parse(&format!("owner:{owner}"));
     query.formats = Format::ALL.to_vec();
-    let skip = (page - 1) * PACKAGES_PER_PAGE;
     let found = app
         .cluster
         .search(&query, skip, PACKAGES_PER_PAGE, visibility)?;

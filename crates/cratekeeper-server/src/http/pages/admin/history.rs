@@ -18,11 +18,10 @@ use super::event_search::{BATCH, EventSearch};
 use crate::app::App;
 use crate::http::api::actors::{job, token_name};
 use crate::http::error::ApiError;
+use crate::http::pages::list_parts::page_that_fits;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::query::number;
-
-const PAGE_BYTES_MAX: usize = 30_000;
 
 /// `GET /admin/history`.
 pub(crate) async fn history(visit: Visit, uri: Uri) -> Response {
@@ -49,29 +48,26 @@ async fn page(visit: &Visit, query: Option<&str>) -> Result<String, ApiError> {
         let events = events.collect::<Result<Vec<_>, _>>()?;
         Ok((events, found.older, found.searched_back_to_ms))
     });
-    let (mut events, mut older, mut searched_back_to_ms) = found.await?;
+    let (events, older, searched_back_to_ms) = found.await?;
     let address = |before| search.address("/admin/history", before);
-    loop {
+    Ok(page_that_fits(events.len(), |count| {
+        // Events with long texts leave the rest to the next page.
+        let (shown, rest) = events.split_at(count);
+        let cut_at = shown.last().filter(|_| !rest.is_empty());
+        let next = cut_at.map(|last| last.recorded.sequence).or(older);
         let page = HistoryPage {
             filter: &search.filter,
-            events: &events,
+            events: shown,
             neighbors: Neighbors {
                 before: before.map(|_| address(None)),
-                after: older.map(|before| address(Some(before))),
+                after: next.map(|before| address(Some(before))),
                 position: None,
             },
-            searched_back_to_ms,
+            searched_back_to_ms: searched_back_to_ms.filter(|_| rest.is_empty()),
             download: &search.address("/admin/history.jsonl", None),
         };
-        let html = page.render(&visit.frame());
-        if html.len() <= PAGE_BYTES_MAX || events.len() <= 1 {
-            return Ok(html);
-        }
-        // Events with long texts leave the rest to the next page.
-        events.truncate(events.len() * 2 / 3);
-        older = events.last().map(|last| last.recorded.sequence);
-        searched_back_to_ms = None;
-    }
+        page.render(&visit.frame())
+    }))
 }
 
 fn load_event(app: &App, recorded: Recorded) -> Result<ListedEvent, ApiError> {

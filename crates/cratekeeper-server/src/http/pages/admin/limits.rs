@@ -12,7 +12,7 @@ use super::{administrator, administrators_form};
 use crate::http::api::reading_limits::check_read_access;
 use crate::http::error::ApiError;
 use crate::http::pages::form::{Form, report_change, same_page, unknown_change};
-use crate::http::pages::list_parts::part_of;
+use crate::http::pages::list_parts::part_that_fits;
 use crate::http::pages::visit::Visit;
 
 pub(crate) async fn list(visit: Visit, uri: Uri) -> Response {
@@ -26,7 +26,7 @@ fn page(visit: &Visit, uri: &Uri, refused: &RefusedForm) -> Result<String, ApiEr
     let is_removed = |crates: &&str| limits.iter().all(|limit| limit.crates.as_str() != *crates);
     let removed = Some(visit.done()).filter(|done| !done.is_empty());
     let removed = removed.filter(is_removed);
-    let (limits, neighbors) = part_of(limits, uri);
+    let (limits, neighbors) = part_that_fits(limits, uri, |it| LimitsPage::bytes_of(it));
     let page = LimitsPage {
         limits: &limits,
         neighbors,

@@ -9,19 +9,15 @@ use cratekeeper_domain::{
 };
 use cratekeeper_pages::{RefusedForm, TrustsPage};
 use http::{HeaderMap, Uri};
-use url::form_urlencoded::byte_serialize;
 
 use super::{administrator, administrators_form};
 use crate::http::api::new_trust::trust_jobs;
 use crate::http::error::ApiError;
 use crate::http::pages::form::{Form, lines, report_change, same_page, unknown_change, words};
-use crate::http::pages::list_parts::part_at;
+use crate::http::pages::list_parts::part_that_fits;
 use crate::http::pages::visit::Visit;
 use crate::http::request::query::parameter;
 use crate::random::random_bytes;
-
-/// A pipeline with many claims has 1,000 bytes.
-const TRUSTS_PER_PAGE: usize = 20;
 
 pub(crate) async fn list(visit: Visit, uri: Uri) -> Response {
     visit.answer(page(&visit, &uri, &RefusedForm::default()))
@@ -29,19 +25,17 @@ pub(crate) async fn list(visit: Visit, uri: Uri) -> Response {
 
 fn page(visit: &Visit, uri: &Uri, refused: &RefusedForm) -> Result<String, ApiError> {
     administrator(visit)?;
-    let query = |key| parameter(uri.query(), key).unwrap_or_default();
-    let filter = query("filter").trim().to_owned();
+    let typed = parameter(uri.query(), "filter").unwrap_or_default();
+    let filter = typed.trim();
     let access = visit.app.cluster.access();
-    let trusts = access.trusts.values().filter(|it| matches(it, &filter));
+    let trusts = access.trusts.values().filter(|it| matches(it, filter));
     let mut trusts: Vec<&TrustedJobs> = trusts.collect();
     trusts.sort_by(|one, other| one.trust.login.cmp(&other.trust.login));
-    let encoded: String = byte_serialize(filter.as_bytes()).collect();
-    let address = format!("/admin/trusts?filter={encoded}&page=");
-    let (trusts, neighbors) = part_at(trusts, &address, &query("page"), TRUSTS_PER_PAGE);
+    let (trusts, neighbors) = part_that_fits(trusts, uri, |it| TrustsPage::bytes_of(it));
     let issuers = visit.app.issuers.all();
     let issuers: Vec<&str> = issuers.map(|(_, url)| url).collect();
     let page = TrustsPage {
-        filter: &filter,
+        filter,
         trusts: &trusts,
         neighbors,
         issuers: &issuers,

@@ -8,6 +8,7 @@ use cratekeeper_domain::{
 use cratekeeper_pages::{CiKind, PipelineFields};
 use tokio::time::Instant;
 
+use super::repository::repository_in;
 use crate::http::api::new_trust::trust_jobs;
 use crate::http::api::trusts::DEFAULT_SCOPES;
 use crate::http::error::ApiError;
@@ -27,7 +28,7 @@ pub(super) async fn add_pipeline(
     let issuer = issuer.ok_or_else(unknown_change)?;
     let kind = issuer.ci_system().ok_or_else(unknown_change)?.kind;
     let fields = PipelineFields {
-        repository: repository_in(form.text("repository"), issuer.url),
+        repository: repository_in(form.text("repository"), kind, issuer.url)?,
         file: form.text("file").trim(),
         only_protected: kind == CiKind::GitLab && !form.text("protected").is_empty(),
     };
@@ -58,23 +59,6 @@ pub(super) async fn add_pipeline(
     let deadline = Instant::now() + app.settings.publish_deadline;
     app.cluster.execute(request, deadline).await?;
     Ok(())
-}
-
-/// Returns the path of a repository. People also paste its address. GitLab can be below a path, which is part of the `issuer`.
-fn repository_in<'a>(typed: &'a str, issuer: &str) -> &'a str {
-    let text = typed.trim();
-    let below_issuer = text
-        .strip_prefix(issuer.trim_end_matches('/'))
-        .and_then(|rest| rest.strip_prefix('/'));
-    let below_host = || Some(text.split_once("://")?.1.split_once('/')?.1);
-    let for_ssh = || Some(text.strip_prefix("git@")?.split_once(':')?.1);
-    let path = below_issuer
-        .or_else(below_host)
-        .or_else(for_ssh)
-        .unwrap_or(text);
-    // The pages of a project on GitLab are below `/-/`.
-    let project = path.split_once("/-/").map_or(path, |(project, _)| project);
-    project.trim_matches('/').trim_end_matches(".git")
 }
 
 /// Returns whether `error` is about this pipeline. Its message then names claims or options of the command line, which the form does not have.
@@ -124,32 +108,10 @@ fn explain(known: &TrustedJobs, kind: CiKind, typed: &PipelineFields<'_>) -> Rej
 }
 
 fn steps_to(known: &PipelineFields<'_>, typed: &PipelineFields<'_>) -> String {
-    let file = (known.file != typed.file).then(|| match known.file {
-        "" => "leave “Workflow or file” empty".to_owned(),
-        file => format!("enter `{file}` under “Workflow or file”"),
-    });
+    let file = (known.file != typed.file)
+        .then(|| format!("enter `{}` under “Workflow or file”", known.file));
     let switch = if known.only_protected { "on" } else { "off" };
     let protected = (known.only_protected != typed.only_protected)
         .then(|| format!("turn {switch} “Only protected branches and tags”"));
     Vec::from_iter(file.into_iter().chain(protected)).join(", and ")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_address_of_a_repository_is_as_good_as_its_path() {
-        for typed in [
-            " acme/ui ",
-            "https://example.com/gitlab/acme/ui/-/tree/main",
-            "https://git.example.com/acme/ui.git",
-            "git@git.example.com:acme/ui.git",
-        ] {
-            assert_eq!(
-                repository_in(typed, "https://example.com/gitlab"),
-                "acme/ui"
-            );
-        }
-    }
 }
