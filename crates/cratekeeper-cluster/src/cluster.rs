@@ -287,6 +287,11 @@ impl Cluster {
         Ok(search::is_prepared(&live)?.then_some(live))
     }
 
+    /// False while this node still prepares search. Until then, it can miss the newest versions of packages.
+    pub fn can_search(&self) -> Result<bool, ReadError> {
+        Ok(self.searchable()?.is_some())
+    }
+
     /// Finds packages that the client can see, in the order of the query. Skips the first `skip`. This looks at all packages of the format,
     /// so it blocks for a while. `None` while this node still prepares search, which it does once after an upgrade.
     pub fn search(

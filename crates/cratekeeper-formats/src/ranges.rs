@@ -11,6 +11,9 @@ use cratekeeper_domain::{Fit, Format};
 use candidate::Candidate;
 use syntax::Range;
 
+/// Longer requirements count as unknown, because each of their parts is compared with all versions.
+const REQUIREMENT_BYTES_MAX: usize = 256;
+
 /// The versions of a package that new builds can choose.
 pub struct Choices {
     format: Format,
@@ -45,6 +48,9 @@ impl Choices {
 
     /// Returns what a new build without a lock file gets for a requirement.
     pub fn fit(&mut self, requirement: &str) -> Fit {
+        if requirement.len() > REQUIREMENT_BYTES_MAX {
+            return Fit::Unknown;
+        }
         if let Some(known) = self.known.get(requirement) {
             return known.clone();
         }
@@ -74,7 +80,35 @@ impl Choices {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
+
+    const VERSION: &str = r"v?(1!)?[012](\.[012]){0,3}([-.+]?(rc|post|dev|jre|SNAPSHOT)1?){0,2}";
+    const PIECES: &str =
+        r"([-<>=!~^*,.+ vx012()\[\]é]|\|\|| - |\.\*|rc|\$\{|99999999999999999999){0,9}";
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            cases: 2000,
+            rng_seed: prop::test_runner::RngSeed::Fixed(62),
+            ..ProptestConfig::default()
+        })]
+
+        #[test]
+        fn no_text_panics_and_the_order_of_uploads_does_not_matter(
+            versions in prop::collection::vec(prop_oneof![4 => VERSION, 1 => PIECES], 0..8),
+            sign in r"|[<>=!~]=?|\^|~>|===|\[",
+            rest in prop_oneof![VERSION, PIECES, ".{0,9}"],
+        ) {
+            let requirement = sign + &rest;
+            for format in Format::ALL {
+                let fit = Choices::new(format, versions.iter()).fit(&requirement);
+                let other = Choices::new(format, versions.iter().rev()).fit(&requirement);
+                prop_assert_eq!(fit.is_behind(), other.is_behind());
+            }
+        }
+    }
 
     /// Each case is `REQUIREMENT -> FIT`. A line alone means an older version, and `=` before it the newest one.
     fn check(format: Format, versions: &str, cases: &[&str]) {
@@ -100,6 +134,7 @@ mod tests {
             (Format::Pypi, "1.10 1.9 2.0.dev1 1.10.post1", "1.10.post1"),
             (Format::Gem, "1.10-java 1.10 2.0.rc1 1.9", "1.10"),
             (Format::Maven, "2-rc1 1.1-jre 3-SNAPSHOT main", "1.1-jre"),
+            (Format::Maven, "1.0 1.1-my-branch-SNAPSHOT", "1.0"),
             (Format::Go, "v1.10.0 v1.9.0 v1.11.0-rc.1", "v1.10.0"),
         ] {
             let choices = Choices::new(format, versions.split(' '));
@@ -118,6 +153,7 @@ mod tests {
             "1.2.0 -> 1.x", "1.3.0 -> nothing", "v2.0.0 -> =2.x", "1.x -> 1.x", "^1.x.x -> 1.x", "~0.4 -> 0.4.x", "~>1.2 -> 1.x",
             ">= 1.0.0 < 2 -> 1.x", "^1 || ^2 -> =2.x", "0.1 - 1 -> 1.x", "1 - 2.0 -> =2.x", " -> =2.x", "* -> =2.x", "x -> =2.x",
             "^3.0.0-rc.0 -> >3.x", "^3 -> nothing", "latest -> unknown", "workspace:* -> unknown", "acme/ui#main -> unknown", ">= -> unknown",
+            "<* -> unknown", &format!("{}2 -> unknown", "1 || ".repeat(60)),
         ]);
     }
 
@@ -127,8 +163,9 @@ mod tests {
         check(Format::Pypi, "0.9 1.4 1.4.post1 2.0rc1 2.1+cpu", &[
             " -> =2.x", "[fast] -> =2.x", "[a,b]>=1,<2 -> 1.x", "~=1.2 -> 1.x", "~=1.2.0 -> nothing", "==1.* -> 1.x", "==1.4.0.* -> 1.x",
             "!=2.* -> 1.x", "==2.1.0 -> =2.x", "!=2.1 -> 1.x", "<=2.1 -> =2.x", ">1.4,<2 -> nothing", "==2.0rc1 -> 2.x", "===0.9 -> 0.9.x",
-            "@ https://example.com/kit.whl -> unknown", "~=1 -> unknown", "1.4 -> unknown",
+            "@ https://example.com/kit.whl -> unknown", "~=1 -> unknown", "1.4 -> unknown", "===1.4.0 -> nothing",
         ]);
+        check(Format::Pypi, "1.4 1!1.4", &["~=1.2 -> 1.x", "==1.* -> 1.x", "==1!1.* -> =1.x", ">1.4 -> =1.x"]);
     }
 
     #[test]

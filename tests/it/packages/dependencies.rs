@@ -1,11 +1,12 @@
 //! What packages need, which packages need them, and their files, on their pages.
 
-use cratekeeper_tests::{Client, NpmPackage, Visitor};
+use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, Visitor};
 use serde_json::json;
 
 use super::all_formats::{
     FORMATS, id, limit, publish, publish_needing, publisher, serving_all_formats,
 };
+use crate::public::mirroring_npm;
 
 /// Publishes `kit`, and `app`, which needs it.
 async fn publish_both(client: &Client, format: &str) {
@@ -70,6 +71,31 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
     pages_say_who_uses_old_versions(&admin, &alice, [&alices, &bobs]).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn public_dependencies_link_to_the_mirror() {
+    let upstream = NpmUpstream::start().await;
+    let setup = mirroring_npm(1, &upstream).set("registry.read_access", "authenticated");
+    let cluster = setup.start("public_dependencies").await;
+    let admin = cluster.admin();
+    let bob = publisher(&admin, "bob").await;
+    let needs =
+        json!({"pad": "^1", "fork": "github:acme/fork", "@other/secret": "^1", "@acme/gone": "^1"});
+    let app = NpmPackage::new("@acme/app", "1.0.0").field("dependencies", needs);
+    bob.publish_npm(&app).await.expect_ok("a package");
+    let visitor = Visitor::new(&cluster.public_url).with_token(bob.token());
+    let links = async || {
+        let page = open(&visitor, "npm:@acme/app", "dependencies").await;
+        let names = ["pad", "@other/secret", "fork", "@acme/gone"];
+        names.map(|name| page.contains(&format!("href=\"/upstream/npm/{name}\"")))
+    };
+    assert_eq!(links().await, [true, true, false, false]);
+    // A link that disappears would reveal the hidden package.
+    let secret = NpmPackage::new("@other/secret", "1.0.0");
+    admin.publish_npm(&secret).await.expect_ok("a package");
+    limit(&admin, "npm:@other/secret").await;
+    assert_eq!(links().await, [true, true, false, false]);
+}
+
 async fn pages_say_who_uses_old_versions(
     admin: &Client,
     alice: &Client,
@@ -106,6 +132,7 @@ async fn pages_say_who_uses_old_versions(
         panic!("{table}");
     };
     assert!(columns.starts_with("package,version,"), "{table}");
+    assert!(old.starts_with(r#""npm:@acme/old","#), "{table}");
     assert!(
         old.ends_with(r#""1.x","normal","1.x","no","alice","""#),
         "{table}"

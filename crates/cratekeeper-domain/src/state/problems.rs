@@ -39,8 +39,10 @@ pub struct FaultyDependency {
 /// Why new builds should not use a version, or cannot use it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fault {
-    /// IDs of the advisories about its vulnerabilities, or about malware in it.
+    /// IDs of the advisories about its vulnerabilities.
     Vulnerable(Vec<String>),
+    /// Like `Vulnerable`, but one of the advisories is about malware. The API has one kind for both.
+    Malware(Vec<String>),
     /// It was yanked or removed.
     Withdrawn,
     /// A rule does not allow its license.
@@ -56,7 +58,7 @@ impl Fault {
     pub fn kind(&self) -> &'static str {
         let [vulnerable, withdrawn, license, refused] = Fault::KINDS;
         match self {
-            Fault::Vulnerable(_) => vulnerable,
+            Fault::Vulnerable(_) | Fault::Malware(_) => vulnerable,
             Fault::Withdrawn => withdrawn,
             Fault::License { .. } => license,
             Fault::Refused { .. } => refused,
@@ -65,6 +67,10 @@ impl Fault {
 }
 
 impl Problem {
+    pub fn is_malware(&self) -> bool {
+        matches!(self.fault, Fault::Malware(_))
+    }
+
     /// `dependency` is `None` if the version itself has the fault.
     pub fn new(dependency: Option<&Dependency>, fault: Fault) -> Problem {
         Problem {

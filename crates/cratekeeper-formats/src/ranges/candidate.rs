@@ -8,9 +8,11 @@ use crate::succession::Rank;
 
 pub(super) struct Candidate {
     pub(super) text: String,
+    /// Python can put it before the numbers, as in `2!1.0`.
+    epoch: u64,
     /// `[1, 2, 0]` for `v1.2.0-rc.1`. Never empty.
     pub(super) numbers: Vec<u64>,
-    /// True if it precedes the version that consists of these numbers alone.
+    /// True if it precedes the version that consists of these numbers alone, and for a Maven snapshot.
     pub(super) is_prerelease: bool,
     pub(super) rank: Rank,
 }
@@ -18,19 +20,22 @@ pub(super) struct Candidate {
 impl Candidate {
     pub(super) fn parse(format: Format, text: &str) -> Option<Candidate> {
         let bare = text.strip_prefix('v').unwrap_or(text);
-        // Python can put an epoch before the numbers, as in `2!1.0`.
-        let start = bare.find('!').map_or(0, |mark| mark + 1);
-        let rest = bare[start..].trim_start_matches(|c: char| c == '.' || c.is_ascii_digit());
-        let release = bare[..bare.len() - rest.len()].trim_end_matches('.');
+        let (epoch, after) = bare.split_once('!').unwrap_or(("0", bare));
+        let rest = after.trim_start_matches(|c: char| c == '.' || c.is_ascii_digit());
+        let release = bare.strip_suffix(rest)?.trim_end_matches('.');
+        let numbers = after.strip_suffix(rest)?.trim_end_matches('.').split('.');
         // What follows a plus sign describes a build, and no range looks at it.
         let rank = Rank::of(format, bare.split('+').next()?);
         if matches!(rank, Rank::Invalid(_)) {
             return None;
         }
+        // Maven sorts `1.1-my-branch-SNAPSHOT` after `1.1`.
+        let is_snapshot = format == Format::Maven && text.ends_with("-SNAPSHOT");
         Some(Candidate {
             text: text.to_owned(),
-            numbers: numbers(&release[start..])?,
-            is_prerelease: !rest.is_empty() && rank < Rank::of(format, release),
+            epoch: epoch.parse().ok()?,
+            numbers: numbers.map(|it| it.parse().ok()).collect::<Option<_>>()?,
+            is_prerelease: is_snapshot || (!rest.is_empty() && rank < Rank::of(format, release)),
             rank,
         })
     }
@@ -39,10 +44,10 @@ impl Candidate {
         self.rank.cmp(&other.rank)
     }
 
-    /// Returns whether these are its first numbers. Those that it lacks are zeros.
-    pub(super) fn begins_with(&self, numbers: &[u64]) -> bool {
-        let mut pairs = numbers.iter().enumerate();
-        pairs.all(|(place, number)| self.number(place) == *number)
+    /// Returns whether both have the same first `count` numbers. Those that one lacks are zeros.
+    pub(super) fn begins_like(&self, other: &Candidate, count: usize) -> bool {
+        let is_same = |place| self.number(place) == other.number(place);
+        self.epoch == other.epoch && (0..count).all(is_same)
     }
 
     /// Returns the name of the versions that are compatible with it: `1.x`, `0.4.x`, or `0.0.7` alone.
@@ -58,9 +63,4 @@ impl Candidate {
     fn number(&self, place: usize) -> u64 {
         self.numbers.get(place).copied().unwrap_or_default()
     }
-}
-
-/// Parses a text such as `1.2`.
-pub(super) fn numbers(text: &str) -> Option<Vec<u64>> {
-    text.split('.').map(|number| number.parse().ok()).collect()
 }

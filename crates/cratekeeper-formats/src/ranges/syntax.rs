@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use cratekeeper_domain::Format;
 use semver::VersionReq;
 
-use super::candidate::{Candidate, numbers};
+use super::candidate::Candidate;
 use crate::succession::Rank;
 
 type Test = Box<dyn Fn(&Candidate) -> bool>;
@@ -49,7 +49,7 @@ fn operator(clause: &str) -> (&str, &str) {
 
 fn compared(sign: &str, bound: Candidate) -> Option<Test> {
     let accepts: fn(Ordering) -> bool = match sign {
-        "=" | "==" | "===" => Ordering::is_eq,
+        "=" | "==" => Ordering::is_eq,
         "!=" => Ordering::is_ne,
         "<" => Ordering::is_lt,
         "<=" => Ordering::is_le,
@@ -63,7 +63,15 @@ fn compared(sign: &str, bound: Candidate) -> Option<Test> {
 /// Accepts this version, and later ones that differ only from its last number on.
 fn compatible(first: Candidate) -> Test {
     let fixed = (first.numbers.len() - 1).max(1);
-    Box::new(move |it| it.compare(&first).is_ge() && it.begins_with(&first.numbers[..fixed]))
+    Box::new(move |it| it.compare(&first).is_ge() && it.begins_like(&first, fixed))
+}
+
+/// Accepts the versions that begin with `prefix`, such as `1.2`.
+fn beginning(format: Format, prefix: &str) -> Option<Test> {
+    let first = Candidate::parse(format, prefix)?;
+    Some(Box::new(move |it| {
+        it.begins_like(&first, first.numbers.len())
+    }))
 }
 
 fn cargo(text: &str) -> Option<Test> {
@@ -88,6 +96,7 @@ fn npm(text: &str) -> Option<Vec<Test>> {
         let fixed = parts.take_while(|part| !matches!(*part, "x" | "X" | "*"));
         let fixed = fixed.collect::<Vec<_>>().join(".");
         match sign {
+            "<" | ">" if fixed.is_empty() => return None,
             _ if fixed.is_empty() => {}
             "" => comparators.push(format!("={fixed}")),
             "~>" => comparators.push(format!("~{fixed}")),
@@ -102,22 +111,21 @@ fn npm(text: &str) -> Option<Vec<Test>> {
 
 fn python(sign: &str, version: &str) -> Option<Test> {
     if let (Some(prefix), "==" | "!=") = (version.strip_suffix(".*"), sign) {
-        let (prefix, is_wanted) = (numbers(prefix)?, sign == "==");
-        return Some(Box::new(move |it| it.begins_with(&prefix) == is_wanted));
+        let (begins, is_wanted) = (beginning(Format::Pypi, prefix)?, sign == "==");
+        return Some(Box::new(move |it| begins(it) == is_wanted));
     }
     let bound = Candidate::parse(Format::Pypi, version)?;
     match sign {
         "~=" => (bound.numbers.len() > 1).then(|| compatible(bound)),
         // `<2` excludes `2rc1`, and `>2` excludes `2.post1`.
-        "<" | ">" if numbers(version).is_some() => {
-            let own = bound.numbers.clone();
-            let in_order = compared(sign, bound)?;
+        "<" | ">" if !version.contains(char::is_alphabetic) => {
+            let in_order = compared(sign, Candidate::parse(Format::Pypi, version)?)?;
             Some(Box::new(move |it| {
-                let is_same =
-                    it.begins_with(&own) && it.numbers.iter().skip(own.len()).all(|n| *n == 0);
-                in_order(it) && !is_same
+                let count = it.numbers.len().max(bound.numbers.len());
+                in_order(it) && !it.begins_like(&bound, count)
             }))
         }
+        "===" => Some(Box::new(move |it| it.text == bound.text)),
         _ => compared(sign, bound),
     }
 }
@@ -140,9 +148,7 @@ fn maven(text: &str) -> Option<Range> {
         vec![Vec::new()]
     } else if let Some(prefix) = text.strip_suffix(".+") {
         // Gradle writes this.
-        let prefix = numbers(prefix)?;
-        let test: Test = Box::new(move |it| it.begins_with(&prefix));
-        vec![vec![test]]
+        vec![vec![beginning(Format::Maven, prefix)?]]
     } else {
         return Candidate::parse(Format::Maven, text).map(Range::Named);
     };

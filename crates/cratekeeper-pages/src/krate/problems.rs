@@ -22,6 +22,11 @@ pub struct Problems {
 impl Problems {
     /// Returns a few words for the line below the title. `None` if there is nothing to say.
     pub(crate) fn in_line(&self, now_ms: u64) -> Option<Markup> {
+        if let Some(problem) = self.found.iter().find(|it| it.is_malware()) {
+            return Some(
+                html! { @if problem.dependency.is_some() { "Depends on malware" } @else { "Malware" } },
+            );
+        }
         match (self.found.len(), self.checked_ms) {
             (0, None) => None,
             (0, Some(checked_ms)) => Some(html! {
@@ -34,8 +39,10 @@ impl Problems {
     /// Names each problem, with the first version without it. Empty if there is none.
     pub(crate) fn notice(&self) -> Markup {
         let more = self.found.len().saturating_sub(PROBLEMS_SHOWN_MAX);
+        let mut malware_first: Vec<&Problem> = self.found.iter().collect();
+        malware_first.sort_by_key(|problem| !problem.is_malware());
         html! {
-            @match &self.found[..] {
+            @match &malware_first[..] {
                 [] => {}
                 [problem] => p.notice.bad { (in_words(problem)) },
                 several => div.notice.bad {
@@ -65,6 +72,10 @@ pub(crate) fn explanation(problem: &Problem) -> Markup {
                 @if problem.dependency.is_some() { "All versions that match have " } @else { "This version has " }
                 (advisories(ids)) "."
             }
+            Fault::Malware(ids) => {
+                @if problem.dependency.is_some() { "The newest version that matches is " } @else { "This version is " }
+                strong { "malware" } ". See " (advisories(ids)) "."
+            }
             Fault::Withdrawn => "All versions that match are yanked or removed.",
             Fault::License { license, rule } => { "The rule “" (rule) "” does not allow the license " (license) "." }
             Fault::Refused { rule } => { "The rule “" (rule) "” refuses all versions that match." }
@@ -78,8 +89,16 @@ pub(crate) fn explanation(problem: &Problem) -> Markup {
 
 /// Marks a version or a dependency with each kind of problem that it has.
 pub(crate) fn marks(problems: &[Problem]) -> Markup {
-    let has = |kind: &str| problems.iter().any(|problem| problem.fault.kind() == kind);
+    let kind_of = |it: &Problem| {
+        if it.is_malware() {
+            "malware"
+        } else {
+            it.fault.kind()
+        }
+    };
+    let has = |kind: &str| problems.iter().any(|problem| kind_of(problem) == kind);
     let names = [
+        ("malware", "malware"),
         ("vulnerable", "vulnerable"),
         ("withdrawn", "yanked dependency"),
         ("license", "license"),
@@ -185,6 +204,24 @@ mod tests {
         assert!(text.contains("A-3 and 2 other advisories."), "{text}");
         assert!(text.contains("<li>And 2 other problems.</li>"), "{text}");
         assert_eq!(text.matches("<li>").count(), 6);
+    }
+
+    #[test]
+    fn malware_comes_first_and_is_not_called_vulnerable() {
+        let mut problems = Problems {
+            found: vec![vulnerable(&["A-1"]); PROBLEMS_SHOWN_MAX],
+            checked_ms: None,
+        };
+        let malware = problem(Fault::Malware(vec!["A-2".to_owned()]));
+        problems.found.push(malware.clone());
+        let text = problems.notice().into_string();
+        let first = "<ul><li><code>foo ^0.3</code>: The newest version that matches is <strong>malware</strong>. See A-2.";
+        assert!(text.contains(first), "{text}");
+        assert_eq!(problems.in_line(0).expect("words").0, "Depends on malware");
+        assert_eq!(
+            marks(&[malware]).0,
+            r#" <span class="badge bad">malware</span>"#
+        );
     }
 
     #[test]

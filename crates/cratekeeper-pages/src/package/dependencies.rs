@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use cratekeeper_domain::{
     CRATES_IO, Dependency, DependencyKind, NeededPackage, PackageId, PackageNeeds, Problem,
-    UpstreamCrateId,
+    PublicId, UpstreamCrateId,
 };
 use maud::{Markup, html};
 
@@ -46,6 +46,8 @@ pub enum DependencySource {
     Here(PackageId),
     /// A crate about which this registry has a page.
     Mirrored(UpstreamCrateId),
+    /// A package that a mirror of this registry serves.
+    Public(PublicId),
     /// The index of another registry of crates.
     Index(String),
     /// Only crates name their registry. A package that the visitor cannot see looks like one of another registry.
@@ -153,9 +155,11 @@ impl DependenciesPage {
 
 impl DependencyRow {
     /// Returns about how many bytes the row of this package needs on a page.
-    pub fn bytes(need: &NeededPackage) -> usize {
-        let texts =
-            html! { (shorten(&need.condition, TEXT_CHARS_MAX)) (requirement(&need.versions)) };
+    pub fn bytes(need: &NeededPackage, problem: Option<&Problem>) -> usize {
+        let texts = html! {
+            (shorten(&need.condition, TEXT_CHARS_MAX)) (requirement(&need.versions))
+            @if let Some(problem) = problem { (explanation(problem)) }
+        };
         300 + texts.0.len() + 2 * html! { (shorten(&need.name, TEXT_CHARS_MAX)) }.0.len()
     }
 
@@ -164,6 +168,7 @@ impl DependencyRow {
         let (address, from) = match &self.source {
             DependencySource::Here(id) => (Some(package_page(id)), "this registry"),
             DependencySource::Mirrored(krate) => (Some(format!("/upstream/{krate}")), "the mirror"),
+            DependencySource::Public(id) => (Some(format!("/upstream/{id}")), "the mirror"),
             DependencySource::Index(index) if index == CRATES_IO => (
                 Some(format!("https://crates.io/crates/{name}")),
                 "crates.io",

@@ -133,7 +133,7 @@ impl DependentsPage {
         let format = self.head.id.format();
         html! {
             p.footnote {
-                "This list is about what the newest version of each package requires. "
+                "This list is about what the " (if format == Format::Crate { "newest" } else { "last published" }) " version of each package requires. "
                 @match format {
                     Format::Go | Format::Maven => "Another dependency of a project can select a different version.",
                     _ => "A lock file can still contain an older version.",

@@ -6,7 +6,7 @@ use super::{Fault, Problem};
 use crate::checksum::Checksum;
 use crate::krate::requirement::first_match;
 use crate::krate::{Dependency, Version};
-use crate::mirror::{Advisory, CratePolicy, MirroredFacts, PublicFacts, Verdict};
+use crate::mirror::{Advisory, AdvisoryKind, CratePolicy, MirroredFacts, PublicFacts, Verdict};
 use crate::name::UpstreamCrateId;
 use crate::state::mirror::policy::Policy;
 use crate::state::mirror::upstream::UpstreamCrate;
@@ -182,8 +182,7 @@ impl Choices {
 
     fn unrecorded_choice(&self, version: Version) -> Choice {
         let affecting = self.unrecorded.iter().filter(|it| it.affects(&version));
-        let ids: Vec<String> = affecting.map(|advisory| advisory.id.clone()).collect();
-        let fault = (!ids.is_empty()).then(|| Box::new(Fault::Vulnerable(ids)));
+        let fault = reported(&affecting.collect::<Vec<_>>()).map(Box::new);
         Choice { version, fault }
     }
 
@@ -239,8 +238,7 @@ impl<'a> Judge<'a> {
     fn vulnerable(&self, facts: &MirroredFacts<'_>) -> Option<Fault> {
         let mut open = self.open(facts);
         open.retain(|advisory| advisory.affects(facts.version));
-        let ids: Vec<String> = open.iter().map(|advisory| advisory.id.clone()).collect();
-        (!ids.is_empty()).then_some(Fault::Vulnerable(ids))
+        reported(&open)
     }
 
     fn open(&self, facts: &MirroredFacts<'_>) -> Vec<&'a Advisory> {
@@ -297,6 +295,16 @@ fn unknown(version: &Version) -> MirroredFacts<'_> {
         license: None,
         public: PublicFacts::default(),
     }
+}
+
+/// Returns the fault of a version that these advisories affect.
+fn reported(advisories: &[&Advisory]) -> Option<Fault> {
+    let ids: Vec<String> = advisories.iter().map(|it| it.id.clone()).collect();
+    let mut kinds = advisories.iter().map(|it| it.kind);
+    if kinds.any(|kind| kind == AdvisoryKind::Malicious) {
+        return Some(Fault::Malware(ids));
+    }
+    (!ids.is_empty()).then_some(Fault::Vulnerable(ids))
 }
 
 #[cfg(test)]
@@ -382,6 +390,7 @@ mod tests {
         };
         let fault = match problem.fault {
             Fault::Vulnerable(ids) => ids.join(" "),
+            Fault::Malware(ids) => format!("malware {}", ids.join(" ")),
             Fault::Withdrawn => "withdrawn".to_owned(),
             Fault::License { license, rule } => format!("{license} by {rule}"),
             Fault::Refused { rule } => format!("refused by {rule}"),
@@ -473,7 +482,9 @@ mod tests {
             let bad = policy.advisories.get_mut("A-1").unwrap();
             bad.kind = AdvisoryKind::Malicious;
             let is_named = overrides == ["A-1"];
-            assert_eq!(problem(&["0.3.0"], "^0.3", &policy) == "fine", is_named);
+            let found = problem(&["0.3.0"], "^0.3", &policy);
+            assert_eq!(found == "fine", is_named);
+            assert_eq!(found.starts_with("malware A-1"), !is_named, "{found}");
         }
         allow.overrides = vec!["A-1".to_owned()];
         allow.until_ms = Some(NOW_MS);

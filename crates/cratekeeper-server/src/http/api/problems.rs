@@ -91,7 +91,7 @@ fn to_api(krate: &FaultyCrate, is_wanted: impl Fn(&Problem) -> bool) -> api::Fau
 fn problem_to_api(problem: &Problem) -> api::Problem {
     let (mut advisories, mut license, mut rule) = (Vec::new(), None, None);
     match &problem.fault {
-        Fault::Vulnerable(ids) => advisories.clone_from(ids),
+        Fault::Vulnerable(ids) | Fault::Malware(ids) => advisories.clone_from(ids),
         Fault::Withdrawn => {}
         Fault::License {
             license: refused,

@@ -74,6 +74,10 @@ impl KnownNeeds {
 
 impl Index {
     fn advance(&mut self, cluster: &Cluster) -> Result<Progress, ReadError> {
+        // A snapshot can bring rows that are not prepared yet. What is read from them would stay wrong.
+        if !cluster.can_search()? {
+            return Ok(Progress::Blocked);
+        }
         // Read first, so that a change in the meantime is not missed.
         let newest = *cluster.sequence().borrow();
         let cheaper_than_all = (self.needs.len() + self.unread.len()).max(STEP_MAX - 1) as u64;

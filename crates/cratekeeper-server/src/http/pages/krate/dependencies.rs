@@ -39,17 +39,22 @@ async fn page(
     } = OpenCrate::load(visit, name, version).await?;
     let mut all: Vec<&Dependency> = facts.dependencies.iter().collect();
     all.sort_by_key(|it| (it.kind, it.crate_name()));
-    let (part, neighbors) = part_that_fits(all, uri, |it| DependencyRow::bytes(&need_of_crate(it)));
-    let rows = part.into_iter().map(|dependency| {
+    let problem_of = |dependency: &Dependency| {
         let is_about_it = |problem: &&Problem| {
             let faulty = problem.dependency.as_ref();
             dependency.is_for_users() && faulty.is_some_and(|faulty| faulty.is(dependency))
         };
+        head.problems.found.iter().find(is_about_it)
+    };
+    let (part, neighbors) = part_that_fits(all, uri, |it| {
+        DependencyRow::bytes(&need_of_crate(it), problem_of(it))
+    });
+    let rows = part.into_iter().map(|dependency| {
         Ok(DependencyRow {
             need: need_of_crate(dependency),
             kind: dependency.kind,
             source: source(&visit.app, dependency)?,
-            problem: head.problems.found.iter().find(is_about_it).cloned(),
+            problem: problem_of(dependency).cloned(),
         })
     });
     let previous = head

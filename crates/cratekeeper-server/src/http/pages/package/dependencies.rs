@@ -2,16 +2,18 @@
 
 use std::sync::Arc;
 
-use cratekeeper_domain::{DependencyKind, PackageId};
+use cratekeeper_domain::{DependencyKind, Format, NeededPackage, PackageId, Visibility};
 use cratekeeper_pages::{DependenciesPage, DependencyRow, DependencySource};
 use http::Uri;
 
 use super::OpenPackage;
+use crate::app::App;
 use crate::http::api::package::needs::needs_of;
 use crate::http::error::ApiError;
 use crate::http::pages::list_parts::part_that_fits;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
+use crate::http::request::lookup::public_packages::mirrored_as;
 use crate::http::request::lookup::visible_parts;
 
 pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<String, ApiError> {
@@ -20,20 +22,21 @@ pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<
     let reading = look_through(move || {
         let format = open.head.id.format();
         let all = open.needs.packages.clone();
-        let (part, neighbors) = part_that_fits(all, &uri, DependencyRow::bytes);
+        let problem_of = |need: &NeededPackage| {
+            open.head.problems.found.iter().find(|problem| {
+                let faulty = problem.dependency.as_ref();
+                faulty.is_some_and(|it| it.name == need.name && it.requirement == need.versions)
+            })
+        };
+        let (part, neighbors) =
+            part_that_fits(all, &uri, |it| DependencyRow::bytes(it, problem_of(it)));
         let mut rows = Vec::with_capacity(part.len());
         for need in part {
-            let source = match PackageId::new(format, &need.name) {
-                Ok(id) if visible_parts(&app, &visibility, &id, &[])?.is_some() => {
-                    DependencySource::Here(id)
-                }
-                _ => DependencySource::Unknown,
-            };
             rows.push(DependencyRow {
+                source: source(&app, &visibility, format, &need)?,
+                problem: problem_of(&need).cloned(),
                 need,
                 kind: DependencyKind::Normal,
-                source,
-                problem: None,
             });
         }
         let previous = open.head.previous.as_deref();
@@ -48,4 +51,22 @@ pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<
         })
     });
     Ok(reading.await?.render(&visit.frame()))
+}
+
+fn source(
+    app: &App,
+    visibility: &Visibility,
+    format: Format,
+    need: &NeededPackage,
+) -> Result<DependencySource, ApiError> {
+    // A package from a URL or a path has nothing to do with one of the same name in a registry.
+    let is_elsewhere = need.versions.contains([':', '/']);
+    let (Ok(id), false) = (PackageId::new(format, &need.name), is_elsewhere) else {
+        return Ok(DependencySource::Unknown);
+    };
+    if visible_parts(app, visibility, &id, &[])?.is_some() {
+        return Ok(DependencySource::Here(id));
+    }
+    let public = mirrored_as(app, visibility, &id)?;
+    Ok(public.map_or(DependencySource::Unknown, DependencySource::Public))
 }

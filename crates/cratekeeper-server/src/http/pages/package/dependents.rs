@@ -145,12 +145,14 @@ fn line(row: DependentRow) -> String {
     let owners: Vec<String> = row.owners.iter().map(ToString::to_string).collect();
     let (uses, can_use_newest) = match &row.fit {
         Fit::Newest(line) => (line.as_str(), "yes"),
-        Fit::Later(line) | Fit::Older(line) => (line.as_str(), "no"),
+        Fit::Later(line) => (line.as_str(), "later"),
+        Fit::Older(line) => (line.as_str(), "no"),
         Fit::Nothing => ("", "no"),
         Fit::Unknown => ("", "unknown"),
     };
     csv::row([
-        row.id.name(),
+        // The name `@acme/ui` alone would look like a formula, and get an apostrophe.
+        row.id.as_str(),
         &row.version,
         &row.description,
         &row.requirement,

@@ -1,5 +1,6 @@
 //! The tab with the versions of a file package, and what it shares with that of a crate.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
@@ -20,6 +21,9 @@ use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::query::parameter;
 
+/// Size of the markup around a tag.
+const BADGE_BYTES: usize = 28;
+
 pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<String, ApiError> {
     let may_yank = open.may_yank(visit);
     let changed = open.package.versions.get_key_value(visit.done());
@@ -33,9 +37,15 @@ pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<
         let before = parameter(uri.query(), "before");
         let place = all.iter().position(|it| Some(it) == before.as_ref());
         all.drain(..place.map_or(0, |place| place + 1));
+        let mut tags: BTreeMap<&String, Vec<String>> = BTreeMap::new();
+        for (tag, version) in &package.dist_tags {
+            tags.entry(version).or_default().push(tag.clone());
+        }
         let bytes = |version: &String| {
             let known = package.versions.get(version);
+            let badges = tags.get(version).into_iter().flatten();
             row_bytes(id, version, known.map_or("", |known| &known.message))
+                + badges.map(|tag| BADGE_BYTES + tag.len()).sum::<usize>()
         };
         let (part, neighbors) = part_that_fits(all, &uri, bytes);
         let downloads = app.downloads.of(id);
@@ -44,10 +54,9 @@ pub(super) async fn page(visit: &Visit, open: OpenPackage, uri: &Uri) -> Result<
             .iter()
             .filter_map(|it| package.versions.get_key_value(it))
         {
-            let tags = package.dist_tags.iter().filter(|(_, it)| *it == version);
             versions.push(VersionRow {
                 about: describe(&app, version, known)?,
-                tags: tags.map(|(tag, _)| tag.clone()).collect(),
+                tags: tags.remove(version).unwrap_or_default(),
                 files: Some(listed(id.format(), known).count()).filter(|files| *files > 1),
                 bytes: known.files.values().map(|it| it.file.bytes).sum(),
                 downloads: recent_of(&downloads, version),

@@ -45,6 +45,22 @@ pub(crate) async fn find_public<'a>(
     Ok(Some((mirror, id)))
 }
 
+/// Returns the ID under which a mirror seems to serve a package to this client. Like [`find_public`], this reveals no hidden package.
+pub(crate) fn mirrored_as(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+) -> Result<Option<PublicId>, ApiError> {
+    let mirror = app.mirrors.public(id.format());
+    let Some(public) = mirror.and_then(|mirror| mirror.id(id.name())) else {
+        return Ok(None);
+    };
+    let is_served = visibility.shows_public(id)
+        && must_be_enabled(&app.cluster, &public).is_ok()
+        && (is_public(&app.cluster, id)? || seems_public(app, visibility, id)?);
+    Ok(is_served.then_some(public))
+}
+
 /// Returns whether a name would be public without the packages that are hidden from the client.
 pub(crate) fn seems_public(
     app: &App,
