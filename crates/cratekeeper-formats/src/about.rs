@@ -4,7 +4,7 @@
 /// Some packages contain the whole text of the license where its name belongs.
 const LICENSE_CHARS_MAX: usize = 60;
 /// Maximum length of an address. Every page about the package contains it.
-const ADDRESS_BYTES_MAX: usize = 2_000;
+pub const ADDRESS_BYTES_MAX: usize = 2_000;
 
 /// Every address is one that a browser can open.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -17,6 +17,8 @@ pub(crate) const RECENT: &str = "90-day downloads";
 const BAR_HEIGHT: u64 = 40;
 /// Width of a bar with the space next to it.
 const BAR_WIDTH: usize = 10;
+/// With fewer bars, a chart shows no trend.
+const BARS_MIN: usize = 7;
 
 /// A number of downloads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -41,8 +43,6 @@ pub struct DownloadsBox {
     pub total: DownloadCount,
     /// Time from which on downloads were counted, if the package is older.
     pub counted_since_ms: Option<u64>,
-    /// Address of the page that shows them by version.
-    pub details: Option<String>,
 }
 
 impl DownloadCount {
@@ -72,37 +72,43 @@ impl DownloadCount {
 
 impl DownloadsBox {
     pub(crate) fn render(&self) -> Markup {
+        let numbers = self.other_numbers();
         html! {
             div.downloads {
                 dt { "Downloads" }
                 dd { (self.recent.in_words()) " in 90 days" }
-                // Without any download, the rest would only repeat that.
-                @if self.total != DownloadCount::default() || self.recent.known > 0 || self.counted_since_ms.is_some() {
-                    dd.details { (self.chart()) (self.numbers()) }
-                }
+                @if !numbers.is_empty() { dd.details { (numbers.join(", ")) } }
+                (self.chart())
             }
         }
     }
 
-    fn numbers(&self) -> Markup {
-        html! {
-            @if self.by_pipelines > 0 { (number(self.by_pipelines)) " by pipelines, " }
-            @if let (Some((version, count)), 1..) = (&self.version, self.recent.known) {
-                (number(*count)) " of version " (version) ", "
-            }
-            (self.total.in_words())
-            @if let Some(since_ms) = self.counted_since_ms { " since " (day(since_ms)) }
-            @else { " in total" }
-            @if let (Some(address), 1..) = (&self.details, self.recent.known) { ". " a href=(address) { "By version" } }
+    /// Returns the numbers that do not repeat the first one.
+    fn other_numbers(&self) -> Vec<String> {
+        let mut numbers = Vec::new();
+        if self.by_pipelines > 0 {
+            numbers.push(format!("{} by pipelines", number(self.by_pipelines)));
         }
+        if let Some((version, count)) = &self.version
+            && *count != self.recent.known
+        {
+            numbers.push(format!("{} of version {version}", number(*count)));
+        }
+        let total = self.total.in_words();
+        match self.counted_since_ms {
+            Some(since_ms) => numbers.push(format!("{total} since {}", day(since_ms))),
+            None if self.total.known > self.recent.known => numbers.push(total + " in total"),
+            None => {}
+        }
+        numbers
     }
 
     /// Returns one bar for each day. Screen readers read the numbers instead.
     fn chart(&self) -> Markup {
-        let highest = self.days.iter().copied().max().unwrap_or_default();
-        if highest == 0 {
+        if self.days.iter().filter(|count| **count > 0).count() < BARS_MIN {
             return html! {};
         }
+        let highest = self.days.iter().copied().max().unwrap_or(1);
         let mut bars = String::new();
         for (place, count) in self
             .days
@@ -123,7 +129,7 @@ impl DownloadsBox {
         );
         let view = format!("0 0 {} {BAR_HEIGHT}", BAR_WIDTH * days.len());
         html! {
-            svg role="img" aria-label=(label) viewBox=(view) preserveAspectRatio="none" { path d=(bars); }
+            dd.details { svg role="img" aria-label=(label) viewBox=(view) preserveAspectRatio="none" { path d=(bars); } }
         }
     }
 }
@@ -145,7 +151,6 @@ impl DownloadsBox {
                 lacks_some: false,
             },
             counted_since_ms: None,
-            details: None,
         }
     }
 }
@@ -159,7 +164,8 @@ mod tests {
     fn text(shown: &DownloadsBox) -> String {
         let html = shown.render().into_string().replace("</dd><dd", "; <dd");
         let parts = html.split('<').filter_map(|part| part.split('>').nth(1));
-        parts.collect()
+        let text: String = parts.collect();
+        text.trim_end_matches("; ").to_owned()
     }
 
     #[test]
@@ -187,22 +193,34 @@ mod tests {
     #[test]
     fn the_chart_has_a_bar_for_each_day_with_downloads_and_their_numbers() {
         let shown = DownloadsBox {
-            days: vec![0, 1, 1000, 500],
+            days: vec![0, 1, 1000, 500, 1, 1, 1, 1],
             ..DownloadsBox::example()
         };
         let html = shown.render().into_string();
         assert!(
-            html.contains(r#"d="M15 40v-1M25 40v-40M35 40v-20""#),
+            html.contains(r#"d="M15 40v-1M25 40v-40M35 40v-20M45"#),
             "{html}"
         );
-        let label = "Downloads on each of the last 4 days, up to today: 0, 1, 1000, 500";
-        assert!(html.contains(&format!(r#"aria-label="{label}" viewBox="0 0 40 40""#)));
-        let unused = DownloadsBox {
-            days: vec![0; 30],
+        let label =
+            "Downloads on each of the last 8 days, up to today: 0, 1, 1000, 500, 1, 1, 1, 1";
+        assert!(html.contains(&format!(r#"aria-label="{label}" viewBox="0 0 80 40""#)));
+    }
+
+    #[test]
+    fn a_new_package_has_one_number_and_no_chart() {
+        let count = DownloadCount {
+            known: 6,
+            lacks_some: false,
+        };
+        let new = DownloadsBox {
+            days: vec![0, 0, 6],
+            recent: count,
+            total: count,
+            version: Some(("1.0.0".to_owned(), 6)),
             ..DownloadsBox::default()
         };
-        assert_eq!(text(&unused), "Downloads0 in 90 days");
-        assert!(!unused.render().into_string().contains("svg"));
+        assert_eq!(text(&new), "Downloads6 in 90 days");
+        assert!(!new.render().into_string().contains("svg"));
     }
 
     #[test]

@@ -1,11 +1,15 @@
 //! All formats have the same head and overview, and each of their tabs leads somewhere.
 
-use cratekeeper_tests::{Client, NO_TOKEN, Package, Visitor};
+use cratekeeper_tests::{
+    Client, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Visitor, wait_for,
+};
 use reqwest::Method;
+use serde_json::json;
 
 use crate::images::small_image;
 use crate::packages::all_formats::{FORMATS, publish};
 use crate::packages::serving_everything;
+use crate::public::{WITHIN, mirroring_npm};
 
 /// The first page of each package, and the name of its format.
 const PACKAGES: [(&str, &str); 7] = [
@@ -81,4 +85,37 @@ async fn a_team_names_its_members(admin: &Client, anyone: &Visitor) {
     }
     let page = anyone.get("/crates/kit").await.text();
     assert!(page.contains("team:web</a> <p>hana</p>"), "{page}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_npm_page_shows_latest_and_its_malware_on_one_node() {
+    let (upstream, osv) = (NpmUpstream::start().await, OsvDatabase::start().await);
+    osv.add(OsvReport::malware("MAL-2026-1", "colors", &["1.0.1"]));
+    let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
+    let cluster = setup.start("npm_head").await;
+    let admin = cluster.admin();
+    for (version, tag, colors) in [("2.0.0", "latest", "1.0.1"), ("1.0.1", "old", "1.0.0")] {
+        let package = NpmPackage::new("@acme/ui", version);
+        let package = package.field("dependencies", json!({"colors": colors}));
+        let mut request = package.request();
+        request["dist-tags"] = json!({ tag: version });
+        let published = admin.put_json("/npm/@acme%2fui", &request).await;
+        published.expect_ok(version);
+    }
+    let anyone = Visitor::new(&cluster.public_url).with_token(NO_TOKEN);
+    let open = async |query: &str| {
+        let path = format!("/packages/npm:@acme/ui{query}");
+        anyone.get(&path).await.expect_ok(&path).text()
+    };
+    let page = wait_for("the page names the malware", WITHIN, async || {
+        Some(open("").await).filter(|page| page.contains("MAL-2026-1"))
+    })
+    .await;
+    assert!(page.contains("<title>@acme/ui 2.0.0 "), "{page}");
+    assert!(page.contains("Depends on malware"), "{page}");
+    assert!(open("?tab=dependencies").await.contains("MAL-2026-1"));
+    assert!(open("?tab=badge").await.contains("2.0.0"));
+    let old = open("?version=1.0.1").await;
+    assert!(old.contains("Current version: 2.0.0"), "{old}");
+    assert!(!old.contains("malware") && !old.contains("known problem"));
 }

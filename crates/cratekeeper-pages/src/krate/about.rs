@@ -8,14 +8,18 @@ use maud::{Markup, html};
 use super::LoggedVersion;
 use crate::addresses::encode_value;
 use crate::package::fact;
+use crate::package_list::{beginning, cut};
 use crate::setup::Install;
 use crate::words::size;
 use crate::{Frame, PackageHead, Setup, VersionUrl};
 
 /// Number of features that are visible before the visitor opens the list.
 const FEATURES_FIRST: usize = 10;
-/// Maximum number of features in the list.
-const FEATURES_MAX: usize = 200;
+/// Maximum size of the list with all features.
+const FEATURES_BYTES_MAX: usize = 8_000;
+/// Manifests can have any number of keywords, and names of any length.
+const KEYWORDS_MAX: usize = 10;
+const NAME_BYTES_MAX: usize = 100;
 
 #[derive(Debug)]
 pub struct CrateAbout {
@@ -47,6 +51,8 @@ impl CrateAbout {
     pub(crate) fn facts(&self, frame: &Frame<'_>, head: &PackageHead) -> Markup {
         let facts = &self.facts;
         let rust = facts.rust_version.as_ref().map(|it| format!("Rust {it}"));
+        let keywords = facts.keywords.iter().take(KEYWORDS_MAX);
+        let keywords = keywords.filter(|keyword| keyword.len() <= NAME_BYTES_MAX);
         html! {
             @if let (None, Some(path)) = (&facts.license, &facts.license_file) {
                 div {
@@ -60,7 +66,7 @@ impl CrateAbout {
             @if !facts.keywords.is_empty() {
                 div.wide {
                     dt { "Keywords" }
-                    dd { ul.tags { @for keyword in &facts.keywords { li { (keyword_link(keyword)) } } } }
+                    dd { ul.tags { @for keyword in keywords { li { (keyword_link(keyword)) } } } }
                 }
             }
             (self.features(head))
@@ -87,7 +93,7 @@ impl CrateAbout {
                     dd {
                         ul.tags {
                             @for name in names.iter().take(FEATURES_FIRST) {
-                                li { span { (name) @if defaults.contains(name.as_str()) { " " small { "default" } } } }
+                                li { span { (cut(name, NAME_BYTES_MAX)) @if defaults.contains(name.as_str()) { " " small { "default" } } } }
                             }
                         }
                         (self.all_features(head, &names))
@@ -103,32 +109,35 @@ impl CrateAbout {
             0..=FEATURES_FIRST => "What they enable".to_owned(),
             all => format!("All {all}, and what they enable"),
         };
-        let hidden = names.len().saturating_sub(FEATURES_MAX);
         let enable_nothing = names
             .iter()
             .all(|name| self.facts.features[*name].is_empty());
         if enable_nothing && names.len() <= FEATURES_FIRST {
             return Markup::default();
         }
+        let mut bytes = 0;
+        let items = names.iter().map(|name| self.feature(name));
+        let fitting = items.take_while(|item| {
+            bytes += item.0.len();
+            bytes <= FEATURES_BYTES_MAX
+        });
+        let items: Vec<Markup> = fitting.collect();
+        let hidden = names.len() - items.len();
         html! {
             details {
                 summary { (title) }
-                ul.features {
-                    @for name in names.iter().take(FEATURES_MAX) {
-                        li {
-                            strong { (name) } " "
-                            span.muted {
-                                @match self.facts.features[*name].join(", ").as_str() {
-                                    "" => "nothing else",
-                                    enables => (enables),
-                                }
-                            }
-                        }
-                    }
-                }
+                ul.features { @for item in &items { (item) } }
                 @if let (1.., Some(manifest)) = (hidden, self.code(head, "Cargo.toml")) { a href=(manifest) { (hidden) " more in Cargo.toml" } }
             }
         }
+    }
+
+    fn feature(&self, name: &str) -> Markup {
+        let enables = match self.facts.features[name].as_slice() {
+            [] => "nothing else".to_owned(),
+            others => beginning(&others.join(", ")),
+        };
+        html! { li { strong { (cut(name, NAME_BYTES_MAX)) } " " span.muted { (enables) } } }
     }
 
     /// Returns the address of a file in the package, or `None` if the version was removed.
@@ -200,15 +209,20 @@ mod tests {
     }
 
     fn render(version: &str, mark: Mark, has_library: bool) -> String {
+        render_facts(anvils(version), mark, has_library)
+    }
+
+    fn render_facts(facts: VersionFacts, mark: Mark, has_library: bool) -> String {
+        let mut head = PackageHead::example("anvils").showing(&facts.version.to_string(), mark, "");
+        head.description = facts.description.clone().unwrap_or_default();
         let about = CrateAbout {
-            facts: anvils(version),
+            facts,
             tarball_bytes: 12_345,
             logged: None,
             has_library,
             programs: vec!["forge".to_owned()],
             lacks_docs: true,
         };
-        let head = PackageHead::example("anvils").showing(version, mark, "");
         OverviewPage::example(head, Specifics::Crate(Box::new(about))).render(&Frame::EXAMPLE)
     }
 
@@ -226,6 +240,22 @@ mod tests {
         let program = render("1.2.0", Mark::Usable, false);
         assert!(!program.contains("cargo add") && program.contains("cargo install"));
         assert!(!program.contains("cratekeeper docs publish"), "{program}");
+    }
+
+    #[test]
+    fn a_huge_manifest_leaves_the_page_small() {
+        let words: Vec<String> = (0..300).map(|number| format!("{number:a>300}")).collect();
+        let features = words.iter().map(|name| (name.clone(), words[..9].to_vec()));
+        let facts = VersionFacts {
+            features: features.collect(),
+            description: Some(words.concat()),
+            categories: words.clone(),
+            keywords: words,
+            ..anvils("1.2.0")
+        };
+        let text = render_facts(facts, Mark::Usable, true);
+        assert!(text.len() < 22_000, "{} bytes", text.len());
+        assert!(text.contains(" more in Cargo.toml</a>"), "{text}");
     }
 
     #[test]

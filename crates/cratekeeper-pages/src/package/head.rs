@@ -10,13 +10,15 @@ use crate::formats::large_tile;
 use crate::krate::publisher;
 use crate::moment::ago;
 use crate::owners::first_owners;
-use crate::package_list::beginning;
+use crate::package_list::{beginning, cut};
 use crate::{Frame, Problems};
 
 /// Number of readers that the notice about a reading limit names.
 const READERS_NAMED_MAX: usize = 10;
 /// Number of owners below the title. The overview has the others.
 const OWNERS_NAMED_MAX: usize = 2;
+/// Maximum size of a description or a reason on the overview.
+const TEXT_BYTES_MAX: usize = 3_000;
 
 #[derive(Debug, Clone)]
 pub struct PackageHead {
@@ -126,25 +128,16 @@ impl PackageHead {
             div.head.package {
                 (large_tile(self.id.format()))
                 div.title { h1 { (self.id.name()) } " " (self.version_menu(tab)) }
-                @if !self.description.is_empty() { p.lead { (self.lead(tab)) } }
+                @if !self.description.is_empty() { p.lead { (shortened(&self.description, tab)) } }
                 @if let Some(shown) = &self.shown { (self.glance(shown, frame.now_ms)) }
                 @if let Some(address) = &self.documentation {
                     a.button.main href=(address) rel=[(!address.starts_with('/')).then_some("nofollow noopener")] { "Documentation" @if let Some(version) = &self.documented { " of " (version) } }
                 }
             }
-            (self.notices())
+            (self.notices(tab))
             // The other pages about a version mark what has a problem.
             @if tab == PackageTab::Overview { (self.problems.notice()) }
             (self.tabs(tab))
-        }
-    }
-
-    /// Only the overview has space for a long description. That of an image has no limit.
-    fn lead(&self, tab: PackageTab) -> String {
-        if tab == PackageTab::Overview && self.id.format() != Format::Image {
-            self.description.clone()
-        } else {
-            beginning(&self.description)
         }
     }
 
@@ -198,10 +191,10 @@ impl PackageHead {
         }
     }
 
-    fn notices(&self) -> Markup {
+    fn notices(&self, tab: PackageTab) -> Markup {
         let format = self.id.format();
         html! {
-            @if let Some(shown) = &self.shown { (shown.notice(format)) }
+            @if let Some(shown) = &self.shown { (shown.notice(format, tab)) }
             @if self.newest.is_none() && self.versions > Some(0) {
                 p.notice.bad { "All versions of this " (format.noun()) " are yanked or removed, so new projects cannot use it." }
             }
@@ -223,8 +216,8 @@ impl PackageHead {
 
 impl ShownVersion {
     /// Says why clients cannot use the version, or must be careful with it.
-    fn notice(&self, format: Format) -> Markup {
-        let (version, message) = (&self.version, &self.message);
+    fn notice(&self, format: Format, tab: PackageTab) -> Markup {
+        let (version, message) = (&self.version, shortened(&self.message, tab));
         let reason = html! { @if !message.is_empty() { " Reason: " (message) } };
         match self.mark {
             Mark::Usable if message.is_empty() => Markup::default(),
@@ -236,6 +229,14 @@ impl ShownVersion {
                 p.notice.bad { "An administrator removed version " (version) ", so it cannot be downloaded." (reason) }
             },
         }
+    }
+}
+
+/// Only the overview has space for a long description or reason.
+fn shortened(text: &str, tab: PackageTab) -> String {
+    match tab {
+        PackageTab::Overview => cut(text, TEXT_BYTES_MAX),
+        _ => beginning(text),
     }
 }
 

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use super::{ImageAbout, PackageHead, PackageTab};
 use crate::changes::removal_form;
 use crate::moment::ago;
+use crate::package_list::beginning;
 use crate::setup::{Install, setup_address};
 use crate::words::size;
 use crate::{Contacts, CrateAbout, DownloadsBox, Frame, News, Readme, Setup, Usage, news};
@@ -94,7 +95,8 @@ impl OverviewPage {
             return image.story(frame, head);
         }
         let Some(version) = head.version() else {
-            return html! { section.card { p { "No version of this package can be used." } } };
+            let versions = onward(&head.address_of(PackageTab::Versions), "All versions");
+            return html! { section.card { p { "No version of this package can be used." } (versions) } };
         };
         if !head.is_available() {
             return html! {
@@ -146,7 +148,7 @@ impl OverviewPage {
                     h2 { "Depends on" }
                     ul.rows {
                         @for need in needs.iter().take(ROWS_MAX) {
-                            li { div.about { (need.name) } span.end { (need.versions) } }
+                            li { div.about { (beginning(&need.name)) } span.end { (beginning(&need.versions)) } }
                         }
                     }
                     (onward(&self.head.address_of(PackageTab::Dependencies), "All dependencies"))
@@ -157,7 +159,8 @@ impl OverviewPage {
 
     fn facts(&self, frame: &Frame<'_>) -> Markup {
         let links = self.links.iter();
-        let links = links.filter(|(_, address)| Some(address) != self.head.documentation.as_ref());
+        let button = self.head.documentation.as_ref();
+        let links = links.filter(|(name, it)| *name != "Documentation" || Some(it) != button);
         html! {
             (self.downloads.render())
             (fact("License", self.license.as_deref()))
@@ -202,12 +205,12 @@ impl OverviewPage {
 
 /// Returns a line of the facts. It is empty if there is no value.
 pub(crate) fn fact(name: &str, value: Option<&str>) -> Markup {
-    html! { @if let Some(value) = value.filter(|it| !it.is_empty()) { div { dt { (name) } dd { (value) } } } }
+    html! { @if let Some(value) = value.filter(|it| !it.is_empty()) { div { dt { (name) } dd { (beginning(value)) } } } }
 }
 
 /// Returns a line of the facts that leads to another site.
 pub(crate) fn link_fact(name: &str, address: &str) -> Markup {
-    html! { div { dt { (name) } dd.address { a href=(address) rel="nofollow noopener" { (without_scheme(address)) } } } }
+    html! { div { dt { (name) } dd.address { a href=(address) rel="nofollow noopener" { (beginning(without_scheme(address))) } } } }
 }
 
 /// Returns the link at the end of a card.
@@ -281,6 +284,15 @@ mod tests {
         assert!(!yanked.contains("npm install") && yanked.contains("Use <em>"));
         assert!(!removed.contains("npm install") && !removed.contains("Use <em>"));
         assert!(removed.contains("was removed with this version"));
+    }
+
+    #[test]
+    fn a_package_without_a_usable_version_leads_to_all_of_them() {
+        let mut page = page("npm:@acme/ui", Mark::Usable);
+        (page.head.shown, page.head.dependencies) = (None, None);
+        let text = page.render(&Frame::EXAMPLE);
+        assert!(text.contains(r#"?tab=versions">All versions</a></p>"#));
+        assert!(!text.contains("tab=dependencies"), "{text}");
     }
 
     #[test]

@@ -129,7 +129,8 @@ impl PackageHead {
         match tab {
             PackageTab::Overview | PackageTab::Versions | PackageTab::History => true,
             PackageTab::Changes => !is_image && self.versions > Some(1) && self.is_available(),
-            PackageTab::Dependencies | PackageTab::Dependents => !is_image,
+            PackageTab::Dependencies => !is_image && self.dependencies.is_some(),
+            PackageTab::Dependents => !is_image,
             PackageTab::Files => self.is_available() || is_image,
             PackageTab::Downloads => format == Format::Crate,
             PackageTab::CleanUp => self.manages && is_image,

@@ -13,12 +13,18 @@ use crate::setup::copyable;
 use crate::words::{counted, size};
 use crate::{Frame, Neighbors};
 
+/// Maximum size of the head and the rows together. The whole page should stay below 30 KB.
+const CONTENT_BYTES_MAX: usize = 24_000;
+
 #[derive(Debug)]
 pub struct TagsPage {
     pub head: PackageHead,
-    /// Newest first.
+    /// Newest first. Those that do not fit are left to the next page.
     pub tags: Vec<TagRow>,
-    pub neighbors: Neighbors,
+    /// True if there are no newer tags.
+    pub is_first: bool,
+    /// The last tag that was read, if there are earlier ones.
+    pub last: Option<Tag>,
     /// The tag that the visitor has just removed.
     pub removed: Option<Tag>,
     /// True if the visitor may restore it.
@@ -72,14 +78,32 @@ impl Referrers {
 
 impl TagsPage {
     pub fn render(&self, frame: &Frame<'_>) -> String {
+        let tags = self.fitting(frame);
+        let last_shown = tags.last().filter(|_| tags.len() < self.tags.len());
+        let last = last_shown.map(|row| &row.tag).or(self.last.as_ref());
+        let neighbors = Neighbors {
+            before: (!self.is_first).then(|| self.head.address_of(PackageTab::Versions)),
+            after: last.map(|last| format!("?tab=versions&before={last}")),
+            position: None,
+        };
         let body = html! {
             @if let Some(tag) = &self.removed { (self.removal_notice(tag)) }
             section.card {
-                (tag_table(frame, &self.head, &self.tags))
-                (self.neighbors.render("Newest tags", "Earlier tags"))
+                (tag_table(frame, &self.head, tags))
+                (neighbors.render("Newest tags", "Earlier tags"))
             }
         };
         self.head.document(frame, PackageTab::Versions, &body)
+    }
+
+    /// Returns the tags for which there is space, and at least one.
+    fn fitting(&self, frame: &Frame<'_>) -> &[TagRow] {
+        let mut bytes = self.head.render(frame, PackageTab::Versions).0.len();
+        let first_left_out = self.tags.iter().position(|row| {
+            bytes += row.render(frame.now_ms).0.len();
+            bytes > CONTENT_BYTES_MAX
+        });
+        &self.tags[..first_left_out.map_or(self.tags.len(), |place| place.max(1))]
     }
 
     fn removal_notice(&self, tag: &Tag) -> Markup {
@@ -94,7 +118,7 @@ impl TagsPage {
 
 /// Lists tags, or says why there are none.
 pub(super) fn tag_table(frame: &Frame<'_>, head: &PackageHead, tags: &[TagRow]) -> Markup {
-    if head.shown.is_none() {
+    if head.shown.is_none() && tags.is_empty() {
         let push = format!("docker push {}/{}:TAG", frame.host(), head.id.name());
         return html! {
             p { "This image has no tags." }
@@ -165,7 +189,8 @@ pub(super) mod tests {
         TagsPage {
             head: PackageHead::example("image:platform/api"),
             tags,
-            neighbors: Neighbors::default(),
+            is_first: true,
+            last: None,
             removed: Tag::parse("1.3.0").ok(),
             may_restore: true,
         }
@@ -218,9 +243,14 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_full_page_stays_small() {
-        let tag = row("git-0123456789abcdef0123456789abcdef01234567", None);
-        let bytes = page(vec![tag; 50]).render(&Frame::EXAMPLE).len();
-        assert!(bytes < 30_000, "{bytes} bytes");
+    fn long_tags_continue_on_the_next_page() {
+        let tag = |number| format!("{number:x>128}");
+        let mut page = page((0..50).map(|number| row(&tag(number), None)).collect());
+        page.head = PackageHead::example(&format!("image:{}", "a".repeat(200)));
+        page.head.choice = (0..12).map(|number| (tag(number), 0)).collect();
+        let text = page.render(&Frame::EXAMPLE);
+        assert!(text.len() < 30_000, "{} bytes", text.len());
+        let last = tag(text.matches(r#"<th scope="row">"#).count() - 1);
+        assert!(text.contains(&format!("before={last}")), "{text}");
     }
 }

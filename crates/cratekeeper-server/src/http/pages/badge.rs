@@ -9,9 +9,9 @@ use cratekeeper_pages::Badge;
 use http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, VARY};
 use http::{HeaderMap, HeaderValue};
 
+use super::package::current_version;
 use super::visit::Visit;
 use crate::http::api::package::attachments::newest_tag;
-use crate::http::api::package::versions::recommended;
 use crate::http::cargo::crates::max_version;
 use crate::http::error::{ApiError, not_modified};
 use crate::http::request::look_through::look_through;
@@ -53,7 +53,7 @@ fn newest_of(visit: &Visit, id: &PackageId) -> Result<Option<String>, ApiError> 
     let package = package(app, &app.visibility(visit.signed_in()), id)?;
     Ok(match id.image() {
         Some(image) => newest_tag(&app.cluster, &image)?.map(|(tag, _)| tag.to_string()),
-        None => recommended(&app.cluster, id, &package)?.map(str::to_owned),
+        None => current_version(app, id, &package)?.map(str::to_owned),
     })
 }
 

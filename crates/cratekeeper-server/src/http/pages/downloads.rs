@@ -38,7 +38,6 @@ pub(super) fn downloads_box(
             lacks_some: downloads.total.lacks_some,
         },
         counted_since_ms: since_ms.filter(|since_ms| created_at_ms < *since_ms),
-        details: None,
     }
 }
 

@@ -15,6 +15,7 @@ use axum::Router;
 use axum::routing::get;
 use cratekeeper_cluster::{CrateSummary, VersionSummary};
 use cratekeeper_domain::{Mark, Version, VersionFacts, Visibility};
+use cratekeeper_formats::about::ADDRESS_BYTES_MAX;
 use cratekeeper_pages::{PackageHead, ShownVersion};
 
 use super::diff::{choose, previous};
@@ -147,7 +148,7 @@ fn head(
             Some(documented).filter(|it| **it != version.version),
             Some(page),
         ),
-        None => (None, facts.documentation.clone()),
+        None => (None, short_link(facts.documentation.as_ref())),
     };
     Ok(PackageHead {
         description: facts.description.clone().unwrap_or_default(),
@@ -186,6 +187,11 @@ fn describe(
         published_by: by.cloned(),
         job: job(app, by, version.published_in.as_ref())?,
     })
+}
+
+/// Leaves out an address from a manifest that is too long for a page.
+fn short_link(address: Option<&String>) -> Option<String> {
+    address.filter(|it| it.len() <= ADDRESS_BYTES_MAX).cloned()
 }
 
 fn mark_of(version: &VersionSummary) -> Mark {

@@ -31,7 +31,7 @@ use crate::http::error::{ApiError, see_other};
 use crate::http::request::query::parameter;
 
 pub(super) use changes::change;
-pub(super) use head::{OpenPackage, bare_head};
+pub(super) use head::{OpenPackage, bare_head, current_version};
 pub(super) use history::is_about_blobs;
 pub(super) use overview::Overview;
 

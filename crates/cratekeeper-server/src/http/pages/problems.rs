@@ -25,6 +25,7 @@ use crate::http::request::query::parameter;
 use crate::problems::Examiner;
 pub(super) use findings::Findings;
 pub(crate) use findings::KnownFindings;
+pub(super) use npm::of_needs as of_npm;
 pub(super) use owned::{Owned, Reader};
 
 /// Number of packages on a page. Some have several problems.

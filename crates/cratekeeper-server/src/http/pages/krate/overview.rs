@@ -11,7 +11,7 @@ use cratekeeper_formats::about::About;
 use cratekeeper_pages::{CrateAbout, LoggedVersion, Specifics, VersionUrl};
 use http::HeaderMap;
 
-use super::OpenCrate;
+use super::{OpenCrate, short_link};
 use crate::app::App;
 use crate::http::cargo::documentation::must_be_shown;
 use crate::http::error::{ApiError, see_other};
@@ -86,9 +86,9 @@ async fn page(
     };
     let about = About {
         license: facts.license.clone(),
-        homepage: facts.homepage.clone(),
-        repository: facts.repository.clone(),
-        documentation: facts.documentation.clone(),
+        homepage: short_link(facts.homepage.as_ref()),
+        repository: short_link(facts.repository.as_ref()),
+        documentation: short_link(facts.documentation.as_ref()),
     };
     // The manifest can name documentation elsewhere.
     let is_documented = head.documentation.is_some() && head.documented.is_none();

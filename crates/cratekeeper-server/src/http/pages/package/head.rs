@@ -17,6 +17,7 @@ use crate::http::api::package::attachments::{newest_tag, set_by_people};
 use crate::http::api::package::needs::needs_of;
 use crate::http::api::package::versions::{newest_first, recommended};
 use crate::http::error::ApiError;
+use crate::http::pages::problems;
 use crate::http::pages::search::suggest_similar;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
@@ -83,7 +84,7 @@ impl OpenPackage {
     fn show_version(&mut self, app: &App, asked: Option<&str>) -> Result<(), ApiError> {
         let (head, package) = (&mut self.head, &*self.package);
         let (id, format) = (&head.id, head.id.format());
-        let newest = recommended(&app.cluster, id, package)?;
+        let newest = current_version(app, id, package)?;
         let shown = match asked {
             Some(asked) => {
                 let missing = format!("{} has no version `{asked}`", id.in_words());
@@ -95,6 +96,9 @@ impl OpenPackage {
         if let Some(known) = shown.and_then(|version| package.available(version)) {
             self.needs = needs_of(&app.cluster, format, known)?;
             head.dependencies = Some(self.needs.packages.len());
+            if format == Format::Npm {
+                head.problems.found = problems::of_npm(app, &self.needs.packages)?;
+            }
             let previous = shown.and_then(|version| previous_version(id, package, version));
             head.previous = previous.map(str::to_owned);
         }
@@ -149,6 +153,19 @@ impl OpenPackage {
         let choice = by_people.map(|(tag, stored)| (tag.to_string(), stored.set_at_ms));
         head.choice = choice.take(PackageHead::CHOICE_MAX).collect();
         Ok(())
+    }
+}
+
+/// Returns the version that pages show by default. npm installs the tag `latest`, also after a later prerelease or a fix for an old version.
+pub(in crate::http::pages) fn current_version<'a>(
+    app: &App,
+    id: &PackageId,
+    package: &'a Package,
+) -> Result<Option<&'a str>, ReadError> {
+    let tagged = package.dist_tags.get("latest");
+    match tagged.and_then(|version| package.versions.get_key_value(version)) {
+        Some((version, known)) if known.mark == Mark::Usable => Ok(Some(version)),
+        _ => recommended(&app.cluster, id, package),
     }
 }
 

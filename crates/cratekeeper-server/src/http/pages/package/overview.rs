@@ -52,9 +52,7 @@ impl Overview {
             });
             // Images are counted by digest, not by tag.
             let version = head.version().filter(|_| id.format() != Format::Image);
-            let mut downloads = downloads_box(&app.downloads.of(id), self.created_at_ms, version);
-            downloads.details =
-                (id.format() == Format::Crate).then(|| format!("/crates/{id}/downloads"));
+            let downloads = downloads_box(&app.downloads.of(id), self.created_at_ms, version);
             let readme = contents.filter(|_| id.format() != Format::Maven);
             let documentation = head.documentation.take();
             head.documentation = documentation.or_else(|| self.about.documentation.clone());
@@ -140,17 +138,19 @@ fn contact(app: &App, owner: Owner, publisher: Option<&Login>) -> Result<Contact
 
 /// Returns the websites of a package, each with its name.
 fn links_of(about: &About) -> Vec<(&'static str, String)> {
+    let is_new = |homepage: &&String| {
+        let mut others = about.documentation.iter().chain(&about.repository);
+        others.all(|other| without_section(other) != without_section(homepage))
+    };
     let named = [
-        ("Documentation", &about.documentation),
-        ("Repository", &about.repository),
-        ("Homepage", &about.homepage),
+        ("Documentation", about.documentation.as_ref()),
+        ("Repository", about.repository.as_ref()),
+        ("Homepage", about.homepage.as_ref().filter(is_new)),
     ];
     let present = named
         .into_iter()
-        .filter_map(|(name, address)| Some((name, address.clone()?)));
-    let mut links: Vec<_> = present.collect();
-    links.dedup_by(|(_, later), (_, earlier)| without_section(later) == without_section(earlier));
-    links
+        .filter_map(|(name, address)| Some((name, address?.clone())));
+    present.collect()
 }
 
 /// Many packages have no other homepage than `https://git.example.com/acme/ui#readme`.

@@ -8,9 +8,7 @@ use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{ContentDigest, ImageName, StoredTag, Tag};
 use cratekeeper_formats::about::About;
 use cratekeeper_formats::image::attached::SIGNATURE;
-use cratekeeper_pages::{
-    ImageAbout, Neighbors, PackageHead, Referrers, Specifics, TagRow, TagsPage,
-};
+use cratekeeper_pages::{ImageAbout, PackageHead, Referrers, Specifics, TagRow, TagsPage};
 use http::Uri;
 use tokio::time::timeout;
 
@@ -43,9 +41,7 @@ pub(super) async fn page(
 ) -> Result<String, ApiError> {
     let before = parameter(uri.query(), "before").map(|text| Tag::parse(&text));
     let (app, after) = (Arc::clone(&visit.app), before.transpose()?);
-    let first_page = after
-        .as_ref()
-        .map(|_| format!("{}?tab=versions", uri.path()));
+    let is_first = after.is_none();
     let removed = match Tag::parse(visit.done()) {
         Ok(tag) if open.may_yank(visit) => {
             app.cluster.removed_image_tag(&image, &tag)?.map(|_| tag)
@@ -66,11 +62,8 @@ pub(super) async fn page(
     let page = TagsPage {
         may_restore: open.may_restore(visit),
         removed,
-        neighbors: Neighbors {
-            before: first_page,
-            after: last.map(|last| format!("?tab=versions&before={last}")),
-            position: None,
-        },
+        is_first,
+        last,
         head: open.head,
         tags,
     };
