@@ -22,6 +22,18 @@ if (navigator.clipboard) {
   }
 }
 
+// Browsers also wrap lines after a hyphen, so that `--registry` looks like two words. Without this script, long commands scroll instead.
+for (const code of document.querySelectorAll(':is(.steps, .install, .command) .copy code')) {
+  const span = (...parts) => {
+    const element = document.createElement('span');
+    element.append(...parts);
+    return element;
+  };
+  const words = (line) => line.split(/(\S+)/).map((part, index) => (index % 2 ? span(part) : part));
+  code.replaceChildren(...code.textContent.match(/.*\n|.+/g).map((line) => span(...words(line))));
+  code.className = 'words';
+}
+
 // Sign-in works only at the address in the registry's configuration, so people should not type a token elsewhere. If the address leads back
 // here, or only to the visitor's own computer, it is wrong, and an administrator must correct it.
 const signIn = document.querySelector('[data-site]');

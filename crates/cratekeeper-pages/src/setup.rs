@@ -26,7 +26,7 @@ pub struct Setup {
     pub clients: Vec<ClientSetup>,
     /// The format whose steps are open.
     pub chosen: Option<Format>,
-    /// Where the visitor's recent downloads come from, as the beginnings of their IDs: `pypi:`, `npm:@acme/`, `crates-io/`, or nothing for crates.
+    /// Where the visitor's recent downloads come from, as the beginnings of their IDs: `pypi:`, `npm:@acme/`, `go:example.com/acme`, `crates-io/`, or nothing for crates.
     pub sources: BTreeSet<String>,
     /// True if the account is only some weeks old.
     pub is_new_account: bool,

@@ -1,5 +1,5 @@
 //! The pages for signing in and out. `/me` shows the sign-in page to visitors who are signed out, and cargo sends users without a token there.
-//! So it also explains how to set up cargo.
+//! So it also leads to the steps for each client.
 
 use cratekeeper_domain::Login;
 use cratekeeper_domain::limits::LOGIN_CHARS_MAX;

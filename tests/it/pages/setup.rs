@@ -16,9 +16,10 @@ async fn the_steps_fit_the_visitor() {
         .set("packages.formats", vec!["npm"])
         .set("registry.read_access", "authenticated");
     let cluster = setup.start("steps_of_the_setup").await;
+    let anyone = Visitor::new(&cluster.public_url);
+    a_token_fits_before_there_is_a_namespace(&cluster, &anyone).await;
     publish_one_hidden_package_and_another(&cluster).await;
 
-    let anyone = Visitor::new(&cluster.public_url);
     let outside = anyone.get(NPM).await.expect_ok("the steps").text();
     assert!(outside.contains("value=\"npm\" checked") && !outside.contains("pip install"));
     assert!(!outside.contains("@acme"), "{outside}");
@@ -54,6 +55,17 @@ async fn the_steps_fit_the_visitor() {
     the_button_gives_only_what_clients_need(&cluster, &anyone).await;
 }
 
+async fn a_token_fits_before_there_is_a_namespace(cluster: &Cluster, anyone: &Visitor) {
+    let admin = cluster.admin();
+    let created = admin.create_account("carol", "publisher").await;
+    created.expect_ok("an account");
+    let for_all =
+        json!({"name": "all", "scopes": ["publish-new", "read"], "crates": ["*", "npm:*"]});
+    let (_, token) = admin.create_token("carol", &for_all).await;
+    let page = anyone.with_token(&token).get(NPM).await.text();
+    assert_eq!(page.matches("Your token works here").count(), 2, "{page}");
+}
+
 async fn the_button_gives_only_what_clients_need(cluster: &Cluster, anyone: &Visitor) {
     let admin = cluster.admin();
     let created = press_token_button(&anyone.with_token(admin.token()), "/me", "").await;
@@ -70,6 +82,9 @@ async fn the_button_gives_only_what_clients_need(cluster: &Cluster, anyone: &Vis
         let html = page.expect_ok(path).text();
         assert!(!html.contains("action=\"/setup\"") && !html.contains("@acme/ui"));
     }
+    let form = [("id", "0123456789abcdef")];
+    let refused = anyone.with_token(&token).submit("/setup", &form).await;
+    assert!(refused.status == 403 && refused.text().contains("a token for clients"));
 }
 
 async fn publish_one_hidden_package_and_another(cluster: &Cluster) {

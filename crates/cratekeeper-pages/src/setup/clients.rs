@@ -1,7 +1,7 @@
 //! The commands of each client. The guides in `docs/` explain them.
 
 pub(super) mod cargo;
-mod go;
+pub(super) mod go;
 pub(super) mod images;
 mod maven;
 mod npm;
@@ -113,11 +113,14 @@ impl<'a> Registry<'a> {
         self.is_plain_http() && !self.frame.is_local()
     }
 
-    /// Returns commands that store the variable `TOKEN` in the file that pip, uv and go read.
+    /// Returns commands that store the variable `TOKEN` in the file that pip, uv and go read. They remove an earlier entry, because go takes the
+    /// first one and pip the last. The new one comes first, because go stops at `default`, and the file may end without a line break.
     fn netrc(&self, machine: &str) -> String {
         let login = self.login;
         format!(
-            "echo \"machine {machine} login {login} password $TOKEN\" >> ~/.netrc &&\nchmod 600 ~/.netrc"
+            r#"touch ~/.netrc && chmod 600 ~/.netrc &&
+REST=$(awk '$1~/^(machine|default)$/ {{old=$2=="{machine}"}} old==0' ~/.netrc) &&
+printf '%s\n' "machine {machine} login {login} password $TOKEN" "$REST" > ~/.netrc"#
         )
     }
 }

@@ -4,7 +4,7 @@ use cratekeeper_domain::{Format, PackageId};
 use maud::{Markup, html};
 
 use super::chooser::first_title;
-use super::clients::{Registry, Wanted, cargo, client_name, images};
+use super::clients::{Registry, Wanted, cargo, client_name, go, images};
 use super::step::Step;
 use super::{Setup, is_runnable, setup_address};
 use crate::Frame;
@@ -79,7 +79,11 @@ impl Setup {
     fn has_connected(&self, frame: &Frame<'_>, wanted: &Install<'_>) -> bool {
         match wanted {
             Install::Mirrored { upstream, .. } => self.sources.contains(&format!("{upstream}/")),
-            // Each scope needs a setting of its own.
+            // Each private path and each scope needs a setting of its own.
+            Install::Package { id, .. } if id.format() == Format::Go => {
+                let path = go::private_path(id.name());
+                self.sources.contains(&format!("go:{path}"))
+            }
             Install::Package { id, .. } if !frame.serves_public_npm => match id.npm_scope() {
                 Some(scope) => self.sources.contains(scope),
                 None => self.has_used(id.format()),

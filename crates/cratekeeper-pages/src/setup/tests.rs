@@ -76,15 +76,15 @@ fn commands(frame: &Frame<'_>, id: &str, version: &str) -> String {
 }
 
 #[test]
-fn npm_is_configured_before_it_asks_for_a_private_name() {
+fn npm_never_asks_the_public_registry_for_a_private_name() {
     let alice = login("alice");
     assert_snapshot!(commands(&closed(&alice), "npm:@acme/ui", "1.0.0"), @"
     npm login --auth-type legacy --registry https://crates.example.com/npm/ --scope @acme
-    npm install @acme/ui@1.0.0
+    npm install @acme/ui@1.0.0 --@acme:registry=https://crates.example.com/npm/
     ");
     assert_snapshot!(commands(&Frame::EXAMPLE, "npm:@acme/ui", "1.0.0"), @"
     npm config set @acme:registry https://crates.example.com/npm/
-    npm install @acme/ui@1.0.0
+    npm install @acme/ui@1.0.0 --@acme:registry=https://crates.example.com/npm/
     ");
     assert_snapshot!(
         commands(&Frame::EXAMPLE, "npm:acme-ui", "1.0.0"),
@@ -97,7 +97,7 @@ fn npm_is_configured_before_it_asks_for_a_private_name() {
     assert_snapshot!(commands(&mirroring, "npm:acme-ui", "1.0.0"), @"
     npm config set registry https://crates.example.com/npm/
     npm login --auth-type legacy --registry https://crates.example.com/npm/
-    npm install acme-ui@1.0.0
+    npm install acme-ui@1.0.0 --registry https://crates.example.com/npm/
     ");
 }
 
@@ -115,6 +115,14 @@ fn commands_that_need_the_token_ask_for_it() {
             );
         }
     }
+}
+
+#[test]
+fn go_keeps_the_paths_that_were_private_before() {
+    assert_snapshot!(commands(&Frame::EXAMPLE, "go:example.com/acme/kit", "v1.0.0"), @r#"
+    go env -w GOPRIVATE="example.com/acme,$(go env GOPRIVATE)" GONOPROXY="none,$(go env GONOPROXY)" GOPROXY="https://crates.example.com/go,$(go env GOPROXY)"
+    go get example.com/acme/kit@v1.0.0
+    "#);
 }
 
 #[test]
@@ -187,7 +195,9 @@ fn each_kind_of_artifact_has_its_client() {
 fn the_first_step_is_folded_only_after_it_was_taken() {
     let alice = login("alice");
     let setup = Setup {
-        sources: ["npm:@acme/".to_owned()].into(),
+        sources: ["npm:@acme/", "go:example.com/acme"]
+            .map(str::to_owned)
+            .into(),
         ..all_formats()
     };
     let is_open = |id| {
@@ -195,7 +205,8 @@ fn the_first_step_is_folded_only_after_it_was_taken() {
         assert!(html.contains("once on each computer"), "{html}");
         html.contains("<details open>")
     };
-    assert!(!is_open("npm:@acme/icons"));
+    assert!(!is_open("npm:@acme/icons") && !is_open("go:example.com/acme/kit/v2"));
+    assert!(is_open("go:example.com/other/kit"));
     assert!(is_open("npm:@other/ui") && is_open("pypi:acme-kit"));
     let above = |format| setup.above_list(&closed(&alice), format).into_string();
     assert!(!above(Format::Npm).contains("npm login"));

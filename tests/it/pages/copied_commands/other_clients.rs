@@ -79,7 +79,16 @@ async fn install_with_npm(user: &PackageUser, page: &str) {
 }
 
 async fn install_with_pip(user: &PackageUser, page: &str) {
-    paste(user, &text_to_copy(page, ".netrc")).await;
+    // The file has an old token, and ends without a line break.
+    let other = "machine git.example.com login alice password other";
+    let old = format!("machine 127.0.0.1\n  login alice\n  password old\n{other}");
+    let store = text_to_copy(page, ".netrc");
+    let check = format!("grep -x '{other}' ~/.netrc\ntest $(grep -c password ~/.netrc) = 2");
+    paste(
+        user,
+        &format!("printf '{old}' > ~/.netrc\n{store}\n{check}"),
+    )
+    .await;
     let install = text_to_copy(page, "pip install");
     paste(
         user,

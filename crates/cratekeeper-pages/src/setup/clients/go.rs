@@ -10,16 +10,22 @@ pub(super) fn connect(registry: &Registry<'_>, name: &str) -> Step {
             "go cannot read from this registry, because it sends tokens only over HTTPS. Ask an administrator to set that up.",
         );
     }
-    // All modules of the same owner usually begin with these two parts.
-    let parts: Vec<&str> = name.split('/').take(2).collect();
-    let (private, url) = (parts.join("/"), registry.url);
+    let (private, url) = (private_path(name), registry.url);
+    // `GONOPROXY` is `GOPRIVATE` unless it is set. With only `none`, go would ask the public proxy for the paths that were private before.
     let settings = format!(
-        "go env -w GOPRIVATE=\"{private},$(go env GOPRIVATE)\" GONOPROXY=none GOPROXY=\"{url}/go,$(go env GOPROXY)\""
+        "go env -w GOPRIVATE=\"{private},$(go env GOPRIVATE)\" GONOPROXY=\"none,$(go env GONOPROXY)\" GOPROXY=\"{url}/go,$(go env GOPROXY)\""
     );
     let store = registry.netrc(registry.address());
     Step::default()
         .when(registry.is_closed, |it| it.and_with_token(STORE, &store))
         .and("Get modules from here first", settings)
+        .note("Paths that `GONOPROXY` or `GOPRIVATE` named before still come from Git.")
+}
+
+/// Returns the first two parts of a path. All modules of the same owner usually begin with them.
+pub(in crate::setup) fn private_path(name: &str) -> &str {
+    let second_slash = name.match_indices('/').nth(1);
+    second_slash.map_or(name, |(end, _)| &name[..end])
 }
 
 pub(super) fn install(wanted: Wanted<'_>) -> Step {

@@ -20,23 +20,22 @@ pub(super) fn connect(registry: &Registry<'_>, wanted: Wanted<'_>) -> Step {
         "repositories {{\n  {}\n}}",
         gradle_repository(registry, &url, registry.is_closed)
     );
-    Step::new("Add to ~/.m2/settings.xml", settings(registry))
-        // Maven looks for snapshots in a mirror only if one of the project's repositories has them.
-        .when(!has_public || is_snapshot, |step| {
-            step.and("Add to <repositories> in pom.xml", repository)
-        })
-        .when(registry.is_closed, export_token)
-        .when(!has_public, |step| {
-            step.note(
-                "Name exact versions, because a higher one could be that of a public artifact.",
-            )
-        })
-        .when(!has_public && registry.is_insecure(), |step| {
-            step.note(
-                "Maven blocks this repository, because it has no HTTPS. Ask an administrator.",
-            )
-        })
-        .or(GRADLE, "Add to build.gradle instead", gradle)
+    Step::new(
+        "Save as ~/.m2/settings.xml, or merge with yours",
+        settings(registry),
+    )
+    // Maven looks for snapshots in a mirror only if one of the project's repositories has them.
+    .when(!has_public || is_snapshot, |step| {
+        step.and("Add to <repositories> in pom.xml", repository)
+    })
+    .when(registry.is_closed, export_token)
+    .when(!has_public, |step| {
+        step.note("Name exact versions, because a higher one could be that of a public artifact.")
+    })
+    .when(!has_public && registry.is_insecure(), |step| {
+        step.note("Maven blocks this repository, because it has no HTTPS. Ask an administrator.")
+    })
+    .or(GRADLE, "Add to build.gradle instead", gradle)
 }
 
 fn settings(registry: &Registry<'_>) -> String {

@@ -25,13 +25,17 @@ pub(super) fn connect(registry: &Registry<'_>, name: &str) -> Step {
     ))
 }
 
+/// The command names the registry. On a computer without the first step, npm would otherwise install a stranger's package with this name.
 pub(super) fn install(registry: &Registry<'_>, wanted: Wanted<'_>) -> Step {
     let Wanted { name, version, .. } = wanted;
-    let arguments = if registry.frame.serves_public_npm || name.starts_with('@') {
-        word(&format!("{name}@{version}"))
+    let (url, package) = (url(registry), word(&format!("{name}@{version}")));
+    let arguments = if registry.frame.serves_public_npm {
+        format!("{package} --registry {url}")
+    } else if let Some((scope, _)) = name.split_once('/') {
+        format!("{package} --{scope}:registry={url}")
     } else {
         // npm looks for all names without a scope in one registry, which is usually the public one.
-        let tarball = format!("{}{name}/-/{name}-{version}.tgz", url(registry));
+        let tarball = format!("{url}{name}/-/{name}-{version}.tgz");
         format!("--allow-remote=root {}", word(&tarball))
     };
     Step::new("Add to your project", format!("npm install {arguments}"))

@@ -7,7 +7,7 @@ pub(super) fn connect(registry: &Registry<'_>) -> Step {
     let store = registry.netrc(registry.host_without_port());
     Step::default().when(registry.is_closed, |step| {
         step.and_with_token(STORE, &store)
-            .note("pip, uv and Poetry read this file.")
+            .note("pip, uv and Poetry read this file. Its entries for other hosts stay.")
     })
 }
 
@@ -37,7 +37,9 @@ pub(super) fn install(registry: &Registry<'_>, wanted: Wanted<'_>) -> Step {
 pub(super) fn publish(registry: &Registry<'_>, first_name: Option<&str>) -> Step {
     let (url, login) = (registry.url, registry.login);
     let create = |name| Step::new(CREATE, format!("uv init --lib {name}\ncd {name}"));
-    let uv = format!("uv build &&\nuv publish --publish-url {url}/pypi/ -u {login} -p \"$TOKEN\"");
+    let uv = format!(
+        "uv build &&\nUV_PUBLISH_PASSWORD=\"$TOKEN\" uv publish --publish-url {url}/pypi/ -u {login}"
+    );
     let twine = format!("twine upload --repository-url {url}/pypi/ -u {login} dist/*");
     first_name
         .map_or_else(Step::default, create)

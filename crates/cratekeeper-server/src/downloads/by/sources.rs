@@ -52,7 +52,7 @@ impl Sources {
 }
 
 impl DownloadedBy {
-    /// Returns how the IDs begin that a person has downloaded: `pypi:`, `npm:@acme/`, `crates-io/`, or with nothing for crates. Never waits.
+    /// Returns how the IDs begin that a person has downloaded: `pypi:`, `npm:@acme/`, `go:example.com/acme`, `crates-io/`, or with nothing for crates. Never waits.
     pub(crate) fn sources_of(self: &Arc<DownloadedBy>, login: &Login) -> BTreeSet<String> {
         let now = OffsetDateTime::now_utc();
         let mut sources = self.sources.lock();
@@ -80,6 +80,10 @@ impl DownloadedBy {
 /// Returns the beginning of an ID that decides which settings a client needs.
 fn source_of(subject: &str) -> &str {
     let id = subject.split(' ').next().unwrap_or_default();
+    if id.starts_with("go:") {
+        let second_slash = id.match_indices('/').nth(1);
+        return second_slash.map_or(id, |(end, _)| &id[..end]);
+    }
     let end = if id.starts_with("npm:@") {
         id.find('/')
     } else {
@@ -101,6 +105,8 @@ mod tests {
             ("image:platform/api sha256:5e", "image:"),
             ("npm:@acme/ui 1.0.0", "npm:@acme/"),
             ("npm:acme-ui 1.0.0", "npm:"),
+            ("go:example.com/acme/kit/v2 v2.0.0", "go:example.com/acme"),
+            ("go:example.com/kit v1.0.0", "go:example.com/kit"),
             ("crates-io/serde 1.0.0", "crates-io/"),
             ("npm/@types/node 1.0.0", "npm/"),
         ] {

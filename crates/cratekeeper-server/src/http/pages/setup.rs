@@ -110,9 +110,9 @@ fn sources(app: &App, account: &Account) -> BTreeSet<String> {
     sources
 }
 
-/// Returns the scopes that someone can give to a token for clients. There are none if such a token would be useless.
+/// Returns the scopes that someone can give to a token for clients. There are none for jobs, or if such a token would be useless.
 pub(super) fn scopes_for_clients(app: &App, role: Role, held: Grant<'_>) -> Vec<Scope> {
-    let is_useful = app.is_public() || held.has(Scope::Read);
+    let is_useful = !held.is_job() && (app.is_public() || held.has(Scope::Read));
     let can_give = |scope: &Scope| is_useful && role.allows(*scope) && held.has(*scope);
     Scope::OF_PEOPLE.into_iter().filter(can_give).collect()
 }

@@ -122,6 +122,12 @@ fn computer_token(visit: &Visit, id: TokenId, text: &TokenText) -> Result<IssueT
     let caller = visit.caller()?;
     let held = caller.authenticate()?;
     let scopes = setup::scopes_for_clients(&visit.app, caller.account.role, held);
+    // The leader would take a token without scopes for an invitation.
+    if scopes.is_empty() {
+        return Err(ApiError::forbidden(
+            "cannot create a token for clients with the one that you signed in with; sign in with another one, or ask an administrator",
+        ));
+    }
     let reaches_all =
         held.source == GrantSource::Session || caller.require(Scope::Admin, None).is_ok();
     let crates = if Scope::only_read(&scopes) {

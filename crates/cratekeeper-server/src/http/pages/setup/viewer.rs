@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    Access, Account, Format, Grant, NameOwner, PackageId, Scope, Token, Visibility,
+    Access, Account, Format, Grant, NameOwner, PackageId, Scope, TeamName, Token, Visibility,
 };
 use cratekeeper_pages::{ClientSetup, FittingToken};
 
@@ -91,9 +91,10 @@ impl<'a> Viewer<'a> {
         if !self.account.role.allows(Scope::PublishNew) || self.held.reads_only().is_some() {
             return None;
         }
+        let teams: Vec<&TeamName> = self.access.teams_of(self.account).collect();
         let is_usable = |owner: &NameOwner| match owner {
             NameOwner::Company => true,
-            NameOwner::Team(team) => self.access.teams_of(self.account).any(|own| own == team),
+            NameOwner::Team(team) => teams.contains(&team),
             NameOwner::Public => false,
         };
         let claims = self.access.namespaces.values();
@@ -102,8 +103,11 @@ impl<'a> Viewer<'a> {
             let (_, pattern) = claim.pattern.as_str().split_once(':')?;
             let prefix = pattern.strip_suffix('*')?;
             self.first_package(format, prefix)?;
+            // npm finds names without a scope only if it gets all packages from here.
+            let lacks_scope = format == Format::Npm && !prefix.starts_with('@');
             // A team would own the first attempt of a newcomer.
-            Some((claim.owner != NameOwner::Company, prefix.len(), prefix))
+            let is_of_team = claim.owner != NameOwner::Company;
+            Some((lacks_scope, is_of_team, prefix.len(), prefix))
         });
         prefixes.min().map(|(.., prefix)| prefix)
     }
@@ -139,8 +143,9 @@ impl<'a> Viewer<'a> {
             return creates(first);
         }
         // Without a namespace, it is not known which name someone will choose.
-        let has_pattern = grant.crates.iter().any(|it| it.format() == format);
-        let any = PackageId::parse(format.example()).ok();
-        creates(any.as_ref().filter(|_| !has_pattern))
+        if grant.crates.iter().any(|it| it.format() == format) {
+            return self.account.role.allows(Scope::PublishNew) && grant.has(Scope::PublishNew);
+        }
+        creates(PackageId::parse(format.example()).ok().as_ref())
     }
 }
