@@ -1,7 +1,8 @@
 //! All formats have the same head and overview, and each of their tabs leads somewhere.
 
 use cratekeeper_tests::{
-    Client, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Visitor, wait_for,
+    Client, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Visitor, Wheel,
+    wait_for,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -118,4 +119,19 @@ async fn an_npm_page_shows_latest_and_its_malware_on_one_node() {
     let old = open("?version=1.0.1").await;
     assert!(old.contains("Current version: 2.0.0"), "{old}");
     assert!(!old.contains("malware") && !old.contains("known problem"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_opens_with_the_highest_release_on_one_node() {
+    let cluster = serving_everything().start("highest_release").await;
+    for version in ["2.0", "3.0rc1", "1.1"] {
+        let wheel = Wheel::new("acme-kit", version);
+        let published = cluster.admin().publish_wheel(&wheel).await;
+        published.expect_ok(version);
+    }
+    let anyone = Visitor::new(&cluster.public_url);
+    let page = anyone.get("/packages/pypi:acme-kit").await.text();
+    assert!(page.contains("acme-kit==2.0<"), "{page}");
+    let places = ["3.0rc1", "2.0", "1.1"].map(|it| page.find(&format!("?version={it}\"")));
+    assert!(places[0].is_some() && places.is_sorted(), "{page}");
 }

@@ -33,7 +33,7 @@ const NEWCOMER: &[Story] = &[
 
 #[rustfmt::skip]
 const TEAM_LEAD: &[Story] = &[
-    ("see what we own", &["team web"], &["@acme/ui", "acme-kit"]),
+    ("see what we own", &["Team web"], &["@acme/ui", "acme-kit"]),
     ("find who uses old versions", &["on 2.x"], &["cannot use version 3.3.0", "@acme/shop"]),
     ("see what needs attention", &["Problems"], &["@acme/shop", "some-package"]),
     ("invite a colleague", &["Invite a colleague"], &["Ask admin to invite someone"]),

@@ -7,6 +7,8 @@ use cratekeeper_domain::{
     Format, ImageName, Mark, Owner, Package, PackageId, PackageNeeds, PackageVersion,
     PublishedFile, Tag, Visibility,
 };
+use cratekeeper_formats::ranges::Choices;
+use cratekeeper_formats::succession::sort_highest_first;
 use cratekeeper_pages::{PackageHead, ShownVersion};
 
 use super::diff::previous_version;
@@ -15,7 +17,7 @@ use crate::app::App;
 use crate::http::api::actors::job;
 use crate::http::api::package::attachments::{newest_tag, set_by_people};
 use crate::http::api::package::needs::needs_of;
-use crate::http::api::package::versions::{newest_first, recommended};
+use crate::http::api::package::versions::recommended;
 use crate::http::error::ApiError;
 use crate::http::pages::problems;
 use crate::http::pages::search::suggest_similar;
@@ -23,6 +25,7 @@ use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::lookup::{no_package, package};
 use crate::http::request::owners::manages_package;
+use crate::new_versions::can_choose;
 
 /// An image or a file package that the visitor can see.
 pub(in crate::http::pages) struct OpenPackage {
@@ -105,18 +108,17 @@ impl OpenPackage {
         let known = shown.and_then(|version| package.versions.get_key_value(version));
         let described = known.map(|(version, known)| describe(app, version, known));
         let last = app.cluster.newest_version(id)?;
-        let all = newest_first(package).into_iter();
-        let usable = all.filter(|(_, known)| known.mark == Mark::Usable);
-        let choice = usable
-            .take(PackageHead::CHOICE_MAX)
-            .map(|(version, known)| {
-                let published_ms = first_file(known).map_or(0, |it| it.published_at_ms);
-                (version.to_owned(), published_ms)
-            });
+        let mut choice: Vec<String> = usable(package).cloned().collect();
+        sort_highest_first(format, &mut choice);
+        choice.truncate(PackageHead::CHOICE_MAX);
+        let with_times = choice.into_iter().map(|version| {
+            let first = package.versions.get(&version).and_then(first_file);
+            (version, first.map_or(0, |it| it.published_at_ms))
+        });
         head.shown = described.transpose()?;
         head.description = last.map(|it| it.description).unwrap_or_default();
         head.newest = newest.map(str::to_owned);
-        head.choice = choice.collect();
+        head.choice = with_times.collect();
         head.versions = Some(package.versions.len());
         Ok(())
     }
@@ -156,17 +158,25 @@ impl OpenPackage {
     }
 }
 
-/// Returns the version that pages show by default. npm installs the tag `latest`, also after a later prerelease or a fix for an old version.
+/// Returns the version that pages show by default. Clients install the tag `latest` or the highest release, also after a later
+/// prerelease or a fix for an old version.
 pub(in crate::http::pages) fn current_version<'a>(
     app: &App,
     id: &PackageId,
     package: &'a Package,
 ) -> Result<Option<&'a str>, ReadError> {
-    let tagged = package.dist_tags.get("latest");
-    match tagged.and_then(|version| package.versions.get_key_value(version)) {
-        Some((version, known)) if known.mark == Mark::Usable => Ok(Some(version)),
+    let find = |wanted: &str| usable(package).find(|version| *version == wanted);
+    let highest = || find(Choices::new(id.format(), usable(package)).newest()?);
+    let tagged = package.dist_tags.get("latest").and_then(|it| find(it));
+    match tagged.or_else(highest) {
+        Some(version) if can_choose(&app.cluster, id, package, version)? => Ok(Some(version)),
         _ => recommended(&app.cluster, id, package),
     }
+}
+
+fn usable(package: &Package) -> impl Iterator<Item = &String> {
+    let versions = package.versions.iter();
+    versions.filter_map(|(version, known)| (known.mark == Mark::Usable).then_some(version))
 }
 
 /// Returns what the heads of all formats have in common.
