@@ -112,8 +112,8 @@ pub struct Match {
 /// How much a package is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Popularity {
-    /// Packages that name it, also for their tests.
-    pub dependents: u32,
+    /// Packages that name it, also for their tests. `None` if search does not know them.
+    pub dependents: Option<u32>,
     /// Recent downloads.
     pub downloads: u32,
 }
@@ -260,7 +260,8 @@ impl SearchQuery {
 
     /// Returns by what matches are sorted, the greatest first. Equal ones are in order of name.
     pub fn sort_key(&self, found: Match, used: Popularity, updated_ms: u64) -> (u64, u64) {
-        let uses = used.dependents.saturating_add(used.downloads);
+        let dependents = used.dependents.unwrap_or_default();
+        let uses = dependents.saturating_add(used.downloads);
         match self.order {
             SearchOrder::Relevance => (u64::from(found.score) * used.weight(), uses.into()),
             SearchOrder::Use => (uses.into(), 0),
@@ -276,9 +277,13 @@ impl Popularity {
     /// it needs in turn. So twice as many dependents count nine times as much as twice as many downloads.
     fn weight(self) -> u64 {
         // The cube makes steps of a third out of whole ones.
-        let chosen = (u128::from(self.dependents) + 2).pow(3).ilog2();
+        let chosen = (u128::from(self.dependents.unwrap_or_default()) + 2)
+            .pow(3)
+            .ilog2();
         let downloaded = (u64::from(self.downloads) + 1).ilog2();
-        u64::from(3 * chosen + downloaded)
+        // Otherwise, crates would come before all packages of other formats.
+        let factor = if self.dependents.is_some() { 1 } else { 3 };
+        u64::from(3 * chosen + factor * downloaded)
     }
 }
 

@@ -149,7 +149,7 @@ impl<'a> Search<'a> {
                     SearchOrder::Relevance | SearchOrder::Use | SearchOrder::Name => 0,
                 };
                 let used = Popularity {
-                    dependents: self.uses.of(name).all,
+                    dependents: (format == Format::Crate).then(|| self.uses.of(name).all),
                     downloads: query.downloads_of(row.name),
                 };
                 let key = query.sort_key(found, used, updated_ms);
@@ -192,7 +192,7 @@ impl<'a> Search<'a> {
                 // Their use is not known, so they come last.
                 let is_last = self.query.order == SearchOrder::LeastUse;
                 let used = Popularity {
-                    dependents: 0,
+                    dependents: None,
                     downloads: if is_last { u32::MAX } else { 0 },
                 };
                 let key = self.query.sort_key(found, used, 0);

@@ -32,7 +32,7 @@ fn popular_crates() -> Vec<Popular<'static>> {
         name: row[0],
         canonical: row[0].to_lowercase().replace('-', "_"),
         used: Popularity {
-            dependents: row[1].parse().expect("a number"),
+            dependents: Some(row[1].parse().expect("a number")),
             downloads: BUILDS * row[2].parse::<u32>().expect("a number"),
         },
         keywords: row[3].to_lowercase(),

@@ -26,7 +26,7 @@ const fn krate(
 
 fn used_by(dependents: u32) -> Popularity {
     Popularity {
-        dependents,
+        dependents: Some(dependents),
         downloads: 0,
     }
 }
@@ -160,14 +160,21 @@ fn a_few_dependents_count_more_than_many_downloads() {
         };
         query.sort_key(found.expect("a match"), used, 0)
     };
-    assert!(key(0, 0) < key(0, 1) && key(0, 1) < key(0, 1000) && key(0, 1000) < key(5, 10));
+    let ranks = [(0, 0), (0, 1), (0, 1000), (5, 10)];
+    assert!(
+        ranks
+            .map(|(users, downloads)| key(Some(users), downloads))
+            .is_sorted_by(|a, b| a < b)
+    );
+    // For other formats, downloads are all that is known.
+    assert!(key(None, 10) < key(Some(5), 10) && key(Some(5), 10) < key(None, 1000));
 }
 
 #[test]
 fn a_similar_name_comes_after_the_exact_one_and_before_all_others() {
     let query = SearchQuery::parse("acme-kitt");
     let most = Popularity {
-        dependents: u32::MAX,
+        dependents: Some(u32::MAX),
         downloads: u32::MAX,
     };
     let key = |name, used| {
