@@ -18,16 +18,13 @@ const TEXTS: [&str; 8] = ["rs", "md", "js", "html", "yaml", "tpl", "txt", "json"
 fn every_cargo_command_names_the_registry() {
     let mut commands = 0;
     let mut check = |path: &Path, text: &str| {
-        // These crates come from crates.io, for which cargo needs no option.
-        if path.ends_with("cratekeeper-pages/src/mirrored.rs") {
-            return;
-        }
         for (number, line) in text.lines().enumerate() {
             // The documentation comments of the command line and of the API are texts, too.
             if line.trim_start().starts_with("// ") || line.trim_start().starts_with("//!") {
                 continue;
             }
-            if line.ends_with("# from crates.io") {
+            // These crates come from crates.io, for which cargo needs no option.
+            if line.ends_with("# from crates.io") || line.contains("cargo add {option}") {
                 continue;
             }
             for command in commands_in(line) {

@@ -78,7 +78,7 @@ pub use neighbors::Neighbors;
 pub use news::{Changelog, News, NewsScope, is_changelog};
 pub use owners::{Contact, Contacts};
 pub use package::{Attachment, CleanUpPage, ContentsPage, DependenciesPage, DependencyRow, DependencySource, DependentRow, DependentsPage, EventRow, FileAbout, ImageAbout, ImageContents, ImageLayer, OverviewPage, PackageHead, PackageHistoryPage, PlatformRow, Referrers, RemovableRow, ShownImage, ShownVersion, Specifics, TagRow, TagsPage, Usage, UsedLine, VersionRow, VersionsPage, dependents_address, need_of_crate};
-pub use package_list::{Listed, ListedPackage, Matches, PackageList};
+pub use package_list::{CrateTargets, Listed, ListedPackage, Matches, PackageList};
 pub use pipelines::{CiKind, PipelineFields};
 pub use problem::ProblemPage;
 pub use problem_list::{FaultyPackage, Gaps, ProblemListPage};

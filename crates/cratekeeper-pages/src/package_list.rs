@@ -51,6 +51,17 @@ pub struct ListedPackage {
     pub usability: Usability,
     /// What the tag of an image names, such as a chart.
     pub artifact_type: Option<String>,
+    /// What a Maven dependency needs in addition, such as a classifier.
+    pub elements: Vec<(&'static str, String)>,
+    /// `None` unless the tarball of a crate was read.
+    pub targets: Option<CrateTargets>,
+}
+
+/// What a crate builds. This decides which command installs it.
+#[derive(Debug, Clone)]
+pub struct CrateTargets {
+    pub has_library: bool,
+    pub programs: Vec<String>,
 }
 
 /// One page of a long list of packages.
@@ -110,6 +121,8 @@ impl ListedPackage {
             downloads: DownloadCount::default(),
             usability: Usability::Usable,
             artifact_type: None,
+            elements: Vec::new(),
+            targets: None,
         }
     }
 
@@ -239,6 +252,10 @@ impl ListedPackage {
             keywords: vec!["iron".to_owned()],
             owners: crate::samples::owners(owners).into_iter().collect(),
             dependents: 1,
+            targets: Some(CrateTargets {
+                has_library: true,
+                programs: Vec::new(),
+            }),
             downloads: DownloadCount {
                 known: 1204,
                 lacks_some: false,

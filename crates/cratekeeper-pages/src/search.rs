@@ -21,9 +21,6 @@ pub(crate) use query::first_page;
 use query::split_filters;
 pub use query::{limit_query, search_address, split_format};
 
-/// Packages of several formats can have the same name. Only the first ones get a card.
-const EXACT_MAX: usize = 2;
-
 #[derive(Debug)]
 pub struct SearchPage<'a> {
     /// The query as the visitor wrote it. Without one, all packages are listed.
@@ -62,9 +59,9 @@ impl SearchPage<'_> {
                 div.pile {
                     @if let Some(format) = self.listed_format() { (self.setup.above_list(frame, format)) }
                     (people::card(self.owners, frame.now_ms))
-                    (self.packages(frame, &words, &marks))
+                    (self.packages(frame, &marks))
                     (self.elsewhere.in_use(&marks))
-                    @if let Some(package) = &self.elsewhere.malware { (exact::card(package, frame)) }
+                    (self.elsewhere.reported(frame, &rest))
                     @if self.results.total == 0 && !self.has_other_results() { (self.nothing(&rest)) }
                     (self.elsewhere.unused(frame, &self.setup, &rest, wants_crates))
                 }
@@ -112,10 +109,9 @@ impl SearchPage<'_> {
     }
 
     /// Returns the cards of packages with exactly this name, and then the list of the others.
-    fn packages(&self, frame: &Frame<'_>, words: &str, marks: &Marks) -> Markup {
+    fn packages(&self, frame: &Frame<'_>, marks: &Marks) -> Markup {
         let (all, neighbors) = (&self.results.packages, &self.results.neighbors);
-        let first = all.iter().take(EXACT_MAX);
-        let (exact, others) = all.split_at(first.take_while(|it| it.is_called(words)).count());
+        let (exact, others) = all.split_at(self.results.count_exact(self.query));
         html! {
             @for package in exact.iter().chain(&self.elsewhere.exact) { (exact::card(package, frame)) }
             @if !others.is_empty() {

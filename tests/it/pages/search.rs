@@ -1,10 +1,16 @@
 //! A search finds people, teams and public packages, and reveals nothing to the visitor or to an upstream.
 
+use std::fs;
+
 use cratekeeper_tests::{
-    Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Visitor, wait_until,
+    Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Setup, Tar,
+    Upstream, Visitor, frame, wait_until,
 };
 use reqwest::Method;
+use serde_json::json;
 
+use crate::mirror::{set_rules, tarball_path};
+use crate::packages::all_formats::publish;
 use crate::public::{WITHIN, list, mirroring_npm, use_version};
 
 async fn search(visitor: &Visitor, query: &str) -> String {
@@ -17,6 +23,7 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     let (upstream, osv) = (NpmUpstream::start().await, OsvDatabase::start().await);
     osv.add(OsvReport::malware("MAL-2026-1", "worm", &[]));
     osv.add(OsvReport::malware("MAL-2026-2", "@acme/ui", &[]));
+    osv.add(OsvReport::malware("MAL-2026-3", "paint", &["1.0.1"]));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start("search_page").await;
     let own = NpmPackage::new("@acme/ui", "1.0.0");
@@ -26,6 +33,13 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     let anyone = admin.with_token(NO_TOKEN);
     public_packages_are_found(&cluster, &upstream, &anyone).await;
     people_are_found(&cluster, &admin, &anyone).await;
+    set_rules(&cluster.admin(), json!([])).await;
+    let harmless = NpmPackage::new("paint", "1.0.0");
+    upstream.add(&harmless);
+    upstream.add(&NpmPackage::new("paint", "1.0.1"));
+    list(&cluster.admin(), "paint").await;
+    use_version(&cluster, &harmless).await;
+    does_not_recommend_malware(&search(&anyone, "paint").await);
 
     for (path, is_similar) in [
         ("/packages/npm:@acme/iu", true),
@@ -39,6 +53,83 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     }
     let pasted = search(&anyone, &"%22%C3%BC+".repeat(700)).await;
     assert!(pasted.len() < 30_000, "{}", pasted.len());
+}
+
+/// The newest version is malware, and no rule blocks it.
+fn does_not_recommend_malware(page: &str) {
+    assert!(page.contains("malware in some versions"), "{page}");
+    assert!(!page.contains("Builds can use this version"), "{page}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_offers_only_right_commands_on_one_node() {
+    let upstream = Upstream::start().await;
+    for version in ["1.0.0", "1.0.1"] {
+        upstream.add(&Package::new("paint", version));
+    }
+    let setup = Setup::nodes(1)
+        .set("packages.formats", vec!["npm", "maven"])
+        .set("upstream.crates-io", upstream.settings());
+    let cluster = setup.start_with("search_commands", report_crates).await;
+    let (admin, anyone) = (cluster.admin(), Visitor::new(&cluster.public_url));
+    wait_until("unused malware is marked", WITHIN, async || {
+        search(&anyone, "A_Worm").await.contains("badge bad")
+    })
+    .await;
+    let worm = search(&anyone, "a-worm+format:crate").await;
+    assert!(worm.contains("badge bad") && !worm.contains("cargo add"));
+    set_rules(&admin, json!([])).await;
+    let used = admin.get(&tarball_path("paint", "1.0.0")).await;
+    used.expect_ok("a mirrored crate");
+    does_not_recommend_malware(&search(&anyone, "paint").await);
+
+    publish_unusual_packages(&cluster).await;
+    wait_until("a program is installed", WITHIN, async || {
+        let page = search(&anyone, "hammer").await;
+        assert!(!page.contains("cargo add"), "{page}");
+        page.contains("cargo install --registry")
+    })
+    .await;
+    for (query, part) in [
+        ("com.acme:platform", "&lt;type&gt;pom&lt;/type&gt;"),
+        ("@acme/ui", "npm install @acme/ui@2.0.0"),
+    ] {
+        let page = search(&anyone, query).await;
+        assert!(page.contains(part), "{part} in {page}");
+    }
+}
+
+fn report_crates(cluster: &mut Cluster) {
+    let source = cluster.scratch.path().join("advisories");
+    for (name, harmless) in [("a-worm", ""), ("paint", "\"<1.0.1\"")] {
+        let folder = source.join("crates").join(name);
+        fs::create_dir_all(&folder).expect("the test's directory is writable");
+        let advisory = format!(
+            "```toml\n[advisory]\nid = \"MAL-{name}\"\npackage = \"{name}\"\ncategories = [\"malicious\"]\n[versions]\npatched = []\nunaffected = [{harmless}]\n```\n# Malware\n"
+        );
+        fs::write(folder.join(format!("MAL-{name}.md")), advisory).expect("it is writable");
+    }
+    cluster.nodes[0].set("policy.advisories", source.display().to_string());
+}
+
+/// Publishes a crate without a library, an artifact without a JAR, and a prerelease after `latest`.
+async fn publish_unusual_packages(cluster: &Cluster) {
+    let (admin, program) = (cluster.admin(), Package::new("hammer", "1.0.0"));
+    let manifest = program.manifest();
+    let (without_library, _) = manifest.split_once("[lib]").expect("a library");
+    let tar = Tar::new()
+        .file(&program.path("Cargo.toml"), without_library.as_bytes())
+        .file(&program.path("src/main.rs"), b"fn main() {}");
+    let body = frame(program.metadata().to_string().as_bytes(), &tar.tarball());
+    admin.publish_frame(body).await.expect_ok("a program");
+    let pom = publish(&admin, "maven", "platform").await;
+    assert!(pom.status < 300, "{}", pom.text());
+    for (version, tag) in [("2.0.0", "latest"), ("3.0.0-beta.1", "next")] {
+        let mut request = NpmPackage::new("@acme/ui", version).request();
+        request["dist-tags"] = json!({ tag: version });
+        let published = admin.put_json("/npm/@acme%2fui", &request).await;
+        published.expect_ok(version);
+    }
 }
 
 async fn public_packages_are_found(cluster: &Cluster, upstream: &NpmUpstream, anyone: &Visitor) {

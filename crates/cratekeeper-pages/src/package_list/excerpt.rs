@@ -77,6 +77,31 @@ impl Marks {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::random_texts::random_texts;
+
+    #[test]
+    fn marks_and_cuts_keep_any_text() {
+        // The lower case of the last four has another length.
+        let parts = [
+            "ab", "AB", "k", "ß", " ", "-", "<mark>", "\"&", "ẞ", "\u{212a}", "Ⱥ", "İ",
+        ];
+        let texts: Vec<String> = random_texts(&parts).take(2000).collect();
+        for (place, pair) in texts.windows(2).enumerate() {
+            let (text, bytes_max) = (&pair[0], place % 100);
+            let escaped = html! { (text) }.into_string();
+            for marks in [text, &text.to_lowercase(), &pair[1]].map(|it| Marks::new(it)) {
+                for marked in [marks.in_name(text), marks.in_text(text)] {
+                    let unmarked = marked.0.replace("<mark>", "").replace("</mark>", "");
+                    assert_eq!(unmarked, escaped);
+                }
+            }
+            let short = cut(text, bytes_max);
+            let kept = short.trim_end_matches('…');
+            assert!(text.starts_with(kept), "{text}");
+            assert!(html! { (kept) }.0.len() <= bytes_max, "{text}");
+            assert!(text.starts_with(crate::limit_query(text)));
+        }
+    }
 
     #[test]
     fn texts_are_cut_by_their_size_in_html() {

@@ -3,12 +3,12 @@
 use cratekeeper_domain::{Format, PublicId, SearchOrder, UpstreamName};
 use maud::{Markup, html};
 
-use super::first_page;
-use crate::formats::silent_tile;
+use super::{exact, first_page};
+use crate::formats::{large_tile, silent_tile};
 use crate::package_list::Marks;
 use crate::rows::Row;
 use crate::setup::Install;
-use crate::{Frame, ListedPackage, Setup};
+use crate::{Frame, ListedPackage, Setup, Usability};
 
 /// What a search knows about upstreams without asking them.
 #[derive(Debug, Default)]
@@ -23,11 +23,14 @@ pub struct Elsewhere {
     pub maybe_public: Option<PublicId>,
     /// The mirror that may have a crate with this name.
     pub maybe_in: Option<UpstreamName>,
+    /// The same instead, if an advisory reports malware in that crate.
+    pub malware_in: Option<UpstreamName>,
 }
 
 impl Elsewhere {
     pub(super) fn has_packages(&self) -> bool {
-        self.exact.is_some() || self.malware.is_some() || !self.used.is_empty()
+        let has_malware = self.malware.is_some() || self.malware_in.is_some();
+        self.exact.is_some() || has_malware || !self.used.is_empty()
     }
 
     pub(super) fn in_use(&self, marks: &Marks) -> Markup {
@@ -36,6 +39,22 @@ impl Elsewhere {
                 div.card {
                     h2 { "Public packages that builds use" }
                     ul.rows { @for package in &self.used { (package.marked_row(marks)) } }
+                }
+            }
+        }
+    }
+
+    /// Warns of malware that only an advisory knows. Such a crate has no page that a link could lead to.
+    pub(super) fn reported(&self, frame: &Frame<'_>, name: &str) -> Markup {
+        html! {
+            @if let Some(package) = &self.malware { (exact::card(package, frame)) }
+            @if let Some(upstream) = &self.malware_in {
+                div.card.exact.bad {
+                    (large_tile(Format::Crate))
+                    div.about {
+                        h2 { strong { (name) } " " (Usability::Malware) }
+                        p { "An advisory reports malware in this crate of " (upstream) ". Do not install it." }
+                    }
                 }
             }
         }

@@ -55,7 +55,7 @@ fn users_of_malware(package: &ListedPackage) -> Option<String> {
     }
 }
 
-/// Returns `None` if no version can be used, or if the visitor should first read about malware.
+/// Returns `None` if no version can be used, if the right command is not known, or if the visitor should first read about malware.
 fn install(package: &ListedPackage) -> Option<Install<'_>> {
     let (name, version) = (package.name.as_str(), package.version.as_deref()?);
     if package.usability > Usability::SomeRefused {
@@ -69,19 +69,20 @@ fn install(package: &ListedPackage) -> Option<Install<'_>> {
             artifact_type: package.artifact_type.as_deref(),
         },
         Listed::Own(id) if id.format() == Format::Crate => {
+            let targets = package.targets.as_ref()?;
             let without_build = version.split('+').next().unwrap_or(version);
             Install::Crate {
                 name,
                 version: without_build,
                 exact: without_build.contains('-'),
-                library: true,
-                programs: &[],
+                library: targets.has_library,
+                programs: &targets.programs,
             }
         }
         Listed::Own(id) => Install::Package {
             id,
             version,
-            elements: &[],
+            elements: &package.elements,
         },
         Listed::Mirrored(krate) => Install::Mirrored {
             upstream: krate.upstream().as_str(),

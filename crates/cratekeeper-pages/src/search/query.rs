@@ -2,8 +2,8 @@
 
 use cratekeeper_domain::{Format, SearchOrder, searched_name};
 
-use crate::ListedPackage;
 use crate::addresses::encode_value;
+use crate::{ListedPackage, PackageList};
 
 /// Values of the parameter `sort`. All but `least-used` are those of crates.io.
 pub(super) const ORDERS: [(SearchOrder, &str, &str); 5] = [
@@ -17,6 +17,8 @@ pub(super) const ORDERS: [(SearchOrder, &str, &str); 5] = [
 const REMOVABLE: [&str; 3] = ["owner:", "keyword:", "needs:"];
 /// Maximum size of a query in an address. Many links repeat it.
 const QUERY_BYTES_MAX: usize = 192;
+/// Packages of several formats can have the same name. Only the first ones get a card.
+const EXACT_MAX: usize = 2;
 
 /// Returns the address of a search, to which the number of a page can be added.
 pub fn search_address(query: &str, order: SearchOrder) -> String {
@@ -44,7 +46,8 @@ pub fn limit_query(text: &str) -> &str {
 pub fn split_format(query: &str) -> (Option<Format>, String) {
     let (mut wanted, mut rest) = (None, Vec::new());
     for word in query.split_whitespace() {
-        let name = word.strip_prefix("format:");
+        let lower = word.to_ascii_lowercase();
+        let name = lower.strip_prefix("format:");
         let named = |format: &Format| Some(format.word()) == name;
         match Format::ALL.into_iter().find(named) {
             Some(format) => wanted = Some(format),
@@ -59,6 +62,20 @@ pub(super) fn split_filters(query: &str) -> (Vec<&str>, String) {
     let is_filter = |part: &&str| REMOVABLE.iter().any(|filter| part.starts_with(filter));
     let (filters, rest): (Vec<&str>, Vec<&str>) = query.split_whitespace().partition(is_filter);
     (filters, rest.join(" "))
+}
+
+impl PackageList {
+    /// Returns the results that get a card with a command, because the query is their name.
+    pub fn exact_matches(&mut self, query: &str) -> &mut [ListedPackage] {
+        let count = self.count_exact(query);
+        &mut self.packages[..count]
+    }
+
+    pub(super) fn count_exact(&self, query: &str) -> usize {
+        let (_, words) = split_filters(&split_format(query).1);
+        let first = self.packages.iter().take(EXACT_MAX);
+        first.take_while(|it| it.is_called(&words)).count()
+    }
 }
 
 impl ListedPackage {
@@ -77,7 +94,7 @@ mod tests {
     fn a_query_can_name_the_format() {
         assert_eq!(split_format(" a  b "), (None, "a b".to_owned()));
         let npm = (Some(Format::Npm), "a b".to_owned());
-        assert_eq!(split_format("a format:npm b"), npm);
+        assert_eq!(split_format("a format:NPM b"), npm);
         assert_eq!(split_format("format:x"), (None, "format:x".to_owned()));
     }
 

@@ -108,6 +108,13 @@ fn an_exact_match_has_the_command_of_its_format() {
 }
 
 #[test]
+fn a_crate_has_no_command_until_its_targets_are_known() {
+    let mut search = found(&["anvils"]);
+    search.results.packages[0].targets = None;
+    assert!(!search.render("anvils").contains("--registry"));
+}
+
+#[test]
 fn no_command_installs_malware_or_a_denied_crate() {
     let krate = UpstreamCrateId::parse("crates-io/rockets").expect("an ID");
     for (usability, has_command) in [

@@ -1,6 +1,7 @@
 //! Commands for cargo. They name the registry, because cargo would otherwise ask the public one.
 
 use super::{CREATE, PUBLISH, Registry};
+use crate::package_list::beginning;
 use crate::setup::index_url;
 use crate::setup::step::{Step, word};
 
@@ -70,7 +71,7 @@ pub(in crate::setup) fn install(
             add(registry, &wanted).or("Or edit Cargo.toml", "Below [dependencies]", line)
         })
         .when(is_program, |it| {
-            it.and(&format!("Install {named}"), install)
+            it.and(&format!("Install {}", beginning(&named)), install)
         })
 }
 

@@ -4,9 +4,11 @@ mod elsewhere;
 mod listed;
 mod lists;
 mod people;
+mod targets;
 
 use std::sync::Arc;
 
+use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_domain::{
     Closeness, SearchOrder, SearchQuery, SearchedTexts, TeamName, searched_name,
@@ -16,6 +18,7 @@ use cratekeeper_pages::{
 };
 use http::Uri;
 
+use super::contents::Inspector;
 use super::setup;
 use super::visit::Visit;
 use crate::http::error::ApiError;
@@ -30,11 +33,15 @@ pub(super) use lists::{find, list_packages};
 /// Number of packages that the page about a missing one suggests.
 const SIMILAR_MAX: usize = 3;
 
-pub(crate) async fn search(visit: Visit, uri: Uri) -> Response {
-    visit.answer(Box::pin(page(&visit, &uri)).await)
+pub(crate) async fn search(
+    visit: Visit,
+    Extension(inspector): Extension<Arc<Inspector>>,
+    uri: Uri,
+) -> Response {
+    visit.answer(Box::pin(page(&visit, &inspector, &uri)).await)
 }
 
-async fn page(visit: &Visit, uri: &Uri) -> Result<String, ApiError> {
+async fn page(visit: &Visit, inspector: &Arc<Inspector>, uri: &Uri) -> Result<String, ApiError> {
     let typed = parameter(uri.query(), "q").unwrap_or_default();
     let text = limit_query(&typed);
     let order = SearchOrder::parse(&parameter(uri.query(), "sort").unwrap_or_default());
@@ -48,7 +55,10 @@ async fn page(visit: &Visit, uri: &Uri) -> Result<String, ApiError> {
     let named = query.owners.clone();
     let mut found = page_of(visit, query, format, number).await?;
     let (closeness, owned) = (found.closeness, std::mem::take(&mut found.by_owner));
-    let results = found.into_list(&address, number);
+    let mut results = found.into_list(&address, number);
+    for package in results.exact_matches(text) {
+        package.targets = targets::read(visit, inspector, package).await;
+    }
     let mut owners = match (format, number) {
         (None, 1) => people::find(visit, &named, &owned)?,
         _ => Vec::new(),

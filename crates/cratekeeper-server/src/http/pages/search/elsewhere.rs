@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{CrateName, Format, PublicId, UpstreamName, Visibility};
+use cratekeeper_domain::{AdvisoryKind, CrateName, Format, PublicId, UpstreamName, Visibility};
 use cratekeeper_pages::{Elsewhere, Listed, ListedPackage, Usability};
 
 use super::listed::is_reserved;
 use crate::app::App;
 use crate::http::error::ApiError;
+use crate::http::pages::upstream::listing::is_malware;
 use crate::http::pages::upstream::usability;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
@@ -45,9 +46,21 @@ pub(super) async fn find(
         found.maybe_public = None;
         found.malware = None;
     } else if wants(Format::Crate) {
-        found.maybe_in = mirror_for(visit, name)?;
+        let upstream = mirror_for(visit, name)?;
+        if upstream.is_some() && is_reported(&visit.app, name)? {
+            found.malware_in = upstream;
+        } else {
+            found.maybe_in = upstream;
+        }
     }
     Ok(found)
+}
+
+/// Returns whether an advisory reports malware in any version of the public crate with this name.
+fn is_reported(app: &App, name: &str) -> Result<bool, ApiError> {
+    let (name, policy) = (CrateName::parse(name)?.canonical(), app.cluster.policy()?);
+    let mut advisories = policy.advisories.values();
+    Ok(advisories.any(|it| it.kind == AdvisoryKind::Malicious && it.package == name))
 }
 
 /// Returns the public package with this name, and others whose names begin with it.
@@ -98,14 +111,22 @@ async fn latest(visit: &Visit, package: &ListedPackage) -> Option<String> {
     };
     let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
     let documents = &visit.app.mirrors.public(id.format())?.documents;
-    let stored = tokio::time::timeout(VERSIONS_TIMEOUT, documents.recorded(&id)).await;
-    let versions = stored.ok()?.ok()??;
+    let reading = async {
+        // Without the advisories, malware would look fine.
+        visit.app.mirrors.osv.ready().await.ok()?;
+        documents.recorded(&id).await.ok()?
+    };
+    let versions = tokio::time::timeout(VERSIONS_TIMEOUT, reading)
+        .await
+        .ok()??;
     let choosing = look_through(move || {
         let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &id)?;
         let (standings, _) = verdicts.standings(&versions, now_ms);
         let latest = versions.latest(&standings);
         let free = latest.filter(|version| !standings.contains_key(*version));
-        Ok(free.map(str::to_owned))
+        // A policy may have no rule against malware.
+        let harmless = free.filter(|version| !is_malware(&verdicts.advisories, version));
+        Ok(harmless.map(str::to_owned))
     });
     choosing.await.ok()?
 }

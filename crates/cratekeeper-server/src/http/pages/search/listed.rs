@@ -1,8 +1,10 @@
 //! Reads what lists show of one package.
 
 use cratekeeper_domain::{
-    CanonicalName, CrateName, CrateVerdicts, Format, PackageId, UpstreamCrateId, Visibility,
+    CanonicalName, CrateName, CrateVerdicts, Format, Mark, Package, PackageId, PackagePart,
+    UpstreamCrateId, Visibility,
 };
+use cratekeeper_formats::maven::dependency_elements;
 use cratekeeper_pages::{Listed, ListedPackage};
 
 use crate::app::App;
@@ -56,11 +58,40 @@ pub(in crate::http::pages) fn list_own(
             listed.time_ms = Some(stored.set_at_ms);
         }
     } else if let Some(newest) = newest_version(&app.cluster, id, &package)? {
-        listed.version = Some(newest.version);
+        listed.version = Some(newest.version.clone());
         listed.time_ms = Some(newest.published_ms);
         listed.description = newest.description;
+        if let Some(known) = package.available(&newest.version)
+            && id.format() == Format::Maven
+        {
+            listed.elements = dependency_elements(id, &newest.version, known);
+        }
+        if let Some((version, time_ms)) = tagged_instead(app, id, &package, &newest.version)? {
+            (listed.version, listed.time_ms) = (Some(version), time_ms);
+        }
     }
     Ok(Some(listed))
+}
+
+/// Returns the version with the tag `latest` and its time, unless it is the newest one. npm installs it, also after a later prerelease or a fix for
+/// an old version.
+fn tagged_instead(
+    app: &App,
+    id: &PackageId,
+    package: &Package,
+    newest: &str,
+) -> Result<Option<(String, Option<u64>)>, ApiError> {
+    let Some(tagged) = package.dist_tags.get("latest").filter(|it| *it != newest) else {
+        return Ok(None);
+    };
+    let read = app
+        .cluster
+        .package_parts(id, &[PackagePart::Version(tagged)])?;
+    let known = read.as_ref().and_then(|it| it.versions.get(tagged));
+    Ok(known.filter(|it| it.mark == Mark::Usable).map(|known| {
+        let times = known.files.values().map(|it| it.published_at_ms);
+        (tagged.clone(), times.min())
+    }))
 }
 
 fn list_crate(
@@ -102,11 +133,15 @@ fn list_mirrored(app: &App, krate: UpstreamCrateId) -> Result<Option<ListedPacka
     if verdicts.is_private {
         return Ok(None);
     }
-    let usability = usability::of_verdicts(&verdicts, &policy.about(&krate));
+    let about = policy.about(&krate);
+    let usability = usability::of_verdicts(&verdicts, &about);
+    let is_unchecked = app.mirrors.has_advisories && policy.advisories_changed_ms.is_none();
+    let usable = verdicts.newest_usable().map(|newest| newest.recorded);
     // Without a version, the result has no command.
     let newest = match krate.own_name() {
         Some(name) if is_reserved(app, &name)? => None,
-        _ => verdicts.newest_usable().map(|newest| newest.recorded),
+        // A policy may have no rule against malware.
+        _ => usable.filter(|it| !is_unchecked && !about.is_malicious(&it.line.version)),
     };
     Ok(Some(ListedPackage {
         name: recorded.name().unwrap_or(krate.lower_name()).to_owned(),

@@ -10,6 +10,7 @@ use super::list_packages;
 use crate::http::error::ApiError;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
+use crate::http::response::owners::shown_name;
 
 /// Number of packages of an owner that a search shows.
 const MOST_USED_MAX: usize = 8;
@@ -40,13 +41,14 @@ pub(super) fn find(
             Owner::Account(login) => {
                 // Everyone may see the names of owners and of members of teams. Only administrators may see other accounts.
                 let is_member = teams.values().any(|team| team.members.contains_key(login));
-                if !is_admin && !is_member && packages == 0 {
+                let is_own = visitor.is_some_and(|it| it.account.login == *login);
+                if !is_admin && !is_own && !is_member && packages == 0 {
                     continue;
                 }
                 let Some(account) = cluster.account(login)? else {
                     continue;
                 };
-                account.name.clone()
+                shown_name(&visit.app, &account)
             }
         };
         found.push(FoundOwner {
