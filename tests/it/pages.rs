@@ -69,10 +69,7 @@ async fn pages_stay_within_budget() {
     let largest = pages.iter().map(|page| page.bytes).max();
     let of_packages = pages.iter().filter(|page| page.is_about_package());
     let slowest = of_packages.map(|page| page.node_time).max();
-    figure(
-        "largest page, bytes",
-        largest.unwrap_or_default(),
-    );
+    figure("largest page, bytes", largest.unwrap_or_default());
     let slowest = slowest.unwrap_or_default().as_millis();
     figure("slowest page of a crate, ms", slowest);
 }

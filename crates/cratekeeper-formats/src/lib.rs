@@ -13,5 +13,5 @@ pub mod npm;
 pub mod package;
 pub mod prerelease;
 pub mod pypi;
-pub mod succession;
 pub mod ranges;
+pub mod succession;

@@ -72,12 +72,20 @@ pub use file_content::image_type;
 pub use frame::{Frame, Visitor};
 pub use home::{Catalog, EntrancePage, HomePage, OwnPackage, OwnPackages};
 pub use invitation::InvitationPage;
-pub use krate::{CrateAbout, CrateDownloadsPage, DownloadedVersion, KnownAccounts, LoggedVersion, Problems};
+pub use krate::{
+    CrateAbout, CrateDownloadsPage, DownloadedVersion, KnownAccounts, LoggedVersion, Problems,
+};
 pub use malware::Malware;
 pub use neighbors::Neighbors;
 pub use news::{Changelog, News, NewsScope, is_changelog};
 pub use owners::{Contact, Contacts};
-pub use package::{Attachment, CleanUpPage, ContentsPage, DependenciesPage, DependencyRow, DependencySource, DependentRow, DependentsPage, EventRow, FileAbout, ImageAbout, ImageContents, ImageLayer, OverviewPage, PackageHead, PackageHistoryPage, PlatformRow, Referrers, RemovableRow, ShownImage, ShownVersion, Specifics, TagRow, TagsPage, Usage, UsedLine, VersionRow, VersionsPage, dependents_address, need_of_crate};
+pub use package::{
+    Attachment, CleanUpPage, ContentsPage, DependenciesPage, DependencyRow, DependencySource,
+    DependentRow, DependentsPage, EventRow, FileAbout, ImageAbout, ImageContents, ImageLayer,
+    OverviewPage, PackageHead, PackageHistoryPage, PlatformRow, Referrers, RemovableRow,
+    ShownImage, ShownVersion, Specifics, TagRow, TagsPage, Usage, UsedLine, VersionRow,
+    VersionsPage, dependents_address, need_of_crate,
+};
 pub use package_list::{CrateTargets, Listed, ListedPackage, Matches, PackageList};
 pub use pipelines::{CiKind, PipelineFields};
 pub use problem::ProblemPage;

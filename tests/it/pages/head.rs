@@ -134,4 +134,6 @@ async fn a_page_opens_with_the_highest_release_on_one_node() {
     assert!(page.contains("acme-kit==2.0<"), "{page}");
     let places = ["3.0rc1", "2.0", "1.1"].map(|it| page.find(&format!("?version={it}\"")));
     assert!(places[0].is_some() && places.is_sorted(), "{page}");
+    let found = anyone.get("/search?q=acme-kit").await.text();
+    assert!(found.contains("acme-kit==2.0<"), "{found}");
 }

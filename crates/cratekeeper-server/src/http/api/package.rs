@@ -2,10 +2,10 @@
 
 pub(crate) mod attachments;
 pub(crate) mod history;
+pub(crate) mod known_needs;
 pub(crate) mod last_downloads;
 pub(crate) mod list;
 pub(crate) mod manifests;
-pub(crate) mod known_needs;
 pub(crate) mod needs;
 pub(crate) mod overview;
 pub(crate) mod owners;

@@ -1,10 +1,10 @@
 //! `/search`: packages, people and teams that match a query.
 
 mod elsewhere;
+mod exact;
 mod listed;
 mod lists;
 mod people;
-mod targets;
 
 use std::sync::Arc;
 
@@ -57,7 +57,7 @@ async fn page(visit: &Visit, inspector: &Arc<Inspector>, uri: &Uri) -> Result<St
     let (closeness, owned) = (found.closeness, std::mem::take(&mut found.by_owner));
     let mut results = found.into_list(&address, number);
     for package in results.exact_matches(text) {
-        package.targets = targets::read(visit, inspector, package).await;
+        exact::complete(visit, inspector, package).await?;
     }
     let mut owners = match (format, number) {
         (None, 1) => people::find(visit, &named, &owned)?,

@@ -4,7 +4,6 @@ use cratekeeper_domain::{
     CanonicalName, CrateName, CrateVerdicts, Format, Mark, Package, PackageId, PackagePart,
     UpstreamCrateId, Visibility,
 };
-use cratekeeper_formats::maven::dependency_elements;
 use cratekeeper_pages::{Listed, ListedPackage};
 
 use crate::app::App;
@@ -61,11 +60,6 @@ pub(in crate::http::pages) fn list_own(
         listed.version = Some(newest.version.clone());
         listed.time_ms = Some(newest.published_ms);
         listed.description = newest.description;
-        if let Some(known) = package.available(&newest.version)
-            && id.format() == Format::Maven
-        {
-            listed.elements = dependency_elements(id, &newest.version, known);
-        }
         if let Some((version, time_ms)) = tagged_instead(app, id, &package, &newest.version)? {
             (listed.version, listed.time_ms) = (Some(version), time_ms);
         }
