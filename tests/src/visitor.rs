@@ -139,10 +139,8 @@ impl Visitor {
     /// The account that is signed in, according to the node at `url`.
     pub async fn login_at(&self, url: &str) -> Option<String> {
         let page = self.get(&format!("{url}/")).await.expect_ok(url).text();
-        let (_, header) = page.split_once("aria-label=\"Account\"")?;
-        let (header, _) = header.split_once("</nav>")?;
-        let (_, login) = header.split_once("<a href=\"/me\">")?;
-        let (login, _) = login.split_once("</a>")?;
+        let (_, login) = page.split_once("<span class=\"login\">")?;
+        let (login, _) = login.split_once("</span>")?;
         Some(login.to_owned())
     }
 }
