@@ -18,7 +18,7 @@ pub use downloads::{CrateDownloadsPage, DownloadedVersion, KnownAccounts};
 pub use logged::LoggedVersion;
 pub use problems::Problems;
 pub(crate) use problems::advisory;
-pub(crate) use problems::{explanation, in_words, marks};
+pub(crate) use problems::{explanation, in_words, marks, version_marks};
 
 /// Names who has published a version: `alice`, or `gitlab.acme.anvils, job 4711, commit 1a2b3c`.
 pub(crate) fn publisher(login: &Login, job: Option<&Job>) -> Markup {

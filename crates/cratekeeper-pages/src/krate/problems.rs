@@ -87,8 +87,22 @@ pub(crate) fn explanation(problem: &Problem) -> Markup {
     }
 }
 
-/// Marks a version or a dependency with each kind of problem that it has.
+/// Marks a version with each kind of problem that it has.
+pub(crate) fn version_marks(problems: &[Problem]) -> Markup {
+    let is_itself = |it: &Problem| it.is_malware() && it.dependency.is_none();
+    if problems.iter().any(is_itself) {
+        marks(problems)
+    } else {
+        marks_with(problems, "depends on malware")
+    }
+}
+
+/// Marks what has these problems itself, such as a dependency.
 pub(crate) fn marks(problems: &[Problem]) -> Markup {
+    marks_with(problems, "malware")
+}
+
+fn marks_with(problems: &[Problem], for_malware: &str) -> Markup {
     let kind_of = |it: &Problem| {
         if it.is_malware() {
             "malware"
@@ -98,7 +112,7 @@ pub(crate) fn marks(problems: &[Problem]) -> Markup {
     };
     let has = |kind: &str| problems.iter().any(|problem| kind_of(problem) == kind);
     let names = [
-        ("malware", "malware"),
+        ("malware", for_malware),
         ("vulnerable", "vulnerable"),
         ("withdrawn", "yanked dependency"),
         ("license", "license"),
@@ -218,6 +232,11 @@ mod tests {
         let first = "<ul><li><code>foo ^0.3</code>: The newest version that matches is <strong>malware</strong>. See A-2.";
         assert!(text.contains(first), "{text}");
         assert_eq!(problems.in_line(0).expect("words").0, "Depends on malware");
+        assert!(
+            version_marks(&problems.found)
+                .0
+                .contains(">depends on malware<")
+        );
         assert_eq!(
             marks(&[malware]).0,
             r#" <span class="badge bad">malware</span>"#

@@ -7,7 +7,7 @@ use super::cells::{shorten, version_with_state};
 use super::{PackageHead, PackageTab, ShownVersion, consequence};
 use crate::changes::notice;
 use crate::downloads::RECENT;
-use crate::krate::{marks, table};
+use crate::krate::{table, version_marks};
 use crate::moment::ago;
 use crate::pipelines::run;
 use crate::words::size;
@@ -94,7 +94,7 @@ impl VersionsPage {
                 th scope="row" {
                     (version_with_state(&self.head, version, about.mark))
                     @for tag in &row.tags { " " span.badge { (tag) } }
-                    (marks(&row.problems))
+                    (version_marks(&row.problems))
                     @if !about.message.is_empty() { small { (shorten(&about.message, VersionRow::MESSAGE_CHARS_MAX)) } }
                 }
                 td {
