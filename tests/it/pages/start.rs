@@ -142,4 +142,16 @@ async fn malware_remains_after_its_name_is_claimed(cluster: &Cluster, bob: &Clie
     claimed.await.expect_ok("a claim");
     let texts = ["It is blocked now, but you have it.", ">Advisory</a>"];
     page_with(cluster, bob.token(), "/", &texts).await;
+    let users = "/upstream/npm/colors?tab=users";
+    page_with(cluster, admin.token(), "/", &[users]).await;
+    page_with(cluster, admin.token(), users, &["bob", "1.0.1"]).await;
+    let visitor = Visitor::new(&cluster.public_url);
+    for (token, path) in [
+        (bob.token(), users),
+        (admin.token(), "/upstream/npm/colors"),
+        (admin.token(), "/upstream/npm/colors-unused?tab=users"),
+    ] {
+        let answer = visitor.with_token(token).get(path).await;
+        assert_eq!(answer.status, 404, "{path}");
+    }
 }

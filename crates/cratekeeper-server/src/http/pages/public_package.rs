@@ -16,28 +16,42 @@ use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
 use crate::mirror::public::verdicts::PublicVerdicts;
 
-/// `asked` is a version or a tag.
+/// `asked` is a version or a tag. With `for_users`, a name that has become private since its use has a listing, too, without versions.
+/// Someone who claims the name of malware still has to find those who have it.
 pub(super) async fn listing(
     visit: &Visit,
     mirror: &PublicMirror,
     name: &str,
     asked: Option<String>,
+    for_users: bool,
 ) -> Result<Listing, ApiError> {
     let app = &visit.app;
     let visibility = app.visibility(visit.signed_in());
     let found = find_public(app, &visibility, mirror.upstream.format(), name).await?;
-    let (_, id) = found.ok_or_else(|| {
-        ApiError::missing(format!(
-            "builds never get `{name}` from {}, because this name is private here, or invalid",
-            mirror.name
-        ))
-    })?;
-    let versions = mirror.documents.versions(&id, Need::Fresh).await?;
+    let private = ApiError::missing(format!(
+        "builds never get `{name}` from {}, because this name is private here, or invalid",
+        mirror.name
+    ));
+    let is_public = found.is_some();
+    let id = mirror.id(name);
+    let Some(id) = id.filter(|id| is_public || for_users && visibility.shows_public(id.package()))
+    else {
+        return Err(private);
+    };
+    let versions = if is_public {
+        mirror.documents.versions(&id, Need::Fresh).await?
+    } else {
+        Arc::default()
+    };
     let (shared, now_ms) = (Arc::clone(app), visit.now_ms());
     let is_offline = mirror.upstream.is_offline();
     look_through(move || {
+        let verdicts = PublicVerdicts::read(&shared.cluster, &shared.mirrors.osv, &id)?;
+        if !is_public && verdicts.recorded.used_versions().is_empty() {
+            return Err(private);
+        }
         let reader = Reader {
-            verdicts: PublicVerdicts::read(&shared.cluster, &shared.mirrors.osv, &id)?,
+            verdicts,
             versions: &versions,
             is_offline,
             now_ms,

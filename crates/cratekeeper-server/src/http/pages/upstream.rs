@@ -57,8 +57,11 @@ async fn page(
 ) -> Result<String, ApiError> {
     let typed = visit.parameter("version").unwrap_or_default();
     let asked = Some(typed.trim().to_owned()).filter(|it| !it.is_empty());
+    let for_users = visit.parameter("tab").as_deref() == Some("users") && sees_names(visit);
     let listing = match visit.app.mirrors.public_named(upstream) {
-        Some(mirror) => public_package::listing(visit, mirror, name, asked.clone()).await?,
+        Some(mirror) => {
+            public_package::listing(visit, mirror, name, asked.clone(), for_users).await?
+        }
         None => mirrored::listing(visit, upstream, name, asked.clone()).await?,
     };
     let head = listing.head();
@@ -69,9 +72,7 @@ async fn page(
             let (rows, neighbors) = part(visit, &listing, "versions", |_| true);
             MirroredTab::Versions { rows, neighbors }
         }
-        (Some("users"), _) if sees_names(visit) => {
-            MirroredTab::Users(users::list(visit, &listing, asked).await)
-        }
+        _ if for_users => MirroredTab::Users(users::list(visit, &listing, asked).await),
         (Some("users"), _) => {
             let (rows, neighbors) = part(visit, &listing, "users", |row| row.in_use);
             MirroredTab::UsedVersions { rows, neighbors }
