@@ -1,8 +1,11 @@
 //! The frame around every page: head, header with the search box, and footer.
 
+mod header;
+
 use cratekeeper_domain::Login;
 use maud::{DOCTYPE, Markup, html};
 
+use crate::ClusterState;
 use crate::addresses::encode_value;
 use crate::assets;
 use crate::feed::feed_of_page;
@@ -30,6 +33,8 @@ pub struct Frame<'a> {
     pub search: &'a str,
     /// Shown above every page, for example while this node has no contact with a majority.
     pub warning: Option<&'a str>,
+    /// Only administrators see it. `None` if it is unknown, or too old.
+    pub cluster: Option<&'a ClusterState>,
     pub now_ms: u64,
 }
 
@@ -43,14 +48,25 @@ pub struct Visitor<'a> {
 impl Frame<'_> {
     /// Returns the whole document. `title` names the page, and is empty on the home page.
     pub(crate) fn document(&self, title: &str, content: &Markup) -> String {
-        let host = self.host();
+        let search = html! { @if self.may_read() { (self.search_box("Search")) } };
+        self.framed(title, &search, content)
+    }
+
+    /// Returns a document that begins with a large search box, instead of the one in the header.
+    pub(crate) fn document_with_search(&self, title: &str, hint: &str, content: &Markup) -> String {
+        let content = html! { (self.search_box(hint)) (content) };
+        self.framed(title, &Markup::default(), &content)
+    }
+
+    fn framed(&self, title: &str, search: &Markup, content: &Markup) -> String {
+        let name = self.registry;
         let document = html! {
             (DOCTYPE)
             html lang="en" {
                 head {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";
-                    title { @if title.is_empty() { (host) } @else { (title) " · " (host) } }
+                    title { @if title.is_empty() { (name) } @else { (title) " · " (name) } }
                     link rel="icon" href=(assets::ICON.path()) type="image/svg+xml";
                     link rel="stylesheet" href=(assets::STYLE.path());
                     script src=(assets::SCRIPT.path()) defer {}
@@ -60,7 +76,7 @@ impl Frame<'_> {
                 }
                 body {
                     a.skip href="#content" { "Skip to content" }
-                    (self.header(host))
+                    (self.header(search))
                     @if let Some(warning) = self.warning {
                         p.notice.warning role="status" { (warning) }
                     }
@@ -72,7 +88,7 @@ impl Frame<'_> {
         document.into_string()
     }
 
-    /// True if this visitor may see crates.
+    /// True if this visitor may see packages.
     pub(crate) fn may_read(&self) -> bool {
         !self.members_only || self.visitor.is_some()
     }
@@ -83,36 +99,19 @@ impl Frame<'_> {
         host.starts_with("127.") || host.starts_with("localhost")
     }
 
-    /// Host of the registry, which people use as its name.
+    /// Host of the registry, with its port.
     pub(crate) fn host(&self) -> &str {
         let url = self.public_url;
         url.split_once("://").map_or(url, |(_scheme, host)| host)
     }
 
-    fn header(&self, host: &str) -> Markup {
+    fn search_box(&self, hint: &str) -> Markup {
         html! {
-            header.bar {
-                a.brand href="/" { (host) }
-                @if self.may_read() {
-                    form.find role="search" action="/search" {
-                        input type="search" name="q" value=(self.search) placeholder="Search packages" aria-label="Search packages"
-                            autocomplete="off" spellcheck="false";
-                        button { "Search" }
-                    }
-                }
-                @if self.visitor.is_some_and(|visitor| visitor.admin) {
-                    nav.admin aria-label="Administration" {
-                        a href="/admin/cluster" { "Cluster" }
-                        a href="/admin/history" { "History" }
-                        a href="/admin/accounts" { "Accounts" }
-                        a href="/admin/problems" { "Problems" }
-                    }
-                }
-                nav.account aria-label="Account" {
-                    @match self.visitor {
-                        Some(visitor) => a href="/me" { (visitor.login) },
-                        None => a href=(self.sign_in_address()) { "Sign in" }
-                    }
+            form.find role="search" action="/search" {
+                input type="search" name="q" value=(self.search) placeholder=(hint) aria-label="Search packages"
+                    autocomplete="off" spellcheck="false";
+                button aria-label="Search" {
+                    svg width="18" height="18" viewBox="0 0 20 20" aria-hidden="true" { circle cx="8.5" cy="8.5" r="6" {} path d="m13 13 5 5" {} }
                 }
             }
         }
@@ -131,7 +130,7 @@ impl Frame<'_> {
             footer.foot {
                 span { "Cratekeeper " (self.release) }
                 @if self.may_read() {
-                    a href="/me" { "Set up cargo" }
+                    a href="/setup" { "Set up a computer" }
                     a href="/api/openapi.json" { "API" }
                     a href=(feed_of_page(self.here)) { "Feed" }
                 }
@@ -154,6 +153,7 @@ impl Frame<'static> {
         here: "/me",
         search: "",
         warning: None,
+        cluster: None,
         now_ms: 1_795_262_400_000,
     };
 }

@@ -1,11 +1,12 @@
 //! What packages need, which packages need them, and their files, on their pages.
 
-use cratekeeper_tests::{Client, NpmPackage, Visitor};
+use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, Visitor};
 use serde_json::json;
 
 use super::all_formats::{
     FORMATS, id, limit, publish, publish_needing, publisher, serving_all_formats,
 };
+use crate::public::mirroring_npm;
 
 /// Publishes `kit`, and `app`, which needs it.
 async fn publish_both(client: &Client, format: &str) {
@@ -36,7 +37,7 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
     for format in FORMATS {
         publish_both(&alice, format).await;
         let (kit, app) = (id(format, "kit"), id(format, "app"));
-        let link = |id: &str| format!("<a href=\"/packages/{id}\">");
+        let link = |id: &str| format!("<a class=\"name\" href=\"/packages/{id}\">");
         let (_, name) = kit.split_once(':').expect("an ID");
         let sees = async |visitor: &Visitor| {
             let needs = open(visitor, &app, "dependencies").await;
@@ -45,6 +46,8 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
             (needs.contains(&link(&kit)), needed.contains(&link(&app)))
         };
         assert_eq!(sees(&bobs).await, (true, true), "{format}");
+        let needed = open(&bobs, &kit, "dependents").await;
+        assert!(needed.contains(">the newest<"), "{format}: {needed}");
         limit(&admin, &app).await;
         let needed = open(&bobs, &kit, "dependents").await;
         assert!(!needed.contains(&app), "{format}: {needed}");
@@ -65,6 +68,75 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
     published.expect_ok("a version without dependencies");
     let needed = open(&alices, &id("npm", "kit"), "dependents").await;
     assert!(needed.contains("No npm package"), "{needed}");
+    pages_say_who_uses_old_versions(&admin, &alice, [&alices, &bobs]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn public_dependencies_link_to_the_mirror() {
+    let upstream = NpmUpstream::start().await;
+    let setup = mirroring_npm(1, &upstream).set("registry.read_access", "authenticated");
+    let cluster = setup.start("public_dependencies").await;
+    let admin = cluster.admin();
+    let bob = publisher(&admin, "bob").await;
+    let needs =
+        json!({"pad": "^1", "fork": "github:acme/fork", "@other/secret": "^1", "@acme/gone": "^1"});
+    let app = NpmPackage::new("@acme/app", "1.0.0").field("dependencies", needs);
+    bob.publish_npm(&app).await.expect_ok("a package");
+    let visitor = Visitor::new(&cluster.public_url).with_token(bob.token());
+    let links = async || {
+        let page = open(&visitor, "npm:@acme/app", "dependencies").await;
+        let names = ["pad", "@other/secret", "fork", "@acme/gone"];
+        names.map(|name| page.contains(&format!("href=\"/upstream/npm/{name}\"")))
+    };
+    assert_eq!(links().await, [true, true, false, false]);
+    // A link that disappears would reveal the hidden package.
+    let secret = NpmPackage::new("@other/secret", "1.0.0");
+    admin.publish_npm(&secret).await.expect_ok("a package");
+    limit(&admin, "npm:@other/secret").await;
+    assert_eq!(links().await, [true, true, false, false]);
+}
+
+async fn pages_say_who_uses_old_versions(
+    admin: &Client,
+    alice: &Client,
+    [alices, bobs]: [&Visitor; 2],
+) {
+    // A fix for the old line is published last.
+    let ui = ["1.0.0", "2.0.0", "1.0.1"].map(|it| NpmPackage::new("@acme/ui", it));
+    let users = [
+        ("new", "^1 || ^2"),
+        ("old", "1.x"),
+        ("tagged", "next"),
+        ("secret", "~1.0.0"),
+    ];
+    let users = users.map(|(name, range)| {
+        let package = NpmPackage::new(&format!("@acme/{name}"), "1.0.0");
+        package.field("dependencies", json!({"@acme/ui": range}))
+    });
+    for package in ui.iter().chain(&users) {
+        alice.publish_npm(package).await.expect_ok(&package.version);
+    }
+    limit(admin, "npm:@acme/secret").await;
+    for (visitor, behind, sees_all) in [(alices, "2 of 4", true), (bobs, "1 of 3", false)] {
+        for tab in ["", "dependents", "dependents&show=behind"] {
+            let page = open(visitor, "npm:@acme/ui", tab).await;
+            let verdict = format!("{behind} packages cannot use version 2.0.0 yet.");
+            assert!(page.contains(&verdict), "{tab}: {page}");
+            assert!(page.contains("<strong>1</strong> unknown"), "{tab}: {page}");
+            assert_eq!(page.contains("@acme/secret"), sees_all, "{tab}: {page}");
+            assert_eq!(page.contains("@acme/new"), tab == "dependents", "{tab}");
+        }
+    }
+    let table = open(bobs, "npm:@acme/ui", "dependents&as=csv&show=behind").await;
+    let [columns, old] = table.lines().collect::<Vec<_>>()[..] else {
+        panic!("{table}");
+    };
+    assert!(columns.starts_with("package,version,"), "{table}");
+    assert!(old.starts_with(r#""npm:@acme/old","#), "{table}");
+    assert!(
+        old.ends_with(r#""1.x","normal","1.x","no","alice","""#),
+        "{table}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -95,7 +167,7 @@ async fn files_can_be_downloaded_on_pages() {
 
     let changes = open(&visitor, ui, "dependencies").await;
     for part in [
-        "<span>Node.js &gt;=20</span>",
+        "This version needs Node.js &gt;=20.",
         "Not needed any more since 1.0.0: old.",
     ] {
         assert!(changes.contains(part), "{part} in {changes}");

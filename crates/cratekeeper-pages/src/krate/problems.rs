@@ -22,6 +22,11 @@ pub struct Problems {
 impl Problems {
     /// Returns a few words for the line below the title. `None` if there is nothing to say.
     pub(crate) fn in_line(&self, now_ms: u64) -> Option<Markup> {
+        if let Some(problem) = self.found.iter().find(|it| it.is_malware()) {
+            return Some(
+                html! { @if problem.dependency.is_some() { "Depends on malware" } @else { "Malware" } },
+            );
+        }
         match (self.found.len(), self.checked_ms) {
             (0, None) => None,
             (0, Some(checked_ms)) => Some(html! {
@@ -34,8 +39,10 @@ impl Problems {
     /// Names each problem, with the first version without it. Empty if there is none.
     pub(crate) fn notice(&self) -> Markup {
         let more = self.found.len().saturating_sub(PROBLEMS_SHOWN_MAX);
+        let mut malware_first: Vec<&Problem> = self.found.iter().collect();
+        malware_first.sort_by_key(|problem| !problem.is_malware());
         html! {
-            @match &self.found[..] {
+            @match &malware_first[..] {
                 [] => {}
                 [problem] => p.notice.bad { (in_words(problem)) },
                 several => div.notice.bad {
@@ -58,12 +65,16 @@ pub(crate) fn in_words(problem: &Problem) -> Markup {
 }
 
 /// Explains a problem in one or two sentences.
-pub(super) fn explanation(problem: &Problem) -> Markup {
+pub(crate) fn explanation(problem: &Problem) -> Markup {
     html! {
         @match &problem.fault {
             Fault::Vulnerable(ids) => {
                 @if problem.dependency.is_some() { "All versions that match have " } @else { "This version has " }
                 (advisories(ids)) "."
+            }
+            Fault::Malware(ids) => {
+                @if problem.dependency.is_some() { "The newest version that matches is " } @else { "This version is " }
+                strong { "malware" } ". See " (advisories(ids)) "."
             }
             Fault::Withdrawn => "All versions that match are yanked or removed.",
             Fault::License { license, rule } => { "The rule “" (rule) "” does not allow the license " (license) "." }
@@ -76,10 +87,32 @@ pub(super) fn explanation(problem: &Problem) -> Markup {
     }
 }
 
-/// Marks a version or a dependency with each kind of problem that it has.
-pub(super) fn marks(problems: &[Problem]) -> Markup {
-    let has = |kind: &str| problems.iter().any(|problem| problem.fault.kind() == kind);
+/// Marks a version with each kind of problem that it has.
+pub(crate) fn version_marks(problems: &[Problem]) -> Markup {
+    let is_itself = |it: &Problem| it.is_malware() && it.dependency.is_none();
+    if problems.iter().any(is_itself) {
+        marks(problems)
+    } else {
+        marks_with(problems, "depends on malware")
+    }
+}
+
+/// Marks what has these problems itself, such as a dependency.
+pub(crate) fn marks(problems: &[Problem]) -> Markup {
+    marks_with(problems, "malware")
+}
+
+fn marks_with(problems: &[Problem], for_malware: &str) -> Markup {
+    let kind_of = |it: &Problem| {
+        if it.is_malware() {
+            "malware"
+        } else {
+            it.fault.kind()
+        }
+    };
+    let has = |kind: &str| problems.iter().any(|problem| kind_of(problem) == kind);
     let names = [
+        ("malware", for_malware),
         ("vulnerable", "vulnerable"),
         ("withdrawn", "yanked dependency"),
         ("license", "license"),
@@ -88,15 +121,23 @@ pub(super) fn marks(problems: &[Problem]) -> Markup {
     html! { @for (kind, name) in names { @if has(kind) { " " span.badge.bad { (name) } } } }
 }
 
+/// Links to an advisory. Databases of companies have no public pages.
+pub(crate) fn advisory(id: &str) -> Markup {
+    html! {
+        @if id.starts_with("RUSTSEC-") {
+            a href={ "https://rustsec.org/advisories/" (id) ".html" } rel="nofollow noopener" { (id) }
+        } @else if id.starts_with("GHSA-") {
+            a href={ "https://osv.dev/vulnerability/" (id) } rel="nofollow noopener" { (id) }
+        } @else { (id) }
+    }
+}
+
 fn advisories(ids: &[String]) -> Markup {
     let more = ids.len().saturating_sub(ADVISORIES_SHOWN_MAX);
     html! {
         @for (place, id) in ids.iter().take(ADVISORIES_SHOWN_MAX).enumerate() {
             @if place > 0 { ", " }
-            // Databases of companies have no public pages.
-            @if id.starts_with("RUSTSEC-") {
-                a href={ "https://rustsec.org/advisories/" (id) ".html" } rel="nofollow noopener" { (id) }
-            } @else { (id) }
+            (advisory(id))
         }
         @if more > 0 { " and " (plural(more as u64, "other advisory", "other advisories")) }
     }
@@ -177,6 +218,29 @@ mod tests {
         assert!(text.contains("A-3 and 2 other advisories."), "{text}");
         assert!(text.contains("<li>And 2 other problems.</li>"), "{text}");
         assert_eq!(text.matches("<li>").count(), 6);
+    }
+
+    #[test]
+    fn malware_comes_first_and_is_not_called_vulnerable() {
+        let mut problems = Problems {
+            found: vec![vulnerable(&["A-1"]); PROBLEMS_SHOWN_MAX],
+            checked_ms: None,
+        };
+        let malware = problem(Fault::Malware(vec!["A-2".to_owned()]));
+        problems.found.push(malware.clone());
+        let text = problems.notice().into_string();
+        let first = "<ul><li><code>foo ^0.3</code>: The newest version that matches is <strong>malware</strong>. See A-2.";
+        assert!(text.contains(first), "{text}");
+        assert_eq!(problems.in_line(0).expect("words").0, "Depends on malware");
+        assert!(
+            version_marks(&problems.found)
+                .0
+                .contains(">depends on malware<")
+        );
+        assert_eq!(
+            marks(&[malware]).0,
+            r#" <span class="badge bad">malware</span>"#
+        );
     }
 
     #[test]

@@ -9,7 +9,6 @@ use bytes::Bytes;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{AccountEvent, Event, Recorded, StreamId, Token};
 use cratekeeper_pages::{HistoryPage, ListedEvent, Neighbors};
-use cratekeeper_wire::EventKind;
 use futures::{Stream, stream};
 use http::Uri;
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
@@ -19,6 +18,7 @@ use super::event_search::{BATCH, EventSearch};
 use crate::app::App;
 use crate::http::api::actors::{job, token_name};
 use crate::http::error::ApiError;
+use crate::http::pages::list_parts::page_that_fits;
 use crate::http::pages::visit::Visit;
 use crate::http::request::look_through::look_through;
 use crate::http::request::query::number;
@@ -38,7 +38,7 @@ pub(crate) async fn download(visit: Visit, uri: Uri) -> Response {
 
 async fn page(visit: &Visit, query: Option<&str>) -> Result<String, ApiError> {
     administrator(visit)?;
-    let search = EventSearch::parse(query)?;
+    let search = EventSearch::parse(query, visit.now_ms())?;
     let before = number(query, "before")?;
     let (app, searching) = (Arc::clone(&visit.app), search.clone());
     let found = look_through(move || {
@@ -50,21 +50,24 @@ async fn page(visit: &Visit, query: Option<&str>) -> Result<String, ApiError> {
     });
     let (events, older, searched_back_to_ms) = found.await?;
     let address = |before| search.address("/admin/history", before);
-    let neighbors = Neighbors {
-        before: before.map(|_| address(None)),
-        after: older.map(|before| address(Some(before))),
-        position: None,
-    };
-    let types: Vec<&str> = EventKind::ALL.iter().map(|kind| kind.name()).collect();
-    let page = HistoryPage {
-        filter: &search.filter,
-        types: &types,
-        events: &events,
-        neighbors,
-        searched_back_to_ms,
-        download: &search.address("/admin/history.jsonl", None),
-    };
-    Ok(page.render(&visit.frame()))
+    Ok(page_that_fits(events.len(), |count| {
+        // Events with long texts leave the rest to the next page.
+        let (shown, rest) = events.split_at(count);
+        let cut_at = shown.last().filter(|_| !rest.is_empty());
+        let next = cut_at.map(|last| last.recorded.sequence).or(older);
+        let page = HistoryPage {
+            filter: &search.filter,
+            events: shown,
+            neighbors: Neighbors {
+                before: before.map(|_| address(None)),
+                after: next.map(|before| address(Some(before))),
+                position: None,
+            },
+            searched_back_to_ms: searched_back_to_ms.filter(|_| rest.is_empty()),
+            download: &search.address("/admin/history.jsonl", None),
+        };
+        page.render(&visit.frame())
+    }))
 }
 
 fn load_event(app: &App, recorded: Recorded) -> Result<ListedEvent, ApiError> {
@@ -107,7 +110,7 @@ fn revoked_token(app: &App, recorded: &Recorded) -> Result<Option<Token>, ReadEr
 
 fn file(visit: &Visit, query: Option<&str>) -> Result<Response, ApiError> {
     administrator(visit)?;
-    let search = EventSearch::parse(query)?;
+    let search = EventSearch::parse(query, visit.now_ms())?;
     let period = search.period(&visit.app.cluster)?;
     let lines = lines(search, Arc::clone(&visit.app), period);
     let headers = [
