@@ -459,7 +459,11 @@ async fn concurrent_npm_publishes_lose_no_version() {
             // The next attempt goes to another node, which may be alive.
             for client in clients {
                 let sent = client.try_send(Method::PUT, UI, Some(body.clone()), &headers);
-                if sent.await.is_ok_and(|answer| answer.status < 300) {
+                // If the first answer was lost, and a lower version has taken `latest` since then, the repetition is refused.
+                let is_published = |answer: Answer| {
+                    answer.status < 300 || answer.text().contains("exists, and publishing it again")
+                };
+                if sent.await.is_ok_and(is_published) {
                     return;
                 }
             }
