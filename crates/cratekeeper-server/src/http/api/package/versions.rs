@@ -10,7 +10,7 @@ use cratekeeper_api::{self as api, Done, Removal, VersionSettings};
 use cratekeeper_cluster::{Cluster, NewestVersion, ReadError};
 use cratekeeper_domain::{
     Command, CrateCommand, CrateName, Format, Mark, Package, PackageChange, PackageId, PackagePart,
-    PackageVersion, Scope, Version, VersionMark,
+    PackageVersion, PublishedFile, Scope, Version, VersionMark,
 };
 use cratekeeper_formats::go::version::names_commit;
 use cratekeeper_formats::maven::completion::is_completion;
@@ -279,10 +279,7 @@ pub(crate) fn newest_version(
     };
     let recommended = recommended(cluster, id, package)?;
     let other = recommended.filter(|version| *version != newest.version);
-    let with_first_file = other.and_then(|version| {
-        let files = package.versions.get(version)?.files.values();
-        Some((version, files.min_by_key(|file| file.sequence)?))
-    });
+    let with_first_file = other.zip(other.and_then(|it| first_file(package.versions.get(it)?)));
     Ok(Some(match with_first_file {
         Some((version, first)) => NewestVersion {
             version: version.to_owned(),
@@ -293,12 +290,17 @@ pub(crate) fn newest_version(
     }))
 }
 
+/// Returns the file that says when and by whom a version was published.
+pub(crate) fn first_file(version: &PackageVersion) -> Option<&PublishedFile> {
+    version.files.values().min_by_key(|file| file.sequence)
+}
+
 fn version_to_api(
     version: &str,
     known: &PackageVersion,
     downloads: &PackageDownloads,
 ) -> api::PackageVersion {
-    let first = known.files.values().min_by_key(|file| file.sequence);
+    let first = first_file(known);
     let updated_ms = known.files.values().map(|file| file.published_at_ms).max();
     let mut total = Count::default();
     let days = downloads.versions.get(version);

@@ -13,6 +13,7 @@ use super::OpenPackage;
 use super::code::no_archive;
 use crate::app::App;
 use crate::http::api::package::needs::needs_of;
+use crate::http::api::package::versions::first_file;
 use crate::http::error::ApiError;
 use crate::http::pages::contents::{Archives, NamedArchive};
 use crate::http::pages::diff::{Comparable, Comparison, removed};
@@ -112,7 +113,7 @@ fn comparable(
     (version, known): (&str, &PackageVersion),
     archive: Option<&NamedArchive>,
 ) -> Result<Comparable, ApiError> {
-    let first = known.files.values().min_by_key(|file| file.sequence);
+    let first = first_file(known);
     Ok(Comparable {
         archive: archive.map(|it| it.archive),
         shown: ComparedVersion {

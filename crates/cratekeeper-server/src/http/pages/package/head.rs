@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
-    Format, ImageName, Mark, Owner, Package, PackageId, PackageNeeds, PackageVersion,
-    PublishedFile, Tag, Visibility,
+    Format, ImageName, Mark, Owner, Package, PackageId, PackageNeeds, PackageVersion, Tag,
+    Visibility,
 };
 use cratekeeper_formats::ranges::Choices;
 use cratekeeper_formats::succession::sort_highest_first;
@@ -17,7 +17,7 @@ use crate::app::App;
 use crate::http::api::actors::job;
 use crate::http::api::package::attachments::{newest_tag, set_by_people};
 use crate::http::api::package::needs::needs_of;
-use crate::http::api::package::versions::recommended;
+use crate::http::api::package::versions::{first_file, recommended};
 use crate::http::error::ApiError;
 use crate::http::pages::problems;
 use crate::http::pages::search::suggest_similar;
@@ -207,8 +207,4 @@ pub(super) fn describe(
         published_by: first.and_then(|it| it.published_by.clone()),
         job: first.map_or(Ok(None), |it| job_of(app, it.sequence))?,
     })
-}
-
-fn first_file(version: &PackageVersion) -> Option<&PublishedFile> {
-    version.files.values().min_by_key(|file| file.sequence)
 }
