@@ -4,28 +4,27 @@ pub(crate) mod as_client;
 pub(crate) mod as_if_at;
 mod caller_token;
 mod cargo_login;
+mod connection;
+mod hints;
 
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
-use cratekeeper_domain::tidy_pem;
-use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::header::HeaderMap;
 use reqwest::{Body, Certificate, Method, Request, RequestBuilder, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use tokio::time::timeout;
 use url::Url;
 
-use crate::causes::with_causes;
 use caller_token::CallerToken;
+use connection::{authorities, base, built};
+pub use connection::{http_client, http_client_trusting, in_time};
+use hints::hint;
+pub(crate) use hints::{proxy_of, tls_problem};
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Longer than the registry needs for any answer, so that its own explanation arrives. Adding a node takes longest, up to 120 s.
-const CALL_TIMEOUT: Duration = Duration::from_secs(130);
-/// The same for an upload. The registry accepts one for 15 minutes.
+/// Time limit for an upload. The registry accepts one for 15 minutes.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(15 * 60 + 130);
 /// The same for a file of a bundle. The registry accepts one for 6 hours.
 const LARGE_UPLOAD_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60 + 130);
@@ -507,145 +506,6 @@ fn server_url(text: &str) -> anyhow::Result<Url> {
     Ok(url)
 }
 
-/// Returns advice for a call that got no answer.
-fn hint(error: &reqwest::Error, server: &Url) -> String {
-    if let Some(why) = tls_problem(&with_causes(error)) {
-        return format!(", because {why}");
-    }
-    if let Some(proxy) = proxy_of(server).filter(|_| error.is_connect()) {
-        return format!(
-            " through the proxy {proxy}. Correct the variable `{0}_proxy`, or add the host to `no_proxy`",
-            server.scheme()
-        );
-    }
-    let hint = if error.is_timeout() {
-        " in time"
-    } else if server.port_or_known_default() == Some(8080) && server.host_str() == Some("127.0.0.1")
-    {
-        " (set the URL of yours with --server or CRATEKEEPER_SERVER)"
-    } else {
-        ""
-    };
-    hint.to_owned()
-}
-
-/// Returns why a server and this client do not agree about TLS, and what to do. `None` if the error has another cause.
-pub(crate) fn tls_problem(causes: &str) -> Option<String> {
-    let hosts = certified_hosts(causes);
-    if !hosts.is_empty() {
-        let hosts = hosts.join(" or ");
-        return Some(format!(
-            "its certificate is for another host (use {hosts} in the URL)"
-        ));
-    }
-    let problems = [
-        (
-            "InvalidContentType",
-            "it does not speak TLS (use http:// instead of https://)",
-        ),
-        (
-            "invalid HTTP version",
-            "it speaks TLS (use https:// instead of http://)",
-        ),
-        (
-            "not valid for name",
-            "its certificate names no host (issue another one)",
-        ),
-        (
-            "CaUsedAsEndEntity",
-            "its certificate is that of a certificate authority (issue one for the server, for example with `cratekeeper certs new`)",
-        ),
-        ("certificate expired", "its certificate has expired"),
-        (
-            "certificate",
-            "its certificate cannot be verified (pass its CA certificate with --ca-file or CRATEKEEPER_CA_FILE)",
-        ),
-    ];
-    let mut problems = problems.into_iter();
-    let found = problems.find(|(part, _)| causes.contains(part));
-    found.map(|(_, problem)| problem.to_owned())
-}
-
-/// Returns the address of the proxy that the environment names for a server.
-pub(crate) fn proxy_of(server: &Url) -> Option<String> {
-    if is_local(server) {
-        return None;
-    }
-    let server: http::Uri = server.as_str().parse().ok()?;
-    let proxy = Matcher::from_system().intercept(&server)?;
-    // The rest of the URL can contain a password.
-    let (host, port) = (proxy.uri().host()?, proxy.uri().port());
-    Some(port.map_or_else(|| host.to_owned(), |port| format!("{host}:{port}")))
-}
-
-/// Returns the hosts of a certificate that is for others. In errors, they are like `only valid for DnsName("a") or IpAddress(::1)`.
-fn certified_hosts(causes: &str) -> Vec<&str> {
-    let (_, names) = causes.split_once("only valid for ").unwrap_or_default();
-    let names = names.split(['(', ')']).skip(1).step_by(2);
-    names.map(|name| name.trim_matches('"')).collect()
-}
-
-/// Reads the CA certificates in a PEM file.
-fn authorities(file: &Path) -> anyhow::Result<Vec<Certificate>> {
-    let pem = std::fs::read(file)
-        .with_context(|| format!("cannot read the CA certificates in {}", file.display()))?;
-    let authorities = Certificate::from_pem_bundle(&tidy_pem(&pem))
-        .ok()
-        .filter(|authorities| !authorities.is_empty());
-    authorities.with_context(|| format!("{} contains no PEM certificate", file.display()))
-}
-
-/// Creates a client that ignores proxies from the environment for addresses of this machine.
-pub fn http_client(server: &Url) -> anyhow::Result<reqwest::Client> {
-    built(base(server))
-}
-
-/// Like [`http_client`]. Also trusts the CA certificates in this file.
-pub fn http_client_trusting(
-    server: &Url,
-    ca_file: Option<&Path>,
-) -> anyhow::Result<reqwest::Client> {
-    let authorities = ca_file.map(authorities).transpose()?.unwrap_or_default();
-    built(base(server).tls_certs_merge(authorities))
-}
-
-/// Waits for the next part of an answer.
-pub async fn in_time<T>(part: impl Future<Output = T>) -> anyhow::Result<T> {
-    let part = timeout(CALL_TIMEOUT, part).await;
-    part.with_context(|| format!("nothing has arrived for {} s", CALL_TIMEOUT.as_secs()))
-}
-
-fn built(builder: reqwest::ClientBuilder) -> anyhow::Result<reqwest::Client> {
-    builder.build().context("cannot create the HTTP client")
-}
-
-fn base(server: &Url) -> reqwest::ClientBuilder {
-    let mut builder = reqwest::Client::builder()
-        .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(CALL_TIMEOUT)
-        // Redirects are followed only where they are expected, with a new client for their target.
-        .redirect(reqwest::redirect::Policy::none())
-        .user_agent(concat!("cratekeeper/", env!("CARGO_PKG_VERSION")));
-    if is_local(server) {
-        builder = builder.no_proxy();
-    }
-    if server.scheme() == "http" {
-        // Plain text needs no certificates, and a container image may have none.
-        builder = builder.tls_certs_only([]);
-    }
-    builder
-}
-
-/// Returns whether a server is on this machine, where no proxy can reach it.
-fn is_local(server: &Url) -> bool {
-    match server.host() {
-        Some(url::Host::Ipv4(address)) => address.is_loopback(),
-        Some(url::Host::Ipv6(address)) => address.is_loopback(),
-        Some(url::Host::Domain(name)) => name == "localhost",
-        None => false,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -674,13 +534,6 @@ mod tests {
         let api = Api::new(&server, None, None).expect("a client");
         let (received, _stream) = tokio::join!(api.get_bytes(&["file"]), serving);
         assert_eq!(received.expect("the file").len(), 300);
-    }
-
-    #[test]
-    fn the_hosts_of_a_certificate_are_found_in_the_error() {
-        let causes = r#"certificate not valid for name "a"; certificate is only valid for DnsName("b.example"), DnsName("c") or IpAddress(::1)"#;
-        assert_eq!(certified_hosts(causes), ["b.example", "c", "::1"]);
-        assert!(certified_hosts("certificate expired (5 s ago)").is_empty());
     }
 
     #[test]

@@ -1,0 +1,75 @@
+//! Creates HTTP clients, with their time limits, proxies and certificates.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Context;
+use cratekeeper_domain::tidy_pem;
+use reqwest::Certificate;
+use tokio::time::timeout;
+use url::Url;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Longer than the registry needs for any answer, so that its own explanation arrives. Adding a node takes longest, up to 120 s.
+const CALL_TIMEOUT: Duration = Duration::from_secs(130);
+
+/// Reads the CA certificates in a PEM file.
+pub(super) fn authorities(file: &Path) -> anyhow::Result<Vec<Certificate>> {
+    let pem = std::fs::read(file)
+        .with_context(|| format!("cannot read the CA certificates in {}", file.display()))?;
+    let authorities = Certificate::from_pem_bundle(&tidy_pem(&pem))
+        .ok()
+        .filter(|authorities| !authorities.is_empty());
+    authorities.with_context(|| format!("{} contains no PEM certificate", file.display()))
+}
+
+/// Creates a client that ignores proxies from the environment for addresses of this machine.
+pub fn http_client(server: &Url) -> anyhow::Result<reqwest::Client> {
+    built(base(server))
+}
+
+/// Like [`http_client`]. Also trusts the CA certificates in this file.
+pub fn http_client_trusting(
+    server: &Url,
+    ca_file: Option<&Path>,
+) -> anyhow::Result<reqwest::Client> {
+    let authorities = ca_file.map(authorities).transpose()?.unwrap_or_default();
+    built(base(server).tls_certs_merge(authorities))
+}
+
+/// Waits for the next part of an answer.
+pub async fn in_time<T>(part: impl Future<Output = T>) -> anyhow::Result<T> {
+    let part = timeout(CALL_TIMEOUT, part).await;
+    part.with_context(|| format!("nothing has arrived for {} s", CALL_TIMEOUT.as_secs()))
+}
+
+pub(super) fn built(builder: reqwest::ClientBuilder) -> anyhow::Result<reqwest::Client> {
+    builder.build().context("cannot create the HTTP client")
+}
+
+pub(super) fn base(server: &Url) -> reqwest::ClientBuilder {
+    let mut builder = reqwest::Client::builder()
+        .connect_timeout(CONNECT_TIMEOUT)
+        .timeout(CALL_TIMEOUT)
+        // Redirects are followed only where they are expected, with a new client for their target.
+        .redirect(reqwest::redirect::Policy::none())
+        .user_agent(concat!("cratekeeper/", env!("CARGO_PKG_VERSION")));
+    if is_local(server) {
+        builder = builder.no_proxy();
+    }
+    if server.scheme() == "http" {
+        // Plain text needs no certificates, and a container image may have none.
+        builder = builder.tls_certs_only([]);
+    }
+    builder
+}
+
+/// Returns whether a server is on this machine, where no proxy can reach it.
+pub(super) fn is_local(server: &Url) -> bool {
+    match server.host() {
+        Some(url::Host::Ipv4(address)) => address.is_loopback(),
+        Some(url::Host::Ipv6(address)) => address.is_loopback(),
+        Some(url::Host::Domain(name)) => name == "localhost",
+        None => false,
+    }
+}
