@@ -245,7 +245,14 @@ impl PublicMirror {
         integrity: Integrity,
         file: &GrowingFile,
     ) -> Result<Received, MirrorFailure> {
-        let (receiver, mut check) = (&self.files.receiver, integrity.check());
+        let receiver = &self.files.receiver;
+        // The receiver computes this hash anyway, and that is most of the work for a layer.
+        if let Integrity::Sha256(expected) = integrity {
+            let content = receiver.receive(what, request, file, |_| {}).await?;
+            let matches = content.checksum.0 == expected;
+            return Ok(Received { content, matches });
+        }
+        let mut check = integrity.check();
         let receiving = receiver.receive(what, request, file, |chunk| {
             if let Some(check) = &mut check {
                 check.update(chunk);
