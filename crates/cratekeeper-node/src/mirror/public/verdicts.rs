@@ -15,6 +15,7 @@ use cratekeeper_domain::{
 };
 use cratekeeper_formats::public::{PublicVersions, Standing, Standings};
 
+use super::probes::is_probed;
 use crate::causes::with_causes;
 use crate::mirror::Osv;
 use crate::mirror::failure::{FailureKind, MirrorFailure};
@@ -57,6 +58,29 @@ impl PublicVerdicts {
     ) -> Result<PublicVerdicts, MirrorFailure> {
         let policy = cluster.policy();
         let read = policy.and_then(|policy| PublicVerdicts::under(policy, cluster, osv, id));
+        read.map_err(|error| MirrorFailure::here(&with_causes(&error), id.name(), id.upstream()))
+    }
+
+    /// Like [`PublicVerdicts::read`], but only good for the verdict on a file in use. A build with Go or Maven requests many versions of one
+    /// package, so its time would grow with the square of their number if each request read all of them.
+    pub(crate) fn read_for(
+        cluster: &Cluster,
+        osv: &Osv,
+        id: &PublicId,
+        file: &FetchedFile,
+        now_ms: u64,
+    ) -> Result<PublicVerdicts, MirrorFailure> {
+        let read = cluster.policy().and_then(|policy| {
+            // Other files matter for wheels, for the platforms of a gem, and for rules such as `new_package`.
+            if !is_probed(id.format()) || policy.about_public(id, []).needs_document() {
+                return PublicVerdicts::under(policy, cluster, osv, id);
+            }
+            let mut only = PublicVerdicts::with_only(policy, osv, id, Some(file.clone()), now_ms);
+            if cluster.is_public_version_removed(id, &file.version)? {
+                only.recorded.removed.insert(file.version.clone());
+            }
+            Ok(only)
+        });
         read.map_err(|error| MirrorFailure::here(&with_causes(&error), id.name(), id.upstream()))
     }
 

@@ -57,7 +57,8 @@ async fn allow_known(
 ) -> Result<Allowed, MirrorFailure> {
     // This build uses what is recorded. Later ones notice if the upstream has removed the version.
     mirror.documents.check_soon(id);
-    let mut verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
+    let (cluster, osv) = (&app.cluster, &app.mirrors.osv);
+    let mut verdicts = PublicVerdicts::read_for(cluster, osv, id, &known, now_ms())?;
     let is_python = id.format() == Format::Pypi;
     note_license(mirror, id, &mut verdicts, &known)?;
     let versions = if verdicts.needs_versions(&known.version) {
