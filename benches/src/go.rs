@@ -57,7 +57,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let server = "processor time of the server for one of them";
     let afterwards = "memory after these downloads";
     Ok(vec![
-        Row::paired(what, "s", "goproxy", &rounds, Demand::AtMost(1.0)),
+        Row::close(what, "goproxy", &rounds, Demand::AtMost(1.0)),
         Row::paired(server, "ms", "goproxy", &work, Demand::Nothing),
         Row::paired(afterwards, "MiB", "goproxy", &memory, Demand::Nothing),
     ])

@@ -76,7 +76,7 @@ async fn compare(effort: &Effort, maven: &Maven) -> anyhow::Result<Vec<Row>> {
     let what = format!("first `mvn verify` of a Spring Boot app ({})", maven.name);
     let while_filling = format!("{what}, while the mirror is empty");
     Ok(vec![
-        Row::paired(what, "s", "nginx", &rounds, Demand::AtMost(1.0)),
+        Row::close(&what, "nginx", &rounds, Demand::AtMost(1.0)),
         Row::paired(while_filling, "s", "nginx", &filling, Demand::Nothing),
     ])
 }

@@ -73,6 +73,14 @@ impl Row {
         row.tell()
     }
 
+    /// Like [`Row::paired`], for two times that differ less than the rounds do. The row also says how exact their ratio is.
+    pub(crate) fn close(what: &str, baseline: &str, rounds: &[(f64, f64)], demand: Demand) -> Row {
+        let ratios = rounds.iter().map(|(ours, theirs)| ours / theirs).collect();
+        let ([low, high], count) = (median_interval(ratios), rounds.len());
+        let text = format!("{what} ({count} rounds, 95 % interval {low:.3} to {high:.3})");
+        Row::paired(text, "s", baseline, rounds, demand)
+    }
+
     /// Creates a row for a value without a baseline.
     pub(crate) fn alone(
         what: impl Into<String>,
@@ -167,6 +175,15 @@ pub(crate) fn spread(values: &[f64]) -> [f64; 3] {
     [0, last / 2, last].map(|place| sorted.get(place).copied().unwrap_or(f64::NAN))
 }
 
+/// Returns the 95 % confidence interval of the median. The number of values below the median is binomial, so it rarely differs from one half by
+/// more than the square root of all.
+fn median_interval(mut values: Vec<f64>) -> [f64; 2] {
+    values.sort_by(f64::total_cmp);
+    let outside = (values.len() / 2).saturating_sub(values.len().isqrt() + 1);
+    let ends = [values.get(outside), values.iter().nth_back(outside)];
+    ends.map(|end| end.copied().unwrap_or(f64::NAN))
+}
+
 /// Formats a number with three significant digits, and with separators between thousands.
 fn number(value: f64) -> String {
     if value >= 1000.0 {
@@ -195,6 +212,13 @@ mod tests {
     fn numbers_are_rounded_for_reading() {
         let texts = [1_234_567.0, 1000.4, 999.6, 12.34, 1.005].map(number);
         assert_eq!(texts, ["1,234,567", "1,000", "1000", "12.3", "1.00"]);
+    }
+
+    #[test]
+    fn the_interval_of_a_median_has_the_ranks_of_the_sign_test() {
+        let ranks = |count: u32| median_interval((1..=count).rev().map(f64::from).collect());
+        assert_eq!(ranks(20).map(number), ["6.00", "15.0"]);
+        assert_eq!(ranks(100).map(number), ["40.0", "61.0"]);
     }
 
     #[test]
