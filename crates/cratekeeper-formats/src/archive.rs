@@ -14,8 +14,7 @@ use cratekeeper_domain::{Rejection, RejectionKind, shown};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Arrival {
     Publish,
-    /// No one can pack it again, so it may repeat a file with the same content. Many npm tarballs have both `package/./dist/index.js` and
-    /// `package/dist/index.js`.
+    /// No one can pack it again, so it may repeat a file with the same content.
     Import,
 }
 

@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 
 use cratekeeper_domain::limits::PATH_BYTES_MAX;
 use cratekeeper_domain::{Bounded, Rejection, shown};
-use tar::{Archive, Entry, PaxExtensions};
+use tar::{Archive, Entry, EntryType, PaxExtensions};
 
 use super::hashed::Hashed;
 use super::paths::{Paths, stays_inside, validate, without_dots};
@@ -19,9 +19,11 @@ const EXTENSION_BYTES_MAX: u64 = 64 * 1024;
 pub fn read_all<R: Read>(
     unpacked: R,
     bytes_max: u64,
-    add: impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
+    mut add: impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
 ) -> Result<(), Rejection> {
-    read(unpacked, bytes_max, Rules::Strict, add)
+    read(unpacked, bytes_max, Rules::Strict, |path, _, content| {
+        add(path, content)
+    })
 }
 
 /// Like [`read_all`]. Of an import, it passes each file only once, and links name their target.
@@ -29,22 +31,42 @@ pub(crate) fn read_arrived<R: Read>(
     arrival: Arrival,
     unpacked: R,
     bytes_max: u64,
+    add: impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
+) -> Result<(), Rejection> {
+    match arrival {
+        Arrival::Publish => read_all(unpacked, bytes_max, add),
+        Arrival::Import => read_each_once(unpacked, bytes_max, Rules::Lenient, add),
+    }
+}
+
+/// Passes each file of an npm tarball once, with the path at which npm installs it. Even a publish may repeat a file, because pnpm 7 can pack both
+/// `package/./dist/index.js` and `package/dist/index.js`.
+pub(crate) fn read_npm<R: Read>(
+    unpacked: R,
+    bytes_max: u64,
+    add: impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
+) -> Result<(), Rejection> {
+    read_each_once(unpacked, bytes_max, Rules::Npm, add)
+}
+
+fn read_each_once<R: Read>(
+    unpacked: R,
+    bytes_max: u64,
+    rules: Rules,
     mut add: impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
 ) -> Result<(), Rejection> {
-    if arrival == Arrival::Publish {
-        return read_all(unpacked, bytes_max, add);
-    }
     let mut seen = Paths::default();
-    read(unpacked, bytes_max, Rules::Lenient, |path, content| {
+    read(unpacked, bytes_max, rules, |packed, kind, content| {
+        let path = rules.installed_path(packed)?;
         let (first, mut hashed) = (seen.get(path).copied(), Hashed::new(content));
         if first.is_none() {
             add(path, &mut hashed)?;
         }
         let checksum = hashed.finish().map_err(|it| corrupt(&it))?;
-        if first == Some(checksum) {
+        if first == Some((kind, checksum)) {
             return Ok(());
         }
-        seen.add(path, checksum)
+        seen.add(path, (kind, checksum))
     })
 }
 
@@ -52,26 +74,52 @@ pub(crate) fn read_arrived<R: Read>(
 pub fn read_files<R: Read>(
     unpacked: R,
     bytes_max: u64,
-    add: impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
+    mut add: impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
 ) -> Result<(), Rejection> {
-    read(unpacked, bytes_max, Rules::NoLinks, add)
+    read(unpacked, bytes_max, Rules::NoLinks, |path, _, content| {
+        add(path, content)
+    })
 }
 
 /// Passes path, size and content of each file of an accepted archive to `show`, so that people see the files that were validated. Other readers
 /// skip some kinds of files, or choose another one of two paths. The content of a link names its target.
 pub fn show_all(
     unpacked: impl Read,
+    show: impl FnMut(&str, u64, &mut dyn Read) -> io::Result<ControlFlow<()>>,
+) -> io::Result<()> {
+    show_each_once(unpacked, Rules::Lenient, show)
+}
+
+/// Like [`show_all`], with the paths at which npm installs the files.
+pub fn show_npm(
+    unpacked: impl Read,
     mut show: impl FnMut(&str, u64, &mut dyn Read) -> io::Result<ControlFlow<()>>,
 ) -> io::Result<()> {
     let mut seen = HashSet::new();
-    let mut add = |path: &str, bytes, content: &mut dyn Read| {
-        // An import can repeat a file, but only with the same content.
+    show_each_once(unpacked, Rules::Npm, |packed, bytes, content| {
+        match Rules::Npm.installed_path(packed) {
+            Ok(path) if seen.insert(path.to_owned()) => show(path, bytes, content),
+            // Release 0.3.0 accepted `package/a/b` and `./a/b` with different content. The later one gets a path that no other file can have.
+            Ok(path) => show(&format!("./{path}"), bytes, content),
+            Err(_) => Ok(ControlFlow::Continue(())),
+        }
+    })
+}
+
+fn show_each_once(
+    unpacked: impl Read,
+    rules: Rules,
+    mut show: impl FnMut(&str, u64, &mut dyn Read) -> io::Result<ControlFlow<()>>,
+) -> io::Result<()> {
+    let mut seen = HashSet::new();
+    let mut add = |path: &str, _, bytes, content: &mut dyn Read| {
+        // An archive can repeat a file, but only with the same content.
         if !seen.insert(path.to_owned()) {
             return Ok(ControlFlow::Continue(()));
         }
         show(path, bytes, content).map_err(|it| corrupt(&it))
     };
-    let shown = read_entries(&mut Archive::new(unpacked), Rules::Lenient, &mut add);
+    let shown = read_entries(&mut Archive::new(unpacked), rules, &mut add);
     shown.map_err(|rejection| io::Error::other(rejection.sentence))
 }
 
@@ -79,24 +127,62 @@ pub fn show_all(
 enum Rules {
     /// Links are files that name their target, and paths can contain `/./`.
     Lenient,
+    /// Like `Lenient`, but a leading `.` is the first folder.
+    Npm,
     /// Links are files without content.
     Strict,
     NoLinks,
+}
+
+impl Rules {
+    fn is_lenient(self) -> bool {
+        matches!(self, Rules::Lenient | Rules::Npm)
+    }
+
+    /// Validates the path of an entry. Returns `None` for the root of the archive.
+    fn packed_path(self, mut raw: Vec<u8>) -> Result<Option<String>, Rejection> {
+        if self.is_lenient() {
+            raw = without_dots(&raw);
+        }
+        // `tar -c .` writes it before every path.
+        let path = raw.strip_prefix(b"./").unwrap_or(&raw);
+        if path.is_empty() || path == b"." {
+            return Ok(None);
+        }
+        let keeps_dot = self == Rules::Npm && raw.starts_with(b"./");
+        let folder = if keeps_dot { "./" } else { "" };
+        Ok(Some(format!("{folder}{}", validate(path)?)))
+    }
+
+    /// Omits the first folder for npm, whatever its name is.
+    fn installed_path(self, packed: &str) -> Result<&str, Rejection> {
+        if self != Rules::Npm {
+            return Ok(packed);
+        }
+        let Some((_, path)) = packed.split_once('/') else {
+            return invalid(format!(
+                "the tarball contains the file `{}` outside of a folder such as `package`; pack it again with your package manager",
+                shown(packed)
+            ));
+        };
+        Ok(path)
+    }
 }
 
 fn read<R: Read>(
     unpacked: R,
     bytes_max: u64,
     rules: Rules,
-    mut add: impl FnMut(&str, &mut dyn Read) -> Result<(), Rejection>,
+    mut add: impl FnMut(&str, EntryType, &mut dyn Read) -> Result<(), Rejection>,
 ) -> Result<(), Rejection> {
     let mut archive = Archive::new(Bounded {
         inner: unpacked,
         left: bytes_max,
         exceeded: false,
     });
-    let mut add_all =
-        |path: &str, _, content: &mut dyn Read| add(path, content).map(ControlFlow::Continue);
+    let mut add_all = |path: &str, kind, _, content: &mut dyn Read| {
+        add(path, kind, content).map(ControlFlow::Continue)
+    };
     let read = read_entries(&mut archive, rules, &mut add_all);
     let mut unpacked = archive.into_inner();
     let ended = read.and_then(|()| must_end(&mut unpacked));
@@ -121,7 +207,7 @@ fn must_end(unpacked: &mut impl Read) -> Result<(), Rejection> {
 fn read_entries<R: Read>(
     archive: &mut Archive<R>,
     rules: Rules,
-    add: &mut impl FnMut(&str, u64, &mut dyn Read) -> Result<ControlFlow<()>, Rejection>,
+    add: &mut impl FnMut(&str, EntryType, u64, &mut dyn Read) -> Result<ControlFlow<()>, Rejection>,
 ) -> Result<(), Rejection> {
     let mut extension = Extension::default();
     // In raw mode, the library does not read extensions of any size into memory.
@@ -150,16 +236,11 @@ fn read_entries<R: Read>(
         if bytes.is_some_and(|bytes| bytes != entry.size()) {
             return invalid("the archive contains an entry with two sizes");
         }
-        let mut path = path.unwrap_or_else(|| entry.path_bytes().into_owned());
-        if rules == Rules::Lenient {
-            path = without_dots(&path);
-        }
-        // `tar -c .` writes it before every path.
-        let path = path.strip_prefix(b"./").unwrap_or(&path);
-        if path.is_empty() || path == b"." {
+        let raw = path.unwrap_or_else(|| entry.path_bytes().into_owned());
+        let packed = rules.packed_path(raw)?;
+        let Some(path) = packed.as_deref() else {
             continue;
-        }
-        let path = validate(path)?;
+        };
         if kind.is_dir() {
             continue;
         }
@@ -180,11 +261,11 @@ fn read_entries<R: Read>(
                     shown(path)
                 ));
             }
-            let text = (rules == Rules::Lenient).then(|| format!("A link to {target}\n"));
+            let text = rules.is_lenient().then(|| format!("A link to {target}\n"));
             let text = text.unwrap_or_default();
-            add(path, text.len() as u64, &mut text.as_bytes())?
+            add(path, kind, text.len() as u64, &mut text.as_bytes())?
         } else if kind.is_file() || kind.is_contiguous() {
-            add(path, entry.size(), &mut entry)?
+            add(path, kind, entry.size(), &mut entry)?
         } else {
             return invalid(format!(
                 "the archive contains `{}`, which is neither a file nor a link",
@@ -272,6 +353,19 @@ mod tests {
             ("kit/e", b"-> f/../d"),
         ]);
         assert_eq!(files(&archive), format!("{long}=one kit/b/c= kit/e="));
+    }
+
+    #[test]
+    fn only_npm_counts_a_dot_as_the_first_folder() {
+        let archive = tar_gz(&[("kit/a/b", b"1"), ("./a/c", b"2"), ("./a/b", b"3")]);
+        assert_eq!(files(&archive), "kit/a/b=1 a/c=2 a/b=3");
+        let mut found = Vec::new();
+        let walked = show_npm(GzDecoder::new(&archive[..]), |path, _, content| {
+            found.push(format!("{path}={}", io::read_to_string(content)?));
+            Ok(ControlFlow::Continue(()))
+        });
+        walked.unwrap();
+        assert_eq!(found, ["a/b=1", "a/c=2", "./a/b=3"]);
     }
 
     #[test]

@@ -35,6 +35,12 @@ pub(crate) fn tar_gz(files: &[(&str, &[u8])]) -> Vec<u8> {
             header.set_size(0);
             let target = std::str::from_utf8(target).unwrap();
             archive.append_link(&mut header, path, target).unwrap();
+        } else if path.split('/').any(|part| part == ".") {
+            // The library would remove the dots.
+            header.as_old_mut().name[..path.len()].copy_from_slice(path.as_bytes());
+            header.set_size(content.len() as u64);
+            header.set_cksum();
+            archive.append(&header, *content).unwrap();
         } else {
             header.set_size(content.len() as u64);
             archive.append_data(&mut header, path, *content).unwrap();

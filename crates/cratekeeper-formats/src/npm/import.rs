@@ -7,7 +7,6 @@ use cratekeeper_domain::{PackageId, Rejection};
 use super::manifest::Manifest;
 use super::publication::{describe, packed_manifest};
 use super::{file_name, not_json, tarball};
-use crate::archive::Arrival;
 use crate::import::{OldVersion, Treatment};
 use crate::package::ValidatedFile;
 
@@ -24,7 +23,7 @@ pub(crate) fn validate(
     tarball: impl Read,
     bytes: u64,
 ) -> Result<ValidatedFile, Rejection> {
-    let mut contents = tarball::read(Arrival::Import, tarball, bytes)?;
+    let mut contents = tarball::read(tarball, bytes)?;
     let packed = packed_manifest(&contents);
     // Some registries omit the scripts.
     contents.runs_code |= packed.as_ref().is_ok_and(Manifest::has_install_script);

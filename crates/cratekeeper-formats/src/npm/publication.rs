@@ -13,7 +13,6 @@ use serde_json::value::RawValue;
 use super::manifest::Manifest;
 use super::tarball::Contents;
 use super::{clean_version, file_name, id, invalid, not_json, tag, tarball};
-use crate::archive::Arrival;
 use crate::package::ValidatedFile;
 
 #[derive(Debug)]
@@ -83,7 +82,7 @@ impl Publication {
 
     /// Reads the whole tarball.
     pub fn validate(mut self, tarball: impl Read, bytes: u64) -> Result<ValidatedFile, Rejection> {
-        let contents = tarball::read(Arrival::Publish, tarball, bytes)?;
+        let contents = tarball::read(tarball, bytes)?;
         let packed = packed_manifest(&contents)?;
         let name = packed.parsed::<String>("name").unwrap_or_default();
         let version = packed.parsed::<String>("version").unwrap_or_default();

@@ -7,7 +7,7 @@ use cratekeeper_domain::{Rejection, decode_text, shown};
 use flate2::bufread::GzDecoder;
 
 use crate::archive::paths::Paths;
-use crate::archive::{Arrival, invalid, tar, too_large, unpacked_bytes_max};
+use crate::archive::{invalid, tar, too_large, unpacked_bytes_max};
 
 const MANIFEST: &str = "package.json";
 
@@ -23,23 +23,12 @@ pub(super) struct Contents {
     pub(super) runs_code: bool,
 }
 
-pub(super) fn read(
-    arrival: Arrival,
-    tarball: impl Read,
-    tarball_bytes: u64,
-) -> Result<Contents, Rejection> {
+pub(super) fn read(tarball: impl Read, tarball_bytes: u64) -> Result<Contents, Rejection> {
     let mut unpacked = GzDecoder::new(BufReader::new(tarball));
     let (mut paths, mut contents) = (Paths::default(), Contents::default());
     let mut manifest = Vec::new();
     let bytes_max = unpacked_bytes_max(tarball_bytes);
-    tar::read_arrived(arrival, &mut unpacked, bytes_max, |path, file| {
-        // Package managers omit the first folder, whatever its name is.
-        let Some((_, path)) = path.split_once('/') else {
-            return invalid(format!(
-                "the tarball contains the file `{}` outside of a folder such as `package`; pack it again with your package manager",
-                shown(path)
-            ));
-        };
+    tar::read_npm(&mut unpacked, bytes_max, |path, file| {
         // On Windows and macOS, one would replace the other.
         let is_manifest = path.eq_ignore_ascii_case(MANIFEST);
         paths.add(if is_manifest { MANIFEST } else { path }, ())?;
@@ -102,7 +91,7 @@ pub(super) mod tests {
     }
 
     fn refused(tarball: &[u8]) -> String {
-        let refused = read(Arrival::Publish, tarball, tarball.len() as u64).unwrap_err();
+        let refused = read(tarball, tarball.len() as u64).unwrap_err();
         format!("{:?}: {refused}", refused.kind)
     }
 
@@ -125,12 +114,33 @@ pub(super) mod tests {
             has_shrinkwrap: true,
             runs_code: true,
         };
-        assert_eq!(read(Arrival::Publish, &*tarball, 0), Ok(contents));
+        assert_eq!(read(&*tarball, 0), Ok(contents));
+    }
+
+    #[test]
+    fn a_leading_dot_is_the_first_folder() {
+        let flat = tar_gz(&[("./package.json", b"{}"), ("./binding.gyp", b"{}")]);
+        assert!(read(&*flat, 0).unwrap().runs_code);
+        let nested = tar_gz(&[("./package/package.json", b"{}")]);
+        assert!(refused(&nested).contains("no package.json"));
+    }
+
+    #[test]
+    fn a_repeated_file_must_have_the_same_kind_and_content() {
+        for path in ["package/lib/a.js", "package/./lib/a.js", "./lib/a.js"] {
+            let with = |first: &[u8], second: &[u8]| {
+                tarball("{}", &[("package/lib/a.js", first), (path, second)])
+            };
+            assert_eq!(read(&*with(b"same", b"same"), 0).unwrap().files, 2);
+            let twice = "Invalid: the archive contains `lib/a.js` twice";
+            assert_eq!(refused(&with(b"shown", b"other")), twice);
+            assert_eq!(refused(&with(b"-> b", b"A link to b\n")), twice);
+        }
     }
 
     #[test]
     fn ambiguous_tarballs_are_rejected() {
-        let with = |path| refused(&tarball("{}", &[(path, b"{}")]));
+        let with = |path| refused(&tarball("{}", &[(path, b"[]")]));
         assert_snapshot!(with("x"), @"Invalid: the tarball contains the file `x` outside of a folder such as `package`; pack it again with your package manager");
         assert_snapshot!(with("other/package.json"), @"Invalid: the archive contains `package.json` twice");
         assert_snapshot!(with("package/Package.JSON"), @"Invalid: the archive contains `package.json` twice");

@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 
 use cratekeeper_domain::limits::UNPACKED_BYTES_MAX;
 use cratekeeper_domain::{Checksum, Format};
-use cratekeeper_formats::archive::tar::show_all;
+use cratekeeper_formats::archive::tar::{show_all, show_npm};
 use cratekeeper_formats::archive::{Arrival, zip};
 use cratekeeper_store::StoredFile;
 use flate2::bufread::{GzDecoder, MultiGzDecoder};
@@ -31,6 +31,8 @@ pub(super) enum Packing {
     Tarball,
     /// The same, but read with the library that cargo uses. Mirrored crates may have paths that other packages may not.
     Crate,
+    /// A gzipped tar archive whose folder can also be `.`.
+    Npm,
     /// A tar archive with a description, and another archive with the files.
     Gem,
     /// A zip archive with one folder.
@@ -109,7 +111,7 @@ impl Packing {
     /// Returns the size of the largest archive of a file package that is opened.
     pub(super) fn bytes_max(self) -> u64 {
         match self {
-            Packing::Tarball | Packing::Gem => SHOWN_ARCHIVE_BYTES_MAX,
+            Packing::Tarball | Packing::Npm | Packing::Gem => SHOWN_ARCHIVE_BYTES_MAX,
             _ => SHOWN_ZIP_BYTES_MAX,
         }
     }
@@ -125,7 +127,7 @@ impl Packing {
                 let name = folder.trim_end_matches(".dist-info").split('-').next()?;
                 return Some(format!("{name}.dist-info/{rest}").into());
             }
-            (Packing::Gem | Packing::Wheel | Packing::Jar, _) => path,
+            _ => path,
         };
         Some(inner.into())
     }
@@ -139,6 +141,12 @@ impl Packing {
         match self {
             Packing::Tarball => self.walk_tar(&mut gunzip(packed, unpacked_bytes_max), collector),
             Packing::Crate => self.walk_crate(&mut gunzip(packed, unpacked_bytes_max), collector),
+            Packing::Npm => {
+                let unpacked = gunzip(packed, unpacked_bytes_max);
+                show_npm(unpacked, |path, bytes, content| {
+                    collector.file(path, bytes, content)
+                })
+            }
             Packing::Gem => self.walk_gem(packed, unpacked_bytes_max, collector),
             _ => self.walk_zip(packed, unpacked_bytes_max, collector),
         }

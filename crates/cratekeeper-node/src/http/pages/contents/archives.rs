@@ -106,7 +106,8 @@ impl NamedArchive {
 fn packing(format: Format, name: &str) -> Option<Packing> {
     let (_, extension) = name.rsplit_once('.')?;
     Some(match (format, extension) {
-        (Format::Npm, _) | (Format::Pypi, "gz" | "tgz") => Packing::Tarball,
+        (Format::Npm, _) => Packing::Npm,
+        (Format::Pypi, "gz" | "tgz") => Packing::Tarball,
         (Format::Pypi, "zip") => Packing::ZippedSource,
         (Format::Pypi, "whl") => Packing::Wheel,
         (Format::Gem, _) => Packing::Gem,
