@@ -230,9 +230,11 @@ impl Access {
     pub(crate) fn limit_for(&self, canonical: &str) -> Option<&ReadingLimit> {
         let mut limit = longest_match(&self.limits, canonical);
         // Limits in lowercase letters were written for all npm names, so they also hide the imported ones with capital letters.
-        let has_capitals = |id: &str| id.starts_with("npm:") && is_old_npm(Format::Npm, id);
-        if has_capitals(canonical) && !limit.is_some_and(|it| has_capitals(it.crates.as_str())) {
-            limit = longest_match(&self.limits, &canonical.to_ascii_lowercase());
+        if canonical.starts_with("npm:") && is_old_npm(Format::Npm, canonical) {
+            let lowercase = longest_match(&self.limits, &canonical.to_ascii_lowercase());
+            // The last one wins a tie, so the exact spelling comes last.
+            let both = lowercase.into_iter().chain(limit);
+            limit = both.max_by_key(|it| (!it.crates.is_prefix(), it.crates.as_str().len()));
         }
         // Only `*` limits all formats, so that a closed registry stays closed.
         limit.or_else(|| self.limits.get("*"))
@@ -363,4 +365,33 @@ fn no_trust<'a>(trusts: impl Iterator<Item = &'a TrustedJobs>, claims: &Claims) 
         "cannot act as {}: {} {found}, but the trusted pipeline {} expects \"{}\". Start the job that way, or trust this pipeline, too",
         trust.login, mismatch.claim, trust.id, mismatch.expected,
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_spelling_of_an_npm_limit_only_breaks_ties() {
+        let mut access = Access::default();
+        // Each is more precise than those before it.
+        for name in [
+            "p*",
+            "Pay*",
+            "pay-*",
+            "Pay-*",
+            "Pay-Keys*",
+            "pay-keys",
+            "Pay-Keys",
+        ] {
+            let limit = ReadingLimit {
+                crates: Pattern::parse(&format!("npm:{name}")).unwrap(),
+                readers: BTreeSet::new(),
+            };
+            access
+                .limits
+                .insert(limit.crates.canonical(), limit.clone());
+            assert_eq!(access.limit_for("npm:Pay-Keys"), Some(&limit));
+        }
+    }
 }
