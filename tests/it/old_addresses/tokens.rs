@@ -106,11 +106,10 @@ async fn old_tokens_read_only_what_the_old_registry_confirms() {
 }
 
 async fn unusable_answers_accept_no_token(cluster: &Cluster, old: &TokenServer) {
-    let answers: [fn(&str) -> Reply; 6] = [
+    let answers: [fn(&str) -> Reply; 5] = [
         |_| Reply::body("<h1>Sign in</h1>"),
         |credential| Reply::status(if credential.is_empty() { 401 } else { 200 }),
         |_| Reply::redirect("/login"),
-        |_| Reply::status(404),
         |_| Reply::status(429),
         |_| Reply::status(502),
     ];
@@ -136,6 +135,10 @@ async fn one_check_opens_packages_without_a_limit(cluster: &Cluster, old: &Token
     assert_reads(&nexus(cluster, NO_TOKEN), "kit", 401).await;
     assert_reads(&nexus(cluster, "Bearer revoked"), "kit", 401).await;
     assert_eq!(old.requests("revoked"), 1);
+    old.answer(|_| Reply::status(404));
+    assert_reads(&nexus(cluster, "Bearer expired"), "kit", 401).await;
+    assert_eq!(old.requests("expired"), 1);
+    old.answer(accepting_valid);
     let old_host = Client::new(&super::url(cluster, "nexus"), VALID);
     for elsewhere in [cluster.admin().with_token(VALID), old_host] {
         for path in [LIST, "/api/v1/crates", "/index/config.json"] {
@@ -181,8 +184,8 @@ async fn guesses_are_limited(cluster: &Cluster, old: &TokenServer) {
         assert_eq!(statuses, [vec![of_wrong; 20], vec![429; 2]].concat());
         assert_eq!(old.requests(address), 20);
         assert_eq!(status_from(address, VALID).await, of_valid);
-        // Some products hide what is private, so their refusals are no usable answers.
-        old.answer(|_| Reply::status(404));
+        // A guess also counts if its check fails.
+        old.answer(|_| Reply::status(502));
     }
     old.answer(accepting_valid);
 }

@@ -46,6 +46,13 @@ impl OldRegistry {
             | StatusCode::FORBIDDEN
             | StatusCode::BAD_REQUEST
             | StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE => Ok(false),
+            // Some products hide what is private, but the package at the URL may also be gone.
+            StatusCode::NOT_FOUND => {
+                tracing::warn!(
+                    "the old registry has refused a token with 404. If valid tokens fail, correct old_tokens.check_url"
+                );
+                Ok(false)
+            }
             status => Err(unexpected(status)),
         }
     }
