@@ -53,7 +53,12 @@ pub(super) fn validate(
         more_files: Vec::new(),
     };
     if parsed.is_some_and(|parsed| parsed.is_pom()) {
-        let pom = read_pom(content)?;
+        let bytes = read_pom(content)?;
+        let pom = match Pom::parse(&bytes) {
+            // Maven tolerates more than this parser. Without the POM, builds would get the JAR, but not its dependencies.
+            Err(_) if sender == Sender::Import && has_project(&bytes) => return Ok(file),
+            read => read?,
+        };
         if sender != Sender::Import {
             must_match_path(&pom, &file)?;
         }
@@ -87,7 +92,7 @@ pub(super) fn coordinates(package: &PackageId) -> (&str, &str) {
     package.name().split_once(':').unwrap_or_default()
 }
 
-fn read_pom(content: &mut impl Read) -> Result<Pom, Rejection> {
+fn read_pom(content: &mut impl Read) -> Result<Vec<u8>, Rejection> {
     let mut bytes = Vec::new();
     let read = content.take(POM_BYTES_MAX + 1).read_to_end(&mut bytes);
     read.map_err(|error| invalid(format!("cannot read the POM: {error}")))?;
@@ -97,7 +102,11 @@ fn read_pom(content: &mut impl Read) -> Result<Pom, Rejection> {
             format!("the POM is too large: maximum {} MiB", POM_BYTES_MAX >> 20),
         ));
     }
-    Pom::parse(&bytes)
+    Ok(bytes)
+}
+
+fn has_project(bytes: &[u8]) -> bool {
+    String::from_utf8_lossy(bytes).contains("<project")
 }
 
 fn invalid(sentence: String) -> Rejection {
@@ -175,5 +184,14 @@ mod tests {
         insta::assert_snapshot!(send("1.0", "kit-1.0.pom", POM.as_bytes()).unwrap_err(), @"invalid POM: its version is `1-SNAPSHOT`, but the URL contains `1.0`");
         let large = vec![b' '; POM_BYTES_MAX as usize + 1];
         insta::assert_snapshot!(send("1.0", "kit-1.0.pom", &large).unwrap_err(), @"the POM is too large: maximum 8 MiB");
+    }
+
+    #[test]
+    fn only_an_import_keeps_a_pom_that_cannot_be_parsed() {
+        let package = PackageId::parse("maven:com.acme:kit").unwrap();
+        let pom = "<project><artifactId>kit</artifactId></project> and more";
+        assert!(send("1", "kit-1.pom", pom.as_bytes()).is_err());
+        let content = &mut pom.as_bytes();
+        assert!(validate(&package, "1", "kit-1.pom", Sender::Import, content).is_ok());
     }
 }
