@@ -110,8 +110,12 @@ impl Merged {
 /// A whole package that stays behind needs a decision, unlike a file next to it.
 fn refuse_invalid_names(problems: &mut [Problem]) {
     let skipped = problems.iter_mut().filter(|it| it.kind == Kind::Skipped);
-    for problem in skipped.filter(|it| has_invalid_name(&it.package)) {
-        problem.kind = Kind::Refused;
+    for problem in skipped {
+        let is_invalid_artifact =
+            problem.version.is_some() && PackageId::parse(&problem.package).is_err();
+        if is_invalid_artifact || has_invalid_name(&problem.package) {
+            problem.kind = Kind::Refused;
+        }
     }
 }
 
@@ -122,16 +126,22 @@ pub(super) fn has_invalid_name(what: &str) -> bool {
     matches!(format, Some("npm" | "pypi" | "go" | "gem")) && PackageId::parse(id).is_err()
 }
 
-/// The same goes for a version of which no file is copied.
+/// The same goes for a version or a package of which no file is copied.
 fn refuse_empty_versions(catalog: &Catalog, problems: &mut [Problem]) {
     for problem in problems.iter_mut().filter(|it| it.kind == Kind::Skipped) {
-        let (Ok(id), Some(old)) = (PackageId::parse(&problem.package), &problem.version) else {
+        let (Ok(id), Some(file)) = (PackageId::parse(&problem.package), &problem.file) else {
             continue;
         };
-        let number = import::version(&id, old).ok();
+        let number = problem
+            .version
+            .as_ref()
+            .map(|old| import::version(&id, old).unwrap_or_default());
         let mut versions = catalog.get(&id).into_iter().flat_map(|it| &it.versions);
-        let is_copied = versions.any(|it| Some(&it.version) == number.as_ref());
-        if !is_copied && id.format() != Format::Maven {
+        let is_copied = versions.any(|it| number.as_ref().is_none_or(|its| *its == it.version));
+        let artifact = id.name().rsplit(':').next().unwrap_or_default();
+        let is_requested =
+            id.format() != Format::Maven || file.starts_with(&format!("{artifact}-"));
+        if !is_copied && is_requested {
             problem.kind = Kind::Refused;
         }
     }
@@ -393,5 +403,20 @@ mod tests {
                 (packages, 1 - packages)
             );
         }
+    }
+
+    #[test]
+    fn packages_of_which_nothing_is_copied_are_refused() {
+        let files = vec![
+            file("a", "1@2", "kit-1@2.jar", ""),
+            file("a", "3", "README.txt", ""),
+        ];
+        let egg = Skipped {
+            file: Some("kit-1-py2.7.egg".to_owned()),
+            ..Skipped::new("pypi:kit", "it is an egg")
+        };
+        let merged = Merged::new(vec![repository("", files)], vec![egg], None);
+        let kinds = Vec::from_iter(merged.problems.iter().map(|it| it.kind));
+        assert_eq!(kinds, [Kind::Refused, Kind::Skipped, Kind::Refused]);
     }
 }

@@ -117,8 +117,8 @@ impl From<Skipped> for Problem {
                 Kind::Skipped
             },
             package: skipped.what,
-            version: None,
-            file: None,
+            version: skipped.version,
+            file: skipped.file,
             reason: skipped.why,
         }
     }

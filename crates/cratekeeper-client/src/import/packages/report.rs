@@ -108,7 +108,8 @@ impl Report {
     /// An import fails for versions and names that it must refuse, so that people notice. A later check only lists them.
     pub(super) fn is_complete(&self) -> bool {
         let is_invalid = |it: &Problem| {
-            it.kind == Kind::Refused && (it.version.is_some() || has_invalid_name(&it.package))
+            it.kind == Kind::Refused
+                && (it.version.is_some() || it.file.is_some() || has_invalid_name(&it.package))
         };
         let is_known = |it| self.mode == Mode::Check && is_invalid(it);
         self.problems

@@ -61,6 +61,9 @@ pub(in crate::import) struct OldPackage {
 pub(in crate::import) struct Skipped {
     /// Text from the old registry, which can contain control characters.
     pub(in crate::import) what: String,
+    /// If this or `file` is known, `what` is the package.
+    pub(in crate::import) version: Option<String>,
+    pub(in crate::import) file: Option<String>,
     pub(in crate::import) why: String,
     /// It should have been listed, but could not be read. So the import is not complete.
     pub(in crate::import) is_failure: bool,
@@ -104,6 +107,8 @@ impl Skipped {
     pub(in crate::import) fn new(what: impl Display, why: impl Display) -> Skipped {
         Skipped {
             what: what.to_string(),
+            version: None,
+            file: None,
             why: why.to_string(),
             is_failure: false,
         }

@@ -115,7 +115,7 @@ async fn read_package(
         }
     }
     for (name, file) in unlisted {
-        let explains = |it: &Skipped| it.is_failure || it.what.contains(name);
+        let explains = |it: &Skipped| it.is_failure || it.file.as_deref() == Some(name);
         if !found.skipped.iter().any(explains) {
             let why = "it is stored, but the list of its package lacks it. Rebuild the index of the repository there";
             found.skipped.push(Skipped::failure(&file.path, why));

@@ -1,5 +1,6 @@
 //! Reads the path of a file in a Maven repository.
 
+use cratekeeper_domain::UNNAMED_BUILD;
 use cratekeeper_formats::maven::hash;
 use cratekeeper_formats::maven::path::{ARCHETYPES, Part, parse};
 use url::Url;
@@ -27,11 +28,29 @@ pub(in crate::import::sources) fn file(path: &str, url: Url) -> Result<Option<Ol
     match parse(relative).map(|parsed| (parsed.package, parsed.part)) {
         Ok((id, Part::File { version, name })) => Ok(Some(OldFile::new(id, version, name, url))),
         Ok((_, Part::Versions | Part::Builds { .. })) => Ok(None),
-        Err(_) => Err(Skipped::new(
-            relative,
-            "it is not at the path of an artifact, such as `com/acme/kit/1.0/kit-1.0.jar`",
-        )),
+        Err(rejection) => Err(skipped(relative, &rejection.sentence)),
     }
+}
+
+/// Names the package and the version if builds can request this path.
+fn skipped(path: &str, why: &str) -> Skipped {
+    let parts: Vec<&str> = path.rsplitn(4, '/').collect();
+    if let [name, version, artifact, group] = parts[..]
+        && name.starts_with(&format!(
+            "{artifact}-{}",
+            version.trim_end_matches(UNNAMED_BUILD)
+        ))
+    {
+        return Skipped {
+            version: Some(version.to_owned()),
+            file: Some(name.to_owned()),
+            ..Skipped::new(format!("maven:{}:{artifact}", group.replace('/', ".")), why)
+        };
+    }
+    Skipped::new(
+        path,
+        "it is not at the path of an artifact, such as `com/acme/kit/1.0/kit-1.0.jar`",
+    )
 }
 
 #[cfg(test)]
@@ -43,6 +62,11 @@ mod tests {
         let row = |path: &str| match file(path, Url::parse("https://old.example.com").unwrap()) {
             Ok(Some(file)) => format!("{} {}", file.package, file.version),
             Ok(None) => "derived".to_owned(),
+            Err(Skipped {
+                what,
+                version: Some(version),
+                ..
+            }) => format!("skipped {what} {version}"),
             Err(_) => "skipped".to_owned(),
         };
         for (path, expected) in [
@@ -63,6 +87,7 @@ mod tests {
             (".index/repository.gz", "derived"),
             ("com/acme/kit/1.0/other.jar", "skipped"),
             ("README.txt", "skipped"),
+            ("a/b/kit/1,0/kit-1,0.jar", "skipped maven:a.b:kit 1,0"),
         ] {
             assert_eq!(row(path), expected, "{path}");
         }

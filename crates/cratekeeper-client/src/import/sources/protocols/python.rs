@@ -38,7 +38,10 @@ fn file(id: &PackageId, link: OldLink) -> Result<OldFile, Skipped> {
     let what = format!("{id} {}", link.name);
     let Some(version) = link.version else {
         let why = "it is neither a wheel nor a source archive of this package";
-        return Err(Skipped::new(what, why));
+        return Err(Skipped {
+            file: Some(link.name),
+            ..Skipped::new(id, why)
+        });
     };
     let Some(url) = link.url else {
         return Err(Skipped::failure(what, "the list has an invalid URL for it"));
