@@ -112,6 +112,10 @@ async fn forks_cannot_hide_behind_a_public_copy() {
     npm.add(&ms);
     old.add_npm("a", &ms);
     old.add_npm("b", &ms.file("fix.js", ""));
+    let debug = NpmPackage::new("debug", "1.0.0");
+    npm.add(&debug);
+    old.add_npm("a", &debug);
+    old.add_npm("a", &NpmPackage::new("debug", "1.x"));
     // Someone has patched the file, and left its checksum.
     maven.publish("org.example:kit:1.0", &[]);
     let path = MavenUpstream::path("org.example:kit:1.0", ".jar");
@@ -129,7 +133,12 @@ async fn forks_cannot_hide_behind_a_public_copy() {
     let cluster = setup.start("import_packages_hidden_forks").await;
 
     let report = import(&cluster, &old, &["--dry-run"]).await;
-    let expected = ["fork maven:org.example:kit", "conflict npm:ms 1.0.0"];
+    let expected = [
+        "fork maven:org.example:kit",
+        "fork npm:debug",
+        "fork npm:ms",
+        "conflict npm:ms 1.0.0",
+    ];
     assert_eq!(problems(&report), expected, "{report:#}");
 }
 

@@ -20,6 +20,8 @@ pub(super) struct OldPackage {
     pub(super) tags: BTreeMap<String, String>,
     /// Logins in the old registry.
     pub(super) owners: BTreeSet<String>,
+    /// Versions of which no file can be copied, as the old registry spells them.
+    pub(super) refused: BTreeSet<String>,
 }
 
 #[derive(Debug, Default)]
@@ -31,6 +33,8 @@ pub(super) struct OldVersion {
     pub(super) document: Option<String>,
     /// By their names here. There is at least one.
     pub(super) files: BTreeMap<String, OldFile>,
+    /// Files of later repositories that have one of these names, and may differ. They are not copied.
+    pub(super) conflicting: Vec<(String, OldFile)>,
 }
 
 /// All packages of the old registry, and what is not among them.
@@ -101,8 +105,8 @@ impl Merged {
             let package = draft.finish(&id, &mut problems);
             (id, package)
         });
-        let catalog = packages.filter(|(_, it)| !it.versions.is_empty()).collect();
-        refuse_empty_versions(&catalog, &mut problems);
+        let mut catalog: Catalog = packages.filter(|(_, it)| !it.versions.is_empty()).collect();
+        refuse_empty_versions(&mut catalog, &mut problems);
         Merged { catalog, problems }
     }
 }
@@ -127,7 +131,7 @@ pub(super) fn has_invalid_name(what: &str) -> bool {
 }
 
 /// The same goes for a version or a package of which no file is copied.
-fn refuse_empty_versions(catalog: &Catalog, problems: &mut [Problem]) {
+fn refuse_empty_versions(catalog: &mut Catalog, problems: &mut [Problem]) {
     for problem in problems.iter_mut().filter(|it| it.kind == Kind::Skipped) {
         let (Ok(id), Some(file)) = (PackageId::parse(&problem.package), &problem.file) else {
             continue;
@@ -142,6 +146,9 @@ fn refuse_empty_versions(catalog: &Catalog, problems: &mut [Problem]) {
         let is_requested =
             id.format() != Format::Maven || file.starts_with(&format!("{artifact}-"));
         if !is_copied && is_requested {
+            if let Some(package) = catalog.get_mut(&id) {
+                package.refused.extend(problem.version.clone());
+            }
             problem.kind = Kind::Refused;
         }
     }
@@ -192,7 +199,9 @@ impl Draft {
         });
         match version.files.entry(name) {
             Entry::Occupied(first) => {
-                problem(Kind::Conflict, conflict(first.get(), &file, repository)?)
+                let found = problem(Kind::Conflict, conflict(first.get(), &file, repository)?);
+                version.conflicting.push((first.key().clone(), file));
+                found
             }
             Entry::Vacant(place) => {
                 place.insert(file);

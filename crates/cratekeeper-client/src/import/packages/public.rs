@@ -6,7 +6,7 @@ use std::io::Read;
 
 use anyhow::Context;
 use cratekeeper_domain::limits::PUBLIC_DOCUMENT_BYTES_MAX;
-use cratekeeper_domain::{Format, PackageId, PublicId, UpstreamName};
+use cratekeeper_domain::{Format, PackageId, PublicId, UpstreamName, shown};
 use cratekeeper_formats::go::public::hash_of;
 use cratekeeper_formats::public::{Algorithm, Integrity, PublicVersions, read_record};
 use flate2::read::GzDecoder;
@@ -93,7 +93,8 @@ impl<'a> Mirrors<'a> {
         let listed = self.listed(upstream, id, package, has_name).await?;
         for version in &package.versions {
             let number = &version.version;
-            for (name, file) in &version.files {
+            let conflicting = version.conflicting.iter().map(|it| (&it.0, &it.1));
+            for (name, file) in version.files.iter().chain(conflicting) {
                 let hash = match id.format() {
                     Format::Maven => self.maven_hash(id, number, name).await?,
                     format => listed_hash(&listed, format, number, name),
@@ -110,7 +111,14 @@ impl<'a> Mirrors<'a> {
                 return Ok(Standing::Fork(difference));
             }
         }
-        Ok(Standing::Copy)
+        let is_private = |number: &&String| listed.versions.iter().all(|it| it.version != **number);
+        Ok(match package.refused.iter().find(is_private) {
+            Some(number) => Standing::Fork(format!(
+                "the public package has no version {}",
+                shown(number)
+            )),
+            None => Standing::Copy,
+        })
     }
 
     /// Returns all that the upstream lists. The lists for clients lack the versions that rules hide.
