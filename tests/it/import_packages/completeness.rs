@@ -164,3 +164,24 @@ async fn an_import_does_not_compare_this_registry_with_itself() {
         refused.says(&["already leads to"]);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_that_cannot_be_read_is_not_a_fork() {
+    let maven = MavenUpstream::start().await;
+    maven.publish("org.example:kit:1.0", &[]);
+    let old = ScriptedServer::start(|target| {
+        let path = "/org/example/kit/1.0/kit-1.0.jar";
+        let next = path.strip_prefix(target)?.split_inclusive('/').next();
+        Some(match next {
+            Some(name) => Reply::body(format!("Index of /<a href=\"{name}\">{name}</a>")),
+            None => Reply::status(403),
+        })
+    })
+    .await;
+    let setup = serving_all_formats(1).set("upstream.maven", maven.settings());
+    let cluster = setup.start("import_packages_unread_copy").await;
+    let source = format!("maven+{}", old.url());
+    let report = report(command(&cluster, &[&source, "--dry-run"])).await;
+    assert_eq!(problems(&report), ["unclaimed maven:org.example:kit"]);
+    assert_eq!(report["claims"], json!([]));
+}

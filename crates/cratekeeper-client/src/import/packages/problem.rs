@@ -91,7 +91,7 @@ impl Problem {
     ) -> anyhow::Result<Problem> {
         let reason = match error {
             DownloadError::Lost => "the old registry lists it, but does not have it".to_owned(),
-            DownloadError::Unusable(reason) => reason,
+            DownloadError::Refused(reason) | DownloadError::Unusable(reason) => reason,
             DownloadError::Stop(error) => return Err(error),
         };
         Ok(Problem::new(Kind::Lost, package, reason))

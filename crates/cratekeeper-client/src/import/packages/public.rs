@@ -31,7 +31,7 @@ pub(super) enum Standing {
     /// The upstream does not have the name.
     Private,
     WithoutUpstream,
-    /// The mirror has failed, for this reason.
+    /// The mirror or the old registry has failed, for this reason.
     Unknown(String),
 }
 
@@ -71,6 +71,9 @@ impl<'a> Mirrors<'a> {
             Ok(standing) => {
                 self.failures.set(0);
                 return Ok(standing);
+            }
+            Err(error) if error.is::<DownloadError>() => {
+                return Ok(Standing::Unknown(error.to_string()));
             }
             Err(error) => error.downcast()?,
         };
@@ -196,6 +199,7 @@ impl<'a> Mirrors<'a> {
             // No one could get other content from there.
             Err(DownloadError::Lost) => Ok(true),
             Err(DownloadError::Unusable(_)) => Ok(false),
+            Err(refused @ DownloadError::Refused(_)) => Err(refused.into()),
             Err(DownloadError::Stop(error)) => Err(error),
         }
     }

@@ -31,6 +31,9 @@ pub(in crate::import) enum DownloadError {
     /// The old registry lists the file, but does not have it.
     #[error("lost there")]
     Lost,
+    /// The old registry has returned an error for this file, so its content is unknown.
+    #[error("{0}")]
+    Refused(String),
     /// Only this file is affected.
     #[error("{0}")]
     Unusable(String),
@@ -56,7 +59,7 @@ pub(super) async fn download(reader: &Reader, file: &OldFile) -> Result<Download
         }
         Ok(None) => return Err(DownloadError::Lost),
         Err(error) if concerns_one_url(&error) => {
-            return Err(DownloadError::Unusable(format!("{error:#}")));
+            return Err(DownloadError::Refused(format!("{error:#}")));
         }
         Err(error) => return Err(DownloadError::Stop(error)),
     };

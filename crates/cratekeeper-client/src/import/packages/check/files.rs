@@ -128,7 +128,7 @@ impl Pair<'_> {
                 .map_or(Ok(Evidence::Content), Err),
             // It was lost after it had been copied, so no one will miss it.
             Err(DownloadError::Lost) => Ok(of_list),
-            Err(DownloadError::Unusable(why)) => Err(format!(
+            Err(DownloadError::Refused(why) | DownloadError::Unusable(why)) => Err(format!(
                 "the old registry does not serve what is here: {why}"
             )),
             Err(DownloadError::Stop(error)) => return Err(error),
