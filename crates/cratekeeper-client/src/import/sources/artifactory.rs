@@ -1,7 +1,7 @@
 //! Lists JFrog Artifactory, through its REST API and its query language AQL.
 
 use anyhow::{bail, ensure};
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Format, PackageId, UNNAMED_BUILD};
 use cratekeeper_formats::public::Algorithm;
 use reqwest::StatusCode;
 use serde::Deserialize;
@@ -19,8 +19,7 @@ use super::{Hashes, Listing, Selection};
 const PAGE_ROWS: usize = 100_000;
 const ORDER: &str = r#".sort({"$asc":["path","name"]})"#;
 /// People who are not administrators must ask for the first three. With a field of the statistics, AQL would ignore the order and the offset.
-const FIELDS: &str =
-    r#""repo","path","name","size","created","created_by","sha256","actual_sha1","actual_md5""#;
+const FIELDS: &str = r#""repo","path","name","size","created","created_by","modified","sha256","actual_sha1","actual_md5""#;
 /// What people who are not administrators get instead of a login.
 const HIDDEN_LOGIN: &str = "unknown";
 
@@ -55,6 +54,7 @@ struct Item {
     size: Value,
     created: Option<String>,
     created_by: Option<String>,
+    modified: Option<String>,
     sha256: Option<String>,
     actual_sha1: Option<String>,
     actual_md5: Option<String>,
@@ -183,13 +183,17 @@ impl Item {
         // Otherwise, a dry run would be the last use of all files.
         url.set_query(Some("skipUpdateStats=true"));
         let written_size = self.size.as_str().and_then(|text| text.parse().ok());
+        // An overwritten file keeps `created`, but this registry replaces that of a snapshot only with a newer one.
+        let is_replaceable =
+            self.path.ends_with(UNNAMED_BUILD) && self.name.contains(UNNAMED_BUILD);
+        let date = self.modified.filter(|_| is_replaceable).or(self.created);
         Stored {
             path: parts.join("/"),
             url,
             package: None,
             hashes,
             bytes: self.size.as_u64().or(written_size),
-            created_ms: self.created.as_deref().and_then(unix_ms),
+            created_ms: date.as_deref().and_then(unix_ms),
             created_by: self.created_by.filter(|login| login != HIDDEN_LOGIN),
             used_ms: None,
         }
@@ -227,4 +231,24 @@ async fn with_details(
         _ => None,
     };
     Ok(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_overwritten_snapshot_has_the_date_of_its_content() {
+        let place = Url::parse("https://old.example.com/maven/").unwrap();
+        for (version, expected_ms) in [("1", 1000), ("1-SNAPSHOT", 2000)] {
+            let row = json!({
+                "path": format!("com/acme/kit/{version}"),
+                "name": format!("kit-{version}.jar"),
+                "created": "1970-01-01T00:00:01Z",
+                "modified": "1970-01-01T00:00:02Z",
+            });
+            let item: Item = serde_json::from_value(row).unwrap();
+            assert_eq!(item.stored(&place).created_ms, Some(expected_ms));
+        }
+    }
 }
