@@ -107,6 +107,8 @@ async fn old_tokens_reach_only_the_hosts_of_the_source() {
     let other = ScriptedServer::start(move |target| match target {
         "/named.tgz" => Some(first.clone()),
         "/moved.tgz" => Some(second.clone()),
+        "/versions" => Some(Reply::body("---\nkit 1.0 0\n")),
+        "/maven/" => folder(&["com/"]),
         "/-/all" => ok(&json!({"@acme/named": {}})),
         _ => None,
     })
@@ -118,6 +120,7 @@ async fn old_tokens_reach_only_the_hosts_of_the_source() {
         "/@acme%2Frenamed" => ok(&document(&renamed, "/before.tgz")),
         "/moved.tgz" => Some(Reply::redirect(&format!("{host}/moved.tgz"))),
         "/-/all?local=1" => Some(Reply::redirect(&format!("{host}/-/all"))),
+        "/versions" | "/maven/" => Some(Reply::redirect(&format!("{host}{target}"))),
         "/before.tgz" => Some(Reply::redirect("/after.tgz")),
         "/after.tgz" => Some(third.clone()),
         _ => None,
@@ -150,6 +153,9 @@ async fn old_tokens_reach_only_the_hosts_of_the_source() {
     assert_eq!(old.tokens_for("/@acme%2Fnamed").first(), Some(&bearer));
 
     // A list for strangers is not the complete one.
-    let outcome = failure(&cluster, &source, &["--host", &host]).await;
-    outcome.says(&[&host, "would hide private packages"]);
+    for (kind, path) in [("npm", ""), ("gem", ""), ("maven", "maven")] {
+        let address = format!("{kind}+{}/{path}", old.url());
+        let outcome = failure(&cluster, &address, &["--host", &host]).await;
+        outcome.says(&[&host, "would hide private packages"]);
+    }
 }

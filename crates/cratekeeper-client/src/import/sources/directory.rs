@@ -56,6 +56,7 @@ pub(super) async fn read(reader: &Reader, url: &Url) -> anyhow::Result<Option<En
         "the list of {} ends early. Run the command again",
         named(url)
     );
+    reader.must_have_sent_token(url, &answer)?;
     Ok(Some(entries))
 }
 

@@ -52,6 +52,7 @@ async fn indexed_names(reader: &Reader, base: &Url) -> anyhow::Result<Vec<String
         return Ok(Vec::new());
     };
     reader.must_be_no_page(&url, &answer)?;
+    reader.must_have_sent_token(&url, &answer)?;
     let lines = entries(&answer.body).with_context(|| format!("cannot read {}", named(&url)))?;
     Ok(names_in(&String::from_utf8_lossy(lines)))
 }

@@ -132,17 +132,22 @@ impl Reader {
         answer: &Answer,
     ) -> anyhow::Result<T> {
         self.must_be_no_page(url, answer)?;
-        // Many registries answer strangers, too, with a shorter list.
+        self.must_have_sent_token(url, answer)?;
+        serde_json::from_slice(&answer.body).map_err(|error| {
+            let problem = shown(&error.to_string());
+            anyhow!("invalid answer from {}: {problem}", named(url))
+        })
+    }
+
+    /// Many registries answer strangers, too, with a shorter list.
+    pub(super) fn must_have_sent_token(&self, url: &Url, answer: &Answer) -> anyhow::Result<()> {
         ensure!(
             answer.with_token || !self.has_token(),
             "cannot read {}: it redirects to {:.200}, which does not get the token, and would hide private packages. Write that host in the URL of the source",
             named(url),
             answer.url.origin().ascii_serialization()
         );
-        serde_json::from_slice(&answer.body).map_err(|error| {
-            let problem = shown(&error.to_string());
-            anyhow!("invalid answer from {}: {problem}", named(url))
-        })
+        Ok(())
     }
 
     /// Fails for HTML, where a protocol has none.
