@@ -209,6 +209,10 @@ async fn check_finds_old_packages_at_any_source_of_a_lock_file() {
                 "GEM\n  remote: {source}\n  remote: {public}\n  specs:\n    acme-kit (2.0)\n    rake (1.0)\n\nDEPENDENCIES\n"
             ),
         ),
+        (
+            "requirements-extra.txt",
+            format!("--extra-index-url {index}../other/simple\nacme-kit==1.0\n"),
+        ),
         // This registry redirects to the public index, which is no failure.
         (
             "requirements-dev.txt",
@@ -223,6 +227,10 @@ async fn check_finds_old_packages_at_any_source_of_a_lock_file() {
     let problems = [
         ("locked npm:@acme/ui 1.0.0", advice.as_str()),
         ("locked pypi:acme-kit 2.0", "requirements.txt needs it"),
+        (
+            "locked pypi:acme-kit 1.0",
+            "below none of the old addresses",
+        ),
         ("locked gem:acme-kit 2.0", "Gemfile.lock needs it"),
     ];
     stage.import(&arguments).await.expect(false, &problems);

@@ -11,7 +11,7 @@ use cratekeeper_tests::{
 use serde_json::json;
 
 use super::selection::import;
-use super::stage::{command, problems, report, run};
+use super::stage::{command, problems, report, run, write};
 use crate::packages::all_formats::serving_all_formats;
 
 async fn nexus(repositories: &[(&str, Format)]) -> RecordedRegistry {
@@ -63,6 +63,10 @@ async fn versions_and_packages_that_stay_behind_fail_an_import() {
         assert_eq!(report["complete"], is_complete, "{report:#}");
         assert_eq!(problems(&report), expected, "{report:#}");
     }
+    let lock = "lockfileVersion: '9.0'\npackages:\n  '@Shop/ui@1.0.0':\n";
+    write(&cluster, "pnpm-lock.yaml", lock);
+    let needed = import(&cluster, &old, &["--check", "pnpm-lock.yaml"]).await;
+    assert_eq!(problems(&needed)[2..], ["locked npm:@Shop/ui 1.0.0"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -27,6 +27,8 @@ pub enum Origin {
     Configured,
     /// The index of Python packages, or the source of gems, at this URL.
     Index(Url),
+    /// Any of these indexes or sources, or the configured one.
+    Indexes(Vec<Url>),
     /// Exactly this URL.
     File(Url),
 }
@@ -45,15 +47,13 @@ impl Pin {
 
     /// Ignores text that is not an HTTP URL.
     pub(super) fn set_origin(&mut self, kind: fn(Url) -> Origin, text: &str) {
-        let Ok(mut url) = Url::parse(text) else {
-            return;
-        };
-        url.set_fragment(None);
-        // Reports show the URL, so it must not contain a password.
-        let is_plain = url.set_password(None).and(url.set_username("")).is_ok();
-        if is_plain && matches!(url.scheme(), "http" | "https") {
+        if let Some(url) = plain_url(text) {
             self.origin = kind(url);
         }
+    }
+
+    pub(super) fn set_indexes<'a>(&mut self, texts: impl Iterator<Item = &'a String>) {
+        self.origin = Origin::Indexes(texts.map(String::as_str).filter_map(plain_url).collect());
     }
 
     /// Adds a hash such as `sha512-BASE64`, `h1:BASE64`, `sha256:HEX` or `sha256=HEX`. Ignores other text.
@@ -78,4 +78,12 @@ impl Pin {
         self.hashes
             .retain(|it| Some(it.parts().1.len()) == strongest);
     }
+}
+
+fn plain_url(text: &str) -> Option<Url> {
+    let mut url = Url::parse(text).ok()?;
+    url.set_fragment(None);
+    // Reports show the URL, so it must not contain a password.
+    let is_plain = url.set_password(None).and(url.set_username("")).is_ok();
+    (is_plain && matches!(url.scheme(), "http" | "https")).then_some(url)
 }

@@ -134,13 +134,13 @@ pub(super) fn pipfile(text: &str) -> Result<LockFile, Rejection> {
 pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
     let expected =
         "an exact version, such as `requests==2.32.5`. `uv pip compile` writes such a file";
-    let (mut index, mut has_several) = (String::new(), false);
+    let (mut index, mut extra) = (String::new(), Vec::<String>::new());
     let mut lock = LockFile::of_lines(text, expected, |file, line| {
         let content = line.split(" #").next()?;
         let words: Vec<&str> = content.split([' ', '\t', '=']).collect();
         match words[..] {
             ["-i" | "--index-url", url, ..] => url.clone_into(&mut index),
-            ["--extra-index-url", ..] => has_several = true,
+            ["--extra-index-url", url, ..] => extra.push(url.to_owned()),
             _ => {}
         }
         add_requirement(file, content.split(" --").next()?)?;
@@ -154,12 +154,12 @@ pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
     lock.pins
         .retain(|pin| has_url(pin) || !pin.version.is_empty());
     // The option counts for all lines, also for those before it. With several indexes, a package can come from any of them.
-    for pin in lock
-        .pins
-        .iter_mut()
-        .filter(|pin| !has_several && !has_url(pin))
-    {
-        pin.set_origin(Origin::Index, &index);
+    for pin in lock.pins.iter_mut().filter(|pin| !has_url(pin)) {
+        if extra.is_empty() {
+            pin.set_origin(Origin::Index, &index);
+        } else {
+            pin.set_indexes(std::iter::once(&index).chain(&extra));
+        }
     }
     Ok(lock)
 }

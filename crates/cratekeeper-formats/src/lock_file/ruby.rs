@@ -38,6 +38,8 @@ pub(super) fn gemfile(text: &str) -> Result<LockFile, Rejection> {
                 // With several sources, a gem can come from any of them.
                 if let [remote] = &remotes[..] {
                     pin.set_origin(Origin::Index, remote);
+                } else {
+                    pin.set_indexes(remotes.iter());
                 }
                 file.pins.push(pin);
                 file.add(Format::Gem, name, version, vec![gem]).ok()?;

@@ -161,6 +161,7 @@ fn pins(name: &str, text: &str) -> String {
         let origin = match &pin.origin {
             Origin::Configured => "configured".to_owned(),
             Origin::Index(url) => format!("in {url}"),
+            Origin::Indexes(urls) => format!("in one of {}", urls.len()),
             Origin::File(url) => format!("at {url}"),
         };
         let hashes = pin.hashes.iter().map(|it| format!(" {}", &it.hex()[..4]));

@@ -87,6 +87,12 @@ impl<'a> Causes<'a> {
         })
     }
 
+    /// Returns whether something of a package stays behind. Its ID can be invalid.
+    fn has_package(&self, id: &str) -> bool {
+        let mut problems = self.0.get(id).into_iter().flatten();
+        problems.any(|it| it.kind != Kind::Skipped)
+    }
+
     /// Returns a problem of this version, or of one of its files.
     fn of(&self, id: &PackageId, version: &str) -> Option<&'a Problem> {
         let mut problems = self.0.get(id.as_str())?.iter().copied();

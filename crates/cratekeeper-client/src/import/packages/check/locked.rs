@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, bail, ensure};
-use cratekeeper_domain::Format;
+use cratekeeper_domain::{Format, PackageId};
 use cratekeeper_formats::go::path::escape;
 use cratekeeper_formats::import;
 use cratekeeper_formats::lock_file::{Origin, Pin};
@@ -55,7 +55,7 @@ pub(super) async fn request_all(
     let mut addresses = Addresses::parse(comparison.old_addresses);
     let all = comparison.lock_files.0.iter();
     for needed in all.filter(|it| is_old(it, comparison, causes)) {
-        addresses.add_other_name(&needed.pin);
+        addresses.add_other_names(&needed.pin);
     }
     let (mut result, mut downloads) = (Downloads::default(), Vec::new());
     for needed in &comparison.lock_files.0 {
@@ -71,7 +71,15 @@ pub(super) async fn request_all(
                 let registry = addresses.registry(needed.pin.format);
                 downloads.extend(registry.map(|url| Download::new(needed, &url)));
             }
-            Origin::Configured => result.unchecked += 1,
+            Origin::Indexes(urls) if is_old(needed, comparison, causes) => {
+                let others = urls.iter().filter(|url| !addresses.has_host(url));
+                result
+                    .other_hosts
+                    .extend(others.map(|url| url.authority().to_owned()));
+                let index = addresses.index_among(needed.pin.format, urls);
+                downloads.extend(index.map(|url| Download::new(needed, &url)));
+            }
+            Origin::Configured | Origin::Indexes(_) => result.unchecked += 1,
         }
     }
     let client = AsIfAt::new(comparison.api)?;
@@ -108,10 +116,13 @@ impl Downloads {
     }
 }
 
+/// Compares only names, because this registry may have refused the name or the version.
 fn is_old(needed: &Needed, comparison: &Comparison<'_>, causes: &Causes<'_>) -> bool {
-    needed.release.as_ref().is_some_and(|(id, version)| {
-        comparison.catalog.contains_key(id) || causes.of(id, version).is_some()
-    })
+    let Pin { format, name, .. } = &needed.pin;
+    match PackageId::new(*format, name) {
+        Ok(id) => comparison.catalog.contains_key(&id) || causes.has_package(id.as_str()),
+        Err(_) => causes.has_package(&format!("{}:{name}", format.as_str())),
+    }
 }
 
 /// Compares only the paths. That of an index can lack its last slash.
@@ -130,15 +141,26 @@ impl Addresses {
     }
 
     /// An old package at the path of an old address shows that a host is another name of the old registry. The path `/` shows nothing.
-    fn add_other_name(&mut self, pin: &Pin) {
-        let (Origin::File(url) | Origin::Index(url)) = &pin.origin else {
-            return;
+    fn add_other_names(&mut self, pin: &Pin) {
+        let urls = match &pin.origin {
+            Origin::File(url) | Origin::Index(url) => std::slice::from_ref(url),
+            Origin::Indexes(urls) if !urls.iter().any(|url| self.has_host(url)) => urls.as_slice(),
+            Origin::Indexes(_) | Origin::Configured => return,
         };
-        let is_above = |it: &&Url| it.path() != "/" && is_below(url, it);
-        let address = self.of(pin.format).find(is_above);
-        let other = address.and_then(|it| Some((pin.format, url.join(it.path()).ok()?)));
-        let new = other.filter(|it| !self.0.contains(it));
-        self.0.extend(new);
+        for url in urls {
+            let is_above = |it: &&Url| it.path() != "/" && is_below(url, it);
+            let address = self.of(pin.format).find(is_above);
+            let other = address.and_then(|it| Some((pin.format, url.join(it.path()).ok()?)));
+            let new = other.filter(|it| !self.0.contains(it));
+            self.0.extend(new);
+        }
+    }
+
+    /// Returns the index from which a client most likely gets an old package.
+    fn index_among(&self, format: Format, urls: &[Url]) -> Option<Url> {
+        let old = urls.iter().filter(|url| self.has_host(url));
+        let best = old.max_by_key(|url| self.of(format).any(|it| is_below(url, it)));
+        best.cloned().or_else(|| self.registry(format))
     }
 
     fn has_host(&self, url: &Url) -> bool {
