@@ -1,6 +1,6 @@
 //! Public packages in a closed network: a registry whose upstreams are offline gets them in bundles from one that can reach them.
 
-mod installs;
+pub(crate) mod installs;
 pub(crate) mod later_bundles;
 mod mistakes;
 mod two_sources;

@@ -5,7 +5,7 @@ mod bad_upstreams;
 mod builds;
 mod files;
 pub(crate) mod names;
-mod rules;
+pub(crate) mod rules;
 
 use cratekeeper_tests::{Answer, Client, MavenUpstream, Setup};
 use reqwest::Method;

@@ -1,7 +1,7 @@
 //! Public gems: `gem` and Bundler get them from the registry that has the company's own, whatever the public source does. The tests run that one, too.
 
 mod installs;
-mod lists;
+pub(crate) mod lists;
 pub(crate) mod names;
 mod refusals;
 

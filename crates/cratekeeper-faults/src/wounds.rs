@@ -476,6 +476,18 @@ pub const WOUNDS: &[Named] = &[
         sentence: "A node still shows the documentation of a removed version, because it is in memory.",
     },
     Named {
+        name: "one-use-frees-all-versions",
+        sentence: "Clients get young versions of a public package if any of its versions is in use.",
+    },
+    Named {
+        name: "own-gems-listed-last",
+        sentence: "Own gems follow all public ones in `/gems/versions`, so a new public name is not at its end.",
+    },
+    Named {
+        name: "offline-list-ignores-copies",
+        sentence: "A closed registry lists npm versions that no bundle has brought.",
+    },
+    Named {
         name: "image-token-for-each-request",
         sentence: "A node requests a new token for each request to an image registry.",
     },

@@ -51,10 +51,18 @@ struct Upstreams {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn closed_registries_install_everything() {
+    let start = async |setup: Setup| setup.start("closed_registry").await;
+    Box::pin(one_bundle_is_enough("open_registry", start)).await;
+}
+
+pub(crate) async fn one_bundle_is_enough(
+    open_name: &str,
+    start_closed: impl AsyncFnOnce(Setup) -> Cluster,
+) {
     let upstreams = Upstreams::start().await;
     let (mut open, closed) = tokio::join!(
-        upstreams.setup(|settings| settings).start("open_registry"),
-        upstreams.setup(offline).start("closed_registry"),
+        upstreams.setup(|settings| settings).start(open_name),
+        start_closed(upstreams.setup(offline)),
     );
     if upstreams.install(&open).await.is_none() {
         return;

@@ -1,6 +1,6 @@
 //! Rules about the age of versions, which Maven mostly requests without reading a list.
 
-use cratekeeper_tests::{Client, MavenUpstream};
+use cratekeeper_tests::{Client, Cluster, MavenUpstream};
 use reqwest::Method;
 use serde_json::json;
 use time::{Duration, OffsetDateTime};
@@ -13,6 +13,11 @@ const FOLDER: &str = "org/example/lib";
 #[tokio::test(flavor = "multi_thread")]
 async fn young_versions_need_an_earlier_use() {
     let upstream = MavenUpstream::start().await;
+    let cluster = mirroring_maven(1, &upstream).start("maven_young").await;
+    Box::pin(young_versions_are_refused(&cluster, &upstream)).await;
+}
+
+pub(crate) async fn young_versions_are_refused(cluster: &Cluster, upstream: &MavenUpstream) {
     let [old, used, unused, young] =
         ["1.0", "1.1", "1.2", "1.3"].map(|it| format!("org.example:lib:{it}"));
     let now = OffsetDateTime::now_utc();
@@ -20,7 +25,6 @@ async fn young_versions_need_an_earlier_use() {
     upstream.publish_at(&used, &[], now - Duration::days(3));
     upstream.publish_at(&unused, &[], now - Duration::days(2));
     upstream.publish_at(&young, &[], now - Duration::minutes(5));
-    let cluster = mirroring_maven(1, &upstream).start("maven_young").await;
     let admin = cluster.admin();
 
     // The list has no times, and no client has requested a POM yet.
@@ -47,7 +51,7 @@ async fn young_versions_need_an_earlier_use() {
     get(&admin, &young, ".jar").await.expect_ok("an exception");
     assert_eq!(listed(&admin, FOLDER, "release").await, ["1.3"]);
 
-    without_times_the_first_list_is_old(&admin, &upstream).await;
+    without_times_the_first_list_is_old(&admin, upstream).await;
 }
 
 /// Many caches send no `last-modified`.

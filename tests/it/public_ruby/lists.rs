@@ -1,6 +1,8 @@
 //! The list of all gems is the same on all nodes, only grows, and exists without the upstream.
 
-use cratekeeper_tests::{Answer, Client, Cluster, Gem, GemUpstream, UpstreamFault, wait_for};
+use cratekeeper_tests::{
+    Answer, Client, Cluster, Gem, GemUpstream, Setup, UpstreamFault, wait_for,
+};
 use reqwest::Method;
 use serde_json::json;
 
@@ -11,10 +13,17 @@ const PATH: &str = "/gems/versions";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_of_gems_only_grow() {
+    Box::pin(new_names_are_appended(async |setup: Setup| {
+        setup.start("ruby_lists").await
+    }))
+    .await;
+}
+
+pub(crate) async fn new_names_are_appended(start: impl AsyncFnOnce(Setup) -> Cluster) {
     let upstream = GemUpstream::start().await;
     upstream.add(&Gem::new("left_pad", "1.0"));
     upstream.add(&Gem::new("taken", "99"));
-    let cluster = mirroring_gems(3, &upstream).start("ruby_lists").await;
+    let cluster = start(mirroring_gems(3, &upstream)).await;
     let admin = cluster.admin();
     let first = grown(&cluster, None, "left_pad").await;
     assert_eq!(upstream.count(|path| path == "/versions"), 1);
@@ -64,6 +73,8 @@ async fn grown(cluster: &Cluster, known: Option<&Answer>, name: &str) -> Answer 
     for node in nodes(cluster) {
         assert_eq!(node.get(PATH).await.body, list.body);
         let Some(known) = known else { continue };
+        let has_grown = list.body.starts_with(&known.body);
+        assert!(has_grown, "the list does not only grow");
         let end = end_after(&node, known).await;
         if known.body == list.body {
             assert_eq!(end.status, 304);
@@ -72,7 +83,7 @@ async fn grown(cluster: &Cluster, known: Option<&Answer>, name: &str) -> Answer 
         assert_eq!((end.status, end.header("etag")), (206, list.header("etag")));
         assert!(end.header("repr-digest").is_some());
         let appended = [&known.body[..], &end.body[1..]].concat();
-        assert_eq!(appended, list.body, "the list does not only grow");
+        assert_eq!(appended, list.body);
     }
     list
 }

@@ -1,10 +1,11 @@
 //! Public packages, with an upstream that returns old documents or wants private names, and with nodes that have missed changes.
 
-use cratekeeper_tests::{GemUpstream, GoUpstream, MavenUpstream, NpmUpstream, PypiUpstream};
+use cratekeeper_tests::{GemUpstream, GoUpstream, MavenUpstream, NpmUpstream, PypiUpstream, Setup};
 use futures::FutureExt;
 
 use super::{Detector, Stage};
 use crate::closed_registries::closed_npm;
+use crate::closed_registries::installs::one_bundle_is_enough;
 use crate::closed_registries::later_bundles::no_tag_moves_back;
 use crate::public::mirroring_npm;
 use crate::public::names::a_lonely_node_sends_no_new_name;
@@ -13,9 +14,11 @@ use crate::public_go::ages::forged_numbers_are_refused;
 use crate::public_go::mirroring_go;
 use crate::public_maven::mirroring_maven;
 use crate::public_maven::names::own_groups_stay_here;
+use crate::public_maven::rules::young_versions_are_refused;
 use crate::public_python::metadata::only_bytes_of_a_wheel_count;
 use crate::public_python::mirroring_python;
 use crate::public_python::rules::late_wheel_is_refused;
+use crate::public_ruby::lists::new_names_are_appended;
 use crate::public_ruby::mirroring_gems;
 use crate::public_ruby::names::files_reveal_no_private_name;
 
@@ -66,7 +69,39 @@ pub(super) const DETECTORS: &[Detector] = &[
         scenario: |stage| forged_go_record(stage).boxed_local(),
         wounds: &[("go-record-without-a-proof", "a forged number counts")],
     },
+    Detector {
+        name: "young versions of a Maven artifact in use",
+        scenario: |stage| young_artifact(stage).boxed_local(),
+        wounds: &[("one-use-frees-all-versions", "org.example:lib:1.2.pom")],
+    },
+    Detector {
+        name: "a client that appends to its list of gems",
+        scenario: |stage| growing_list(stage).boxed_local(),
+        wounds: &[("own-gems-listed-last", "does not only grow")],
+    },
+    Detector {
+        name: "a closed network",
+        scenario: |stage| closed_network(stage).boxed_local(),
+        wounds: &[("offline-list-ignores-copies", "npm install")],
+    },
 ];
+
+async fn young_artifact(stage: Stage) {
+    let upstream = MavenUpstream::start().await;
+    let cluster = stage.start(mirroring_maven(1, &upstream)).await;
+    Box::pin(young_versions_are_refused(&cluster, &upstream)).await;
+}
+
+async fn growing_list(stage: Stage) {
+    let start = async move |setup: Setup| stage.start(setup).await;
+    Box::pin(new_names_are_appended(start)).await;
+}
+
+async fn closed_network(stage: Stage) {
+    let name = format!("outside_{}", stage.wound.unwrap_or("no_wound"));
+    let start = async move |setup: Setup| stage.start(setup).await;
+    Box::pin(one_bundle_is_enough(&name, start)).await;
+}
 
 async fn forged_go_record(stage: Stage) {
     let upstream = GoUpstream::start().await;
