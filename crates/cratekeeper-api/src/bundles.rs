@@ -18,6 +18,9 @@ pub struct ExportablePackage {
     pub name: String,
     /// Sequence number of its newest event, or 0.
     pub sequence: u64,
+    /// Sequence number of its first event, or 0. Older releases omit it.
+    #[serde(default)]
+    pub first_sequence: u64,
 }
 
 /// What has changed about a public package since some time.

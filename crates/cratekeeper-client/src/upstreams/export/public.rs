@@ -78,7 +78,10 @@ impl Changes {
     fn has_earlier(&self, upstream: &str, contents: &BundleContents, after: u64) -> bool {
         contents.packages.iter().any(|package| {
             let changed = self.0.get(&(upstream.to_owned(), package.name.clone()));
-            (1..=after).contains(&package.sequence) || changed.is_some_and(|it| it.has_earlier)
+            // Older releases return no first sequence.
+            (1..=after).contains(&package.first_sequence)
+                || (1..=after).contains(&package.sequence)
+                || changed.is_some_and(|it| it.has_earlier)
         })
     }
 

@@ -16,7 +16,7 @@ use cratekeeper_api::{BundleContents, BundlePosition, ExportablePackage};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     Checksum, Feature, Format, PolicyCommand, PolicyEvent, PublicId, Rejection, RejectionKind,
-    UpstreamName, shown,
+    StreamId, UpstreamName, shown,
 };
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderMap, Uri};
@@ -70,14 +70,12 @@ pub(crate) async fn contents(
         let mut found = Vec::new();
         for needed in plugins_of_group(id).iter().chain([id]) {
             if is_public(cluster, needed.package())? {
-                found.push((needed.name().to_owned(), cluster.public_sequence(needed)?));
+                found.push((needed.name().to_owned(), exportable(cluster, needed)?));
             }
         }
         Ok(found)
     });
-    let sequences = BTreeMap::from_iter(reading.await?).into_iter();
-    let packages =
-        Vec::from_iter(sequences.map(|(name, sequence)| ExportablePackage { name, sequence }));
+    let packages = Vec::from_iter(BTreeMap::from_iter(reading.await?).into_values());
     // An unused upstream whose advisories cannot be read must not stop the export of others.
     let records = if packages.is_empty() {
         Vec::new()
@@ -85,6 +83,15 @@ pub(crate) async fn contents(
         record::names(&app, mirror, since_ms).await?
     };
     Ok(Json(BundleContents { packages, records }))
+}
+
+fn exportable(cluster: &Cluster, id: &PublicId) -> Result<ExportablePackage, ReadError> {
+    let before_second = cluster.stream_events(&StreamId::Public(id.clone()), Some(2), 1)?;
+    Ok(ExportablePackage {
+        name: id.name().to_owned(),
+        sequence: cluster.public_sequence(id)?,
+        first_sequence: before_second.first().map_or(0, |it| it.sequence),
+    })
 }
 
 /// Returns the package whose document lists the Maven plugins in the group of an artifact. It usually has no files, so no event names it.
