@@ -1,9 +1,12 @@
 //! Files of public artifacts and their checksums, from repositories that are old, broken or down.
 
+use std::sync::Arc;
+
 use cratekeeper_formats::maven::hash;
 use cratekeeper_formats::public::Algorithm;
-use cratekeeper_tests::{Client, Cluster, MavenUpstream, UpstreamFault, wait_until};
+use cratekeeper_tests::{Client, Cluster, MavenUpstream, Reply, UpstreamFault, wait_until};
 use reqwest::Method;
+use tokio::sync::Notify;
 
 use super::{get, listed, mirroring_maven, path};
 use crate::public::{WITHIN, recorded};
@@ -48,6 +51,30 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
     assert_eq!(listed(&admin, FOLDER, "release").await, ["1.0-jre"]);
     upstream.files.recover();
     wait_until("the list is complete again", WITHIN, is_complete).await;
+
+    restart(&mut cluster).await;
+    Box::pin(one_failure_shortens_no_list(&admin, &upstream)).await;
+    upstream
+        .files
+        .fail(UpstreamFault::Throttling { seconds: 3600 });
+    restart(&mut cluster).await;
+    let is_short = async || listed(&admin, FOLDER, "release").await == ["1.0-jre"];
+    wait_until("a pause counts as an outage", WITHIN, is_short).await;
+}
+
+/// The node has not checked the list since its start.
+async fn one_failure_shortens_no_list(client: &Client, upstream: &MavenUpstream) {
+    let (files, list) = (&upstream.files, format!("/{FOLDER}/maven-metadata.xml"));
+    let requests = || files.count(|it| it == list);
+    let (before, ready) = (requests(), Arc::new(Notify::new()));
+    files.reply(&list, Reply::status(503).after(&ready));
+    let recovering = async {
+        wait_until("a check of the list", WITHIN, async || requests() > before).await;
+        files.recover();
+        ready.notify_one();
+    };
+    let (release, ()) = tokio::join!(listed(client, FOLDER, "release"), recovering);
+    assert_eq!(release, ["1.1"]);
 }
 
 async fn restart(cluster: &mut Cluster) {

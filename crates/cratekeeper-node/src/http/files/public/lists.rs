@@ -136,7 +136,11 @@ pub(super) async fn answer(
         _ => Need::Fresh,
     };
     let seen = etag::known_public(&request.headers).map(|tag| tag.revision);
-    let (document, from) = mirror.documents.find(id, need, seen).await?;
+    let (mut document, mut from) = mirror.documents.find(id, need, seen).await?;
+    // Maven keeps a list for a day, so one failed request must not shorten it.
+    if id.format() == Format::Maven && has_failed(mirror, from) {
+        (document, from) = Box::pin(mirror.documents.find(id, need, seen)).await?;
+    }
     if !document.has_list && !mirror.upstream.is_offline() {
         return Err(MirrorFailure::missing(id.name(), id.upstream()).into());
     }
@@ -153,11 +157,15 @@ pub(super) async fn answer(
     Ok((send(request, &key, tag, packed), from))
 }
 
-/// Returns whether requests to the upstream fail. A slow answer is not enough, and neither is a failure for another package.
+/// Returns whether the check of a list has failed. A slow answer is not enough, and neither is a failure for another package.
+fn has_failed(mirror: &PublicMirror, list_from: Origin) -> bool {
+    matches!(list_from, Origin::Stale) && mirror.upstream.health().failures > 0
+}
+
+/// Returns whether requests to the upstream fail, or are paused after a 429.
 fn is_down(mirror: &PublicMirror, list_from: Origin) -> bool {
     let health = mirror.upstream.health();
-    let has_failed = matches!(list_from, Origin::Stale) && health.failures > 0;
-    has_failed || health.is_outage()
+    has_failed(mirror, list_from) || health.is_outage() || !health.pause().is_zero()
 }
 
 /// Returns the list of a package as it is, for answers that combine several.
