@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use cratekeeper_domain::{Format, PublicPackage};
+use cratekeeper_domain::{Format, PublicFile, PublicPackage};
 use cratekeeper_formats::go::version::names_commit;
 use cratekeeper_formats::public::{Inventory, PublicVersions, Standing, Standings};
 
@@ -16,10 +16,8 @@ pub(crate) fn restrict(
     versions: &PublicVersions,
     recorded: &PublicPackage,
 ) {
-    let stored = recorded.files.values().filter(|it| it.object.is_some());
-    let names: HashSet<&str> = stored.clone().map(|it| it.name.as_str()).collect();
-    let usable = stored.filter(|it| is_usable_with(format, &it.name, &names));
-    let complete: HashSet<&str> = usable.map(|it| it.version.as_str()).collect();
+    let names: HashSet<&str> = stored(recorded).map(|it| it.name.as_str()).collect();
+    let complete = complete_versions(format, recorded);
     let absent = || Standing::Restricted(NO_COPY.to_owned());
     for listed in &versions.versions {
         if standings.is_restricted(&listed.version) {
@@ -35,27 +33,47 @@ pub(crate) fn restrict(
     }
 }
 
-/// Restricts the versions of which no client has a file, unless none would remain. Then "not found" would hide the outage.
+/// Restricts the Maven versions that builds cannot use, unless none would remain. Then "not found" would hide the outage.
 pub(crate) fn restrict_unused(
     standings: &mut Standings,
     versions: &PublicVersions,
     recorded: &PublicPackage,
 ) {
-    let used: HashSet<&str> = recorded.files.values().map(|it| &*it.version).collect();
-    if used.iter().all(|version| standings.is_restricted(version)) {
+    let mut kept = complete_versions(Format::Maven, recorded);
+    kept.retain(|version| !standings.is_restricted(version));
+    // A range that loses a conflict needs only POMs. No range prefers these lower versions to a complete one.
+    let ascending = versions.versions.iter().map(|it| it.version.as_str());
+    let lower: HashSet<&str> = ascending.take_while(|it| !kept.contains(it)).collect();
+    let with_files = stored(recorded).map(|it| it.version.as_str());
+    kept.extend(with_files.filter(|it| lower.contains(it)));
+    if kept.iter().all(|version| standings.is_restricted(version)) {
         return;
     }
     for listed in &versions.versions {
-        if !used.contains(&*listed.version) {
+        if !kept.contains(&*listed.version) {
             let absent = Standing::Restricted(NO_UPSTREAM.to_owned());
             standings.versions.insert(listed.version.clone(), absent);
         }
     }
 }
 
+fn stored(recorded: &PublicPackage) -> impl Iterator<Item = &PublicFile> {
+    recorded.files.values().filter(|it| it.object.is_some())
+}
+
+/// Returns the versions that builds can use without the upstream.
+fn complete_versions(format: Format, recorded: &PublicPackage) -> HashSet<&str> {
+    let names: HashSet<&str> = stored(recorded).map(|it| it.name.as_str()).collect();
+    let usable = stored(recorded).filter(|it| is_usable_with(format, &it.name, &names));
+    usable.map(|it| it.version.as_str()).collect()
+}
+
 /// Builds read `go.mod` and POMs of many versions that they never use. A package that has only POMs is a parent or a bill of materials.
 fn is_usable_with(format: Format, file: &str, names: &HashSet<&str>) -> bool {
-    let is_description = |name: &str| name.ends_with(".pom") || name.ends_with(".module");
+    let is_description = |name: &str| {
+        let signed = name.trim_end_matches(".asc");
+        signed.ends_with(".pom") || signed.ends_with(".module")
+    };
     match format {
         Format::Go => file.ends_with(".zip"),
         Format::Maven => !is_description(file) || names.iter().all(|it| is_description(it)),
@@ -70,4 +88,47 @@ pub(crate) fn listing_all(format: Format, inventory: &Inventory) -> Inventory {
         version.is_listed |= format != Format::Go || !names_commit(&version.version);
     }
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use cratekeeper_domain::{Checksum, FetchedFile};
+    use cratekeeper_formats::public::PublicVersion;
+    use cratekeeper_store::new_object_id;
+
+    use super::*;
+
+    /// Each version has one file: its ending, and whether it is stored. Returns the restricted versions, which count from 0.
+    fn restricted(files: &[(&str, bool)]) -> Vec<String> {
+        let (mut versions, mut recorded) = (PublicVersions::default(), PublicPackage::default());
+        for (number, &(ending, is_stored)) in files.iter().enumerate() {
+            let file = FetchedFile {
+                name: format!("{number}/kit-{number}.{ending}"),
+                version: number.to_string(),
+                checksum: Checksum([0; 32]),
+                bytes: 1,
+                license: String::new(),
+                object: is_stored.then(new_object_id),
+            };
+            recorded
+                .files
+                .insert(file.name.clone(), PublicFile::new(file, 0, 0));
+            versions.versions.push(PublicVersion {
+                version: number.to_string(),
+                ..PublicVersion::default()
+            });
+        }
+        let mut standings = Standings::default();
+        restrict_unused(&mut standings, &versions, &recorded);
+        standings.versions.into_keys().collect()
+    }
+
+    #[test]
+    fn no_range_prefers_a_version_without_a_stored_jar() {
+        let (pom, jar, cleaned) = (("pom", true), ("jar", true), ("jar", false));
+        let mixed = [pom, jar, pom, cleaned, ("pom.asc", true)];
+        assert_eq!(restricted(&mixed), ["2", "3", "4"]);
+        assert!(restricted(&[pom, pom]).is_empty());
+        assert!(restricted(&[cleaned]).is_empty());
+    }
 }
