@@ -118,6 +118,11 @@ async fn the_first_download_knows_the_license(cluster: &Cluster, upstream: &Mave
         let conditions = json!({"license_outside": [license], "package": "maven:*"});
         set_rules(&admin, json!([{"name": "licenses", "deny": conditions}])).await;
         cluster.wait_converged().await;
+        // Only the JARs of these versions were stored before the rule.
+        for (version, ending) in [("1.0", ".jar"), ("2.0", ".pom")] {
+            let answer = get(&admin, &format!("org.example:kit:{version}"), ending).await;
+            assert_eq!(answer.status, status, "{version}{ending}");
+        }
         for (version, endings) in [(1, [".pom", ".jar"]), (2, [".jar", ".pom"])] {
             let artifact = format!("org.example:license{status}:{version}");
             upstream.publish(&artifact, &[]);

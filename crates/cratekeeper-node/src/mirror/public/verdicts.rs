@@ -196,6 +196,21 @@ impl PublicVerdicts {
             .needs_license(&judge.version_named(version).facts, now_ms)
     }
 
+    /// Returns whether a version in use is denied only because none of its files names a license.
+    pub(crate) fn lacks_only_license(
+        &self,
+        versions: Option<&PublicVersions>,
+        version: &str,
+        now_ms: u64,
+    ) -> bool {
+        let judge = self.at(versions, now_ms);
+        let mut facts = judge.version_named(version).facts;
+        let license = facts.license.take();
+        license.is_some_and(str::is_empty)
+            && judge.policy.needs_license(&facts, now_ms)
+            && !matches!(judge.policy.verdict(&facts, now_ms), Verdict::Denied { .. })
+    }
+
     /// Returns whether a version of a gem would be denied if it had extensions, which only its file reveals.
     pub(crate) fn needs_extensions(
         &self,

@@ -30,7 +30,7 @@ pub(super) struct Allowed {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     Download,
-    /// The head of the response, or metadata. This fetches no file, because that would count as a use.
+    /// The head of the response, or metadata. This fetches no file of an unused version, because that would count as a use.
     Look,
 }
 
@@ -51,7 +51,7 @@ pub(super) async fn allow(
 /// Most rules need no document for a version in use.
 async fn allow_known(
     app: &App,
-    mirror: &PublicMirror,
+    mirror: &Arc<PublicMirror>,
     id: &PublicId,
     known: FetchedFile,
 ) -> Result<Allowed, MirrorFailure> {
@@ -69,13 +69,8 @@ async fn allow_known(
     } else {
         None
     };
-    check(
-        mirror,
-        &verdicts,
-        versions.as_deref(),
-        &known.version,
-        &known.name,
-    )?;
+    let (document, version) = (versions.as_deref(), &known.version);
+    check(mirror, id, &mut verdicts, document, version, &known.name).await?;
     Ok(Allowed {
         name: known.name.clone(),
         version: known.version.clone(),
@@ -158,7 +153,7 @@ async fn allow_new(
     purpose: Purpose,
 ) -> Result<Allowed, MirrorFailure> {
     let mut versions = mirror.documents.versions(id, Need::File(name)).await?;
-    let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
+    let mut verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
     if may_be_new(id, &verdicts.policy, &versions) {
         mirror.documents.date_package(id).await?;
         versions = mirror.documents.versions(id, Need::File(name)).await?;
@@ -166,7 +161,7 @@ async fn allow_new(
     let missing = || MirrorFailure::missing(&shown(name), &mirror.name);
     let (listed, file) = versions.by_file(name).ok_or_else(missing)?;
     let (version, document) = (&listed.version, Some(&*versions));
-    check(mirror, &verdicts, document, version, &file.name)?;
+    check(mirror, id, &mut verdicts, document, version, &file.name).await?;
     // Old lock files can have another name for the file.
     let known = mirror.files.known(id, &file.name)?;
     let needs_content = || {
@@ -200,14 +195,15 @@ async fn examine_pom(
     mirror: &Arc<PublicMirror>,
     id: &PublicId,
     version: &str,
-) -> Result<(), MirrorFailure> {
+) -> Result<Option<FetchedFile>, MirrorFailure> {
     let name = pom_name(id.name(), version);
-    if mirror.files.known(id, &name)?.is_some() {
-        return Ok(());
+    let known = mirror.files.known(id, &name)?;
+    if known.is_some() || mirror.upstream.is_offline() {
+        return Ok(known);
     }
     match mirror.examine(id, &name).await {
-        Err(failure) if failure.kind != FailureKind::Missing => Err(failure),
-        _ => Ok(()),
+        Err(failure) if failure.kind == FailureKind::Missing => Ok(None),
+        examined => examined.map(Some),
     }
 }
 
@@ -223,13 +219,23 @@ fn may_be_new(id: &PublicId, policy: &Policy, versions: &PublicVersions) -> bool
         && conditions.any(|it| matches!(it, Condition::NewPackage(age_ms) if are_younger(*age_ms)))
 }
 
-fn check(
-    mirror: &PublicMirror,
-    verdicts: &PublicVerdicts,
+async fn check(
+    mirror: &Arc<PublicMirror>,
+    id: &PublicId,
+    verdicts: &mut PublicVerdicts,
     versions: Option<&PublicVersions>,
     version: &str,
     file: &str,
 ) -> Result<(), MirrorFailure> {
-    let checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms());
+    let mut checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms());
+    // A JAR can have been stored without its POM before there was a rule about licenses.
+    if checked.is_err()
+        && id.format() == Format::Maven
+        && verdicts.lacks_only_license(versions, version, now_ms())
+        && let Some(pom) = Box::pin(examine_pom(mirror, id, version)).await?
+    {
+        verdicts.note_file(pom, now_ms());
+        checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms());
+    }
     checked.inspect_err(|_| mirror.measures.refusals.deny.increment(1))
 }
