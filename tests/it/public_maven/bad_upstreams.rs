@@ -171,6 +171,19 @@ async fn nodes_share_probes_and_each_name_has_one_repository() {
         assert_eq!(client.get(address).await.status, 404, "{address}");
     }
     wrong_checksums_need_an_administrator(&cluster, &central).await;
+    a_wrong_sha256_can_be_accepted(&cluster, &central).await;
+}
+
+async fn a_wrong_sha256_can_be_accepted(cluster: &Cluster, upstream: &MavenUpstream) {
+    let (artifact, version) = ("org.example:modern:1.0", "maven/org.example:modern@1.0");
+    upstream.publish(artifact, &[]);
+    let (jar, files) = (MavenUpstream::path(artifact, ".jar"), &upstream.files);
+    files.remove(&format!("{jar}.sha1"));
+    files.write_document(&format!("{jar}.sha256"), "0".repeat(64));
+    let admin = cluster.admin();
+    assert_eq!(get(&admin, artifact, ".jar").await.status, 502);
+    cluster.command(&["upstream", "accept", version]).await;
+    assert_arrives(&admin, upstream, artifact).await;
 }
 
 async fn wrong_checksums_need_an_administrator(cluster: &Cluster, upstream: &MavenUpstream) {

@@ -72,20 +72,23 @@ impl PublicMirror {
         what: &str,
         listed: &ListedFile,
     ) -> Result<CurrentFile, MirrorFailure> {
-        match self.current_file(what, listed).await {
-            Err(failure) if failure.kind == FailureKind::Corrupt => {}
-            result => return result,
-        }
         let (name, url) = (&listed.name, listed.url());
-        let first = self.verified_checksum(what, name, &url, None).await?;
-        let integrity = Integrity::Sha256(first.0);
-        let checking = self.verified_checksum(what, name, &url, Some(integrity));
+        let fetch =
+            |hash: Option<Integrity>| Box::pin(self.verified_checksum(what, name, &url, hash));
+        let (checksum, is_mislabeled) = match fetch(listed.integrity).await {
+            Err(failure) if failure.kind == FailureKind::Corrupt => {
+                let first = fetch(None).await?;
+                (fetch(Some(Integrity::Sha256(first.0))).await?, true)
+            }
+            result => (result?, false),
+        };
+        let confirmed = listed.integrity.filter(|_| !is_mislabeled);
         Ok(CurrentFile {
             name: name.clone(),
-            integrity,
-            checksum: checking.await?,
+            integrity: confirmed.unwrap_or(Integrity::Sha256(checksum.0)),
+            checksum,
             is_changed: false,
-            is_mislabeled: true,
+            is_mislabeled,
         })
     }
 
