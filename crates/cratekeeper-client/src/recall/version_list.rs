@@ -329,7 +329,7 @@ fn is_version(word: &str) -> bool {
     is_number && !word.contains(['@', '/']) && (number == word || word.contains('.'))
 }
 
-/// Returns a version as the registry has it. Our own packages keep any text, because tags of images and versions of Go can begin with `v`.
+/// Returns a version if it is exact. For Maven and our own packages, it can be any text.
 fn exact(name: &str, version: &str) -> anyhow::Result<String> {
     if name.contains(':') || ContentDigest::parse(version).is_ok() {
         return Ok(version.to_owned());
@@ -350,11 +350,7 @@ fn exact(name: &str, version: &str) -> anyhow::Result<String> {
             shown(version)
         );
     }
-    // Only images and Go modules have such paths, and the tag `v1.2` is not `1.2`.
-    if without_upstream(name).contains('/') && !name.contains('@') {
-        return Ok(version.to_owned());
-    }
-    Ok(version.trim_start_matches('v').to_owned())
+    Ok(version.to_owned())
 }
 
 #[cfg(test)]
@@ -382,7 +378,7 @@ mod tests {
             "# from the report\r\rdebug@4.4.2  # first\r@a/b@1.0.1, @1.0.2",
             "debug@4.4.2, @a/b@1.0.1 @a/b@1.0.2.",
             "debug - 4.4.2\n@a/b 1.0.1 and 1.0.2",
-            "- `debug` v4.4.2\n* **@a/b** (1.0.1, 1.0.2)",
+            "- `debug` 4.4.2\n* **@a/b** (1.0.1, 1.0.2)",
             "1. debug: 4.4.2\n2) @a/b:1.0.1\n\u{200b}@a/b\u{a0}1.0.2",
             "[\n\"debug@4.4.2\",\n“@a/b@1.0.1”, \"@a/b@1.0.2\"\n]",
             "debug,4.4.2\n,,\n\"@a/b\",\"1.0.1, 1.0.2\"",
@@ -420,7 +416,7 @@ mod tests {
         ] {
             assert_eq!(read(text), "[maven]org.example:kit@1.0.Final", "{text}");
         }
-        assert_snapshot!(read("pkg:golang/example.net/Kit@v1.2.0\nexample.net/a v0.1.0\npkg:gem/rails@7.0.4.3"), @"[go]example.net/Kit@1.2.0 example.net/a@0.1.0 [gem]rails@7.0.4.3");
+        assert_snapshot!(read("pkg:golang/example.net/Kit@v1.2.0\nexample.net/a v0.1.0\npkg:gem/rails@7.0.4.3"), @"[go]example.net/Kit@v1.2.0 example.net/a@v0.1.0 [gem]rails@7.0.4.3");
     }
 
     #[test]

@@ -30,8 +30,14 @@ pub(super) async fn question(
     }
     if let Some(file) = &arguments.file {
         let listed = read(file).with_context(|| format!("cannot read {}", file.display()))?;
-        let needs_upstreams =
-            |it: &Listed| is_bare(&it.name) && (chosen.is_none() || it.format.is_some());
+        let needs_upstreams = |it: &Listed| {
+            let has_v = it
+                .version
+                .as_ref()
+                .is_some_and(|text| text.starts_with('v'));
+            (has_v && !it.name.contains(':'))
+                || (is_bare(&it.name) && (chosen.is_none() || it.format.is_some()))
+        };
         let upstreams = if listed.iter().any(needs_upstreams) {
             let answer = persistent(async || api.get(&["upstreams"]).await).await?;
             parse::<UpstreamList>(&answer)?.upstreams
@@ -106,7 +112,7 @@ fn qualified(
         };
         let name = with_upstream(upstream, &entry.name);
         versions.push(match &entry.version {
-            Some(version) => format!("{name}@{version}"),
+            Some(version) => format!("{name}@{}", spelled(&name, version, upstreams)),
             None => name,
         });
     }
@@ -117,6 +123,18 @@ fn qualified(
         ));
     }
     Ok(versions)
+}
+
+/// Removes the `v` that reports put before a version, unless it can belong to it: the tag `v1.2` of an image is not `1.2`.
+fn spelled<'a>(id: &str, version: &'a str, upstreams: &[Upstream]) -> &'a str {
+    let named = id.split_once('/').map(|(upstream, _)| upstream);
+    let upstream = upstreams.iter().find(|it| Some(it.name.as_str()) == named);
+    let mut with_v = [Format::Image, Format::Go, Format::Maven].into_iter();
+    if upstream.is_none_or(|it| with_v.any(|format| fits(it, Some(format)))) {
+        version
+    } else {
+        version.trim_start_matches('v')
+    }
 }
 
 fn fits(upstream: &Upstream, format: Option<Format>) -> bool {
@@ -158,5 +176,31 @@ fn only_upstream<'a>(
             "line {line}: `{name}` names no upstream. Add `--upstream {}`",
             names.join("` or `--upstream ")
         )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_format_decides_whether_a_version_keeps_its_v() {
+        let upstreams = [("k8s", Format::Image), ("npm", Format::Npm)].map(|(name, format)| {
+            let fields = json!({
+                "name": name, "format": format.word(), "index": "", "source": "",
+                "offline": false, "failures": 0, "paused_seconds": 0,
+            });
+            serde_json::from_value::<Upstream>(fields).unwrap()
+        });
+        let text = "k8s/proxy@v1.30.0\npause v3.9\nnpm/debug v4.4.2\nimage:a/b@v1";
+        let listed = version_list::parse(text).unwrap();
+        assert_eq!(
+            qualified(&listed, Some("k8s"), &upstreams)
+                .unwrap()
+                .join(" "),
+            "k8s/proxy@v1.30.0 k8s/pause@v3.9 npm/debug@4.4.2 image:a/b@v1"
+        );
     }
 }
