@@ -88,6 +88,7 @@ impl PublicMirror {
                 Ok(version)
             }
             (Err(failure), _) if failure.kind == FailureKind::Missing => Err(failure),
+            // Proxies also return 404 while they cannot reach the repository.
             (_, Some(last)) => Ok(last),
             (Err(failure), None) if !self.documents.was_absent(id, &file) => Err(failure),
             (_, None) => {
