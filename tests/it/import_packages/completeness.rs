@@ -189,3 +189,15 @@ async fn a_file_that_cannot_be_read_is_not_a_fork() {
     assert_eq!(problems(&report), ["unclaimed maven:org.example:kit"]);
     assert_eq!(report["claims"], json!([]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_old_registry_does_not_prove_that_a_package_is_public() {
+    let old = NpmUpstream::start().await;
+    old.add(&NpmPackage::new("acme-log", "1.0.0"));
+    let setup = serving_all_formats(1).set("upstream.npm", old.settings());
+    let cluster = setup.start("import_packages_old_upstream").await;
+    write(&cluster, "names", "acme-log");
+    let source = format!("npm+{}", old.url());
+    let report = report(command(&cluster, &[&source, "--names", "names"])).await;
+    assert_eq!(problems(&report), ["unclaimed npm:acme-log"]);
+}
