@@ -38,6 +38,7 @@ use crate::rejection::{Rejection, RejectionKind};
 use crate::state::View;
 use caller::Caller;
 
+pub use imports::KnownBuilds;
 pub use installation::{continue_restored_history, issue_after_restore};
 
 /// Rules that the operator can set. Nodes may have different values while a change rolls out. For changes, those of the leader count.

@@ -36,7 +36,7 @@ pub use command::{
     PackageCommand, PolicyCommand, PublicCommand, Publish, RecordUses, ReportedVersion,
     SessionCommand, SignIn, UpstreamCommand, VersionMark,
 };
-pub use decide::{Settings, continue_restored_history, decide, issue_after_restore};
+pub use decide::{KnownBuilds, Settings, continue_restored_history, decide, issue_after_restore};
 pub use event::{
     AccessEvent, AccountEvent, Actor, CrateEvent, Event, IdentityEvent, ImageEvent,
     InstallationEvent, OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent, Recorded,

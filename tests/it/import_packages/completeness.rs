@@ -8,6 +8,7 @@ use cratekeeper_tests::recorded_registries::{Product, RecordedRegistry, Role};
 use cratekeeper_tests::{
     Cluster, MavenUpstream, NpmPackage, NpmUpstream, Reply, ScriptedServer, Wheel, zip,
 };
+use reqwest::Method;
 use serde_json::json;
 
 use super::selection::import;
@@ -200,4 +201,29 @@ async fn the_old_registry_does_not_prove_that_a_package_is_public() {
     let source = format!("npm+{}", old.url());
     let report = report(command(&cluster, &[&source, "--names", "names"])).await;
     assert_eq!(problems(&report), ["unclaimed npm:acme-log"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_that_was_deployed_here_gets_the_newest_old_builds() {
+    let cluster = start("import_packages_deployed", "maven:com.acme").await;
+    let old = nexus(&[("maven", Format::Maven)]).await;
+    let stem = |build: u8| format!("com/acme/kit/1-SNAPSHOT/kit-1-20200101.10{build}00-{build}");
+    // They do not fit into one request.
+    for build in 10..40 {
+        for ending in [".jar", "-sources.jar", "-javadoc.jar", "-tests.jar"] {
+            old.add_file("maven", &(stem(build) + ending), "classes");
+        }
+    }
+    let admin = cluster.admin();
+    let jar = |build| format!("/maven/{}.jar", stem(build));
+    let sent = admin.send(Method::PUT, &jar(50), Some("new".into())).await;
+    assert_eq!(sent.status, 201, "{}", sent.text());
+
+    for options in [&[][..], &["--check"]] {
+        let report = import(&cluster, &old, options).await;
+        assert_eq!(problems(&report), ["skipped maven:com.acme:kit 1-SNAPSHOT"]);
+    }
+    for (build, status) in [(39, 200), (26, 200), (25, 404)] {
+        assert_eq!(admin.get(&jar(build)).await.status, status, "{build}");
+    }
 }

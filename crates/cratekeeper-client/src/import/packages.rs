@@ -1,5 +1,6 @@
 //! The import of file packages. It keeps no journal: it compares both registries, so an interrupted or repeated import continues.
 
+mod builds;
 mod catalog;
 mod check;
 mod claims;
@@ -16,6 +17,7 @@ mod transfer;
 use anyhow::{Context, ensure};
 use cratekeeper_domain::Feature;
 
+use self::builds::drop_outdated;
 use self::catalog::Merged;
 use self::check::{Comparison, LockFiles, compare};
 use self::copy::Copier;
@@ -58,7 +60,9 @@ pub(super) async fn run(
     let (merged, old_addresses) = list(&source, &selection).await?;
     let mut here = Here::default();
     let mirrors = (!arguments.no_upstream).then(|| Mirrors::new(&api, &source));
-    let (catalog, selected) = select(merged, &api, mirrors.as_ref(), accounts, &mut here).await?;
+    let (mut catalog, mut selected) =
+        select(merged, &api, mirrors.as_ref(), accounts, &mut here).await?;
+    selected.problems.extend(drop_outdated(&mut catalog, &here));
     let mut report = Report::new(mode, &catalog, selected, old_addresses);
 
     let copier = Copier {
@@ -70,6 +74,8 @@ pub(super) async fn run(
     let copied = copier.copy(&catalog, &here).await?;
     if mode == Mode::Import {
         here.read(&api, copied.packages.iter()).await?;
+        // The new builds can have pushed out older ones.
+        report.problems.extend(drop_outdated(&mut catalog, &here));
         let settings = Settings {
             api: &api,
             owners: &report.owners,

@@ -98,6 +98,35 @@ fn create(id: &PackageId, named: &[Owner], caller: &Caller<'_>, view: &View) -> 
     Ok(events)
 }
 
+/// The builds that a Maven snapshot has in this registry.
+#[derive(Debug)]
+pub struct KnownBuilds {
+    /// Names such as `20261222.101500-3`.
+    pub names: BTreeSet<String>,
+    pub newest_ms: Option<u64>,
+    /// Whether one of them was not imported.
+    pub is_deployed_here: bool,
+}
+
+impl KnownBuilds {
+    /// Returns the known builds, and the offered ones that push out no newer one. So a repeated import does not bring back those that were forgotten.
+    pub fn accept(self, offered: impl Iterator<Item = String>) -> BTreeSet<String> {
+        // Builds are forgotten in the order of their arrival. Without free places, the next deployment would push out the one before it.
+        let places = SNAPSHOT_BUILDS_MAX / if self.is_deployed_here { 2 } else { 1 };
+        let mut kept = self.names;
+        let newest_first: BTreeSet<_> = offered
+            .filter(|build| !kept.contains(build))
+            .map(|build| Reverse((build_time_ms(&build), build)))
+            .collect();
+        for Reverse((time_ms, build)) in newest_first.into_iter().take(SNAPSHOT_BUILDS_MAX) {
+            if self.newest_ms <= time_ms || kept.len() < places {
+                kept.insert(build);
+            }
+        }
+        kept
+    }
+}
+
 /// The version that gets the files.
 struct Target<'a> {
     id: &'a PackageId,
@@ -140,28 +169,18 @@ impl<'a> Target<'a> {
         self.equal.first().map(|&(_, known)| known)
     }
 
-    /// Leaves out builds of a snapshot that would push out newer ones. So a repeated import does not bring back those that were forgotten.
+    /// Leaves out the builds of a snapshot that [`KnownBuilds::accept`] does not return.
     fn with_room<'b>(&self, uploads: &'b [Upload]) -> Vec<&'b Upload> {
         let files = self.known().into_iter().flat_map(|it| it.files.values());
         let built = files.filter(|file| !file.build.is_empty());
-        let newest_ms = built.clone().map(|file| file.build_order().0).max();
-        // Builds are forgotten in the order of their arrival. Without free places, the next deployment would push out the one before it.
-        let is_deployed_here = built.clone().any(|file| file.imported.is_none());
-        let places = SNAPSHOT_BUILDS_MAX / if is_deployed_here { 2 } else { 1 };
-        let known: BTreeSet<&str> = built.map(|file| &*file.build).collect();
-        let is_new = |build: &str| !build.is_empty() && !known.contains(build);
-        let builds = uploads.iter().map(|upload| &*upload.build);
-        let newest_first: BTreeSet<_> = builds
-            .filter(|build| is_new(build))
-            .map(|build| Reverse((build_time_ms(build), build)))
-            .collect();
-        let mut kept = BTreeSet::new();
-        for Reverse((time_ms, build)) in newest_first.into_iter().take(SNAPSHOT_BUILDS_MAX) {
-            if newest_ms <= time_ms || known.len() + kept.len() < places {
-                kept.insert(build);
-            }
-        }
-        let has_room = |upload: &&Upload| !is_new(&upload.build) || kept.contains(&*upload.build);
+        let known = KnownBuilds {
+            newest_ms: built.clone().map(|file| file.build_order().0).max(),
+            is_deployed_here: built.clone().any(|file| file.imported.is_none()),
+            names: built.map(|file| file.build.clone()).collect(),
+        };
+        let builds = uploads.iter().map(|upload| upload.build.clone());
+        let kept = known.accept(builds.filter(|build| !build.is_empty()));
+        let has_room = |upload: &&Upload| upload.build.is_empty() || kept.contains(&upload.build);
         uploads.iter().filter(has_room).collect()
     }
 

@@ -31,7 +31,7 @@ pub(super) struct OldVersion {
     pub(super) message: String,
     /// The JSON about a version of npm.
     pub(super) document: Option<String>,
-    /// By their names here. There is at least one.
+    /// By their names here. There is at least one, unless all builds of a snapshot are outdated.
     pub(super) files: BTreeMap<String, OldFile>,
     /// Files of later repositories that have one of these names, and may differ. They are not copied.
     pub(super) conflicting: Vec<(String, OldFile)>,

@@ -80,7 +80,7 @@ pub(super) fn is_web(url: &Url) -> bool {
 }
 
 /// Parses a time such as `2026-11-21T12:00:00Z`.
-pub(super) fn unix_ms(text: &str) -> Option<u64> {
+pub(in crate::import) fn unix_ms(text: &str) -> Option<u64> {
     let time = OffsetDateTime::parse(text, &Rfc3339).ok()?;
     u64::try_from(time.unix_timestamp_nanos() / 1_000_000).ok()
 }
