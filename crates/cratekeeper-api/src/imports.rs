@@ -73,6 +73,8 @@ pub struct NameImport {
     pub namespace: Option<String>,
     /// Name of the upstream that serves public packages of this format.
     pub upstream: Option<String>,
+    /// Host of that upstream, with its port unless that is the default.
+    pub upstream_host: Option<String>,
     /// ID of another package whose name people could confuse with this one. An import accepts both.
     pub similar: Option<String>,
     /// Owners of the package. For a new one, those that it gets if the import names none.

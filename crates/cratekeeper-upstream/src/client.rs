@@ -157,6 +157,11 @@ impl Upstream {
         self.shared.unused_days
     }
 
+    /// Returns the host of the index, with its port unless that is the default.
+    pub fn host_and_port(&self) -> &str {
+        &self.shared.index[url::Position::BeforeHost..url::Position::AfterPort]
+    }
+
     /// Returns the `source` that packages of this registry have in a `Cargo.lock`. For other formats, it is the URL of the registry.
     pub fn lock_source(&self) -> String {
         if self.format() != Format::Crate {

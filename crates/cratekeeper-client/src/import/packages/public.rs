@@ -12,7 +12,6 @@ use cratekeeper_formats::public::{Algorithm, Integrity, PublicVersions, read_rec
 use flate2::read::GzDecoder;
 use reqwest::{Response, StatusCode};
 use tokio::task::spawn_blocking;
-use url::Url;
 
 use super::catalog::OldPackage;
 use crate::client::as_client::{ANYTHING, accepted, file_path, send};
@@ -61,6 +60,11 @@ impl<'a> Mirrors<'a> {
         }
     }
 
+    /// Returns whether an upstream at this host is the old registry.
+    pub(super) fn is_source(&self, host: Option<&str>) -> bool {
+        host == Some(self.source.address.url.authority())
+    }
+
     pub(super) async fn compare(
         &self,
         upstream: &str,
@@ -95,10 +99,6 @@ impl<'a> Mirrors<'a> {
     ) -> anyhow::Result<Standing> {
         let mut has_name = self.get(&list_path(id)).await?.is_some();
         let listed = self.listed(upstream, id, package, has_name).await?;
-        if self.leads_to_source(&listed) {
-            let why = "the upstream is the old registry, which also has private packages. Set its `index` to a public registry";
-            return Ok(Standing::Unknown(why.to_owned()));
-        }
         for version in &package.versions {
             let number = &version.version;
             let conflicting = version.conflicting.iter().map(|it| (&it.0, &it.1));
@@ -127,13 +127,6 @@ impl<'a> Mirrors<'a> {
             )),
             None => Standing::Copy,
         })
-    }
-
-    /// Returns whether the mirror gets files from the old registry. Only the lists of npm and Python contain URLs.
-    fn leads_to_source(&self, listed: &PublicVersions) -> bool {
-        let files = listed.versions.iter().flat_map(|it| &it.files);
-        let mut urls = files.filter_map(|it| Url::parse(&it.url()).ok());
-        urls.any(|it| it.authority() == self.source.address.url.authority())
     }
 
     /// Returns all that the upstream lists. The lists for clients lack the versions that rules hide.

@@ -140,6 +140,10 @@ async fn choose(
     };
     let mirror = mirrors.zip(name.upstream.as_deref());
     Ok(match (mirror, &name.claim, &name.refusal) {
+        (Some((mirrors, _)), Some(_), _) if mirrors.is_source(name.upstream_host.as_deref()) => {
+            let why = "the upstream is the old registry, which also has private packages. Set its `index` to a public registry";
+            leave(Standing::Unknown(why.to_owned()))
+        }
         // Only here does a name reach the upstream. The registry would also send it there for any build.
         (Some((mirrors, upstream)), Some(_), _) => {
             leave(mirrors.compare(upstream, id, package).await?)

@@ -44,11 +44,13 @@ pub(crate) async fn show(
     let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
     let namespace = access.namespace_of(&id, &policy);
     let own = namespace.filter(|(_, owner)| **owner != NameOwner::Public);
+    let mirror = app.mirrors.public(id.format());
     let mut answer = NameImport {
         id: id.to_string(),
         exists: known.is_some(),
         namespace: own.map(|(pattern, _)| pattern.to_string()),
-        upstream: (app.mirrors.public(id.format())).map(|it| it.name.to_string()),
+        upstream: mirror.map(|it| it.name.to_string()),
+        upstream_host: mirror.map(|it| it.upstream.host_and_port().to_owned()),
         ..NameImport::default()
     };
     match admit(&app, &caller, &id, &[]).await {
