@@ -54,12 +54,13 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
 
     restart(&mut cluster).await;
     Box::pin(one_failure_shortens_no_list(&admin, &upstream)).await;
-    upstream
-        .files
-        .fail(UpstreamFault::Throttling { seconds: 3600 });
-    restart(&mut cluster).await;
-    let is_short = async || listed(&admin, FOLDER, "release").await == ["1.0-jre"];
-    wait_until("a pause counts as an outage", WITHIN, is_short).await;
+    let pause = UpstreamFault::Throttling { seconds: 3600 };
+    for fault in [UpstreamFault::LoginPage, pause] {
+        upstream.files.fail(fault);
+        restart(&mut cluster).await;
+        let is_short = async || listed(&admin, FOLDER, "release").await == ["1.0-jre"];
+        wait_until(&format!("{fault:?} is an outage"), WITHIN, is_short).await;
+    }
 }
 
 /// The node has not checked the list since its start.

@@ -96,6 +96,8 @@ struct Shared {
     unread: SharedTasks<PublicId, ()>,
     /// When the upstream last answered which question. A restart costs one conditional request for each document.
     recent: Mutex<Recent<(PublicId, Question), Instant>>,
+    /// For Maven: whether the last check of a list has failed.
+    failed: Mutex<Recent<PublicId, bool>>,
     /// For packages with a changed file, and those of an offline mirror: when this node last read the record, and the sequence of the package then.
     readings: Mutex<Recent<PublicId, (Instant, Option<u64>)>>,
     silence: Silence,
@@ -122,6 +124,7 @@ impl Documents {
             running: SharedTasks::new(),
             unread: SharedTasks::new(),
             recent: Mutex::default(),
+            failed: Mutex::default(),
             readings: Mutex::default(),
             silence: Silence::default(),
             answered: AtomicU64::default(),
@@ -373,6 +376,11 @@ impl Documents {
         Ok((checked, Origin::Upstream))
     }
 
+    /// Returns whether the last check of a Maven list has failed. Unlike the health of the upstream, this also counts the answer of a firewall.
+    pub(crate) fn has_failed(&self, id: &PublicId) -> bool {
+        self.0.failed.lock().get(id) == Some(&true)
+    }
+
     /// For an offline mirror, no check is ever due.
     fn was_answered(&self, id: &PublicId, question: Question, within: Duration) -> bool {
         let last = self.0.recent.lock().get(&(id.clone(), question)).copied();
@@ -399,6 +407,10 @@ impl Documents {
 impl Shared {
     /// Remembers that the upstream has answered. A first question counts only if the package is missing, because it has a record otherwise.
     fn note<T>(&self, id: &PublicId, question: Question, result: &Result<T, MirrorFailure>) {
+        if id.format() == Format::Maven {
+            let has_failed = matches!(result, Err(it) if it.kind != FailureKind::Missing);
+            self.failed.lock().insert(id.clone(), has_failed);
+        }
         let answered = match (result, question) {
             (Ok(_), Question::Whole) => vec![Question::Whole, Question::IfChanged],
             (Ok(_), _) => vec![Question::IfChanged],

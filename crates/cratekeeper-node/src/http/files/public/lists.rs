@@ -138,14 +138,14 @@ pub(super) async fn answer(
     let seen = etag::known_public(&request.headers).map(|tag| tag.revision);
     let (mut document, mut from) = mirror.documents.find(id, need, seen).await?;
     // Maven keeps a list for a day, so one failed request must not shorten it.
-    if id.format() == Format::Maven && has_failed(mirror, from) {
+    if id.format() == Format::Maven && has_failed(mirror, id, from) {
         (document, from) = Box::pin(mirror.documents.find(id, need, seen)).await?;
     }
     if !document.has_list && !mirror.upstream.is_offline() {
         return Err(MirrorFailure::missing(id.name(), id.upstream()).into());
     }
     // Maven has no lock file, so each build chooses from this list again.
-    key.is_cut_off = id.format() == Format::Maven && is_down(mirror, from);
+    key.is_cut_off = id.format() == Format::Maven && is_down(mirror, id, from);
     let lists = &request.shared.public_lists;
     let list = lists.current(&request.app, &key, &document).await?;
     let tag = PublicTag {
@@ -158,14 +158,15 @@ pub(super) async fn answer(
 }
 
 /// Returns whether the check of a list has failed. A slow answer is not enough, and neither is a failure for another package.
-fn has_failed(mirror: &PublicMirror, list_from: Origin) -> bool {
-    matches!(list_from, Origin::Stale) && mirror.upstream.health().failures > 0
+fn has_failed(mirror: &PublicMirror, id: &PublicId, list_from: Origin) -> bool {
+    matches!(list_from, Origin::Stale)
+        && (mirror.documents.has_failed(id) || mirror.upstream.health().failures > 0)
 }
 
 /// Returns whether requests to the upstream fail, or are paused after a 429.
-fn is_down(mirror: &PublicMirror, list_from: Origin) -> bool {
+fn is_down(mirror: &PublicMirror, id: &PublicId, list_from: Origin) -> bool {
     let health = mirror.upstream.health();
-    has_failed(mirror, list_from) || health.is_outage() || !health.pause().is_zero()
+    has_failed(mirror, id, list_from) || health.is_outage() || !health.pause().is_zero()
 }
 
 /// Returns the list of a package as it is, for answers that combine several.
