@@ -219,7 +219,7 @@ async fn a_snapshot_that_was_deployed_here_gets_the_newest_old_builds() {
     let sent = admin.send(Method::PUT, &jar(50), Some("new".into())).await;
     assert_eq!(sent.status, 201, "{}", sent.text());
 
-    for options in [&[][..], &["--check"]] {
+    for options in [&["--owner", "admin"][..], &["--check"]] {
         let report = import(&cluster, &old, options).await;
         assert_eq!(problems(&report), ["skipped maven:com.acme:kit 1-SNAPSHOT"]);
     }
