@@ -41,9 +41,9 @@ pub(crate) fn restrict_unused(
 ) {
     let mut kept = complete_versions(Format::Maven, recorded);
     kept.retain(|version| !standings.is_restricted(version));
-    // A range that loses a conflict needs only POMs. No range prefers these lower versions to a complete one.
-    let ascending = versions.versions.iter().map(|it| it.version.as_str());
-    let lower: HashSet<&str> = ascending.take_while(|it| !kept.contains(it)).collect();
+    // A range that loses a conflict needs only POMs. No open range prefers these lower versions to a complete one.
+    let descending = versions.versions.iter().rev().map(|it| it.version.as_str());
+    let lower: HashSet<&str> = descending.skip_while(|it| !kept.contains(it)).collect();
     let with_files = stored(recorded).map(|it| it.version.as_str());
     kept.extend(with_files.filter(|it| lower.contains(it)));
     if kept.iter().all(|version| standings.is_restricted(version)) {
@@ -124,10 +124,11 @@ mod tests {
     }
 
     #[test]
-    fn no_range_prefers_a_version_without_a_stored_jar() {
+    fn no_open_range_prefers_a_version_without_a_stored_jar() {
         let (pom, jar, cleaned) = (("pom", true), ("jar", true), ("jar", false));
         let mixed = [pom, jar, pom, cleaned, ("pom.asc", true)];
         assert_eq!(restricted(&mixed), ["2", "3", "4"]);
+        assert!(restricted(&[jar, pom, jar]).is_empty());
         assert!(restricted(&[pom, pom]).is_empty());
         assert!(restricted(&[cleaned]).is_empty());
     }
