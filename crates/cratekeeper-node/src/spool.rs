@@ -1,24 +1,26 @@
 //! Receives a tarball and computes its hash. A small one stays in memory. A larger one goes to a temporary file, which is deleted on drop.
 
+mod hashing;
 mod object;
+mod pieces;
 
-use std::fs;
-use std::io;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, mem};
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
-use cratekeeper_store::{OpenSource, Source};
-use sha2::{Digest, Sha256};
+use cratekeeper_store::{Fingerprint, FingerprintHasher, OpenSource, Source};
 use tempfile::{NamedTempFile, TempPath};
-#[cfg(not(feature = "simulation"))]
-use tokio::io::AsyncWriteExt;
 
-use crate::blocking::{File, spawn_blocking};
+use crate::blocking::spawn_blocking;
+use hashing::Hashing;
 pub(crate) use object::NotWritten;
+pub(crate) use pieces::PieceReader;
 
 /// A tarball up to this size, as most are, never becomes a file before it is stored. It is held until its publish is answered.
-const HELD_BYTES_MAX: usize = 64 * 1024;
+pub(crate) const HELD_BYTES_MAX: usize = 64 * 1024;
 
 /// Creates the directory, or empties it: its files are incomplete uploads of an earlier process.
 pub(crate) fn prepare(directory: &Path) -> io::Result<()> {
@@ -29,15 +31,21 @@ pub(crate) fn prepare(directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)
 }
 
-/// A tarball that is being received.
+/// A tarball that is being received. Do not use it after a call that failed or was interrupted.
 pub(crate) struct Spool {
     directory: PathBuf,
-    hasher: Sha256,
+    fingerprint: FingerprintHasher,
     /// Number of bytes received so far.
     pub(crate) bytes: u64,
-    /// All of it, until there is a file.
+    /// The end, which is not in the file yet.
     held: Vec<u8>,
-    file: Option<(NamedTempFile, File)>,
+    file: Option<SpoolFile>,
+}
+
+struct SpoolFile {
+    path: TempPath,
+    writer: Arc<fs::File>,
+    hashing: Hashing,
 }
 
 /// A completely received tarball. It is not durable yet; the tarball store makes it durable.
@@ -45,6 +53,7 @@ pub(crate) struct Spooled {
     pub(crate) source: Source,
     pub(crate) checksum: Checksum,
     pub(crate) bytes: u64,
+    fingerprint: Fingerprint,
     /// Deleted when this is dropped. It is not open, because a request can have hundreds.
     _file: Option<TempPath>,
 }
@@ -53,7 +62,7 @@ impl Spool {
     pub(crate) fn new(directory: &Path) -> Spool {
         Spool {
             directory: directory.to_owned(),
-            hasher: Sha256::new(),
+            fingerprint: FingerprintHasher::default(),
             bytes: 0,
             held: Vec::new(),
             file: None,
@@ -61,66 +70,69 @@ impl Spool {
     }
 
     pub(crate) async fn write(&mut self, piece: &[u8]) -> io::Result<()> {
-        self.hasher.update(piece);
+        self.fingerprint.update(piece);
         self.bytes += piece.len() as u64;
-        let writer = match &mut self.file {
-            Some((_, writer)) => writer,
-            None if self.held.len() + piece.len() <= HELD_BYTES_MAX => {
-                self.held.extend_from_slice(piece);
-                return Ok(());
-            }
-            None => {
-                let (file, mut writer) = create(self.directory.clone()).await?;
-                writer.write_all(&std::mem::take(&mut self.held)).await?;
-                &mut self.file.insert((file, writer)).1
-            }
+        self.held.extend_from_slice(piece);
+        if self.held.len() <= HELD_BYTES_MAX {
+            return Ok(());
+        }
+        let file = match &self.file {
+            Some(file) => file,
+            None => self
+                .file
+                .insert(SpoolFile::create(self.directory.clone()).await?),
         };
-        writer.write_all(piece).await
+        file.append(mem::take(&mut self.held).into()).await
     }
 
-    /// Returns where everything that was written so far can be read. `None` while it is in memory.
-    pub(crate) async fn flushed(&mut self) -> io::Result<Option<Source>> {
-        let Some((file, writer)) = &mut self.file else {
-            return Ok(None);
-        };
-        writer.flush().await?;
-        Ok(Some(Source::from(file.path())))
+    /// Returns the file, which has all bytes so far, except for at most the last [`HELD_BYTES_MAX`].
+    pub(crate) fn written(&self) -> Option<Source> {
+        self.file.as_ref().map(|file| Source::from(&*file.path))
     }
 
     pub(crate) async fn finish(self) -> io::Result<Spooled> {
-        let (source, file) = match self.file {
-            None => (Source::from(Bytes::from(self.held)), None),
-            Some((file, mut writer)) => {
-                writer.flush().await?;
-                (Source::from(file.path()), Some(file.into_temp_path()))
-            }
+        let Some(file) = self.file else {
+            return Ok(Spooled::in_memory(self.held));
         };
-        Ok(Spooled {
-            source,
-            checksum: Checksum(self.hasher.finalize().into()),
-            bytes: self.bytes,
-            _file: file,
-        })
+        file.append(self.held.into()).await?;
+        let checksum = file.hashing.finish().await?;
+        Ok(Spooled::of(file.path, checksum, self.fingerprint.finish()))
     }
 }
 
-async fn create(directory: PathBuf) -> io::Result<(NamedTempFile, File)> {
-    let created = spawn_blocking(move || {
-        let file = NamedTempFile::with_prefix_in("upload-", directory)?;
-        let writer = file.reopen()?;
-        Ok::<_, io::Error>((file, File::from_std(writer)))
-    });
-    created.await.map_err(io::Error::other)?
+impl SpoolFile {
+    async fn create(directory: PathBuf) -> io::Result<SpoolFile> {
+        let creating = on_thread(move || NamedTempFile::with_prefix_in("upload-", directory));
+        let (writer, path) = creating.await?.into_parts();
+        Ok(SpoolFile {
+            path,
+            writer: Arc::new(writer),
+            hashing: Hashing::start(),
+        })
+    }
+
+    async fn append(&self, piece: Bytes) -> io::Result<()> {
+        self.hashing.update(piece.clone()).await?;
+        let mut writer = Arc::clone(&self.writer);
+        on_thread(move || writer.write_all(&piece)).await
+    }
+}
+
+async fn on_thread<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    spawn_blocking(work).await?
 }
 
 impl Spooled {
     /// Takes over a file with this content.
-    pub(crate) fn of(file: NamedTempFile, checksum: Checksum, bytes: u64) -> Spooled {
+    pub(crate) fn of(file: TempPath, checksum: Checksum, fingerprint: Fingerprint) -> Spooled {
         Spooled {
-            source: Source::from(file.path()),
+            source: Source::from(&*file),
             checksum,
-            bytes,
-            _file: Some(file.into_temp_path()),
+            bytes: fingerprint.bytes,
+            fingerprint,
+            _file: Some(file),
         }
     }
 
@@ -129,9 +141,20 @@ impl Spooled {
         Spooled {
             checksum: Checksum::of(&bytes),
             bytes: bytes.len() as u64,
+            fingerprint: Fingerprint::of(&bytes),
             source: Source::from(Bytes::from(bytes)),
             _file: None,
         }
+    }
+
+    /// Fails unless this is the fingerprint of the bytes that were received.
+    pub(crate) fn must_have(&self, read: Fingerprint) -> io::Result<()> {
+        if read == self.fingerprint {
+            return Ok(());
+        }
+        Err(io::Error::other(
+            "the file has changed in the directory for uploads",
+        ))
     }
 
     pub(crate) fn open(&self) -> io::Result<Reading> {
@@ -199,7 +222,7 @@ impl<'a> Writing<'a> {
 
     /// Returns the disk error, if there was one.
     pub(crate) fn finish(mut self) -> io::Result<()> {
-        let flushed = io::Write::flush(&mut self.to);
+        let flushed = self.to.flush();
         self.failed.map_or(flushed, Err)
     }
 
@@ -214,7 +237,7 @@ impl<'a> Writing<'a> {
     }
 }
 
-impl io::Write for Writing<'_> {
+impl Write for Writing<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.to.write(bytes);
         self.recorded(written)
@@ -259,7 +282,7 @@ mod tests {
         // It is open only for reading.
         let mut file = fs::File::open(&path).expect("it opens");
         let mut writing = Writing::to(&mut file);
-        assert!(io::Write::write_all(&mut writing, &[0; 100_000]).is_err());
+        assert!(writing.write_all(&[0; 100_000]).is_err());
         assert!(writing.finish().is_err());
     }
 
@@ -283,10 +306,10 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let mut spool = Spool::new(directory.path());
         spool.write(b"abc").await.expect("written");
-        assert!(spool.flushed().await.expect("flushed").is_none());
+        assert!(spool.written().is_none());
         let large = vec![7; HELD_BYTES_MAX];
         spool.write(&large).await.expect("written");
-        let source = spool.flushed().await.expect("flushed").expect("a file");
+        let source = spool.written().expect("a file");
         let mut bytes = Vec::new();
         let mut reading = source.open().expect("it opens");
         io::Read::read_to_end(&mut reading, &mut bytes).expect("readable");
@@ -301,10 +324,12 @@ mod tests {
             files.expect("a directory").count()
         };
         let large = vec![7; HELD_BYTES_MAX];
+        let varied: Vec<u8> = (0..=250).cycle().take(3 << 20).collect();
         for (pieces, as_files) in [
             (vec![&b"abc"[..], b"def"], 0),
             (vec![&large[..]], 0),
             (vec![b"abc", &large, b"def"], 1),
+            (varied.chunks(50_000).collect(), 1),
         ] {
             let whole = pieces.concat();
             let spooled = spooled(directory.path(), &pieces).await;

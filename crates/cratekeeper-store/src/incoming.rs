@@ -96,6 +96,19 @@ impl Draft {
         Ok(())
     }
 
+    /// Like [`Draft::write`], but a large piece goes to the file without a copy.
+    pub(crate) async fn write_shared(&mut self, piece: &Bytes) -> Result<(), StoreError> {
+        if piece.len() < HELD_BYTES_MAX {
+            return self.write(piece).await;
+        }
+        let piece = piece.clone();
+        let writing = self.work(move |content| {
+            let (mut file, path) = content.file()?;
+            file.write_all(&piece).map_err(at(path))
+        });
+        writing.await
+    }
+
     /// Runs blocking work on a separate thread.
     pub(crate) async fn work<T: Send + 'static>(
         &mut self,
@@ -204,6 +217,17 @@ mod tests {
             drop(draft.0.take());
             assert_eq!(files(directory.path()), 0);
         }
+    }
+
+    #[tokio::test]
+    async fn a_large_piece_does_not_overtake_small_ones() {
+        let directory = tempfile::tempdir().unwrap();
+        let pieces = [vec![1], vec![2; HELD_BYTES_MAX], vec![3]].map(Bytes::from);
+        let mut draft = Draft::new(directory.path());
+        for piece in &pieces {
+            draft.write_shared(piece).await.unwrap();
+        }
+        assert!(all_of(&mut draft).await == pieces.concat());
     }
 
     #[tokio::test]

@@ -39,6 +39,7 @@ mod store;
 mod stored_file;
 mod verified;
 
+pub use blocking::read_cached;
 pub use bucket::options::S3Options;
 pub use condition::Trouble;
 pub use entry::{Entry, Stamp};
@@ -46,6 +47,7 @@ pub use error::{Item, StoreError};
 pub use files::Download;
 pub use folders::{Folders, folder_of};
 pub use objects::{OBJECT_BYTES_MAX, ObjectWriter, new_object_id};
+pub use proof::{Fingerprint, FingerprintHasher};
 pub use shelf::{Shelf, ShelfError};
 pub use source::{OpenSource, Source};
 pub use store::Store;

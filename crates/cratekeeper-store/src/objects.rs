@@ -8,7 +8,6 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytes::Bytes;
 use cratekeeper_domain::{Checksum, ObjectId};
 use cratekeeper_faults::system_time;
-use crc_fast::Digest as Crc64;
 use uuid::{NoContext, Timestamp, Uuid};
 
 use crate::disk::objects::ObjectFile;
@@ -16,7 +15,7 @@ use crate::error::{Item, StoreError};
 use crate::health::SHARED_PATIENCE;
 use crate::layout::name_of;
 use crate::measures::outcome_of;
-use crate::proof::fingerprint;
+use crate::proof::{Fingerprint, FingerprintHasher};
 use crate::s3::parts::{PART_BYTES, PARTS_MAX, Upload};
 use crate::store::Store;
 use crate::verified::{self, ChunkStream};
@@ -36,7 +35,7 @@ pub fn new_object_id() -> ObjectId {
 pub struct ObjectWriter {
     store: Store,
     object: ObjectId,
-    fingerprint: Crc64,
+    fingerprint: FingerprintHasher,
     /// `None` after a write that failed or was interrupted, because bytes may be missing.
     to: Option<Destination>,
 }
@@ -64,6 +63,11 @@ impl ObjectWriter {
         Ok(())
     }
 
+    /// Returns the fingerprint of everything that was written.
+    pub fn fingerprint(&self) -> Fingerprint {
+        self.fingerprint.finish()
+    }
+
     /// Returns the ID of the object, which is durable now. With the checksum of everything that was written, this process can verify reads
     /// quickly from the first one on.
     pub async fn finish(mut self, checksum: Option<Checksum>) -> Result<ObjectId, StoreError> {
@@ -79,10 +83,10 @@ impl ObjectWriter {
         let finished = self.store.call("put", Box::pin(finish)).await;
         self.store.note_write(&finished);
         finished?;
-        self.store.count_stored(self.fingerprint.get_amount());
+        self.store.count_stored(self.fingerprint().bytes);
         if let Some(checksum) = checksum {
             let proven = self.store.proven();
-            proven.remember(checksum, &self.fingerprint);
+            proven.remember(checksum, self.fingerprint());
         }
         Ok(self.object)
     }
@@ -119,7 +123,7 @@ impl Store {
         Ok(ObjectWriter {
             store: self.clone(),
             object,
-            fingerprint: fingerprint(),
+            fingerprint: FingerprintHasher::default(),
             to: Some(begun.inspect_err(|error| self.note_failed_upload(error))?),
         })
     }

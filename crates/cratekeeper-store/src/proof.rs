@@ -16,12 +16,41 @@ use sha2::{Digest, Sha256};
 /// Maximum number of entries. They use a few MiB.
 const TARBALLS_MAX: NonZeroUsize = NonZeroUsize::new(32_768).expect("not zero");
 
-/// CRC-64 and length of a tarball.
-type Fingerprint = (u64, u64);
+/// CRC-64 and length of some bytes. It shows whether a disk or a network has changed them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Fingerprint {
+    crc: u64,
+    pub bytes: u64,
+}
 
-/// Begins the CRC-64 of a fingerprint.
-pub(crate) fn fingerprint() -> Crc64 {
-    Crc64::new(CrcAlgorithm::Crc64Nvme)
+impl Fingerprint {
+    pub fn of(bytes: &[u8]) -> Fingerprint {
+        let mut hasher = FingerprintHasher::default();
+        hasher.update(bytes);
+        hasher.finish()
+    }
+}
+
+/// Computes the fingerprint of bytes that arrive in pieces.
+pub struct FingerprintHasher(Crc64);
+
+impl Default for FingerprintHasher {
+    fn default() -> FingerprintHasher {
+        FingerprintHasher(Crc64::new(CrcAlgorithm::Crc64Nvme))
+    }
+}
+
+impl FingerprintHasher {
+    pub fn update(&mut self, piece: &[u8]) {
+        self.0.update(piece);
+    }
+
+    pub fn finish(&self) -> Fingerprint {
+        Fingerprint {
+            crc: self.0.finalize(),
+            bytes: self.0.get_amount(),
+        }
+    }
 }
 
 /// Tarballs and layers that this process has read or received completely and found correct.
@@ -36,8 +65,7 @@ impl Default for Proven {
 
 impl Proven {
     /// Keeps the fingerprint of bytes that the caller has hashed.
-    pub(crate) fn remember(&self, checksum: Checksum, bytes: &Crc64) {
-        let fingerprint = (bytes.finalize(), bytes.get_amount());
+    pub(crate) fn remember(&self, checksum: Checksum, fingerprint: Fingerprint) {
         self.0.lock().put(checksum, fingerprint);
     }
 
@@ -46,7 +74,7 @@ impl Proven {
         Proof {
             proven: self.clone(),
             checksum,
-            fast: fingerprint(),
+            fast: FingerprintHasher::default(),
             against: match expected {
                 Some(expected) => Against::Earlier(expected),
                 None => Against::Checksum(Sha256::new()),
@@ -59,7 +87,7 @@ impl Proven {
 pub(crate) struct Proof {
     proven: Proven,
     checksum: Checksum,
-    fast: Crc64,
+    fast: FingerprintHasher,
     against: Against,
 }
 
@@ -78,13 +106,13 @@ impl Proof {
 
     /// Call after the last bytes. Returns whether they were exactly those of the tarball.
     pub(crate) fn holds(&mut self) -> bool {
-        let found = (self.fast.finalize(), self.fast.get_amount());
+        let found = self.fast.finish();
         match &mut self.against {
             Against::Earlier(expected) => found == *expected,
             Against::Checksum(hasher) => {
                 let right = hasher.finalize_reset()[..] == self.checksum.0;
                 if right {
-                    self.proven.remember(self.checksum, &self.fast);
+                    self.proven.remember(self.checksum, found);
                 }
                 right
             }
@@ -121,10 +149,10 @@ mod tests {
     fn what_was_received_is_verified_without_hashing_it_again() {
         let proven = Proven::default();
         let checksum = Checksum::of(b"a layer");
-        let mut received = fingerprint();
+        let mut received = FingerprintHasher::default();
         received.update(b"a ");
         received.update(b"layer");
-        proven.remember(checksum, &received);
+        proven.remember(checksum, received.finish());
         let proof = proven.prove(checksum);
         assert!(matches!(proof.against, Against::Earlier(_)));
         assert!(holds(&proven, checksum, &[b"a layer"]));

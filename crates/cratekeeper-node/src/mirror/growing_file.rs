@@ -1,25 +1,25 @@
 //! A tarball that clients read while it is being received. The last bytes stay here until the whole tarball is verified, so no client ever
 //! gets a complete tarball with wrong bytes.
 
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io;
 use std::ops::Range;
 use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_store::{OpenSource, Source};
+use cratekeeper_store::{FingerprintHasher, Source};
 use futures::Stream;
 use futures::stream::try_unfold;
 use tokio::sync::watch;
 
 use super::failure::MirrorFailure;
-use crate::blocking::spawn_blocking;
-use crate::spool::{Spool, Spooled};
+use crate::spool::{HELD_BYTES_MAX, PieceReader, Spool, Spooled};
 
-/// These last bytes are held back.
-const HELD_BACK_BYTES: u64 = 64 * 1024;
-/// Clients get the other bytes in steps of this size, which is also the maximum size of a chunk.
+/// These last bytes are held back. All others are in the file of the spool.
+const HELD_BACK_BYTES: u64 = HELD_BYTES_MAX as u64;
+/// Clients get the other bytes in steps of this size.
 const STEP_BYTES: u64 = 64 * 1024;
+const CHUNK_BYTES_MAX: usize = 128 * 1024;
 /// A response starts when this much can be sent. Most tarballs are smaller, so nearly every failure has a correct status.
 const START_BYTES: u64 = 1024 * 1024;
 
@@ -60,18 +60,16 @@ impl GrowingFile {
     }
 
     /// Releases what `spool` has received, except for the last bytes.
-    pub(super) async fn release(&self, spool: &mut Spool) -> io::Result<()> {
+    pub(super) fn release(&self, spool: &Spool) {
         let steps = spool.bytes.saturating_sub(HELD_BACK_BYTES) / STEP_BYTES;
         let released = steps * STEP_BYTES;
         if released == self.0.borrow().released {
-            return Ok(());
+            return;
         }
-        let source = spool.flushed().await?;
         self.0.send_modify(|growth| {
-            growth.source = source;
+            growth.source = spool.written();
             growth.released = released;
         });
-        Ok(())
     }
 
     /// Releases all bytes of a verified tarball, or reports why there is none.
@@ -109,7 +107,8 @@ impl Follower {
         };
         let reading = Reading {
             growth: self.0,
-            file: None,
+            reader: PieceReader::default(),
+            read: FingerprintHasher::default(),
             left: part.unwrap_or(0..u64::MAX),
         };
         let stream: TarballBytes = Box::pin(try_unfold(reading, Reading::next));
@@ -132,70 +131,51 @@ impl Follower {
 /// A response that is being sent.
 struct Reading {
     growth: watch::Receiver<Growth>,
-    /// Opened when the first bytes are needed.
-    file: Option<OpenSource>,
+    reader: PieceReader,
+    read: FingerprintHasher,
     /// The bytes that the client still wants.
     left: Range<u64>,
 }
 
 impl Reading {
     async fn next(mut self) -> Result<Option<(Bytes, Reading)>, MirrorFailure> {
-        let (position, wanted) = (self.left.start, self.left.end - self.left.start);
-        let has_more = |growth: &Growth| {
-            (growth.released > position && wanted > STEP_BYTES) || growth.end.is_some()
-        };
-        let (source, released) = match self.growth.wait_for(has_more).await {
+        let Range { start, end } = self.left;
+        let unverified_end =
+            |growth: &Growth| growth.released.min(end.saturating_sub(HELD_BACK_BYTES));
+        let has_more = |growth: &Growth| unverified_end(growth) > start || growth.end.is_some();
+        let (source, readable_end) = match self.growth.wait_for(has_more).await {
             Ok(growth) => match &growth.end {
-                Some(Ok(tarball)) => (Some(tarball.source.clone()), tarball.bytes),
+                Some(Ok(tarball)) => (Some(tarball.source.clone()), tarball.bytes.min(end)),
                 Some(Err(failure)) => return Err(failure.clone()),
-                None => (growth.source.clone(), growth.released),
+                None => (growth.source.clone(), unverified_end(&growth)),
             },
             Err(_) => return Err(MirrorFailure::interrupted()),
         };
-        let bytes = released
-            .saturating_sub(position)
-            .min(wanted)
-            .min(STEP_BYTES);
-        if bytes == 0 {
+        if readable_end <= start {
             return Ok(None);
         }
-        self.left.start += bytes;
-        // Most tarballs are so small that they are still in memory, in one piece.
-        if let Some(Source::Memory(all)) = &source
-            && all.len() as u64 == bytes
-        {
-            return Ok(Some((all.clone(), self)));
-        }
-        let file = self.file.take();
-        let read = spawn_blocking(move || read_chunk(file, source, position, bytes)).await;
-        let read = read.map_err(io::Error::other).and_then(|read| read);
-        let (file, chunk) = read.map_err(|error| {
+        let source = source.ok_or_else(MirrorFailure::interrupted)?;
+        let readable = usize::try_from(readable_end - start).unwrap_or(usize::MAX);
+        let reading = self.read_chunk(&source, readable.min(CHUNK_BYTES_MAX));
+        let chunk = reading.await.map_err(|error| {
             tracing::error!(%error, "cannot read a tarball while it is received");
             MirrorFailure::interrupted()
         })?;
-        self.file = Some(file);
-        Ok(Some((chunk.into(), self)))
+        Ok(Some((chunk, self)))
     }
-}
 
-fn read_chunk(
-    file: Option<OpenSource>,
-    source: Option<Source>,
-    position: u64,
-    bytes: u64,
-) -> io::Result<(OpenSource, Vec<u8>)> {
-    let mut file = match (file, source) {
-        (Some(file), _) => file,
-        (None, Some(source)) => {
-            let mut opened = source.open()?;
-            opened.seek(SeekFrom::Start(position))?;
-            opened
+    /// Fails for the last chunk of a whole tarball if the disk has changed any of its bytes.
+    async fn read_chunk(&mut self, source: &Source, bytes: usize) -> io::Result<Bytes> {
+        let chunk = self.reader.read(source, self.left.start, bytes).await?;
+        self.left.start += chunk.len() as u64;
+        self.read.update(&chunk);
+        let read = self.read.finish();
+        match &self.growth.borrow().end {
+            Some(Ok(tarball)) if read.bytes == tarball.bytes => tarball.must_have(read)?,
+            _ => {}
         }
-        (None, None) => return Err(io::ErrorKind::NotFound.into()),
-    };
-    let mut chunk = vec![0; usize::try_from(bytes).map_err(io::Error::other)?];
-    file.read_exact(&mut chunk)?;
-    Ok((file, chunk))
+        Ok(chunk)
+    }
 }
 
 #[cfg(test)]
@@ -216,7 +196,7 @@ mod tests {
         let mut spool = Spool::new(directory.path());
         for piece in bytes.chunks(10_000) {
             spool.write(piece).await.unwrap();
-            file.release(&mut spool).await.unwrap();
+            file.release(&spool);
         }
         (directory, file, Follower::new(growth), spool)
     }
@@ -254,6 +234,30 @@ mod tests {
         assert!(stream.try_next().now_or_never().is_none());
         file.finish(Err(corrupt()));
         assert_eq!(stream.try_next().await, Err(corrupt()));
+    }
+
+    #[tokio::test]
+    async fn the_last_bytes_of_a_part_wait_for_the_verification() {
+        let bytes: Vec<u8> = (0..=250).cycle().take(LARGE_BYTES).collect();
+        let (_directory, file, follower, spool) = received(&bytes).await;
+        let (_, mut stream) = follower.read_part(Some(5..100_000)).await.unwrap();
+        let first = stream.try_next().await.unwrap().unwrap();
+        assert_eq!(first.len() as u64, 99_995 - HELD_BACK_BYTES);
+        file.finish(Ok(Arc::new(spool.finish().await.unwrap())));
+        let rest: Vec<Bytes> = stream.try_collect().await.unwrap();
+        assert!([&first[..], &rest.concat()].concat() == bytes[5..100_000]);
+    }
+
+    #[tokio::test]
+    async fn a_tarball_that_the_disk_has_changed_breaks_off() {
+        let (_directory, file, follower, spool) = received(&vec![7; LARGE_BYTES]).await;
+        let Some(Source::File(path)) = spool.written() else {
+            panic!("a large tarball is a file");
+        };
+        file.finish(Ok(Arc::new(spool.finish().await.unwrap())));
+        std::fs::write(path, vec![6; LARGE_BYTES]).unwrap();
+        let (_, stream) = follower.read().await.unwrap();
+        assert!(stream.try_collect::<Vec<Bytes>>().await.is_err());
     }
 
     #[tokio::test]

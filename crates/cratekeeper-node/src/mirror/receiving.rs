@@ -80,9 +80,7 @@ impl Receiver {
             if let Err(error) = spool.write(&chunk).await {
                 return Ok(Err(error));
             }
-            if let Err(error) = file.release(spool).await {
-                return Ok(Err(error));
-            }
+            file.release(spool);
         }
         Ok(Ok(()))
     }

@@ -1,17 +1,15 @@
 //! Writes a received file to the store as an object.
 
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
-use cratekeeper_domain::{Checksum, ObjectId};
-use cratekeeper_store::{OpenSource, Store, StoreError};
-use sha2::{Digest, Sha256};
+use cratekeeper_domain::ObjectId;
+use cratekeeper_store::{Store, StoreError};
 
-use super::Spooled;
-use crate::blocking::spawn_blocking;
+use super::{PieceReader, Spooled};
 
 /// Size of the pieces in which a file is read from the directory for uploads.
-const PIECE_BYTES: u64 = 256 * 1024;
+const PIECE_BYTES: usize = 256 * 1024;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NotWritten {
@@ -30,38 +28,51 @@ impl Spooled {
         spool_dir: &Path,
     ) -> Result<(), NotWritten> {
         let mut writer = store.copy_object(object, spool_dir).await?;
-        let source = self.source.clone();
-        let mut reader = on_disk(move || source.open()).await?;
-        let mut hasher = Sha256::new();
-        loop {
-            let piece;
-            (reader, hasher, piece) = on_disk(move || next_piece(reader, hasher)).await?;
-            if piece.is_empty() {
-                break;
-            }
-            writer.write(piece.into()).await?;
+        let mut reader = PieceReader::default();
+        for start in (0..self.bytes).step_by(PIECE_BYTES) {
+            let left = usize::try_from(self.bytes - start).unwrap_or(usize::MAX);
+            let piece = reader.read(&self.source, start, left.min(PIECE_BYTES));
+            writer.write(piece.await?).await?;
         }
-        if Checksum(hasher.finalize().into()) != self.checksum {
-            let changed = io::Error::other("the file has changed in the directory for uploads");
-            return Err(changed.into());
-        }
+        self.must_have(writer.fingerprint())?;
         writer.finish(Some(self.checksum)).await?;
         Ok(())
     }
 }
 
-fn next_piece(
-    mut reader: OpenSource,
-    mut hasher: Sha256,
-) -> io::Result<(OpenSource, Sha256, Vec<u8>)> {
-    let mut piece = Vec::new();
-    reader.by_ref().take(PIECE_BYTES).read_to_end(&mut piece)?;
-    hasher.update(&piece);
-    Ok((reader, hasher, piece))
-}
+#[cfg(test)]
+mod tests {
+    use cratekeeper_store::{Source, new_object_id};
 
-async fn on_disk<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> io::Result<T> {
-    spawn_blocking(work).await.map_err(io::Error::other)?
+    use super::*;
+    use crate::spool::Spool;
+
+    #[tokio::test]
+    async fn a_file_that_the_disk_has_changed_is_not_stored() {
+        let directory = tempfile::tempdir().unwrap();
+        let uploads = directory.path();
+        let store = Store::disk(uploads.join("store")).await;
+        store.claim("tests").await.unwrap();
+        let intact = vec![7; 2 * PIECE_BYTES + 1];
+        let mut spool = Spool::new(uploads);
+        spool.write(&intact).await.unwrap();
+        let spooled = spool.finish().await.unwrap();
+        let Source::File(path) = &spooled.source else {
+            panic!("a large upload is a file");
+        };
+        let mut flipped = intact.clone();
+        flipped[PIECE_BYTES] = 6;
+        for (bytes, is_stored) in [
+            (&flipped[..], false),
+            (&intact[1..], false),
+            (&intact[..], true),
+        ] {
+            std::fs::write(path, bytes).unwrap();
+            let object = new_object_id();
+            let written = spooled.write_as(object, &store, uploads).await;
+            assert_eq!(written.is_ok(), is_stored, "{written:?}");
+            let stored = store.object_bytes(&object).await.unwrap();
+            assert_eq!(stored, is_stored.then_some(spooled.bytes));
+        }
+    }
 }

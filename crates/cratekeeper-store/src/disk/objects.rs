@@ -32,8 +32,8 @@ pub(crate) struct ObjectFile {
 }
 
 impl ObjectFile {
-    pub(crate) async fn write(&mut self, piece: &[u8]) -> Stored<()> {
-        self.draft.write(piece).await?;
+    pub(crate) async fn write(&mut self, piece: &Bytes) -> Stored<()> {
+        self.draft.write_shared(piece).await?;
         self.unsynced += piece.len() as u64;
         if self.unsynced >= SYNC_BYTES {
             self.unsynced = 0;

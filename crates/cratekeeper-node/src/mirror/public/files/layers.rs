@@ -165,6 +165,8 @@ impl PublicMirror {
         file: &GrowingFile,
     ) -> Result<(Arc<Spooled>, FetchedFile), MirrorFailure> {
         let content = self.content(&wanted.id, &wanted.name).await?;
+        // A pull waits for all its layers, so those that have arrived are stored later.
+        let _waiting = self.files.storing.client_waits();
         let request = self.request(&wanted.id, &content);
         let receiving = self.receive(&content.what, request, content.integrity(), file);
         let received = receiving.await?;
