@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use cratekeeper_domain::{Format, PublicId, UpstreamName};
 use cratekeeper_formats::public::{Integrity, PublicVersions, list_path};
+use futures::TryFutureExt;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -42,6 +43,10 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(4);
 /// Maximum wait for a document that has begun to arrive, if there is an older one. That can be weeks old, and lack what other new lists need.
 const ARRIVAL_WAIT_MAX: Duration = Duration::from_secs(10);
+/// Longer than the time after which a request without an answer fails.
+const RECHECK_WAIT_MAX: Duration = Duration::from_secs(12);
+/// After such a wait in vain, other clients of the package do not wait for this long.
+const RECHECK_PAUSE: Duration = Duration::from_secs(60);
 
 type CheckResult = Result<Arc<Document>, MirrorFailure>;
 
@@ -96,8 +101,8 @@ struct Shared {
     unread: SharedTasks<PublicId, ()>,
     /// When the upstream last answered which question. A restart costs one conditional request for each document.
     recent: Mutex<Recent<(PublicId, Question), Instant>>,
-    /// For Maven: whether the last check of a list has failed.
-    failed: Mutex<Recent<PublicId, bool>>,
+    /// When [`Documents::rechecked`] has last waited in vain.
+    timed_out: Mutex<Recent<PublicId, Instant>>,
     /// For packages with a changed file, and those of an offline mirror: when this node last read the record, and the sequence of the package then.
     readings: Mutex<Recent<PublicId, (Instant, Option<u64>)>>,
     silence: Silence,
@@ -124,7 +129,7 @@ impl Documents {
             running: SharedTasks::new(),
             unread: SharedTasks::new(),
             recent: Mutex::default(),
-            failed: Mutex::default(),
+            timed_out: Mutex::default(),
             readings: Mutex::default(),
             silence: Silence::default(),
             answered: AtomicU64::default(),
@@ -376,9 +381,18 @@ impl Documents {
         Ok((checked, Origin::Upstream))
     }
 
-    /// Returns whether the last check of a Maven list has failed. Unlike the health of the upstream, this also counts the answer of a firewall.
-    pub(crate) fn has_failed(&self, id: &PublicId) -> bool {
-        self.0.failed.lock().get(id) == Some(&true)
+    /// Waits for a check of a known document. Returns `None` if two attempts fail, or if the upstream hangs.
+    pub(crate) async fn rechecked(&self, id: &PublicId) -> Option<Arc<Document>> {
+        let last = self.0.timed_out.lock().get(id).copied();
+        if last.is_some_and(|at| at.elapsed() < RECHECK_PAUSE) {
+            return None;
+        }
+        let attempt = || self.wait(id, Question::IfChanged, WAIT_MAX);
+        let checked = timeout(RECHECK_WAIT_MAX, attempt().or_else(|_| attempt())).await;
+        if checked.is_err() {
+            self.0.timed_out.lock().insert(id.clone(), Instant::now());
+        }
+        checked.ok()?.ok()
     }
 
     /// For an offline mirror, no check is ever due.
@@ -407,10 +421,6 @@ impl Documents {
 impl Shared {
     /// Remembers that the upstream has answered. A first question counts only if the package is missing, because it has a record otherwise.
     fn note<T>(&self, id: &PublicId, question: Question, result: &Result<T, MirrorFailure>) {
-        if id.format() == Format::Maven {
-            let has_failed = matches!(result, Err(it) if it.kind != FailureKind::Missing);
-            self.failed.lock().insert(id.clone(), has_failed);
-        }
         let answered = match (result, question) {
             (Ok(_), Question::Whole) => vec![Question::Whole, Question::IfChanged],
             (Ok(_), _) => vec![Question::IfChanged],

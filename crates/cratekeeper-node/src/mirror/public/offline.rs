@@ -8,6 +8,8 @@ use cratekeeper_formats::public::{Inventory, PublicVersions, Standing, Standings
 
 const NO_COPY: &str = "This mirror is offline and has no copy. Ask its administrator to import a bundle that contains it.";
 const NO_UPSTREAM: &str = "The upstream is down, and this mirror has no copy.";
+/// Endings of the Maven files that contain no code for a build.
+const DESCRIPTIONS: [&str; 4] = [".pom", ".module", "-sources.jar", "-javadoc.jar"];
 
 /// Restricts the versions and files that are not stored. A rule that refuses one remains the reason.
 pub(crate) fn restrict(
@@ -43,7 +45,8 @@ pub(crate) fn restrict_unused(
     kept.retain(|version| !standings.is_restricted(version));
     // A range that loses a conflict needs only POMs. No open range prefers these lower versions to a complete one.
     let descending = versions.versions.iter().rev().map(|it| it.version.as_str());
-    let lower: HashSet<&str> = descending.skip_while(|it| !kept.contains(it)).collect();
+    let is_above = |it: &&str| !kept.is_empty() && !kept.contains(it);
+    let lower: HashSet<&str> = descending.skip_while(is_above).collect();
     let with_files = stored(recorded).map(|it| it.version.as_str());
     kept.extend(with_files.filter(|it| lower.contains(it)));
     if kept.iter().all(|version| standings.is_restricted(version)) {
@@ -72,7 +75,7 @@ fn complete_versions(format: Format, recorded: &PublicPackage) -> HashSet<&str> 
 fn is_usable_with(format: Format, file: &str, names: &HashSet<&str>) -> bool {
     let is_description = |name: &str| {
         let signed = name.trim_end_matches(".asc");
-        signed.ends_with(".pom") || signed.ends_with(".module")
+        DESCRIPTIONS.iter().any(|it| signed.ends_with(it))
     };
     match format {
         Format::Go => file.ends_with(".zip"),
@@ -100,10 +103,14 @@ mod tests {
 
     /// Each version has one file: its ending, and whether it is stored. Returns the restricted versions, which count from 0.
     fn restricted(files: &[(&str, bool)]) -> Vec<String> {
+        restricted_after(Standings::default(), files)
+    }
+
+    fn restricted_after(mut standings: Standings, files: &[(&str, bool)]) -> Vec<String> {
         let (mut versions, mut recorded) = (PublicVersions::default(), PublicPackage::default());
         for (number, &(ending, is_stored)) in files.iter().enumerate() {
             let file = FetchedFile {
-                name: format!("{number}/kit-{number}.{ending}"),
+                name: format!("{number}/kit-{number}{ending}"),
                 version: number.to_string(),
                 checksum: Checksum([0; 32]),
                 bytes: 1,
@@ -118,18 +125,27 @@ mod tests {
                 ..PublicVersion::default()
             });
         }
-        let mut standings = Standings::default();
         restrict_unused(&mut standings, &versions, &recorded);
         standings.versions.into_keys().collect()
     }
 
     #[test]
     fn no_open_range_prefers_a_version_without_a_stored_jar() {
-        let (pom, jar, cleaned) = (("pom", true), ("jar", true), ("jar", false));
-        let mixed = [pom, jar, pom, cleaned, ("pom.asc", true)];
+        let (pom, jar, cleaned) = ((".pom", true), (".jar", true), (".jar", false));
+        let mixed = [pom, jar, pom, cleaned, (".pom.asc", true)];
         assert_eq!(restricted(&mixed), ["2", "3", "4"]);
         assert!(restricted(&[jar, pom, jar]).is_empty());
         assert!(restricted(&[pom, pom]).is_empty());
         assert!(restricted(&[cleaned]).is_empty());
+        assert_eq!(restricted(&[jar, ("-sources.jar", true)]), ["1"]);
+    }
+
+    #[test]
+    fn stored_poms_remain_if_rules_refuse_all_stored_jars() {
+        let mut standings = Standings::default();
+        let denied = Standing::Restricted("denied".to_owned());
+        standings.versions.insert("0".to_owned(), denied);
+        let files = [(".jar", true), (".pom", true), (".pom", false)];
+        assert_eq!(restricted_after(standings, &files), ["0", "2"]);
     }
 }

@@ -137,15 +137,19 @@ pub(super) async fn answer(
     };
     let seen = etag::known_public(&request.headers).map(|tag| tag.revision);
     let (mut document, mut from) = mirror.documents.find(id, need, seen).await?;
-    // Maven keeps a list for a day, so one failed request must not shorten it.
-    if id.format() == Format::Maven && has_failed(mirror, id, from) {
-        (document, from) = Box::pin(mirror.documents.find(id, need, seen)).await?;
+    // Maven has no lock file, so each build chooses from this list again.
+    let is_maven = id.format() == Format::Maven;
+    key.is_cut_off = is_maven && is_down(mirror);
+    // Maven keeps a list for a day, so neither one failed request nor a slow answer may decide what it has.
+    if is_maven && !key.is_cut_off && matches!(from, Origin::Stale) {
+        match Box::pin(mirror.documents.rechecked(id)).await {
+            Some(checked) => (document, from) = (checked, Origin::Upstream),
+            None => key.is_cut_off = true,
+        }
     }
     if !document.has_list && !mirror.upstream.is_offline() {
         return Err(MirrorFailure::missing(id.name(), id.upstream()).into());
     }
-    // Maven has no lock file, so each build chooses from this list again.
-    key.is_cut_off = id.format() == Format::Maven && is_down(mirror, id, from);
     let lists = &request.shared.public_lists;
     let list = lists.current(&request.app, &key, &document).await?;
     let tag = PublicTag {
@@ -157,16 +161,10 @@ pub(super) async fn answer(
     Ok((send(request, &key, tag, packed), from))
 }
 
-/// Returns whether the check of a list has failed. A slow answer is not enough, and neither is a failure for another package.
-fn has_failed(mirror: &PublicMirror, id: &PublicId, list_from: Origin) -> bool {
-    matches!(list_from, Origin::Stale)
-        && (mirror.documents.has_failed(id) || mirror.upstream.health().failures > 0)
-}
-
 /// Returns whether requests to the upstream fail, or are paused after a 429.
-fn is_down(mirror: &PublicMirror, id: &PublicId, list_from: Origin) -> bool {
+fn is_down(mirror: &PublicMirror) -> bool {
     let health = mirror.upstream.health();
-    has_failed(mirror, id, list_from) || health.is_outage() || !health.pause().is_zero()
+    health.is_outage() || !health.pause().is_zero()
 }
 
 /// Returns the list of a package as it is, for answers that combine several.
