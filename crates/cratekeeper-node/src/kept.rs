@@ -26,6 +26,12 @@ impl<K: Hash + Eq, V: Clone> Kept<K, V> {
         self.values.get(key).map(|(value, _)| value.clone())
     }
 
+    pub(crate) fn remove(&mut self, key: &K) {
+        if let Some((_, removed)) = self.values.pop(key) {
+            self.bytes -= removed;
+        }
+    }
+
     /// Adds a value of this size. One that is too large by itself is not kept, because it would replace all others.
     pub(crate) fn insert(&mut self, key: K, value: V, value_bytes: usize) {
         let bytes = ENTRY_BYTES + value_bytes;

@@ -1,5 +1,6 @@
 //! Files of public artifacts and their checksums, from repositories that are old, broken or down.
 
+use std::fs;
 use std::sync::Arc;
 
 use cratekeeper_formats::maven::hash;
@@ -9,6 +10,7 @@ use reqwest::Method;
 use tokio::sync::Notify;
 
 use super::{get, listed, mirroring_maven, path};
+use crate::packages::{objects_in, store_of};
 use crate::public::{WITHIN, recorded};
 
 const FOLDER: &str = "org/example/Lib";
@@ -54,6 +56,10 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
 
     restart(&mut cluster).await;
     Box::pin(one_failure_shortens_no_list(&admin, &upstream)).await;
+    // Maven keeps the first list that it gets, so that one must be right.
+    upstream.files.fail(UpstreamFault::Silent);
+    restart(&mut cluster).await;
+    assert_eq!(listed(&admin, FOLDER, "release").await, ["1.0-jre"]);
     let pause = UpstreamFault::Throttling { seconds: 3600 };
     for fault in [UpstreamFault::LoginPage, pause] {
         upstream.files.fail(fault);
@@ -61,6 +67,49 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
         let is_short = async || listed(&admin, FOLDER, "release").await == ["1.0-jre"];
         wait_until(&format!("{fault:?} is an outage"), WITHIN, is_short).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn prefetch_repairs_lost_files_that_builds_get_from_memory() {
+    let upstream = MavenUpstream::start().await;
+    upstream.publish(LIB, &[]);
+    let mut cluster = mirroring_maven(1, &upstream).start("maven_memory").await;
+    let jars = [
+        ("-small.jar", vec![1; 3_000]),
+        ("-large.jar", vec![2; 600_000]),
+    ];
+    let lines = jars.each_ref().map(|(ending, bytes)| {
+        let file = MavenUpstream::path(LIB, ending);
+        upstream.files.write_file(&file, bytes.clone());
+        format!("{}  {}\n", Algorithm::Sha256.hex(bytes), &file[1..])
+    });
+    let lock = cluster.scratch.path().join("checksums-central.sha256");
+    fs::write(&lock, lines.concat()).expect("the directory is writable");
+    let (admin, store) = (cluster.admin(), store_of(&cluster));
+    let download = async || {
+        for (ending, bytes) in &jars {
+            assert!(get(&admin, LIB, ending).await.body == *bytes, "{ending}");
+        }
+    };
+    download().await;
+    recorded(&admin, "public_file_used", jars.len()).await;
+    restart(&mut cluster).await;
+    download().await;
+
+    let objects = objects_in(&store);
+    assert_eq!(objects.len(), jars.len());
+    for object in &objects {
+        fs::remove_file(store.join("images").join(object)).expect("the store is writable");
+    }
+    let requests = || upstream.files.count(|it| it.ends_with(".jar"));
+    let before = requests();
+    download().await;
+    assert_eq!(requests(), before);
+    cluster
+        .command(&["upstream", "prefetch", &lock.to_string_lossy()])
+        .await;
+    let are_back = async || objects_in(&store).is_superset(&objects);
+    wait_until("the lost objects are back", WITHIN, are_back).await;
 }
 
 /// The node has not checked the list since its start.

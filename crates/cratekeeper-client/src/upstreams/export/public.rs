@@ -309,7 +309,7 @@ impl<W: Write> Contents<'_, W> {
         let path = bundle_path(&upstream.name, "file");
         let failed = |[(_, package), (_, file)]: &[(&str, String); 2]| {
             format!(
-                "cannot export {file} of {}/{package}. If its stored copy is corrupt, a download through the mirror repairs it",
+                "cannot export {file} of {}/{package}. If its stored copy is corrupt, run `cratekeeper upstream prefetch` twice with a lock file that names it",
                 upstream.name
             )
         };

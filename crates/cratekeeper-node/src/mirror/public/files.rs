@@ -1,6 +1,7 @@
 //! Finds the files of public packages: in the store, or else in the upstream. All clients that need the same file share one fetch.
 
 mod accepting;
+mod archives;
 mod fetching;
 mod gem;
 mod hashes;
@@ -29,6 +30,7 @@ use crate::mirror::shared_tasks::SharedTasks;
 use crate::mirror::stored_bytes::{SHARE_INTERVAL, StoredBytes};
 use crate::mirror::storing::Storing;
 pub(crate) use accepting::CurrentFile;
+use archives::Archives;
 use fetching::Wanted;
 use hashes::Hashes;
 use metadata::Metadata;
@@ -45,6 +47,7 @@ pub(crate) struct Files {
     metadata: Metadata,
     hashes: Hashes,
     small: SmallFiles,
+    archives: Archives,
 }
 
 /// The wanted bytes of a file, and its whole size if that is known.
@@ -69,6 +72,7 @@ impl Files {
             storing: Storing::default(),
             hashes: Hashes::default(),
             small: SmallFiles::default(),
+            archives: Archives::default(),
             uses: Uses::new(cluster.clone(), Arc::clone(&stored)),
             metadata: Metadata::new(name, store, Arc::clone(&stored)),
             stored,
@@ -116,7 +120,7 @@ impl Files {
         self.stored.add(bytes);
     }
 
-    /// Records uses and used space. Never returns.
+    /// Records uses and used space, and frees memory. Never returns.
     pub(super) async fn maintain(&self) {
         let sharing = async {
             loop {
@@ -124,7 +128,11 @@ impl Files {
                 tokio::time::sleep(SHARE_INTERVAL).await;
             }
         };
-        tokio::join!(sharing, self.uses.keep_recording());
+        tokio::join!(
+            sharing,
+            self.uses.keep_recording(),
+            self.archives.keep_clearing()
+        );
     }
 
     /// Records the files that this node has fetched and stored.

@@ -12,7 +12,7 @@ use cratekeeper_formats::public::Algorithm;
 use cratekeeper_formats::pypi::upload::METADATA_ENDING;
 use cratekeeper_formats::pypi::wheel::WHEEL_ENDING;
 use futures::stream;
-use http::header::{CONTENT_TYPE, ETAG, RANGE};
+use http::header::{CONTENT_TYPE, ETAG, RANGE, USER_AGENT};
 use http::{HeaderValue, Method};
 
 use super::allowed::{Allowed, Purpose, allow};
@@ -128,6 +128,9 @@ async fn send(
     allowed: &Allowed,
     etag: Option<&str>,
 ) -> Result<Response, MirrorFailure> {
+    if let Some(known) = allowed.known.as_ref().filter(|_| is_prefetch(request)) {
+        mirror.remove_from_memory(known);
+    }
     let name = &allowed.name;
     if request.headers.contains_key(RANGE)
         && let Some(bytes) = size(mirror, id, allowed).await?
@@ -146,6 +149,13 @@ async fn send(
     }
     let (bytes, chunks) = mirror.open(id, name, None).await?;
     Ok(whole(Body::from_stream(chunks), bytes))
+}
+
+/// `prefetch` promises that the store has a file. It cannot ask for that with `Cache-Control: no-cache`, because Maven always sends this.
+fn is_prefetch(request: &PackageRequest) -> bool {
+    let agent = request.headers.get(USER_AGENT).map(HeaderValue::as_bytes);
+    // Another mirror adds its contact after a space.
+    agent.is_some_and(|it| it.starts_with(b"cratekeeper/") && !it.contains(&b' '))
 }
 
 /// Clients of Python packages need the size of a new file: they read the end of a wheel. Gradle compares it with that of its copy.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use cratekeeper_domain::{FetchedFile, ObjectId, PublicId};
-use cratekeeper_store::StoreError;
+use cratekeeper_store::{ChunkStream, StoreError};
 use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 
@@ -67,13 +67,17 @@ impl PublicMirror {
         let store = &self.files.store;
         let range = part.unwrap_or(0..file.bytes);
         let checksum = (range == (0..file.bytes)).then_some(file.checksum);
-        if checksum.is_some() && file.bytes <= SMALL_BYTES_MAX && is_probed(id.format()) {
+        let can_keep = checksum.is_some() && is_probed(id.format());
+        if can_keep && file.bytes <= SMALL_BYTES_MAX {
             let content = self.read_small(file, object).await;
             return content.map_err(|error| Lack::after(&error, id, file, object));
         }
         let beginning = async {
-            let reading = store.read_object(&object, range, checksum);
-            let mut rest = reading.await?.fuse();
+            let mut rest = if can_keep {
+                self.read_archive(file, object).await?.fuse()
+            } else {
+                store.read_object(&object, range, checksum).await?.fuse()
+            };
             let (mut first, mut bytes) = (Vec::new(), 0);
             while bytes < READ_AHEAD_BYTES
                 && let Some(chunk) = rest.try_next().await?
@@ -99,6 +103,27 @@ impl PublicMirror {
             }
         });
         Ok((Some(file.bytes), Box::pin(counted)))
+    }
+
+    /// Makes the next download read the store, so that it repairs a lost object.
+    pub(crate) fn remove_from_memory(&self, file: &FetchedFile) {
+        if let Some(object) = file.object {
+            self.files.small.0.lock().remove(&object);
+            self.files.archives.remove(object);
+        }
+    }
+
+    async fn read_archive(
+        &self,
+        file: &FetchedFile,
+        object: ObjectId,
+    ) -> Result<ChunkStream, StoreError> {
+        let (store, archives) = (&self.files.store, &self.files.archives);
+        if let Some(kept) = archives.get(object) {
+            return Ok(kept);
+        }
+        let reading = store.read_object(&object, 0..file.bytes, Some(file.checksum));
+        Ok(archives.keep(object, file.bytes, reading.await?))
     }
 
     async fn read_small(
