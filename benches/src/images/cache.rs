@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::convert::Infallible;
 use std::future::ready;
 use std::net::SocketAddr;
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
@@ -18,11 +19,14 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, block_in_place};
 
-use super::{CLIENTS, DockerRegistry, Image, LAYER_BYTES, LAYERS, MANIFEST, connect, digest};
+use super::{
+    CLIENTS, DockerRegistry, Image, LAYER_BYTES, LAYERS, MANIFEST, config, connect, digest,
+};
 use crate::Effort;
 use crate::node::{Nodes, Setup};
+use crate::process::output;
 use crate::report::{Demand, Row};
 
 /// Maximum number of pulls until a cache has stored all layers.
@@ -31,9 +35,18 @@ const FILLING_PULLS_MAX: usize = 50;
 /// A public registry with one image in memory, under any name. It needs no token.
 struct Upstream {
     http: SocketAddr,
-    /// The number of `GET` requests for blobs.
+    /// The number of `GET` requests for layers.
     downloads: Arc<AtomicU32>,
     _tasks: JoinSet<()>,
+}
+
+/// Who pulls.
+#[derive(Clone, Copy)]
+enum Clients {
+    /// Like Docker and containerd, it verifies each layer and writes it to a file.
+    Skopeo,
+    /// This many connections. Each requests one layer after another and discards it, so nearly all work is that of the server.
+    Bare(usize),
 }
 
 /// The values of both sides, for each round.
@@ -49,7 +62,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let image = Image::with_layers_of(layer_bytes, "hub/library/measured", 1);
     let upstream = Upstream::start(&image).await?;
     let mut rows = Vec::new();
-    for clients in [1, CLIENTS] {
+    for clients in [Clients::Skopeo, Clients::Bare(1), Clients::Bare(CLIENTS)] {
         let mut rounds = Rounds::default();
         for number in 0..effort.rounds {
             // The side that begins changes, because the first one writes to a disk that has had time to rest.
@@ -69,7 +82,7 @@ impl Rounds {
         effort: &Effort,
         upstream: &Upstream,
         image: &Image,
-        clients: usize,
+        clients: Clients,
         order: [usize; 2],
     ) -> anyhow::Result<()> {
         let scratch = tempfile::tempdir()?;
@@ -108,9 +121,13 @@ impl Rounds {
         Ok(())
     }
 
-    fn rows(&self, clients: usize, mib: usize) -> [Row; 4] {
-        let plural = if clients == 1 { "" } else { "s" };
-        let name = |what: &str| format!("{what}, {clients} client{plural}");
+    fn rows(&self, clients: Clients, mib: usize) -> [Row; 4] {
+        let (who, first_demand) = match clients {
+            Clients::Skopeo => ("skopeo".to_owned(), Demand::AtMost(1.0)),
+            Clients::Bare(1) => ("1 bare client".to_owned(), Demand::Nothing),
+            Clients::Bare(count) => (format!("{count} bare clients"), Demand::Nothing),
+        };
+        let name = |what: &str| format!("{what}, {who}");
         let row = |what: &str, unit: &str, rounds: &[(f64, f64)], demand| {
             Row::paired(name(what), unit, "docker-registry", rounds, demand)
         };
@@ -124,7 +141,7 @@ impl Rounds {
                 later,
                 once,
             ),
-            row("the same, empty cache", "s", first, Demand::Nothing),
+            row("the same, empty cache", "s", first, first_demand),
             row(
                 "downloads from the upstream",
                 "per layer",
@@ -142,10 +159,32 @@ impl Rounds {
 }
 
 /// Returns the seconds until all clients have the image.
-async fn pull(image: &Image, address: SocketAddr, clients: usize) -> anyhow::Result<f64> {
+async fn pull(image: &Image, address: SocketAddr, clients: Clients) -> anyhow::Result<f64> {
+    let Clients::Bare(count) = clients else {
+        return block_in_place(|| pull_with_skopeo(image, address));
+    };
     let began = Instant::now();
-    let pulls = (0..clients).map(async |_| image.pull(&mut connect(address).await?).await);
+    let pulls = (0..count).map(async |_| image.pull(&mut connect(address).await?).await);
     try_join_all(pulls).await?;
+    Ok(began.elapsed().as_secs_f64())
+}
+
+/// The files go to memory, because a client does not share the disk of its registry.
+fn pull_with_skopeo(image: &Image, address: SocketAddr) -> anyhow::Result<f64> {
+    let directory = tempfile::tempdir_in("/dev/shm")?;
+    let mut skopeo = Command::new("skopeo");
+    skopeo
+        .args([
+            "--insecure-policy",
+            "copy",
+            "--quiet",
+            "--src-no-creds",
+            "--src-tls-verify=false",
+        ])
+        .arg(format!("docker://{address}/{}:latest", image.name))
+        .arg(format!("dir:{}", directory.path().display()));
+    let began = Instant::now();
+    output(&mut skopeo)?;
     Ok(began.elapsed().as_secs_f64())
 }
 
@@ -158,6 +197,7 @@ impl Upstream {
         let mut files: Files = layers
             .map(|it| (it.digest.clone(), it.bytes.clone()))
             .collect();
+        files.insert(config().digest, config().bytes);
         files.insert(digest(&manifest), manifest.clone());
         files.insert("latest".to_owned(), manifest);
         let (shared, mut tasks) = (Arc::new((files, Arc::clone(&downloads))), JoinSet::new());
@@ -185,7 +225,7 @@ impl Upstream {
     /// Pulls until the cache needs no more downloads. Both sides store layers in the background.
     async fn fill(&self, image: &Image, cache: SocketAddr) -> anyhow::Result<()> {
         for _ in 0..FILLING_PULLS_MAX {
-            pull(image, cache, 1).await?;
+            pull(image, cache, Clients::Bare(1)).await?;
             if self.take_downloads() == 0 {
                 return Ok(());
             }
@@ -214,7 +254,7 @@ fn answer(
             .header("content-type", "application/octet-stream")
             .header("docker-content-digest", name);
         downloads.fetch_add(
-            u32::from(request.method() == Method::GET),
+            u32::from(request.method() == Method::GET && name != config().digest),
             Ordering::Relaxed,
         );
     }
