@@ -1,14 +1,15 @@
 //! Verifies tarballs and layers of images while they are read; the result is known at the end. The first read computes SHA-256. If it
-//! matches, the CRC-64 is kept in memory and used for later reads. CRC-64 costs almost nothing and detects any corruption by a disk or network.
+//! matches, the CRC-32C is kept in memory and used for later reads. CRC-32C costs almost nothing and detects corruption by a disk or network.
 //! A node that has received a layer knows both from the upload, so even the first read needs no SHA-256.
-//! CRC-64 does not detect deliberate forgery. The next process detects it. Clients detect it immediately, because they know the SHA-256 from
+//! CRC-32C does not detect deliberate forgery. The next process detects it. Clients detect it immediately, because they know the SHA-256 from
 //! the index or the manifest.
 
+use std::io::{self, Write};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use cratekeeper_domain::Checksum;
-use crc_fast::{CrcAlgorithm, Digest as Crc64};
+use crc32c::crc32c_append;
 use lru::LruCache;
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
@@ -16,10 +17,10 @@ use sha2::{Digest, Sha256};
 /// Maximum number of entries. They use a few MiB.
 const TARBALLS_MAX: NonZeroUsize = NonZeroUsize::new(32_768).expect("not zero");
 
-/// CRC-64 and length of some bytes. It shows whether a disk or a network has changed them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// CRC-32C and length of some bytes. It shows whether a disk or a network has changed them.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Fingerprint {
-    crc: u64,
+    crc: u32,
     pub bytes: u64,
 }
 
@@ -32,24 +33,28 @@ impl Fingerprint {
 }
 
 /// Computes the fingerprint of bytes that arrive in pieces.
-pub struct FingerprintHasher(Crc64);
-
-impl Default for FingerprintHasher {
-    fn default() -> FingerprintHasher {
-        FingerprintHasher(Crc64::new(CrcAlgorithm::Crc64Nvme))
-    }
-}
+#[derive(Default)]
+pub struct FingerprintHasher(Fingerprint);
 
 impl FingerprintHasher {
     pub fn update(&mut self, piece: &[u8]) {
-        self.0.update(piece);
+        self.0.crc = crc32c_append(self.0.crc, piece);
+        self.0.bytes += piece.len() as u64;
     }
 
     pub fn finish(&self) -> Fingerprint {
-        Fingerprint {
-            crc: self.0.finalize(),
-            bytes: self.0.get_amount(),
-        }
+        self.0
+    }
+}
+
+impl Write for FingerprintHasher {
+    fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
+        self.update(piece);
+        Ok(piece.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 
