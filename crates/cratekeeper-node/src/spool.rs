@@ -34,7 +34,6 @@ pub(crate) fn prepare(directory: &Path) -> io::Result<()> {
 /// A tarball that is being received. Do not use it after a call that failed or was interrupted.
 pub(crate) struct Spool {
     directory: PathBuf,
-    fingerprint: FingerprintHasher,
     /// Number of bytes received so far.
     pub(crate) bytes: u64,
     /// The end, which is not in the file yet.
@@ -46,6 +45,7 @@ struct SpoolFile {
     path: TempPath,
     writer: Arc<fs::File>,
     hashing: Hashing,
+    fingerprint: FingerprintHasher,
 }
 
 /// A completely received tarball. It is not durable yet; the tarball store makes it durable.
@@ -62,7 +62,6 @@ impl Spool {
     pub(crate) fn new(directory: &Path) -> Spool {
         Spool {
             directory: directory.to_owned(),
-            fingerprint: FingerprintHasher::default(),
             bytes: 0,
             held: Vec::new(),
             file: None,
@@ -70,13 +69,12 @@ impl Spool {
     }
 
     pub(crate) async fn write(&mut self, piece: &[u8]) -> io::Result<()> {
-        self.fingerprint.update(piece);
         self.bytes += piece.len() as u64;
         self.held.extend_from_slice(piece);
         if self.held.len() <= HELD_BYTES_MAX {
             return Ok(());
         }
-        let file = match &self.file {
+        let file = match &mut self.file {
             Some(file) => file,
             None => self
                 .file
@@ -85,18 +83,29 @@ impl Spool {
         file.append(mem::take(&mut self.held).into()).await
     }
 
+    /// Like [`Spool::write`], but a large piece usually goes to the file without a copy.
+    pub(crate) async fn write_shared(&mut self, piece: Bytes) -> io::Result<()> {
+        match &mut self.file {
+            Some(file) if self.held.is_empty() && piece.len() > HELD_BYTES_MAX => {
+                self.bytes += piece.len() as u64;
+                file.append(piece).await
+            }
+            _ => self.write(&piece).await,
+        }
+    }
+
     /// Returns the file, which has all bytes so far, except for at most the last [`HELD_BYTES_MAX`].
     pub(crate) fn written(&self) -> Option<Source> {
         self.file.as_ref().map(|file| Source::from(&*file.path))
     }
 
     pub(crate) async fn finish(self) -> io::Result<Spooled> {
-        let Some(file) = self.file else {
+        let Some(mut file) = self.file else {
             return Ok(Spooled::in_memory(self.held));
         };
         file.append(self.held.into()).await?;
         let checksum = file.hashing.finish().await?;
-        Ok(Spooled::of(file.path, checksum, self.fingerprint.finish()))
+        Ok(Spooled::of(file.path, checksum, file.fingerprint.finish()))
     }
 }
 
@@ -108,10 +117,12 @@ impl SpoolFile {
             path,
             writer: Arc::new(writer),
             hashing: Hashing::start(),
+            fingerprint: FingerprintHasher::default(),
         })
     }
 
-    async fn append(&self, piece: Bytes) -> io::Result<()> {
+    async fn append(&mut self, piece: Bytes) -> io::Result<()> {
+        self.fingerprint.update(&piece);
         self.hashing.update(piece.clone()).await?;
         let mut writer = Arc::clone(&self.writer);
         on_thread(move || writer.write_all(&piece)).await
@@ -289,7 +300,10 @@ mod tests {
     async fn spooled(directory: &Path, pieces: &[&[u8]]) -> Spooled {
         let mut spool = Spool::new(directory);
         for piece in pieces {
-            spool.write(piece).await.expect("written");
+            spool
+                .write_shared(piece.to_vec().into())
+                .await
+                .expect("written");
         }
         spool.finish().await.expect("finished")
     }
@@ -330,6 +344,7 @@ mod tests {
             (vec![&large[..]], 0),
             (vec![b"abc", &large, b"def"], 1),
             (varied.chunks(50_000).collect(), 1),
+            (vec![&varied, &varied[1..], b"abc", &varied[2..]], 1),
         ] {
             let whole = pieces.concat();
             let spooled = spooled(directory.path(), &pieces).await;

@@ -3,9 +3,11 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::mem;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use rustix::fs::fgetxattr;
 use tokio::runtime::Handle;
 use uuid::Uuid;
 
@@ -158,6 +160,16 @@ impl Content {
         Ok((file, &incoming.path))
     }
 
+    /// Makes an empty draft a hard link to `source`, which gets the permissions of a new file. Returns `false` if it must be copied instead.
+    pub(crate) fn link(&mut self, source: &Path) -> Result<bool, StoreError> {
+        let incoming = Incoming::below(&self.directory);
+        let Some(linked) = link_like(self.file()?.0, source, &incoming.path) else {
+            return Ok(false);
+        };
+        self.file = Some((linked, incoming));
+        Ok(true)
+    }
+
     /// Gives the file its final name. The draft is empty afterwards.
     pub(crate) fn rename(&mut self, place: &Path) -> Result<(), StoreError> {
         let file = self.file.take();
@@ -172,6 +184,19 @@ impl Content {
         }
         self.file().map(|(_, path)| Source::from(path))
     }
+}
+
+/// Creates and opens a link that the same users can read as `model`. Other nodes or a backup may depend on what it inherits from its directory.
+fn link_like(model: &File, source: &Path, link: &Path) -> Option<File> {
+    let file = File::open(source).ok()?;
+    let (wanted, found) = (model.metadata().ok()?, file.metadata().ok()?);
+    let has_acl = |it: &File| fgetxattr(it, "system.posix_acl_access", &mut [0_u8; 0]).is_ok();
+    if wanted.gid() != found.gid() || has_acl(model) || has_acl(&file) {
+        return None;
+    }
+    fs::hard_link(source, link).ok()?;
+    file.set_permissions(wanted.permissions()).ok()?;
+    Some(file)
 }
 
 #[cfg(test)]

@@ -63,6 +63,20 @@ impl ObjectWriter {
         Ok(())
     }
 
+    /// Makes this file the whole object without a copy, so it must not change afterwards. Call this before any write. Returns `false` if
+    /// the bytes must be written instead, as for S3 or another file system.
+    pub async fn link(&mut self, source: &Path) -> Result<bool, StoreError> {
+        let Some(Destination::Disk(file)) = &mut self.to else {
+            return Ok(false);
+        };
+        let linked = file.link(source.to_owned()).await;
+        let Some(hasher) = linked.inspect_err(|error| self.store.note_failed_upload(error))? else {
+            return Ok(false);
+        };
+        self.fingerprint = hasher;
+        Ok(true)
+    }
+
     /// Returns the fingerprint of everything that was written.
     pub fn fingerprint(&self) -> Fingerprint {
         self.fingerprint.finish()

@@ -1,6 +1,8 @@
 //! Tests of objects in both kinds of stores. Their clock is paused: it only moves on when nothing else is left to do, so calls that hang cost no
 //! time.
 
+mod links;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

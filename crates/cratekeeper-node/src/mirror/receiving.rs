@@ -77,7 +77,7 @@ impl Receiver {
                 return Ok(Err(io::ErrorKind::StorageFull.into()));
             }
             inspect(&chunk);
-            if let Err(error) = spool.write(&chunk).await {
+            if let Err(error) = spool.write_shared(chunk).await {
                 return Ok(Err(error));
             }
             file.release(spool);

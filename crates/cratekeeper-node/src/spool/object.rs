@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use cratekeeper_domain::ObjectId;
-use cratekeeper_store::{Store, StoreError};
+use cratekeeper_store::{ObjectWriter, Source, Store, StoreError};
 
 use super::{PieceReader, Spooled};
 
@@ -27,13 +27,35 @@ impl Spooled {
         store: &Store,
         spool_dir: &Path,
     ) -> Result<(), NotWritten> {
+        self.copy(store.copy_object(object, spool_dir).await?).await
+    }
+
+    /// Like [`Spooled::write_as`], but with a hard link if possible. The temporary file then gets the permissions of an object, so this is
+    /// only for public files.
+    pub(crate) async fn link_as(
+        &self,
+        object: ObjectId,
+        store: &Store,
+        spool_dir: &Path,
+    ) -> Result<(), NotWritten> {
         let mut writer = store.copy_object(object, spool_dir).await?;
+        match &self.source {
+            Source::File(path) if writer.link(path).await? => self.finish(writer).await,
+            _ => self.copy(writer).await,
+        }
+    }
+
+    async fn copy(&self, mut writer: ObjectWriter) -> Result<(), NotWritten> {
         let mut reader = PieceReader::default();
         for start in (0..self.bytes).step_by(PIECE_BYTES) {
             let left = usize::try_from(self.bytes - start).unwrap_or(usize::MAX);
             let piece = reader.read(&self.source, start, left.min(PIECE_BYTES));
             writer.write(piece.await?).await?;
         }
+        self.finish(writer).await
+    }
+
+    async fn finish(&self, writer: ObjectWriter) -> Result<(), NotWritten> {
         self.must_have(writer.fingerprint())?;
         writer.finish(Some(self.checksum)).await?;
         Ok(())
@@ -42,7 +64,7 @@ impl Spooled {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_store::{Source, new_object_id};
+    use cratekeeper_store::new_object_id;
 
     use super::*;
     use crate::spool::Spool;
@@ -68,11 +90,15 @@ mod tests {
             (&intact[..], true),
         ] {
             std::fs::write(path, bytes).unwrap();
-            let object = new_object_id();
-            let written = spooled.write_as(object, &store, uploads).await;
-            assert_eq!(written.is_ok(), is_stored, "{written:?}");
-            let stored = store.object_bytes(&object).await.unwrap();
-            assert_eq!(stored, is_stored.then_some(spooled.bytes));
+            let (copy, link) = (new_object_id(), new_object_id());
+            for (object, written) in [
+                (copy, spooled.write_as(copy, &store, uploads).await),
+                (link, spooled.link_as(link, &store, uploads).await),
+            ] {
+                assert_eq!(written.is_ok(), is_stored, "{written:?}");
+                let stored = store.object_bytes(&object).await.unwrap();
+                assert_eq!(stored, is_stored.then_some(spooled.bytes));
+            }
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Objects in a directory, as `images/ab/ID`, where `ab` is the random end of the ID. They are written as files by checksum are, but in pieces.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::io::{self, BufReader, ErrorKind};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -18,6 +18,8 @@ use crate::error::{StoreError, Stored, at};
 use crate::incoming::{Content, Draft};
 use crate::layout::{LISTED_MAX, OBJECTS, name_of};
 use crate::leftovers::remove_leftovers;
+use crate::proof::FingerprintHasher;
+use crate::verified::CHUNK_BYTES;
 
 /// An object is synced whenever this much of it has arrived. Otherwise, the last sync of a large one would take long, and delay the syncs of
 /// other files on the same disk.
@@ -42,6 +44,22 @@ impl ObjectFile {
             synced.await?;
         }
         Ok(())
+    }
+
+    /// Returns the fingerprint of the linked file, or `None` if it must be copied.
+    pub(crate) async fn link(&mut self, source: PathBuf) -> Stored<Option<FingerprintHasher>> {
+        let linking = self.draft.work(move |content| {
+            let syncs_quickly = fs::metadata(&source).is_ok_and(|it| it.len() <= SYNC_BYTES);
+            if !syncs_quickly || !content.link(&source)? {
+                return Ok(None);
+            }
+            let (file, path) = content.file()?;
+            let mut reader = BufReader::with_capacity(CHUNK_BYTES, file);
+            let mut hasher = FingerprintHasher::default();
+            io::copy(&mut reader, &mut hasher).map_err(at(path))?;
+            Ok(Some(hasher))
+        });
+        linking.await
     }
 
     pub(crate) async fn finish(mut self) -> Stored<()> {

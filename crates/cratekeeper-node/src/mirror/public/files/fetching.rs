@@ -320,7 +320,7 @@ impl PublicMirror {
     /// Returns whether the object was written.
     async fn write(&self, wanted: &Wanted, content: &Spooled, object: ObjectId) -> bool {
         let files = &self.files;
-        let writing = content.write_as(object, &files.store, &files.receiver.spool_dir);
+        let writing = content.link_as(object, &files.store, &files.receiver.spool_dir);
         let written = writing.await.inspect_err(|error| {
             tracing::warn!(package = %wanted.id, file = wanted.name, error = with_causes(error), "cannot store the tarball of an upstream; clients received it, but it must be fetched again");
         });
