@@ -5,6 +5,7 @@ mod object;
 mod pieces;
 
 use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, mem};
@@ -28,7 +29,11 @@ pub(crate) fn prepare(directory: &Path) -> io::Result<()> {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
     }
-    fs::create_dir_all(directory)
+    fs::create_dir_all(directory)?;
+    // A file that is linked into the store has the permissions of an object, but not the protection of the store's directory.
+    // File systems that refuse this have no permissions for each file.
+    let _ = fs::set_permissions(directory, fs::Permissions::from_mode(0o700));
+    Ok(())
 }
 
 /// A tarball that is being received. Do not use it after a call that failed or was interrupted.

@@ -47,7 +47,7 @@ const ARRIVAL_WAIT_MAX: Duration = Duration::from_secs(10);
 const RECHECK_WAIT_MAX: Duration = Duration::from_secs(12);
 /// After such a wait in vain, other clients of the package do not wait for this long.
 const RECHECK_PAUSE: Duration = Duration::from_secs(60);
-/// Time before its second attempt. Without it, that could join the check that has just failed.
+/// Pause before the second attempt, which could otherwise join the check that has just failed.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 type CheckResult = Result<Arc<Document>, MirrorFailure>;
