@@ -8,7 +8,7 @@ use anyhow::Context;
 
 use super::Effort;
 use super::node::{Nodes, Setup};
-use super::process::{Process, free_address, listening, output, tool};
+use super::process::{Process, client_directory, free_address, listening, output, tool};
 use super::report::{Demand, Row};
 
 const PROJECT: &str = "github.com/gin-gonic/gin@v1.10.0";
@@ -33,9 +33,10 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
     let node = &nodes.nodes[0];
     let (goproxy, theirs) = start_goproxy(scratch, public).await?;
+    let client = client_directory()?;
     let (ours, project) = (
         format!("http://{}/go", node.http),
-        project(scratch, public)?,
+        project(client.path(), public)?,
     );
     let seconds = |proxy: &str| download(&project, proxy);
     // This fills the mirrors.

@@ -61,7 +61,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
 /// Debian's package of the registry that Docker publishes.
 struct DockerRegistry {
     http: SocketAddr,
-    _process: Process,
+    process: Process,
 }
 
 impl DockerRegistry {
@@ -81,10 +81,7 @@ impl DockerRegistry {
         let log = scratch.join("docker-registry.log");
         let process = Process::start(&program, &arguments, None, &log)?;
         listening(http).await?;
-        Ok(DockerRegistry {
-            http,
-            _process: process,
-        })
+        Ok(DockerRegistry { http, process })
     }
 }
 

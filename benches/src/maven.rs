@@ -7,7 +7,7 @@ use std::time::Instant;
 use super::Effort;
 use super::nginx::{Certificate, Nginx};
 use super::node::{Nodes, Setup};
-use super::process::{output, tools};
+use super::process::{client_directory, output, tools};
 use super::report::{Demand, Row};
 
 const POM: &str = include_str!("../../tests/projects/maven/spring-boot/pom.xml");
@@ -69,8 +69,8 @@ async fn compare(effort: &Effort, maven: &Maven) -> anyhow::Result<Vec<Row>> {
     };
     let nodes = Nodes::start(&effort.cratekeeper, &scratch.join("nodes"), &setup).await?;
     let mirror = format!("http://{}/maven/", nodes.nodes[0].http);
-    let project = scratch.join("project");
-    let seconds = |url: &str| verify(maven, &project, Some(url));
+    let project = client_directory()?;
+    let seconds = |url: &str| verify(maven, project.path(), Some(url));
     let filling = [(seconds(&mirror)?, seconds(&public)?)];
     let rounds = effort.alternate(|| seconds(&mirror), || seconds(&public))?;
     let what = format!("first `mvn verify` of a Spring Boot app ({})", maven.name);

@@ -63,6 +63,18 @@ impl Process {
         let times = fields.split(' ').skip(11).take(2).map(str::parse::<u32>);
         Ok(CLOCK_TICK * times.sum::<Result<u32, _>>()?)
     }
+
+    /// Waits until the work in the background has ended.
+    pub(crate) async fn idle(&self) -> anyhow::Result<()> {
+        for _ in 0..100 {
+            let before = self.processor_time()?;
+            tokio::time::sleep(30 * CLOCK_TICK).await;
+            if self.processor_time()? <= before + CLOCK_TICK {
+                return Ok(());
+            }
+        }
+        bail!("process {} does not become idle", self.id())
+    }
 }
 
 impl Drop for Process {
@@ -81,6 +93,11 @@ pub(crate) fn tool(name: &str) -> anyhow::Result<PathBuf> {
 pub(crate) fn tools() -> anyhow::Result<PathBuf> {
     let tools = std::env::var_os("CRATEKEEPER_TOOLS").context("CRATEKEEPER_TOOLS is not set")?;
     Ok(tools.into())
+}
+
+/// A temporary directory in memory for the files of a client, because a real one does not share the disk of its registry.
+pub(crate) fn client_directory() -> anyhow::Result<tempfile::TempDir> {
+    tempfile::tempdir_in("/dev/shm").context("create a directory in /dev/shm")
 }
 
 /// A command that runs only on the processors `cpus`.

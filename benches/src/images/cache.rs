@@ -26,7 +26,7 @@ use super::{
 };
 use crate::Effort;
 use crate::node::{Nodes, Setup};
-use crate::process::output;
+use crate::process::{client_directory, output};
 use crate::report::{Demand, Row};
 
 /// Maximum number of pulls until a cache has stored all layers.
@@ -43,8 +43,9 @@ struct Upstream {
 /// Who pulls.
 #[derive(Clone, Copy)]
 enum Clients {
-    /// Like Docker and containerd, it verifies each layer and writes it to a file.
-    Skopeo,
+    /// Like Docker and containerd, it verifies each layer and writes it to a file. With the format `oci`, it requests several at a time, as
+    /// they do. With `dir`, version 1.9 requests one after another.
+    Skopeo(&'static str),
     /// This many connections. Each requests one layer after another and discards it, so nearly all work is that of the server.
     Bare(usize),
 }
@@ -62,9 +63,14 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let image = Image::with_layers_of(layer_bytes, "hub/library/measured", 1);
     let upstream = Upstream::start(&image).await?;
     let mut rows = Vec::new();
-    for clients in [Clients::Skopeo, Clients::Bare(1), Clients::Bare(CLIENTS)] {
+    for clients in [
+        Clients::Skopeo("oci"),
+        Clients::Skopeo("dir"),
+        Clients::Bare(1),
+        Clients::Bare(CLIENTS),
+    ] {
         let mut rounds = Rounds::default();
-        for number in 0..effort.rounds {
+        for number in 0..4 * effort.rounds {
             // The side that begins changes, because the first one writes to a disk that has had time to rest.
             let order = [number % 2, 1 - number % 2];
             let round = rounds.add(effort, &upstream, &image, clients, order);
@@ -101,6 +107,7 @@ impl Rounds {
         let proxy = format!("proxy: {{remoteurl: '{url}'}}\n");
         let baseline = DockerRegistry::start(scratch.path(), &proxy).await?;
         let sides = [nodes.nodes[0].http, baseline.http];
+        let processes = [nodes.nodes[0].process()?, &baseline.process];
 
         let (mut first, mut requests) = ([0.0; 2], [0.0; 2]);
         for side in order {
@@ -108,43 +115,42 @@ impl Rounds {
             first[side] = pull(image, sides[side], clients).await?;
             requests[side] = f64::from(upstream.take_downloads()) / LAYERS as f64;
             upstream.fill(image, sides[side]).await?;
+            processes[side].idle().await?;
         }
         self.first_seconds.push(first.into());
         self.requests.push(requests.into());
-        for _ in 0..3 {
-            let mut later = [0.0; 2];
-            for side in order {
-                later[side] = pull(image, sides[side], clients).await?;
-            }
-            self.later_seconds.push(later.into());
+        let mut later = [0.0; 2];
+        for side in order {
+            later[side] = pull(image, sides[side], clients).await?;
         }
+        self.later_seconds.push(later.into());
         Ok(())
     }
 
     fn rows(&self, clients: Clients, mib: usize) -> [Row; 4] {
         let (who, first_demand) = match clients {
-            Clients::Skopeo => ("skopeo".to_owned(), Demand::AtMost(1.0)),
+            Clients::Skopeo(format) => (format!("skopeo to `{format}:`"), Demand::AtMost(1.0)),
             Clients::Bare(1) => ("1 bare client".to_owned(), Demand::Nothing),
             Clients::Bare(count) => (format!("{count} bare clients"), Demand::Nothing),
         };
         let name = |what: &str| format!("{what}, {who}");
-        let row = |what: &str, unit: &str, rounds: &[(f64, f64)], demand| {
-            Row::paired(name(what), unit, "docker-registry", rounds, demand)
-        };
+        let baseline = "docker-registry";
+        let full = name(&format!("pull of a public image, {mib} MiB, full cache"));
         let (first, later) = (&self.first_seconds, &self.later_seconds);
         let most = self.requests.iter().map(|it| it.0).fold(0.0, f64::max);
         let once = Demand::AtMost(1.0);
         [
-            row(
-                &format!("pull of a public image, {mib} MiB, full cache"),
-                "s",
-                later,
-                once,
+            Row::close(&full, baseline, later, once),
+            Row::close(
+                &name("the same, empty cache"),
+                baseline,
+                first,
+                first_demand,
             ),
-            row("the same, empty cache", "s", first, first_demand),
-            row(
-                "downloads from the upstream",
+            Row::paired(
+                name("downloads from the upstream"),
                 "per layer",
+                baseline,
                 &self.requests,
                 once,
             ),
@@ -160,8 +166,11 @@ impl Rounds {
 
 /// Returns the seconds until all clients have the image.
 async fn pull(image: &Image, address: SocketAddr, clients: Clients) -> anyhow::Result<f64> {
-    let Clients::Bare(count) = clients else {
-        return block_in_place(|| pull_with_skopeo(image, address));
+    let count = match clients {
+        Clients::Bare(count) => count,
+        Clients::Skopeo(format) => {
+            return block_in_place(|| pull_with_skopeo(image, address, format));
+        }
     };
     let began = Instant::now();
     let pulls = (0..count).map(async |_| image.pull(&mut connect(address).await?).await);
@@ -169,20 +178,20 @@ async fn pull(image: &Image, address: SocketAddr, clients: Clients) -> anyhow::R
     Ok(began.elapsed().as_secs_f64())
 }
 
-/// The files go to memory, because a client does not share the disk of its registry.
-fn pull_with_skopeo(image: &Image, address: SocketAddr) -> anyhow::Result<f64> {
-    let directory = tempfile::tempdir_in("/dev/shm")?;
+fn pull_with_skopeo(image: &Image, address: SocketAddr, format: &str) -> anyhow::Result<f64> {
+    let directory = client_directory()?;
     let mut skopeo = Command::new("skopeo");
     skopeo
         .args([
             "--insecure-policy",
             "copy",
             "--quiet",
+            "--dest-oci-accept-uncompressed-layers",
             "--src-no-creds",
             "--src-tls-verify=false",
         ])
         .arg(format!("docker://{address}/{}:latest", image.name))
-        .arg(format!("dir:{}", directory.path().display()));
+        .arg(format!("{format}:{}", directory.path().display()));
     let began = Instant::now();
     output(&mut skopeo)?;
     Ok(began.elapsed().as_secs_f64())
