@@ -39,9 +39,11 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         project(client.path(), public)?,
     );
     let seconds = |proxy: &str| download(&project, proxy);
-    // This fills the mirrors.
-    seconds(&ours)?;
-    seconds(&theirs)?;
+    // The first download fills a mirror, and the second one what it keeps in memory.
+    for proxy in [&ours, &theirs, &ours, &theirs] {
+        seconds(proxy)?;
+    }
+    node.process()?.idle().await?;
     let spent = || anyhow::Ok([node.process()?.processor_time()?, goproxy.processor_time()?]);
     let before = spent()?;
     let mut rounds = Vec::new();
@@ -59,9 +61,35 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let afterwards = "memory after these downloads";
     Ok(vec![
         Row::close(what, "goproxy", &rounds, Demand::AtMost(1.0)),
+        replay(effort, &project, &ours, &theirs)?,
         Row::paired(server, "ms", "goproxy", &work, Demand::Nothing),
         Row::paired(afterwards, "MiB", "goproxy", &memory, Demand::Nothing),
     ])
+}
+
+/// Requests the files of the last download with curl. `go` spends nearly all of its time on unpacking, which hides any difference between servers.
+fn replay(effort: &Effort, project: &Path, ours: &str, theirs: &str) -> anyhow::Result<Row> {
+    let mut find = Command::new("find");
+    find.arg(project.join("modules/cache/download")).args([
+        "-regex",
+        r".*/@v/.*\.\(info\|mod\|zip\)",
+        "-printf",
+        "%P\n",
+    ]);
+    let paths = output(&mut find)?;
+    let milliseconds = |proxy: &str| {
+        let mut curl = Command::new("curl");
+        curl.args(["--silent", "--show-error", "--fail", "--fail-early"]);
+        for path in paths.lines() {
+            curl.args(["--output", "/dev/null", &format!("{proxy}/{path}")]);
+        }
+        let began = Instant::now();
+        output(&mut curl)?;
+        Ok(began.elapsed().as_secs_f64() * 1000.0)
+    };
+    let rounds = effort.alternate(|| milliseconds(ours), || milliseconds(theirs))?;
+    let what = format!("its {} requests, with curl", paths.lines().count());
+    Ok(Row::paired(what, "ms", "goproxy", &rounds, Demand::Nothing))
 }
 
 /// Returns the process and its URL.

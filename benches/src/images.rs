@@ -72,7 +72,8 @@ impl DockerRegistry {
         let files = scratch.join("docker-registry");
         let text = format!(
             "version: 0.1\nlog: {{level: error, accesslog: {{disabled: true}}}}\n\
-             storage: {{filesystem: {{rootdirectory: {}}}}}\nhttp: {{addr: '{http}', relativeurls: true}}\n{more}",
+             storage: {{cache: {{blobdescriptor: inmemory}}, filesystem: {{rootdirectory: {}}}}}\n\
+             http: {{addr: '{http}', relativeurls: true}}\n{more}",
             files.display()
         );
         std::fs::write(&config, text)?;

@@ -72,6 +72,9 @@ async fn compare(effort: &Effort, maven: &Maven) -> anyhow::Result<Vec<Row>> {
     let project = client_directory()?;
     let seconds = |url: &str| verify(maven, project.path(), Some(url));
     let filling = [(seconds(&mirror)?, seconds(&public)?)];
+    // The second build fills what the node keeps in memory.
+    seconds(&mirror)?;
+    nodes.nodes[0].process()?.idle().await?;
     let rounds = effort.alternate(|| seconds(&mirror), || seconds(&public))?;
     let what = format!("first `mvn verify` of a Spring Boot app ({})", maven.name);
     let while_filling = format!("{what}, while the mirror is empty");

@@ -168,11 +168,12 @@ impl Report {
 }
 
 /// Minimum, median and maximum.
-pub(crate) fn spread(values: &[f64]) -> [f64; 3] {
+fn spread(values: &[f64]) -> [f64; 3] {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     let last = sorted.len().saturating_sub(1);
-    [0, last / 2, last].map(|place| sorted.get(place).copied().unwrap_or(f64::NAN))
+    let at = |place: usize| sorted.get(place).copied().unwrap_or(f64::NAN);
+    [at(0), at(last / 2).midpoint(at(sorted.len() / 2)), at(last)]
 }
 
 /// Returns the 95 % confidence interval of the median. The number of values below the median is binomial, so it rarely differs from one half by
@@ -212,6 +213,12 @@ mod tests {
     fn numbers_are_rounded_for_reading() {
         let texts = [1_234_567.0, 1000.4, 999.6, 12.34, 1.005].map(number);
         assert_eq!(texts, ["1,234,567", "1,000", "1000", "12.3", "1.00"]);
+    }
+
+    #[test]
+    fn the_median_of_an_even_count_is_between_the_middle_values() {
+        let texts = spread(&[8.0, 1.0, 3.0, 2.0]).map(number);
+        assert_eq!(texts, ["1.00", "2.50", "8.00"]);
     }
 
     #[test]

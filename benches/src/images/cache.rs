@@ -113,6 +113,7 @@ impl Rounds {
         for side in order {
             upstream.take_downloads();
             first[side] = pull(image, sides[side], clients).await?;
+            processes[side].idle().await?;
             requests[side] = f64::from(upstream.take_downloads()) / LAYERS as f64;
             upstream.fill(image, sides[side]).await?;
             processes[side].idle().await?;
@@ -166,6 +167,8 @@ impl Rounds {
 
 /// Returns the seconds until all clients have the image.
 async fn pull(image: &Image, address: SocketAddr, clients: Clients) -> anyhow::Result<f64> {
+    // Otherwise, one side would wait for the disk because of what the other has written.
+    block_in_place(|| output(&mut Command::new("sync")))?;
     let count = match clients {
         Clients::Bare(count) => count,
         Clients::Skopeo(format) => {
@@ -212,6 +215,7 @@ impl Upstream {
         let (shared, mut tasks) = (Arc::new((files, Arc::clone(&downloads))), JoinSet::new());
         tasks.spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
+                let _ = stream.set_nodelay(true);
                 let served = Arc::clone(&shared);
                 let service = service_fn(move |request| {
                     ready(Ok::<_, Infallible>(answer(&request, &served.0, &served.1)))
