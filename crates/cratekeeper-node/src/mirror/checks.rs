@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout};
 use super::failure::{FailureKind, MirrorFailure};
 use super::index_reader::{CheckedFile, IndexReader};
 use super::recent::Recent;
-use super::shared_tasks::SharedTasks;
+use super::shared_tasks::{SharedTasks, last_report};
 
 /// Time after which a file is checked again.
 pub(crate) const FRESH_FOR: Duration = Duration::from_secs(300);
@@ -138,12 +138,12 @@ impl Checks {
         fresh_for: Duration,
         patience: Duration,
     ) -> CheckResult {
-        let mut reports = self.join(krate, fresh_for);
+        let reports = self.join(krate, fresh_for);
         let late = || MirrorFailure::late(krate.lower_name(), krate.upstream());
-        match timeout(patience, reports.wait_for(Option::is_some)).await {
-            Ok(Ok(result)) => (*result).clone().unwrap_or_else(|| Err(late())),
+        match timeout(patience, last_report(reports)).await {
+            Ok(Some(result)) => result,
             // The task has panicked, and the log has the reason.
-            Ok(Err(_)) => Err(late()),
+            Ok(None) => Err(late()),
             Err(_) => {
                 // A client that did not wait knows nothing new.
                 if !patience.is_zero() {

@@ -17,6 +17,14 @@ pub(super) struct SharedTasks<K, V>(Running<K, V>);
 struct Ended<K: Eq + Hash, V> {
     running: Running<K, V>,
     key: K,
+    /// Keeps the channel open until the task is removed.
+    _sender: watch::Sender<V>,
+}
+
+/// Waits until a task has ended. A client that tries again afterwards cannot join the same task.
+pub(super) async fn last_report<V: Clone>(mut reports: watch::Receiver<V>) -> V {
+    while reports.changed().await.is_ok() {}
+    reports.borrow().clone()
 }
 
 impl<K, V> SharedTasks<K, V>
@@ -59,10 +67,11 @@ where
         running.insert(key.clone(), reports.clone());
         // A runtime that is shutting down drops the task immediately, and that needs the lock, too.
         drop(running);
-        let task = task(sender);
+        let task = task(sender.clone());
         let ended = Ended {
             running: Arc::clone(&self.0),
             key,
+            _sender: sender,
         };
         let task = async move {
             let _ended = ended;
@@ -94,24 +103,27 @@ mod tests {
     #[tokio::test]
     async fn one_task_reports_to_all_clients() {
         let tasks = SharedTasks::<&str, u32>::new();
-        let mut first = tasks.join("key", report_seven);
-        let mut second = tasks.join("key", panic);
-        for reports in [&mut first, &mut second] {
-            let report = reports.wait_for(|report| *report == 7).await;
-            assert!(report.is_ok());
+        for reports in [tasks.join("key", report_seven), tasks.join("key", panic)] {
+            assert_eq!(last_report(reports).await, 7);
         }
-        while tasks.is_running(&"key") {
+    }
+
+    #[tokio::test]
+    async fn a_second_attempt_starts_a_new_task() {
+        let tasks = SharedTasks::<&str, u32>::new();
+        let ends_late = tasks.join("key", |reports| async move {
+            reports.send_replace(1);
+            drop(reports);
             tokio::task::yield_now().await;
-        }
+        });
+        assert_eq!(last_report(ends_late).await, 1);
+        assert_eq!(last_report(tasks.join("key", report_seven)).await, 7);
     }
 
     #[tokio::test]
     async fn a_task_that_panics_can_start_again() {
         let tasks = SharedTasks::<&str, u32>::new();
-        let mut reports = tasks.join("key", panic);
-        assert!(reports.changed().await.is_err());
-        while tasks.is_running(&"key") {
-            tokio::task::yield_now().await;
-        }
+        assert_eq!(last_report(tasks.join("key", panic)).await, 0);
+        assert_eq!(last_report(tasks.join("key", report_seven)).await, 7);
     }
 }

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use cratekeeper_domain::{Format, PublicId, UpstreamName};
 use cratekeeper_formats::public::{Integrity, PublicVersions, list_path};
-use futures::{FutureExt, TryFutureExt};
+use futures::TryFutureExt;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -30,7 +30,7 @@ use crate::mirror::checks::{FRESH_FOR, MISSING_FOR, Silence, UPDATE_FRESH_FOR};
 use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::measures::Origin;
 use crate::mirror::recent::Recent;
-use crate::mirror::shared_tasks::SharedTasks;
+use crate::mirror::shared_tasks::{SharedTasks, last_report};
 use checking::{Checker, Question};
 pub(crate) use record::Document;
 use record::Record;
@@ -47,13 +47,11 @@ const ARRIVAL_WAIT_MAX: Duration = Duration::from_secs(10);
 const RECHECK_WAIT_MAX: Duration = Duration::from_secs(12);
 /// After such a wait in vain, other clients of the package do not wait for this long.
 const RECHECK_PAUSE: Duration = Duration::from_secs(60);
-/// Pause before the second attempt, which could otherwise join the check that has just failed.
-const RECHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 type CheckResult = Result<Arc<Document>, MirrorFailure>;
 
 /// How far a check is.
-#[derive(Default)]
+#[derive(Clone, Default)]
 enum Progress {
     #[default]
     Asking,
@@ -390,8 +388,7 @@ impl Documents {
             return None;
         }
         let attempt = || self.wait(id, Question::IfChanged, WAIT_MAX);
-        let again = |_| sleep(RECHECK_INTERVAL).then(|()| attempt());
-        let checked = timeout(RECHECK_WAIT_MAX, attempt().or_else(again)).await;
+        let checked = timeout(RECHECK_WAIT_MAX, attempt().or_else(|_| attempt())).await;
         if checked.is_err() {
             self.0.timed_out.lock().insert(id.clone(), Instant::now());
         }
@@ -454,13 +451,11 @@ async fn result_of(
 
 /// Also returns `None` if the check has panicked. The log has the reason.
 async fn result_within(
-    mut reports: watch::Receiver<Progress>,
+    reports: watch::Receiver<Progress>,
     patience: Duration,
 ) -> Option<CheckResult> {
-    let ending = reports.wait_for(|it| matches!(it, Progress::Done(_)));
-    let report = timeout(patience, ending).await.ok()?.ok()?;
-    match &*report {
-        Progress::Done(result) => Some(result.clone()),
+    match timeout(patience, last_report(reports)).await.ok()? {
+        Progress::Done(result) => Some(result),
         Progress::Asking | Progress::Arriving => None,
     }
 }

@@ -15,7 +15,7 @@ use crate::causes::with_causes;
 use crate::kept::Kept;
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::public::work::heavy;
-use crate::mirror::shared_tasks::SharedTasks;
+use crate::mirror::shared_tasks::{SharedTasks, last_report};
 
 /// Maximum size of all records in memory. Those of a typical web application need a third of it.
 const KEPT_BYTES_MAX: usize = 96 << 20;
@@ -95,12 +95,11 @@ impl Records {
             return Ok(Some(record));
         }
         let (records, wanted) = (self.clone(), id.clone());
-        let mut reports = self.0.loading.join(id.clone(), |reports| async move {
+        let reports = self.0.loading.join(id.clone(), |reports| async move {
             let loaded = records.load(&wanted).await;
             reports.send_replace(Some(loaded.map(|it| it.record)));
         });
-        let report = reports.wait_for(Option::is_some).await;
-        let found = report.ok().and_then(|report| report.clone());
+        let found = last_report(reports).await;
         found.unwrap_or_else(|| Err(failed(id, &"the task has ended")))
     }
 

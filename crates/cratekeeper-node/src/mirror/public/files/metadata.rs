@@ -18,7 +18,7 @@ use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::measures::{Anomaly, What};
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
-use crate::mirror::shared_tasks::SharedTasks;
+use crate::mirror::shared_tasks::{SharedTasks, last_report};
 use crate::mirror::stored_bytes::StoredBytes;
 use records::Records;
 
@@ -64,12 +64,11 @@ impl PublicMirror {
             return Ok(metadata);
         }
         let mirror = Arc::clone(self);
-        let mut reports = running.join(wheel.key, |reports| async move {
+        let reports = running.join(wheel.key, |reports| async move {
             let found = Box::pin(mirror.recorded_metadata(&wheel)).await;
             reports.send_replace(Some(found));
         });
-        let report = reports.wait_for(Option::is_some).await;
-        let found = report.ok().and_then(|report| report.clone());
+        let found = last_report(reports).await;
         found.unwrap_or_else(|| Err(MirrorFailure::interrupted()))
     }
 

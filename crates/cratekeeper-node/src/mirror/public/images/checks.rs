@@ -17,7 +17,7 @@ use crate::mirror::open_retractions::wall_clock_ms;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::owner::{confirm_public, must_be_public};
 use crate::mirror::recent::Recent;
-use crate::mirror::shared_tasks::SharedTasks;
+use crate::mirror::shared_tasks::{SharedTasks, last_report};
 
 /// Maximum wait of a client that has no alternative. Load balancers often give up after 30 seconds.
 const WAIT_MAX: Duration = Duration::from_secs(25);
@@ -169,7 +169,7 @@ impl PublicMirror {
     ) -> Option<Checked> {
         let (mirror, id, question) = (Arc::clone(self), id.clone(), question.clone());
         let (running, key) = (&self.images.checks.running, (id.clone(), question.clone()));
-        let mut reports = running.join(key, |reports| async move {
+        let reports = running.join(key, |reports| async move {
             let result = Box::pin(mirror.check_image(&id, &question)).await;
             let checks = &mirror.images.checks;
             if result.is_ok() || is_missing(&result) {
@@ -178,8 +178,7 @@ impl PublicMirror {
             checks.note(&id, question, result.clone());
             reports.send_replace(Some(result));
         });
-        let report = timeout(patience, reports.wait_for(Option::is_some)).await;
-        report.ok()?.ok()?.clone()
+        timeout(patience, last_report(reports)).await.ok()?
     }
 
     async fn check_image(&self, id: &PublicId, question: &Question) -> Checked {
