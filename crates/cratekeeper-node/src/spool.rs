@@ -12,7 +12,7 @@ use std::{fs, mem};
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
-use cratekeeper_store::{Fingerprint, FingerprintHasher, OpenSource, Source};
+use cratekeeper_store::{Fingerprint, OpenSource, Source};
 use tempfile::{NamedTempFile, TempPath};
 
 use crate::blocking::spawn_blocking;
@@ -50,7 +50,7 @@ struct SpoolFile {
     path: TempPath,
     writer: Arc<fs::File>,
     hashing: Hashing,
-    fingerprint: FingerprintHasher,
+    fingerprint: Fingerprint,
 }
 
 /// A completely received tarball. It is not durable yet; the tarball store makes it durable.
@@ -110,7 +110,7 @@ impl Spool {
         };
         file.append(self.held.into()).await?;
         let checksum = file.hashing.finish().await?;
-        Ok(Spooled::of(file.path, checksum, file.fingerprint.finish()))
+        Ok(Spooled::of(file.path, checksum, file.fingerprint))
     }
 }
 
@@ -122,7 +122,7 @@ impl SpoolFile {
             path,
             writer: Arc::new(writer),
             hashing: Hashing::start(),
-            fingerprint: FingerprintHasher::default(),
+            fingerprint: Fingerprint::default(),
         })
     }
 

@@ -47,7 +47,7 @@ pub use error::{Item, StoreError};
 pub use files::Download;
 pub use folders::{Folders, folder_of};
 pub use objects::{OBJECT_BYTES_MAX, ObjectWriter, new_object_id};
-pub use proof::{Fingerprint, FingerprintHasher};
+pub use proof::Fingerprint;
 pub use shelf::{Shelf, ShelfError};
 pub use source::{OpenSource, Source};
 pub use store::Store;

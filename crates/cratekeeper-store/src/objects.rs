@@ -15,7 +15,7 @@ use crate::error::{Item, StoreError};
 use crate::health::SHARED_PATIENCE;
 use crate::layout::name_of;
 use crate::measures::outcome_of;
-use crate::proof::{Fingerprint, FingerprintHasher};
+use crate::proof::Fingerprint;
 use crate::s3::parts::{PART_BYTES, PARTS_MAX, Upload};
 use crate::store::Store;
 use crate::verified::{self, ChunkStream};
@@ -35,7 +35,7 @@ pub fn new_object_id() -> ObjectId {
 pub struct ObjectWriter {
     store: Store,
     object: ObjectId,
-    fingerprint: FingerprintHasher,
+    fingerprint: Fingerprint,
     /// `None` after a write that failed or was interrupted, because bytes may be missing.
     to: Option<Destination>,
 }
@@ -70,16 +70,16 @@ impl ObjectWriter {
             return Ok(false);
         };
         let linked = file.link(source.to_owned()).await;
-        let Some(hasher) = linked.inspect_err(|error| self.store.note_failed_upload(error))? else {
+        let Some(found) = linked.inspect_err(|error| self.store.note_failed_upload(error))? else {
             return Ok(false);
         };
-        self.fingerprint = hasher;
+        self.fingerprint = found;
         Ok(true)
     }
 
     /// Returns the fingerprint of everything that was written.
     pub fn fingerprint(&self) -> Fingerprint {
-        self.fingerprint.finish()
+        self.fingerprint
     }
 
     /// Returns the ID of the object, which is durable now. With the checksum of everything that was written, this process can verify reads
@@ -137,7 +137,7 @@ impl Store {
         Ok(ObjectWriter {
             store: self.clone(),
             object,
-            fingerprint: FingerprintHasher::default(),
+            fingerprint: Fingerprint::default(),
             to: Some(begun.inspect_err(|error| self.note_failed_upload(error))?),
         })
     }

@@ -26,28 +26,19 @@ pub struct Fingerprint {
 
 impl Fingerprint {
     pub fn of(bytes: &[u8]) -> Fingerprint {
-        let mut hasher = FingerprintHasher::default();
-        hasher.update(bytes);
-        hasher.finish()
+        let mut fingerprint = Fingerprint::default();
+        fingerprint.update(bytes);
+        fingerprint
     }
-}
 
-/// Computes the fingerprint of bytes that arrive in pieces.
-#[derive(Default)]
-pub struct FingerprintHasher(Fingerprint);
-
-impl FingerprintHasher {
+    /// Adds the next piece.
     pub fn update(&mut self, piece: &[u8]) {
-        self.0.crc = crc32c_append(self.0.crc, piece);
-        self.0.bytes += piece.len() as u64;
-    }
-
-    pub fn finish(&self) -> Fingerprint {
-        self.0
+        self.crc = crc32c_append(self.crc, piece);
+        self.bytes += piece.len() as u64;
     }
 }
 
-impl Write for FingerprintHasher {
+impl Write for Fingerprint {
     fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
         self.update(piece);
         Ok(piece.len())
@@ -79,7 +70,7 @@ impl Proven {
         Proof {
             proven: self.clone(),
             checksum,
-            fast: FingerprintHasher::default(),
+            fast: Fingerprint::default(),
             against: match expected {
                 Some(expected) => Against::Earlier(expected),
                 None => Against::Checksum(Sha256::new()),
@@ -92,7 +83,7 @@ impl Proven {
 pub(crate) struct Proof {
     proven: Proven,
     checksum: Checksum,
-    fast: FingerprintHasher,
+    fast: Fingerprint,
     against: Against,
 }
 
@@ -111,13 +102,12 @@ impl Proof {
 
     /// Call after the last bytes. Returns whether they were exactly those of the tarball.
     pub(crate) fn holds(&mut self) -> bool {
-        let found = self.fast.finish();
         match &mut self.against {
-            Against::Earlier(expected) => found == *expected,
+            Against::Earlier(expected) => self.fast == *expected,
             Against::Checksum(hasher) => {
                 let right = hasher.finalize_reset()[..] == self.checksum.0;
                 if right {
-                    self.proven.remember(self.checksum, found);
+                    self.proven.remember(self.checksum, self.fast);
                 }
                 right
             }
@@ -154,10 +144,10 @@ mod tests {
     fn what_was_received_is_verified_without_hashing_it_again() {
         let proven = Proven::default();
         let checksum = Checksum::of(b"a layer");
-        let mut received = FingerprintHasher::default();
+        let mut received = Fingerprint::default();
         received.update(b"a ");
         received.update(b"layer");
-        proven.remember(checksum, received.finish());
+        proven.remember(checksum, received);
         let proof = proven.prove(checksum);
         assert!(matches!(proof.against, Against::Earlier(_)));
         assert!(holds(&proven, checksum, &[b"a layer"]));

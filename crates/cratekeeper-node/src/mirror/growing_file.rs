@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_store::{FingerprintHasher, Source};
+use cratekeeper_store::{Fingerprint, Source};
 use futures::Stream;
 use futures::stream::try_unfold;
 use tokio::sync::watch;
@@ -108,7 +108,7 @@ impl Follower {
         let reading = Reading {
             growth: self.0,
             reader: PieceReader::default(),
-            read: FingerprintHasher::default(),
+            read: Fingerprint::default(),
             left: part.unwrap_or(0..u64::MAX),
         };
         let stream: TarballBytes = Box::pin(try_unfold(reading, Reading::next));
@@ -132,7 +132,7 @@ impl Follower {
 struct Reading {
     growth: watch::Receiver<Growth>,
     reader: PieceReader,
-    read: FingerprintHasher,
+    read: Fingerprint,
     /// The bytes that the client still wants.
     left: Range<u64>,
 }
@@ -169,7 +169,7 @@ impl Reading {
         let chunk = self.reader.read(source, self.left.start, bytes).await?;
         self.left.start += chunk.len() as u64;
         self.read.update(&chunk);
-        let read = self.read.finish();
+        let read = self.read;
         match &self.growth.borrow().end {
             Some(Ok(tarball)) if read.bytes == tarball.bytes => tarball.must_have(read)?,
             _ => {}

@@ -18,7 +18,7 @@ use crate::error::{StoreError, Stored, at};
 use crate::incoming::{Content, Draft};
 use crate::layout::{LISTED_MAX, OBJECTS, name_of};
 use crate::leftovers::remove_leftovers;
-use crate::proof::FingerprintHasher;
+use crate::proof::Fingerprint;
 use crate::verified::CHUNK_BYTES;
 
 /// An object is synced whenever this much of it has arrived. Otherwise, the last sync of a large one would take long, and delay the syncs of
@@ -47,7 +47,7 @@ impl ObjectFile {
     }
 
     /// Returns the fingerprint of the linked file, or `None` if it must be copied.
-    pub(crate) async fn link(&mut self, source: PathBuf) -> Stored<Option<FingerprintHasher>> {
+    pub(crate) async fn link(&mut self, source: PathBuf) -> Stored<Option<Fingerprint>> {
         let linking = self.draft.work(move |content| {
             let syncs_quickly = fs::metadata(&source).is_ok_and(|it| it.len() <= SYNC_BYTES);
             if !syncs_quickly || !content.link(&source)? {
@@ -55,9 +55,9 @@ impl ObjectFile {
             }
             let (file, path) = content.file()?;
             let mut reader = BufReader::with_capacity(CHUNK_BYTES, file);
-            let mut hasher = FingerprintHasher::default();
-            io::copy(&mut reader, &mut hasher).map_err(at(path))?;
-            Ok(Some(hasher))
+            let mut found = Fingerprint::default();
+            io::copy(&mut reader, &mut found).map_err(at(path))?;
+            Ok(Some(found))
         });
         linking.await
     }

@@ -11,7 +11,7 @@ use cratekeeper_domain::{
     PackagePart, Rejection, Scope, Upload,
 };
 use cratekeeper_formats::package::ValidatedFile;
-use cratekeeper_store::FingerprintHasher;
+use cratekeeper_store::Fingerprint;
 use sha2::{Digest, Sha256};
 use tempfile::NamedTempFile;
 
@@ -198,14 +198,14 @@ pub(crate) async fn receive_and_rewrite<T: Send + 'static>(
 
 fn finish_rewritten(mut file: NamedTempFile) -> io::Result<(Spooled, OtherHashes)> {
     let (mut hashers, mut sha256) = (Hashers::default(), Sha256::new());
-    let mut fingerprint = FingerprintHasher::default();
+    let mut fingerprint = Fingerprint::default();
     let mut buffer = vec![0; 64 * 1024];
     file.as_file_mut().rewind()?;
     loop {
         let read = file.as_file_mut().read(&mut buffer)?;
         if read == 0 {
             let checksum = Checksum(sha256.finalize().into());
-            let spooled = Spooled::of(file.into_temp_path(), checksum, fingerprint.finish());
+            let spooled = Spooled::of(file.into_temp_path(), checksum, fingerprint);
             return Ok((spooled, hashers.finish()));
         }
         sha256.update(&buffer[..read]);
