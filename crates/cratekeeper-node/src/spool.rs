@@ -5,7 +5,7 @@ mod object;
 mod pieces;
 
 use std::io::{self, Write};
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, mem};
@@ -29,11 +29,12 @@ pub(crate) fn prepare(directory: &Path) -> io::Result<()> {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
     }
-    fs::create_dir_all(directory)?;
     // A file that is linked into the store has the permissions of an object, but not the protection of the store's directory.
-    // File systems that refuse this have no permissions for each file.
-    let _ = fs::set_permissions(directory, fs::Permissions::from_mode(0o700));
-    Ok(())
+    // A later `chmod` would clear the setgid bit, which gives files the group of a Kubernetes volume.
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(directory)
 }
 
 /// A tarball that is being received. Do not use it after a call that failed or was interrupted.
@@ -277,6 +278,19 @@ mod tests {
         fs::write(spool.join("upload-left"), "x").expect("written");
         prepare(&spool).expect("cleared");
         assert_eq!(fs::read_dir(&spool).expect("a directory").count(), 0);
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn uploads_are_private_and_get_the_group_of_the_volume() {
+        use std::os::unix::fs::{MetadataExt, PermissionsExt};
+
+        let volume = tempfile::tempdir().expect("a directory");
+        fs::set_permissions(&volume, fs::Permissions::from_mode(0o2775)).expect("changed");
+        let spool = volume.path().join("uploads");
+        prepare(&spool).expect("created");
+        let mode = fs::metadata(&spool).expect("a directory").mode();
+        assert_eq!(mode & 0o7777, 0o2700);
     }
 
     #[test]
