@@ -1,6 +1,7 @@
 //! Power failures of all nodes at the same time, or of one. No acknowledged write is missing afterward, whatever the nodes were doing.
 
 mod cluster_on_disks;
+mod public_files;
 mod writers;
 
 use std::path::Path;
@@ -225,7 +226,7 @@ async fn acknowledged_tarballs_survive_power_cuts() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts of a single node"));
-    let mut on = OnDisks::start_with_tarballs("power_cuts_tarballs").await;
+    let mut on = OnDisks::start_with_tarballs(Setup::nodes(1), "power_cuts_tarballs").await;
     let mut writers = Writers::new(&on.cluster, WRITERS, &mut dice).await;
     let (mut cuts, began) = (Cuts::default(), Instant::now());
     while !enough(cuts.count, amount(3, 12), began, TARBALLS_SHARE) {

@@ -72,14 +72,14 @@ impl OnDisks {
     }
 
     /// Starts one node that also keeps its tarballs on its disk.
-    pub(crate) async fn start_with_tarballs(test: &str) -> OnDisks {
+    pub(crate) async fn start_with_tarballs(setup: Setup, test: &str) -> OnDisks {
         let mut disks = Vec::new();
         let prepared = |cluster: &mut Cluster| {
             disks = put_on_disks(cluster);
             let tarballs = disks[0].path().join("tarballs").display().to_string();
             cluster.nodes[0].set("tarballs.directory", tarballs);
         };
-        let cluster = Setup::nodes(1).start_with(test, prepared).await;
+        let cluster = setup.start_with(test, prepared).await;
         OnDisks {
             cluster,
             disks,

@@ -65,3 +65,17 @@ async fn a_file_that_is_too_large_for_one_sync_needs_a_copy() {
 async fn another_file_system_needs_a_copy() {
     assert_needs_copy(&Tested::disk().await, received(Path::new("/dev/shm"))).await;
 }
+
+#[cfg(target_os = "linux")]
+#[tokio::test(start_paused = true)]
+async fn a_file_with_an_acl_needs_a_copy() {
+    use rustix::fs::{XattrFlags, fsetxattr};
+
+    // Version 2, and read and write access for the owner, user 7, the group, the mask and others.
+    let entries = [1, 2, 4, 16, 32].map(|tag: u8| [tag, 0, 6, 0, 7, 0, 0, 0]);
+    let acl = [&[2, 0, 0, 0], entries.as_flattened()].concat();
+    let tested = Tested::disk().await;
+    let file = received(&tested.uploads());
+    fsetxattr(&file, "system.posix_acl_access", &acl, XattrFlags::empty()).unwrap();
+    assert_needs_copy(&tested, file).await;
+}
