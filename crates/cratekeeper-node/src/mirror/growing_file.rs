@@ -36,6 +36,8 @@ pub(super) struct Growth {
     released: u64,
     /// The verified tarball, or why there is none.
     end: Option<Result<Arc<Spooled>, MirrorFailure>>,
+    /// The receiving side is gone. Its task, and so the channel, can live longer.
+    is_closed: bool,
 }
 
 /// The side that receives the tarball.
@@ -78,6 +80,12 @@ impl GrowingFile {
     }
 }
 
+impl Drop for GrowingFile {
+    fn drop(&mut self) {
+        self.0.send_modify(|growth| growth.is_closed = true);
+    }
+}
+
 /// The side of a client.
 pub(crate) struct Follower(watch::Receiver<Growth>);
 
@@ -117,9 +125,8 @@ impl Follower {
 
     /// Waits until the node has tried to store the tarball. Returns its size.
     pub(crate) async fn finished(mut self) -> Result<u64, MirrorFailure> {
-        // The other side is dropped afterwards.
-        while self.0.changed().await.is_ok() {}
-        let growth = self.0.borrow();
+        let closed = self.0.wait_for(|growth| growth.is_closed).await;
+        let growth = closed.map_err(|_| MirrorFailure::interrupted())?;
         match &growth.end {
             Some(Ok(tarball)) => Ok(tarball.bytes),
             Some(Err(failure)) => Err(failure.clone()),
@@ -220,6 +227,17 @@ mod tests {
                 assert_eq!(Checksum::of(&chunks.concat()), Checksum::of(&bytes));
             }
         }
+    }
+
+    #[tokio::test]
+    async fn a_fetch_is_finished_before_its_task_ends() {
+        let (_directory, file, follower, spool) = received(b"small").await;
+        let _task = file.0.clone();
+        file.finish(Ok(Arc::new(spool.finish().await.unwrap())));
+        let mut finishing = Box::pin(follower.finished());
+        assert!(finishing.as_mut().now_or_never().is_none());
+        drop(file);
+        assert_eq!(finishing.now_or_never(), Some(Ok(5)));
     }
 
     #[tokio::test]

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use cratekeeper_domain::{Format, PublicId, UpstreamName};
 use cratekeeper_formats::public::{Integrity, PublicVersions, list_path};
-use futures::TryFutureExt;
+use futures::{FutureExt, TryFutureExt};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -47,6 +47,8 @@ const ARRIVAL_WAIT_MAX: Duration = Duration::from_secs(10);
 const RECHECK_WAIT_MAX: Duration = Duration::from_secs(12);
 /// After such a wait in vain, other clients of the package do not wait for this long.
 const RECHECK_PAUSE: Duration = Duration::from_secs(60);
+/// Pause before the second attempt, so that a brief fault of the upstream can pass.
+const RECHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 type CheckResult = Result<Arc<Document>, MirrorFailure>;
 
@@ -388,7 +390,8 @@ impl Documents {
             return None;
         }
         let attempt = || self.wait(id, Question::IfChanged, WAIT_MAX);
-        let checked = timeout(RECHECK_WAIT_MAX, attempt().or_else(|_| attempt())).await;
+        let again = |_| sleep(RECHECK_INTERVAL).then(|()| attempt());
+        let checked = timeout(RECHECK_WAIT_MAX, attempt().or_else(again)).await;
         if checked.is_err() {
             self.0.timed_out.lock().insert(id.clone(), Instant::now());
         }
