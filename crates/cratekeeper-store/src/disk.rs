@@ -200,12 +200,12 @@ impl Disk {
     }
 
     pub(crate) fn is_there(&self) -> Stored<()> {
-        let mark = if self.claimed.load(Ordering::Acquire) {
-            self.root.join(CLAIM)
-        } else {
-            self.root.join(INCOMING)
+        let has = |name: &str| {
+            let mark = self.root.join(name);
+            mark.try_exists().map_err(at(&mark))
         };
-        if mark.try_exists().map_err(at(&mark))? {
+        let is_new = !self.claimed.load(Ordering::Acquire);
+        if has(CLAIM)? || (is_new && has(INCOMING)?) {
             return Ok(());
         }
         let root = self.root.to_path_buf();

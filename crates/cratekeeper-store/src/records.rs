@@ -33,7 +33,7 @@ impl Store {
 
     /// Returns the records about who has downloaded what.
     pub fn downloader_records(&self) -> Shelf {
-        self.mounted_records(DOWNLOADER_RECORDS)
+        self.records(DOWNLOADER_RECORDS)
     }
 
     /// Returns the records that say how far the receivers of webhooks are.
@@ -44,42 +44,74 @@ impl Store {
     /// Returns the records with the advisories about the public packages of a format. Those of npm are where releases without other formats read them.
     pub fn advisory_records(&self, format: Format) -> Shelf {
         match format {
-            Format::Npm => self.mounted_records(PUBLIC_RECORDS),
-            _ => self.mounted_records(&format!("{PUBLIC_RECORDS}/advisories-{}", format.as_str())),
+            Format::Npm => self.records(PUBLIC_RECORDS),
+            _ => self.records(&format!("{PUBLIC_RECORDS}/advisories-{}", format.as_str())),
         }
     }
 
     /// Returns one of the folders with the documents of an upstream. Each is a shelf, because a directory replaces only one entry at a time.
     pub fn document_records(&self, upstream: &UpstreamName, folder: u8) -> Shelf {
-        self.mounted_records(&format!(
+        self.records(&format!(
             "{PUBLIC_RECORDS}/documents/{upstream}/{folder:02x}"
         ))
     }
 
     /// Returns one of the folders with the metadata of an upstream's files.
     pub fn metadata_records(&self, upstream: &UpstreamName, folder: u8) -> Shelf {
-        self.mounted_records(&format!(
+        self.records(&format!(
             "{PUBLIC_RECORDS}/metadata/{upstream}/{folder:02x}"
         ))
     }
 
     /// Returns the records with the names of all packages of an upstream.
     pub fn name_records(&self, upstream: &UpstreamName) -> Shelf {
-        self.mounted_records(&format!("{PUBLIC_RECORDS}/names/{upstream}"))
+        self.records(&format!("{PUBLIC_RECORDS}/names/{upstream}"))
     }
 
-    /// For records that must not begin again in an empty mount point: clients would get other lists, and the mount would hide what was written.
-    fn mounted_records(&self, directory: &str) -> Shelf {
-        match self {
-            Store::Disk(disk) => Shelf::inside(disk.path(directory), Some(disk)),
-            Store::S3(_) => self.records(directory),
-        }
-    }
-
+    /// Calls fail while the store is not mounted. Otherwise, records would begin again in the mount point, and the mount would hide them.
     fn records(&self, directory: &str) -> Shelf {
         match self {
-            Store::Disk(disk) => Shelf::inside(disk.path(directory), None),
+            Store::Disk(disk) => Shelf::inside(disk.path(directory), disk),
             Store::S3(s3) => Shelf::within(&s3.bucket, directory),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::layout::CLAIM;
+
+    #[tokio::test]
+    async fn records_do_not_begin_again_in_an_empty_mount_point() {
+        let directory = tempfile::tempdir().unwrap();
+        let [root, aside] = ["store", "aside"].map(|name| directory.path().join(name));
+        let store = Store::disk(root.clone()).await;
+        for shelf in [
+            store.download_records(),
+            store.webhook_records(),
+            store.node_records(),
+        ] {
+            shelf.put("count", "7".into()).await.unwrap();
+            fs::rename(&root, &aside).unwrap();
+            fs::create_dir(&root).unwrap();
+            assert!(shelf.get("count").await.is_err());
+            assert!(shelf.put("count", "1".into()).await.is_err());
+            fs::remove_dir(&root).unwrap();
+            fs::rename(&aside, &root).unwrap();
+            assert_eq!(shelf.content("count").await.unwrap().unwrap(), "7");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_copy_without_empty_folders_is_a_store() {
+        let root = tempfile::tempdir().unwrap();
+        let shelf = Store::disk(root.path().to_owned()).await.node_records();
+        shelf.put("count", "7".into()).await.unwrap();
+        fs::write(root.path().join(CLAIM), "cluster\n").unwrap();
+        fs::remove_dir(root.path().join("incoming")).unwrap();
+        assert_eq!(shelf.content("count").await.unwrap().unwrap(), "7");
     }
 }

@@ -51,10 +51,10 @@ impl Shelf {
         Shelf(Place::Directory(directory))
     }
 
-    /// Returns a shelf inside a store. With `mounted`, calls fail while that store is not mounted.
-    pub(crate) fn inside(root: PathBuf, mounted: Option<&Disk>) -> Shelf {
+    /// Returns a shelf inside a store. Calls fail while that store is not mounted.
+    pub(crate) fn inside(root: PathBuf, store: &Disk) -> Shelf {
         static RECORDS: Calls = Calls::new();
-        let directory = Directory::new(root, USUAL_MODE, &RECORDS).only_in(mounted);
+        let directory = Directory::new(root, USUAL_MODE, &RECORDS).only_in(store);
         Shelf(Place::Directory(directory))
     }
 

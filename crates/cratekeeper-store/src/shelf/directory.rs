@@ -39,9 +39,9 @@ impl Directory {
         }
     }
 
-    pub(super) fn only_in(self, store: Option<&Disk>) -> Directory {
+    pub(super) fn only_in(self, store: &Disk) -> Directory {
         Directory {
-            store: store.cloned().map(Arc::new),
+            store: Some(Arc::new(store.clone())),
             ..self
         }
     }
