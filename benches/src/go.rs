@@ -39,7 +39,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         project(client.path(), public)?,
     );
     let seconds = |proxy: &str| download(&project, proxy);
-    // The first download fills a mirror, and the second one what it keeps in memory.
+    // The first download fills the store, and the second one fills the memory cache.
     for proxy in [&ours, &theirs, &ours, &theirs] {
         seconds(proxy)?;
     }

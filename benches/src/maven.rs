@@ -72,7 +72,7 @@ async fn compare(effort: &Effort, maven: &Maven) -> anyhow::Result<Vec<Row>> {
     let project = client_directory()?;
     let seconds = |url: &str| verify(maven, project.path(), Some(url));
     let filling = [(seconds(&mirror)?, seconds(&public)?)];
-    // The second build fills what the node keeps in memory.
+    // The second build fills the memory cache.
     seconds(&mirror)?;
     nodes.nodes[0].process()?.idle().await?;
     let rounds = effort.alternate(|| seconds(&mirror), || seconds(&public))?;
