@@ -3,7 +3,7 @@
 pub(crate) mod ages;
 mod builds;
 mod bundles;
-mod names;
+pub(crate) mod names;
 mod outages;
 mod verification;
 

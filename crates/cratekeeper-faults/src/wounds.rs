@@ -248,6 +248,14 @@ pub const WOUNDS: &[Named] = &[
         sentence: "A node sends a new npm name to the upstream before it has applied all acknowledged publishes and claims.",
     },
     Named {
+        name: "name-cache-ignores-packages",
+        sentence: "A cached name stays public after a publish or a claim has made it private.",
+    },
+    Named {
+        name: "name-cache-ignores-policy",
+        sentence: "A cached name stays public after the policy has made it private.",
+    },
+    Named {
         name: "replay-knows-the-future",
         sentence: "A dry run tries new rules on past downloads with the advisories of today.",
     },

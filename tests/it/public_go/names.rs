@@ -1,9 +1,58 @@
 //! Neither the upstream nor its checksum database sees the path of one of our modules, or a path above it.
 
-use cratekeeper_tests::{GoUpstream, zip};
+use cratekeeper_tests::{Client, Cluster, GoUpstream, zip};
 use reqwest::Method;
+use serde_json::json;
 
 use super::{DATABASE, Office, mirroring_go};
+use crate::mirror::apply;
+use crate::public::{recorded, set_rules};
+
+async fn publish(admin: &Client, module: &str) {
+    let go_mod = format!("module {module}\n");
+    let archive = zip(&[("go.mod", &go_mod), ("lib/lib.go", "package lib\n")]);
+    let path = format!("/go/{module}/@v/v1.0.0.zip");
+    let published = admin.send(Method::PUT, &path, Some(archive.into())).await;
+    assert_eq!(published.status, 201, "{}", published.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cached_go_name_becomes_private_immediately() {
+    let upstream = GoUpstream::start().await;
+    let cluster = mirroring_go(1, &upstream).start("go_cached_names").await;
+    cached_names_become_private(&cluster, &upstream).await;
+}
+
+pub(crate) async fn cached_names_become_private(cluster: &Cluster, upstream: &GoUpstream) {
+    for name in ["published", "claimed", "listed"] {
+        upstream.publish(&format!("example.net/{name}"), "v0.9.0", &[]);
+    }
+    let admin = cluster.admin();
+    set_rules(&admin, json!([])).await;
+    // A download would count as a use, after which a publish needs a claim.
+    let theirs = admin.get("/go/example.net/published/@v/v0.9.0.info").await;
+    assert_eq!(theirs.status, 200);
+    publish(&admin, "example.net/published").await;
+    let ours = admin.get("/go/example.net/published/@v/v1.0.0.info").await;
+    assert_eq!(ours.status, 200, "public after a publish");
+
+    // Without rules, a file in use needs no document, so only the cache decides.
+    let status = async |name: &str| {
+        let path = format!("/go/example.net/{name}/@v/v0.9.0.mod");
+        admin.get(&path).await.status
+    };
+    assert_eq!(status("claimed").await, 200);
+    recorded(&admin, "public_file_used", 1).await;
+    let claim = ["namespace", "claim", "go:example.net/claimed"];
+    cluster.command(&claim).await;
+    assert_eq!(status("claimed").await, 404, "public after a claim");
+
+    assert_eq!(status("listed").await, 200);
+    recorded(&admin, "public_file_used", 2).await;
+    let policy = "private_names = [\"go:example.net/listed\"]\nrule = []\n";
+    apply(cluster, policy, &[]).await;
+    assert_eq!(status("listed").await, 404, "public despite the policy");
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_private_go_path_reaches_the_upstream() {
@@ -15,11 +64,7 @@ async fn no_private_go_path_reaches_the_upstream() {
     // No namespace contains the second one.
     let ours = ["example.com/acme/kit", "example.org/secret/tool"];
     for module in ours {
-        let go_mod = format!("module {module}\n");
-        let archive = zip(&[("go.mod", &go_mod), ("lib/lib.go", "package lib\n")]);
-        let path = format!("/go/{module}/@v/v1.0.0.zip");
-        let published = admin.send(Method::PUT, &path, Some(archive.into())).await;
-        assert_eq!(published.status, 201, "{}", published.text());
+        publish(&admin, module).await;
     }
     for module in [
         "example.com/acme/kit/lib",

@@ -12,6 +12,7 @@ use crate::public::names::a_lonely_node_sends_no_new_name;
 use crate::public::older_lists::{lists_never_lose_a_rule, older_answers_drop_no_version};
 use crate::public_go::ages::forged_numbers_are_refused;
 use crate::public_go::mirroring_go;
+use crate::public_go::names::cached_names_become_private;
 use crate::public_maven::mirroring_maven;
 use crate::public_maven::names::own_groups_stay_here;
 use crate::public_maven::rules::young_versions_are_refused;
@@ -27,6 +28,14 @@ pub(super) const DETECTORS: &[Detector] = &[
         name: "a new npm name and a node without a majority",
         scenario: |stage| new_private_name(stage).boxed_local(),
         wounds: &[("public-name-without-a-barrier", "sees a private name")],
+    },
+    Detector {
+        name: "public Go modules that become private",
+        scenario: |stage| cached_go_names(stage).boxed_local(),
+        wounds: &[
+            ("name-cache-ignores-packages", "public after a publish"),
+            ("name-cache-ignores-policy", "public despite the policy"),
+        ],
     },
     Detector {
         name: "an npm client that wants no older list",
@@ -107,6 +116,12 @@ async fn forged_go_record(stage: Stage) {
     let upstream = GoUpstream::start().await;
     let cluster = stage.start(mirroring_go(1, &upstream)).await;
     forged_numbers_are_refused(&cluster, &upstream).await;
+}
+
+async fn cached_go_names(stage: Stage) {
+    let upstream = GoUpstream::start().await;
+    let cluster = stage.start(mirroring_go(1, &upstream)).await;
+    cached_names_become_private(&cluster, &upstream).await;
 }
 
 async fn ambiguous_gem(stage: Stage) {

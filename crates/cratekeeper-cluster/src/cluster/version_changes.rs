@@ -65,7 +65,7 @@ impl Cluster {
         Ok(Some(version_changes::streams(&live, owner, visibility)?))
     }
 
-    /// Returns a number that changes with each change of a package, or of who can see packages. Another node, or this one after a restart, has
+    /// Returns a number that changes with each change of a package or namespace, or of who can see packages. Another node, or this one after a restart, has
     /// other numbers. Read it before you read the packages.
     pub fn package_writes(&self) -> u64 {
         self.node.state().package_writes()

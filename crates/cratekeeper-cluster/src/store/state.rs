@@ -57,7 +57,7 @@ pub(crate) struct State {
     policy: FoldedStreams,
     complete_policy: CurrentPolicy,
     access: CurrentAccess,
-    /// Number of writes that have changed packages, or reading limits and teams.
+    /// Number of writes that have changed packages, namespaces, reading limits or teams.
     package_writes: AtomicU64,
     progress: watch::Sender<Progress>,
     sequence: watch::Sender<u64>,
@@ -348,7 +348,7 @@ impl State {
         Ok(())
     }
 
-    /// Returns a number that changes with each change of a package, or of who can see packages. Read it before you read the packages.
+    /// Returns a number that changes with each change of a package or namespace, or of who can see packages. Read it before you read the packages.
     pub(crate) fn package_writes(&self) -> u64 {
         self.package_writes.load(Ordering::Acquire)
     }

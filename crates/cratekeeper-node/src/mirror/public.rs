@@ -9,6 +9,7 @@ mod gem_names;
 pub(crate) mod go_checksums;
 pub(crate) mod go_queries;
 mod images;
+mod names;
 pub(crate) mod newly_refused;
 pub(crate) mod offline;
 pub(crate) mod owner;
@@ -35,6 +36,7 @@ use files::Files;
 use gem_dependencies::GemDependencies;
 use gem_names::GemNames;
 use images::Images;
+use names::PublicNames;
 use owner::is_shadowed;
 use probes::Prober;
 use signatures::Signatures;
@@ -45,6 +47,7 @@ pub(crate) struct PublicMirror {
     pub(crate) upstream: Upstream,
     pub(crate) measures: Arc<Measures>,
     pub(crate) prober: Arc<Prober>,
+    pub(crate) names: PublicNames,
     pub(crate) documents: Documents,
     pub(crate) files: Files,
     pub(crate) gem_names: GemNames,
@@ -64,6 +67,7 @@ impl PublicMirror {
         let measures = Arc::new(Measures::new(&name, upstream.clone()));
         let prober = Arc::new(Prober::new(&name, &upstream, cluster, store, &measures));
         PublicMirror {
+            names: PublicNames::default(),
             documents: Documents::new(&prober),
             files: Files::new(&name, &upstream, cluster, store, spool_dir, &measures),
             images: Images::default(),

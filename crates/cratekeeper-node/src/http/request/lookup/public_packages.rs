@@ -39,7 +39,7 @@ pub(crate) async fn find_public_for<'a>(
         return Ok(None);
     };
     let deciding = deciding_id(&app.cluster, id.name(), id.package())?;
-    let is_ours = !is_public(&app.cluster, &deciding)?;
+    let is_ours = !mirror.names.is_public(&app.cluster, &deciding)?;
     if is_ours && !seems_public(app, visibility, &deciding)? {
         return Ok(None);
     }
