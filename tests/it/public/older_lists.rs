@@ -1,10 +1,12 @@
 //! A client never gets a list that is older than the one that it has, whichever node answers.
 
 use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, UpstreamFault};
+use reqwest::Method;
 use serde_json::json;
 
 use super::{
-    checked_list, get_again, list, list_path, list_with, mirroring_npm, nodes, set_rules, versions,
+    checked_list, get_again, list, list_path, list_with, mirroring_npm, nodes, set_rules,
+    tarball_path, versions,
 };
 use crate::wounds::file_never_goes_back;
 
@@ -21,18 +23,39 @@ async fn no_client_gets_an_older_list() {
     for node in nodes(&cluster) {
         assert_eq!(versions(&list(&node, "frame").await), ["1.0.0"]);
     }
+    let older = upstream.document("frame");
     upstream.add(&NpmPackage::new("frame", "1.1.0"));
     let place = cluster.leader().await;
     let first = cluster.admin_at(place);
     list_with(&first, "frame", &["1.0.0", "1.1.0"]).await;
     let newest = first.get(&list_path("frame")).await.expect_ok("a list");
-    upstream.fail(UpstreamFault::Down);
+    upstream.write_document("frame", older);
     cluster.nodes[place].kill();
     for node in nodes(&cluster) {
         let revalidated = get_again(&node, &newest, "frame").await;
         assert_eq!(revalidated.status, 304, "{}", revalidated.text());
         assert_eq!(list(&node, "frame").await, newest.json());
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_clients_get_the_newest_list_in_an_outage() {
+    let upstream = NpmUpstream::start().await;
+    let cluster = mirroring_npm(3, &upstream)
+        .start("public_shared_lists")
+        .await;
+    let (first, other) = (cluster.admin_at(0), cluster.admin_at(1));
+    let old = NpmPackage::new("frame", "1.0.0");
+    upstream.add(&old);
+    list(&first, "frame").await;
+    // The other node reads the record without asking the upstream, so its copy is not fresh.
+    let head = other.send(Method::HEAD, &tarball_path(&old), None).await;
+    assert_eq!(head.status, 200);
+    upstream.add(&NpmPackage::new("frame", "1.1.0"));
+    list_with(&first, "frame", &["1.0.0", "1.1.0"]).await;
+
+    upstream.fail(UpstreamFault::Down);
+    assert_eq!(versions(&list(&other, "frame").await), ["1.0.0", "1.1.0"]);
 }
 
 /// The upstream returns an older document, and then one that has a new version but lacks a known one.

@@ -1,10 +1,12 @@
 //! What the mirror remembers about branches, and about paths that are not modules, for the time when the upstream does not answer.
 
+use std::net::Ipv4Addr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_tests::{GoUpstream, Reply, UpstreamFault};
+use cratekeeper_tests::lab::{FaultyStore, StoreFault};
+use cratekeeper_tests::{GoUpstream, Reply, S3Server, Scratch, Store, UpstreamFault};
 use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::timeout;
@@ -78,4 +80,50 @@ async fn a_branch_follows_a_slow_upstream_and_outlasts_it() {
     upstream.files.recover();
     upstream.files.fail(UpstreamFault::Down);
     assert_eq!(main().await, "v1.1.0");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_nodes_know_the_last_commit_of_a_branch() {
+    let upstream = with_two_versions().await;
+    let cluster = mirroring_go(3, &upstream).start("go_shared_branches").await;
+    let path = format!("/go{MAIN}");
+    let main = async |node| {
+        let answer = cluster.admin_at(node).get(&path).await;
+        answer.expect_ok(&path).json()["Version"].clone()
+    };
+    // The first node has a record without the branch in memory, and the second one an old commit.
+    let release = format!("/go/{KIT}/@v/v1.0.0.info");
+    cluster.admin_at(0).get(&release).await.expect_ok(&release);
+    assert_eq!(main(1).await, "v1.0.0");
+    upstream.point(KIT, "@v/main.info", "v1.1.0");
+    assert_eq!(main(2).await, "v1.1.0");
+
+    upstream.files.fail(UpstreamFault::Down);
+    for node in 0..3 {
+        assert_eq!(main(node).await, "v1.1.0", "node {node}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_branch_in_memory_outlasts_the_store() {
+    let scratch = Scratch::new("go_without_store");
+    let s3 = S3Server::start(&scratch).await;
+    let faulty = FaultyStore::in_front_of(&s3.endpoint(), Ipv4Addr::LOCALHOST).await;
+    let store = Store::S3 {
+        endpoint: faulty.endpoint(),
+        region: s3.region(),
+        bucket: s3.bucket(),
+        key_id: s3.key_id(),
+        secret: s3.secret(),
+    };
+    let upstream = with_two_versions().await;
+    let setup = mirroring_go(1, &upstream).set("tarballs.timeout_seconds", 20);
+    let cluster = setup.store(store).start_in(scratch).await;
+    let (admin, path) = (cluster.admin(), format!("/go{MAIN}"));
+    let first = admin.get(&path).await.expect_ok(&path).json();
+    for fault in [StoreFault::Forbidden, StoreFault::Slow(10 * SOON)] {
+        faulty.fails(fault);
+        let answer = timeout(SOON, admin.get(&path)).await;
+        assert_eq!(answer.expect("an early answer").json(), first, "{fault:?}");
+    }
 }

@@ -49,6 +49,8 @@ const RECHECK_WAIT_MAX: Duration = Duration::from_secs(12);
 const RECHECK_PAUSE: Duration = Duration::from_secs(60);
 /// Pause before the second attempt, so that a brief fault of the upstream can pass.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// While checks fail, a record without new events is read this often. It can have many megabytes.
+const OUTAGE_FRESH_FOR: Duration = Duration::from_secs(60);
 
 type CheckResult = Result<Arc<Document>, MirrorFailure>;
 
@@ -105,7 +107,7 @@ struct Shared {
     recent: Mutex<Recent<(PublicId, Question), Instant>>,
     /// When [`Documents::rechecked`] has last waited in vain.
     timed_out: Mutex<Recent<PublicId, Instant>>,
-    /// For packages with a changed file, and those of an offline mirror: when this node last read the record, and the sequence of the package then.
+    /// When this node last read a record to find changes of other nodes, and the sequence of the package then.
     readings: Mutex<Recent<PublicId, (Instant, Option<u64>)>>,
     silence: Silence,
     /// Number of checks that the upstream has answered.
@@ -173,6 +175,23 @@ impl Documents {
     ) -> Result<Option<Arc<Document>>, MirrorFailure> {
         let known = self.known(id, u64::MAX).await?;
         Ok(known.map(|record| Arc::clone(&record.document)))
+    }
+
+    /// Like [`Documents::stored`], but reads the store again after `fresh_for`, or after an event of the package. Returns the copy in memory
+    /// if the store fails or is slow.
+    pub(crate) async fn refreshed(
+        &self,
+        id: &PublicId,
+        fresh_for: Duration,
+    ) -> Result<Option<Arc<Document>>, MirrorFailure> {
+        let records = &self.0.checker.records;
+        if records.in_memory(id).is_some() {
+            if self.is_reading_due(id, fresh_for) {
+                records.start_loading(id);
+            }
+            records.wait_for_loading(id).await;
+        }
+        self.stored(id).await
     }
 
     /// Returns a document and where it comes from. `seen` is the revision that the client has. It gets no older one, unless the record was
@@ -265,7 +284,7 @@ impl Documents {
             .as_ref()
             .is_some_and(|it| it.document.has_changed_file);
         let may_be_imported = known.is_some() && self.0.checker.upstream.is_offline();
-        if !(may_be_accepted || may_be_imported) || !self.is_reading_due(id) {
+        if !(may_be_accepted || may_be_imported) || !self.is_reading_due(id, UPDATE_FRESH_FOR) {
             return Ok(known);
         }
         // No answer of the upstream shows that someone has accepted the file, or imported a bundle, through another node.
@@ -273,11 +292,10 @@ impl Documents {
         Ok(loaded.and_then(|it| it.record).or(known))
     }
 
-    fn is_reading_due(&self, id: &PublicId) -> bool {
+    fn is_reading_due(&self, id: &PublicId, fresh_for: Duration) -> bool {
         let sequence = self.0.checker.cluster.public_sequence(id).ok();
         let mut readings = self.0.readings.lock();
-        let is_recent =
-            |(at, then): &(Instant, _)| at.elapsed() < UPDATE_FRESH_FOR && *then == sequence;
+        let is_recent = |(at, then): &(Instant, _)| at.elapsed() < fresh_for && *then == sequence;
         let is_due = !readings.get(id).is_some_and(is_recent);
         if is_due {
             readings.insert(id.clone(), (Instant::now(), sequence));
@@ -344,7 +362,7 @@ impl Documents {
         let (patience, answered_before) = (self.0.silence.patience(), answered());
         let mut reports = self.join(id, Question::IfChanged);
         if patience.is_zero() {
-            return (known, Origin::Stale);
+            return self.stale(id, known).await;
         }
         let beginning = reports.wait_for(|it| !matches!(it, Progress::Asking));
         let has_begun = timeout(patience, beginning).await.is_ok();
@@ -359,7 +377,14 @@ impl Documents {
             None if answered() == answered_before => self.0.silence.begin(),
             None | Some(Err(_)) => {}
         }
-        (known, Origin::Stale)
+        self.stale(id, known).await
+    }
+
+    /// Returns the recorded document after a failed or slow check. Another node may have added versions.
+    async fn stale(&self, id: &PublicId, known: Arc<Document>) -> (Arc<Document>, Origin) {
+        let refreshed = self.refreshed(id, OUTAGE_FRESH_FOR).await.ok().flatten();
+        let newer = refreshed.filter(|it| it.revision > known.revision);
+        (newer.unwrap_or(known), Origin::Stale)
     }
 
     /// Asks without an ETag, for a client that knows more than the document. Some upstreams return 304 although they have new versions.

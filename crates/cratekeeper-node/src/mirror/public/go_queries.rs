@@ -110,7 +110,8 @@ impl PublicMirror {
     }
 
     async fn noted(&self, id: &PublicId, query: &str) -> Result<Option<String>, MirrorFailure> {
-        let Some(document) = self.documents.stored(id).await? else {
+        // Another node may have received a later answer.
+        let Some(document) = self.documents.refreshed(id, Duration::ZERO).await? else {
             return Ok(None);
         };
         let (package, key) = (id.clone(), query.to_owned());

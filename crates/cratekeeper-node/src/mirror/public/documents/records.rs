@@ -7,12 +7,13 @@ use std::time::Duration;
 use cratekeeper_domain::{Checksum, PublicId, UpstreamName};
 use cratekeeper_store::{Shelf, ShelfError, Stamp, Store};
 use parking_lot::Mutex;
-use tokio::sync::{Mutex as Turn, MutexGuard};
-use tokio::time::sleep;
+use tokio::sync::{Mutex as Turn, MutexGuard, watch};
+use tokio::time::{sleep, timeout};
 
 use super::record::{Answers, Record, changed_ms};
 use crate::causes::with_causes;
 use crate::kept::Kept;
+use crate::mirror::checks::Silence;
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::public::work::heavy;
 use crate::mirror::shared_tasks::{SharedTasks, last_report};
@@ -36,6 +37,7 @@ struct Shared {
     kept: Mutex<Kept<PublicId, Arc<Record>>>,
     answers: Mutex<Kept<PublicId, Answers>>,
     loading: SharedTasks<PublicId, Option<Found>>,
+    silence: Silence,
     /// One for each folder.
     turns: [Turn<()>; 256],
 }
@@ -55,6 +57,7 @@ impl Records {
             kept: Mutex::new(Kept::new(KEPT_BYTES_MAX)),
             answers: Mutex::new(Kept::new(ANSWERS_BYTES_MAX)),
             loading: SharedTasks::new(),
+            silence: Silence::default(),
             turns: std::array::from_fn(|_| Turn::default()),
         }))
     }
@@ -94,13 +97,31 @@ impl Records {
         if let Some(record) = self.in_memory(id) {
             return Ok(Some(record));
         }
-        let (records, wanted) = (self.clone(), id.clone());
-        let reports = self.0.loading.join(id.clone(), |reports| async move {
-            let loaded = records.load(&wanted).await;
-            reports.send_replace(Some(loaded.map(|it| it.record)));
-        });
-        let found = last_report(reports).await;
+        let found = last_report(self.start_loading(id)).await;
         found.unwrap_or_else(|| Err(failed(id, &"the task has ended")))
+    }
+
+    /// Reads the store in a task that all clients share.
+    pub(super) fn start_loading(&self, id: &PublicId) -> watch::Receiver<Option<Found>> {
+        let (records, wanted) = (self.clone(), id.clone());
+        self.0.loading.join(id.clone(), |reports| async move {
+            let loaded = records.load(&wanted).await;
+            if loaded.is_ok() {
+                records.0.silence.end();
+            }
+            reports.send_replace(Some(loaded.map(|it| it.record)));
+        })
+    }
+
+    /// Waits briefly for the task of [`Records::start_loading`], unless the store hangs.
+    pub(super) async fn wait_for_loading(&self, id: &PublicId) {
+        let patience = self.0.silence.patience();
+        if !patience.is_zero()
+            && let Some(reports) = self.0.loading.get(id)
+            && timeout(patience, last_report(reports)).await.is_err()
+        {
+            self.0.silence.begin();
+        }
     }
 
     /// Like [`Records::get`], for a client that has seen this revision through another node. If the store has an older one, too, it was
