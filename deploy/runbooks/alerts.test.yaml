@@ -137,11 +137,11 @@ tests:
   - name: "CratekeeperDown fires: one of three nodes stays away"
     interval: 1m
     input_series:
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.5.0"}'
         values: '1x5 _x60'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.5.0"}'
         values: '1x65'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.5.0"}'
         values: '1x65'
       - series: 'up{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
         values: '1x5 0x60'
@@ -181,11 +181,11 @@ tests:
   - name: "CratekeeperDown stays quiet: a restart of two minutes, and a process of another program"
     interval: 1m
     input_series:
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.5.0"}'
         values: '1x65'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.5.0"}'
         values: '1x65'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.5.0"}'
         values: '1x65'
       - series: 'up{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
         values: '1x5 0x1 1x60'
@@ -230,11 +230,11 @@ tests:
   - name: "CratekeeperRestarting fires: a node starts every ten minutes"
     interval: 1m
     input_series:
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.5.0"}'
         values: '1x130'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.5.0"}'
         values: '1x130'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.5.0"}'
         values: '1x130'
       - series: 'process_start_time_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
         values: '1000x10 2000x10 3000x10 4000x10 5000x10 6000x10'
@@ -247,11 +247,11 @@ tests:
   - name: "CratekeeperRestarting stays quiet: one restart, and another program that restarts often"
     interval: 1m
     input_series:
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.5.0"}'
         values: '1x130'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.5.0"}'
         values: '1x130'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.5.0"}'
         values: '1x130'
       - series: 'process_start_time_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
         values: '1000x30 2000x30'
@@ -412,9 +412,9 @@ tests:
   - name: "CratekeeperVersionSkew fires: one node was left behind"
     interval: 1m
     input_series:
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.5.0"}'
         values: '1x160'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.5.0"}'
         values: '1x160'
       - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.1.0"}'
         values: '1x160'
@@ -427,11 +427,11 @@ tests:
   - name: "CratekeeperVersionSkew stays quiet: all run one release"
     interval: 1m
     input_series:
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.5.0"}'
         values: '1x160'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.5.0"}'
         values: '1x160'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.5.0"}'
         values: '1x160'
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertname="CratekeeperVersionSkew", alertstate="firing"})
@@ -968,11 +968,11 @@ tests:
   - name: "CratekeeperFileDescriptorsRunningOut fires: 900 of 1000 are used"
     interval: 1m
     input_series:
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.5.0"}'
         values: '1x60'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.5.0"}'
         values: '1x60'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.5.0"}'
         values: '1x60'
       - series: 'process_open_fds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
         values: '900x60'
@@ -999,11 +999,11 @@ tests:
   - name: "CratekeeperFileDescriptorsRunningOut stays quiet: half are used; another program is none of ours"
     interval: 1m
     input_series:
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0", version="0.5.0"}'
         values: '1x60'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1", version="0.5.0"}'
         values: '1x60'
-      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.4.0"}'
+      - series: 'cratekeeper_build_info{namespace="registry", job="cratekeeper", instance="10.0.0.3:9090", pod="cratekeeper-2", version="0.5.0"}'
         values: '1x60'
       - series: 'process_open_fds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
         values: '500x60'

@@ -22,13 +22,13 @@ use routes::{Body, Needs, ROWS, Row};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn access_matches_the_table_with_public_reads() {
-    let matrix = Matrix::begin("access_matrix_public", "public").await;
+    let matrix = Matrix::begin("public").await;
     matrix.run().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn access_matches_the_table_with_authenticated_reads() {
-    let matrix = Matrix::begin("access_matrix_authenticated", "authenticated").await;
+    let matrix = Matrix::begin("authenticated").await;
     matrix.run().await;
 }
 
@@ -47,7 +47,7 @@ struct Matrix {
 }
 
 impl Matrix {
-    async fn begin(test: &str, read_access: &str) -> Matrix {
+    async fn begin(read_access: &str) -> Matrix {
         let upstream = Upstream::start().await;
         upstream.add(&Package::new("mirrored", "1.0.0"));
         let setup = mirroring(1, &upstream)
@@ -56,7 +56,7 @@ impl Matrix {
                 "packages.formats",
                 vec!["image", "npm", "pypi", "maven", "go", "gem"],
             );
-        let cluster = setup.start(test).await;
+        let cluster = setup.start().await;
         let admin = cluster.admin();
         let (callers, revoked) = callers(&admin).await;
         let owner = callers.iter().find(|caller| caller.name == "owner");

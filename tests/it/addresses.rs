@@ -7,7 +7,7 @@ use cratekeeper_tests::{Cargo, Cluster, Outcome, Package, Setup};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dependency_may_use_another_address_of_the_registry() {
-    let cluster = Setup::nodes(1).start("addresses").await;
+    let cluster = Setup::nodes(1).start().await;
     let cargo = cluster.cargo("alice");
     let other = other_address(&cluster, &cargo);
     publish(&cargo, &cargo.library("one", "1.0.0", ""), "mine").await;

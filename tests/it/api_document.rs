@@ -27,7 +27,7 @@ async fn every_operation_matches_the_openapi_document() {
         .set("issuer.gitlab", gitlab.issuer_settings())
         .set("webhook.ci", receiver.settings())
         .set("packages.formats", vec!["image", "npm"]);
-    let mut cluster = setup.start("api_document").await;
+    let mut cluster = setup.start().await;
     let document = served(&cluster).await;
     assert_eq!(document, committed(&printed()));
     methods(&cluster, &document).await;
@@ -763,7 +763,7 @@ async fn removals(calls: &mut Calls) {
 async fn strangers(calls: &mut Calls) {
     let private = Setup::nodes(1)
         .set("registry.read_access", "authenticated")
-        .start("api_document_private")
+        .start()
         .await;
     calls.client = private.admin();
     for (operation, path) in [

@@ -1,11 +1,11 @@
 //! Backups restore everything after a total loss, and a backup that was changed is rejected.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use cratekeeper_tests::{
     Client, Cluster, Node, Outcome, Package, S3Server, Scratch, Setup, cratekeeper, digest_of,
-    figure, previous_release, wait_for, wait_until,
+    figure, wait_for, wait_until,
 };
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ pub(crate) async fn run(cluster: &Cluster, arguments: &[&str]) -> Outcome {
 }
 
 /// Like [`run`], with the program of another release.
-async fn run_release(release: &Path, cluster: &Cluster, arguments: &[&str]) -> Outcome {
+pub(crate) async fn run_release(release: &Path, cluster: &Cluster, arguments: &[&str]) -> Outcome {
     let output = tokio::process::Command::new(release)
         .args(arguments)
         .args(["--server", &cluster.public_url, "--token-file"])
@@ -62,7 +62,7 @@ fn lose_everything(cluster: &mut Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_that_lost_every_volume_can_be_restored() {
-    let mut cluster = Setup::nodes(3).balanced().start("lost_and_restored").await;
+    let mut cluster = Setup::nodes(3).start().await;
     let place = cluster.scratch.path().join("backup");
     let publisher = cluster.admin().publisher("steady").await;
     let consumer = consumer(&cluster).await;
@@ -156,10 +156,7 @@ async fn old_volume_is_refused(cluster: &mut Cluster, aside: &Path) {
 }
 
 async fn ends(node: &mut Node) {
-    wait_until("the node ends", Duration::from_secs(30), async || {
-        node.exited().is_some()
-    })
-    .await;
+    wait_until("the node ends", async || node.exited().is_some()).await;
     node.kill();
 }
 
@@ -191,7 +188,7 @@ fn copy(from: &Path, to: &Path) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_scheduled_backup_on_s3_can_be_restored_by_configuration() {
-    let scratch = Scratch::new("scheduled_backups");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let store = s3.store();
     let setup = Setup::nodes(3)
@@ -199,12 +196,16 @@ async fn a_scheduled_backup_on_s3_can_be_restored_by_configuration() {
         .store(store)
         .set("backup.to", "s3://crates/backups/mine")
         .set("backup.every", "1s");
-    let mut cluster = setup.start_in(scratch).await;
+    let mut cluster = setup.quick_elections().start_in(scratch).await;
     let publisher = cluster.admin().publisher("steady").await;
     publish(&publisher, "before", 3).await;
     backed_up(&cluster).await;
-    wait_until("it is counted", Duration::from_secs(30), async || {
-        let events = most(&cluster, "cratekeeper_backup_events_total").await;
+    wait_until("it is counted", async || {
+        // Each leader counts its own events.
+        let mut events = 0.0;
+        for node in &cluster.nodes {
+            events += metric(node, "cratekeeper_backup_events_total").await;
+        }
         let at = most(
             &cluster,
             "cratekeeper_backup_last_success_timestamp_seconds",
@@ -213,13 +214,21 @@ async fn a_scheduled_backup_on_s3_can_be_restored_by_configuration() {
         9.0 <= events && 1.7e9 < at
     })
     .await;
-    let status = cluster.admin().get("/api/v1/cluster").await.json();
+    // The status does not wait for a slow bucket.
+    let status = wait_for("the status shows the backup", async || {
+        let status = cluster.admin().cluster().await;
+        status["backup"]["sequence"].is_u64().then_some(status)
+    })
+    .await;
     assert_eq!(status["backup"]["location"], "s3://crates/backups/mine");
     assert_eq!(status["backup"]["problem"], Value::Null);
 
     // The next leader continues the backup.
     let leader = cluster.leader().await;
     cluster.nodes[leader].kill();
+    cluster.leader().await;
+    let balancer = cluster.balancer.as_mut().expect("a balancer");
+    balancer.wait_serving().await;
     publish(&publisher, "after", 3).await;
     let (sequence, chain) = backed_up(&cluster).await;
     cluster.nodes[leader].start_and_wait().await;
@@ -250,7 +259,7 @@ async fn a_scheduled_backup_on_s3_can_be_restored_by_configuration() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_scheduled_backup_brings_packages_from_a_disk_to_a_bucket() {
-    let scratch = Scratch::new("disk_to_bucket");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let setup = serving_images(1)
         .set("backup.to", "s3://crates/backups/mine")
@@ -269,16 +278,12 @@ async fn a_scheduled_backup_brings_packages_from_a_disk_to_a_bucket() {
     let config = cluster.nodes[0].config().to_owned();
     let place = ["s3://crates/backups/mine", "--config", text(&config)];
     let show = [&["backup", "show"], &place[..]].concat();
-    wait_until(
-        "the packages are there",
-        Duration::from_secs(60),
-        async || {
-            let shown = run(&cluster, &[&show[..], &["--output", "json"]].concat()).await;
-            let manifest = serde_json::from_str::<Value>(&shown.stdout);
-            // At first, there is no backup.
-            manifest.is_ok_and(|it| it["packages_until"].as_u64() >= Some(sequence))
-        },
-    )
+    wait_until("the packages are there", async || {
+        let shown = run(&cluster, &[&show[..], &["--output", "json"]].concat()).await;
+        let manifest = serde_json::from_str::<Value>(&shown.stdout);
+        // At first, there is no backup.
+        manifest.is_ok_and(|it| it["packages_until"].as_u64() >= Some(sequence))
+    })
     .await;
     let verify = [&["backup", "verify"], &place[..]].concat();
     let verified = json(&cluster, &verify).await;
@@ -298,16 +303,9 @@ async fn a_scheduled_backup_brings_packages_from_a_disk_to_a_bucket() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn backups_of_the_previous_release_can_be_restored() {
-    if let Some(previous) = previous_release() {
-        is_restored_only_by_newer_releases("previous_backup", previous).await;
-    }
-}
-
 /// Restores a backup of an older release, and continues it. The older release must then refuse it, because it would not restore the packages.
-pub(crate) async fn is_restored_only_by_newer_releases(test: &str, older: &Path) {
-    let mut cluster = Setup::nodes(1).binary(older).start(test).await;
+pub(crate) async fn is_restored_only_by_newer_releases(older: &Path) {
+    let mut cluster = Setup::nodes(1).binary(older).start().await;
     let admin = cluster.admin();
     publish(&admin, "anvils", 2).await;
     let place = cluster.scratch.path().join("backup");
@@ -365,7 +363,7 @@ async fn backed_up(cluster: &Cluster) -> (u64, Value) {
     ];
     let show = [&show[..], &["--output", "json"]].concat();
     let (sequence, _) = cluster.wait_converged().await;
-    wait_for("a complete backup", Duration::from_secs(60), async || {
+    wait_for("a complete backup", async || {
         let shown = run(cluster, &show).await;
         let manifest: Value = serde_json::from_str(&shown.stdout).ok()?;
         let there = manifest["last_sequence"].as_u64()?;
@@ -413,8 +411,8 @@ struct Backup {
 }
 
 /// Starts one node and creates a backup of it in three segments.
-async fn backup_in_segments(test: &str) -> Backup {
-    let cluster = Setup::nodes(1).start(test).await;
+async fn backup_in_segments() -> Backup {
+    let cluster = Setup::nodes(1).start().await;
     let place = cluster.scratch.path().join("backup");
     let admin = cluster.admin();
     for round in 0..3 {
@@ -447,7 +445,7 @@ async fn the_error_for_a_tampered_backup_names_the_sequence() {
         cluster,
         place,
         segments,
-    } = backup_in_segments("tampered_backup").await;
+    } = backup_in_segments().await;
     let (first, _, second) = &segments[1];
     let breaks = format!("the backup is invalid at sequence {first}:");
     let whole = std::fs::read(second).expect("a segment");
@@ -548,7 +546,7 @@ async fn a_restore_stops_at_the_given_event_and_survives_a_crash() {
         mut cluster,
         place,
         segments,
-    } = backup_in_segments("until_and_crash").await;
+    } = backup_in_segments().await;
     let history = cluster.admin().history().await;
     lose_everything(&mut cluster);
     let config = cluster.nodes[0].config().to_owned();
@@ -569,10 +567,7 @@ async fn a_restore_stops_at_the_given_event_and_survives_a_crash() {
         .spawn()
         .expect("the binary starts");
     let restoring = directory.join("RESTORING");
-    wait_until("the restore begins", Duration::from_secs(30), async || {
-        restoring.exists()
-    })
-    .await;
+    wait_until("the restore begins", async || restoring.exists()).await;
     child.kill().await.expect("it can be killed");
     assert!(restoring.exists(), "it was killed too late to say anything");
     cluster.nodes[0].start();
@@ -633,7 +628,7 @@ async fn a_restore_stops_at_the_given_event_and_survives_a_crash() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_surviving_volume_is_enough_for_a_restore() {
-    let mut cluster = Setup::nodes(3).start("one_volume_left").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 3);
     workload.progress(40).await;

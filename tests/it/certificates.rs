@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
-    Authority, CertificateFiles, Client, Cluster, Leaf, NO_TOKEN, Node, Package, Setup, figure,
-    wait_for, wait_until,
+    Authority, BEFORE_FALLBACK, CertificateFiles, Client, Cluster, Leaf, NO_TOKEN, Node, Package,
+    Setup, figure, wait_for, wait_until, wait_until_within,
 };
 use reqwest::{Method, Version};
 use serde_json::json;
@@ -19,7 +19,7 @@ use tokio::task::JoinHandle;
 
 /// Cluster ID that the test harness gives every cluster.
 const CLUSTER: &str = "tests";
-const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
+const STEP_TIMEOUT: Duration = Duration::from_secs(20);
 
 fn peer_ip(place: usize) -> IpAddr {
     let last = u8::try_from(place + 2).expect("few nodes");
@@ -53,14 +53,17 @@ async fn publish_kept(client: &Client, version: &str) {
 
 async fn wait_said(node: &Node, sentence: &str) {
     let what = format!("{} says: {sentence}", node.name);
-    wait_until(&what, WAIT_TIMEOUT, async || node.said().contains(sentence)).await;
+    wait_until_within(&what, BEFORE_FALLBACK, async || {
+        node.said().contains(sentence)
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_a_wrong_certificate_cannot_join() {
     let (ours, others) = (Authority::new("ours"), Authority::new("others"));
     let mut cluster = Setup::nodes(3)
-        .start_with("wrong_certificates", |cluster| {
+        .start_with(|cluster| {
             let at = cluster.scratch.path().to_owned();
             for (place, node) in cluster.nodes.iter_mut().enumerate() {
                 secure_peers(node, place, &ours, &at);
@@ -200,7 +203,7 @@ async fn removed_for_good(cluster: &mut Cluster) {
         .await;
     assert!(answer.status < 300, "{}", answer.text());
     cluster.nodes[place].start();
-    let ended = wait_for("the removed node stops", WAIT_TIMEOUT, async || {
+    let ended = wait_for("the removed node stops", async || {
         cluster.nodes[place].exited()
     });
     assert!(!ended.await.success());
@@ -219,7 +222,7 @@ async fn removed_for_good(cluster: &mut Cluster) {
 async fn handshakes_that_fail_during_a_restart_cause_no_warning() {
     let ours = Authority::new("ours");
     let mut cluster = Setup::nodes(3)
-        .start_with("restart_handshakes", |cluster| {
+        .start_with(|cluster| {
             let at = cluster.scratch.path().to_owned();
             for (place, node) in cluster.nodes.iter_mut().enumerate() {
                 let files = secure_peers(node, place, &ours, &at);
@@ -261,7 +264,7 @@ async fn break_off_handshake(node: &Node) {
 async fn answer_in_place_of(node: &Node, reply: &str) {
     let listener = TcpListener::bind(node.peer).await.expect("a free port");
     for _ in 0..6 {
-        let accepted = tokio::time::timeout(WAIT_TIMEOUT, listener.accept()).await;
+        let accepted = tokio::time::timeout(STEP_TIMEOUT, listener.accept()).await;
         let (mut stream, _) = accepted.expect("the leader retries").expect("a connection");
         // The caller may have given up already.
         let _ = stream.write_all(reply.as_bytes()).await;
@@ -305,7 +308,7 @@ impl Load {
     async fn progress(&self, more: u64) {
         let goal = self.requests.load(Ordering::Relaxed) + more;
         let what = format!("{more} further requests");
-        wait_until(&what, WAIT_TIMEOUT * 3, async || {
+        wait_until(&what, async || {
             let failed = self.workers.iter().any(JoinHandle::is_finished);
             assert!(!failed, "a request failed");
             goal <= self.requests.load(Ordering::Relaxed)
@@ -392,10 +395,7 @@ async fn change(cluster: &Cluster, load: &Load, (port, outcome): (&str, &str), m
     make();
     for (node, before) in cluster.nodes.iter().zip(before) {
         let what = format!("{} has {outcome} the changed files of {port}", node.name);
-        wait_until(&what, WAIT_TIMEOUT, async || {
-            before < reloads(node, port, outcome).await
-        })
-        .await;
+        wait_until(&what, async || before < reloads(node, port, outcome).await).await;
     }
     load.progress(150).await;
 }
@@ -410,7 +410,7 @@ async fn replacing_certificates_under_load_fails_no_request() {
         peers: Vec::new(),
     };
     let cluster = Setup::nodes(3)
-        .start_with("certificates_change", |cluster| {
+        .start_with(|cluster| {
             let at = cluster.scratch.path().to_owned();
             for (place, node) in cluster.nodes.iter_mut().enumerate() {
                 installed.peers.push(secure_peers(node, place, &old, &at));

@@ -294,7 +294,7 @@ fn readme_values(section: &str, scratch: &Scratch) -> PathBuf {
 
 #[test]
 fn sign_in_uses_the_files_of_its_secret() {
-    let scratch = Scratch::new("chart_sign_in");
+    let scratch = Scratch::new();
     let values = readme_values("Sign-in and CI jobs", &scratch);
     for helm in Helm::installed() {
         let rendering = helm.rendered(Some(&values), &[]);
@@ -345,7 +345,7 @@ fn egress_includes_providers_issuers_and_webhooks() {
 
 #[test]
 fn the_settings_for_balancers_in_the_readme_work() {
-    let scratch = Scratch::new("chart_balancers");
+    let scratch = Scratch::new();
     let values = readme_values("Balancers", &scratch);
     let ingress = [
         "--set",
@@ -372,7 +372,7 @@ fn the_settings_for_balancers_in_the_readme_work() {
 
 #[test]
 fn failover_keeps_the_own_settings_for_traefik() {
-    let scratch = Scratch::new("chart_failover");
+    let scratch = Scratch::new();
     let values = scratch.path().join("values.yaml");
     let text = "
 ingress:

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
 use cratekeeper_domain::TokenText;
 use cratekeeper_tests::chart::{Helm, Rendering, Workload, as_pod_sees_it, scenarios};
@@ -117,14 +116,10 @@ impl Ports {
 
     async fn wait_ready(&self, name: &str) {
         let ops = Client::new(&format!("http://127.0.0.1:{}", self.ops), NO_TOKEN);
-        wait_until(
-            &format!("{name} is ready"),
-            Duration::from_secs(60),
-            async || {
-                let answer = ops.try_send(Method::GET, "/readyz", None, &[]).await;
-                answer.is_ok_and(|answer| answer.status == 200)
-            },
-        )
+        wait_until(&format!("{name} is ready"), async || {
+            let answer = ops.try_send(Method::GET, "/readyz", None, &[]).await;
+            answer.is_ok_and(|answer| answer.status == 200)
+        })
         .await;
     }
 }
@@ -200,7 +195,7 @@ fn every_scenario_produces_a_valid_configuration() {
     };
     let mut checked = 0;
     for scenario in scenarios() {
-        let scratch = Scratch::new(&format!("chart_config_{}", scenario.name));
+        let scratch = Scratch::new();
         let rendering = helm.rendered(Some(&scenario.file), &[]);
         for workload in Workload::all(&rendering)
             .iter()
@@ -231,7 +226,7 @@ async fn the_default_chart_runs_and_passes_its_smoke_test() {
     let Some(helm) = Helm::installed().into_iter().next() else {
         return;
     };
-    let scratch = Scratch::new("chart_default");
+    let scratch = Scratch::new();
     let rendering = helm.rendered(None, &[]);
     let node = workload(&rendering, "StatefulSet", NAME);
     let pod = Pod::new(&rendering, &node, &format!("{NAME}-0"), &scratch);
@@ -272,7 +267,7 @@ async fn the_backup_job_uses_the_store_of_the_nodes() {
     let Some(helm) = Helm::installed().into_iter().next() else {
         return;
     };
-    let scratch = Scratch::new("chart_backup");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let cluster = Setup::nodes(1).store(s3.store()).start_in(scratch).await;
     let values = [
@@ -310,7 +305,7 @@ async fn nodes_trust_the_certificates_that_the_chart_creates() {
         .iter()
         .find(|scenario| scenario.name == "three-self-signed");
     let rendering = helm.rendered(scenario.map(|scenario| scenario.file.as_path()), &[]);
-    let scratch = Scratch::new("chart_self_signed");
+    let scratch = Scratch::new();
     let voters = workload(&rendering, "StatefulSet", NAME);
     let readers = workload(&rendering, "StatefulSet", &format!("{NAME}-readers"));
     let pods =
@@ -349,21 +344,17 @@ async fn nodes_trust_the_certificates_that_the_chart_creates() {
     let token = rendering.secret(&format!("{NAME}-admin-token"))["token"].clone();
     let token = String::from_utf8(token).expect("a token is text");
     let admin = Client::new(&pods[1].2.url(), &token);
-    wait_until(
-        "three vote and one reads",
-        Duration::from_secs(60),
-        async || {
-            let state = admin.cluster().await;
-            let members = state["members"].as_array().cloned().unwrap_or_default();
-            let of_role = |role: &str| {
-                members
-                    .iter()
-                    .filter(|member| member["role"] == role)
-                    .count()
-            };
-            of_role("voter") == 3 && of_role("reader") == 1
-        },
-    )
+    wait_until("three vote and one reads", async || {
+        let state = admin.cluster().await;
+        let members = state["members"].as_array().cloned().unwrap_or_default();
+        let of_role = |role: &str| {
+            members
+                .iter()
+                .filter(|member| member["role"] == role)
+                .count()
+        };
+        of_role("voter") == 3 && of_role("reader") == 1
+    })
     .await;
     let reader = Client::new(&pods[3].2.url(), &token);
     let package = Package::new("by-the-chart", "1.0.0");

@@ -30,7 +30,7 @@ fn said(output: &Output) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unreachable_registry_has_its_own_exit_code() {
-    let cluster = Setup::nodes(1).start("exit_codes").await;
+    let cluster = Setup::nodes(1).start().await;
     let server = ["--server", cluster.public_url.as_str()];
     let away = format!("http://127.0.0.1:{}", free_port());
     let index = format!("sparse+{}/index/", cluster.public_url);
@@ -82,7 +82,7 @@ async fn an_unreachable_registry_has_its_own_exit_code() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_use_the_token_of_cargo_and_name_what_is_missing() {
-    let cluster = Setup::nodes(1).start("token_of_cargo").await;
+    let cluster = Setup::nodes(1).start().await;
     let index = format!("sparse+{}/index/", cluster.public_url);
     let list = ["account", "list", "--server", &cluster.public_url];
     let of_cargo = |token| {
@@ -144,7 +144,7 @@ async fn commands_use_the_token_of_cargo_and_name_what_is_missing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_custom_certificate_authority_can_be_trusted() {
-    let mut cluster = Setup::nodes(1).start("own_authority").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
     let place = cluster.scratch.path().to_owned();
     let file = |name: &str, text: String| {
@@ -219,7 +219,7 @@ async fn a_custom_certificate_authority_can_be_trusted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn man_pages_and_completions_are_generated() {
-    let scratch = Scratch::new("man_pages_and_completions_are_generated");
+    let scratch = Scratch::new();
     let pages = scratch.path().join("man");
     let output = run(&["man", "--to", &pages.display().to_string()]).await;
     assert!(output.status.success(), "{}", said(&output));
@@ -260,7 +260,7 @@ async fn man_pages_and_completions_are_generated() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_without_its_output_has_failed() {
-    let cluster = Setup::nodes(1).start("lost_output").await;
+    let cluster = Setup::nodes(1).start().await;
     let token = cluster.scratch.path().join("admin-token");
     let run = |arguments: &[&str], output: Stdio| {
         tokio::process::Command::new(cratekeeper())
@@ -299,7 +299,7 @@ async fn a_command_without_its_output_has_failed() {
 /// A script that ignores the error of `policy show` leaves an empty file behind.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_empty_policy_file_removes_no_rules() {
-    let cluster = Setup::nodes(1).start("empty_policy").await;
+    let cluster = Setup::nodes(1).start().await;
     let before = cluster.command(&["policy", "show"]).await;
     let file = cluster.scratch.path().join("policy.toml");
     fs::write(&file, "").expect("the test's directory is writable");

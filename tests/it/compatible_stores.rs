@@ -18,8 +18,8 @@ struct Compatible {
 }
 
 impl Compatible {
-    async fn start(test: &str, fault: StoreFault) -> Compatible {
-        let scratch = Scratch::new(&format!("{test}_store"));
+    async fn start(fault: StoreFault) -> Compatible {
+        let scratch = Scratch::new();
         let s3 = S3Server::start(&scratch).await;
         let proxy = FaultyStore::in_front_of(&s3.endpoint(), Ipv4Addr::LOCALHOST).await;
         proxy.fails(fault);
@@ -66,12 +66,11 @@ async fn publish_and_download(cluster: &Cluster, name: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_error_names_a_missing_permission_to_list() {
-    let store = Compatible::start("may_not_list", StoreFault::HidesMissing).await;
-    let mut cluster = store.node().not_started("may_not_list");
+    let store = Compatible::start(StoreFault::HidesMissing).await;
+    let mut cluster = store.node().not_started();
     let node = &mut cluster.nodes[0];
     node.start();
-    let within = Duration::from_secs(30);
-    wait_until("an error with the permission", within, async || {
+    wait_until("an error with the permission", async || {
         node.said().contains("s3:ListBucket")
     })
     .await;
@@ -80,29 +79,29 @@ async fn the_error_names_a_missing_permission_to_list() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn backups_have_checksums_even_if_the_s3_client_omits_them() {
-    let store = Compatible::start("saved_checksums", StoreFault::StrictChecksums).await;
-    let cluster = store.node().start("saved_checksums").await;
+    let store = Compatible::start(StoreFault::StrictChecksums).await;
+    let cluster = store.node().start().await;
     publish_and_download(&cluster, "saved").await;
     back_up(&cluster, "when_required").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_store_that_rejects_checksums_can_be_used_without_them() {
-    let store = Compatible::start("no_checksums", StoreFault::RejectsChecksums).await;
+    let store = Compatible::start(StoreFault::RejectsChecksums).await;
     let setup = store.node().set("tarballs.checksums", false);
-    let cluster = setup.start("no_checksums").await;
+    let cluster = setup.start().await;
     publish_and_download(&cluster, "unchecked").await;
     back_up(&cluster, "when_supported").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_region_is_taken_from_the_environment_and_from_the_profile() {
-    let store = Compatible::start("region", StoreFault::OnlyRegion("garage")).await;
+    let store = Compatible::start(StoreFault::OnlyRegion("garage")).await;
     let prepared = |cluster: &mut Cluster| {
         cluster.nodes[0].unset("tarballs.region");
         cluster.nodes[0].env("AWS_REGION", "garage");
     };
-    let mut cluster = store.node().start_with("region", prepared).await;
+    let mut cluster = store.node().start_with(prepared).await;
     publish_and_download(&cluster, "environment").await;
 
     let profile = cluster.scratch.path().join("profile");
@@ -117,8 +116,8 @@ async fn the_region_is_taken_from_the_environment_and_from_the_profile() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_that_conflicts_with_another_request_is_retried() {
-    let store = Compatible::start("conflict", StoreFault::None).await;
-    let cluster = store.node().start("conflict").await;
+    let store = Compatible::start(StoreFault::None).await;
+    let cluster = store.node().start().await;
     store.proxy.fails(StoreFault::Conflict);
     back_up(&cluster, "when_supported").await;
     assert_eq!(store.proxy.harmed(), 1);
@@ -126,9 +125,9 @@ async fn a_backup_that_conflicts_with_another_request_is_retried() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_upload_succeeds_if_the_crate_is_published_again() {
-    let store = Compatible::start("slow_upload", StoreFault::None).await;
+    let store = Compatible::start(StoreFault::None).await;
     let setup = store.node().set("http.publish_deadline_seconds", 2);
-    let cluster = setup.start("slow_upload").await;
+    let cluster = setup.start().await;
     let (admin, package) = (cluster.admin(), Package::new("slow", "1.0.0"));
     let slow = StoreFault::SlowUploads(Duration::from_secs(4));
     store.proxy.fails(slow);
@@ -136,8 +135,7 @@ async fn a_slow_upload_succeeds_if_the_crate_is_published_again() {
     assert_eq!(first.status, 503, "{}", first.text());
     assert!(first.detail().contains("publish again"), "{}", first.text());
     assert!(admin.index_lines("slow").await.is_empty());
-    let within = Duration::from_secs(60);
-    wait_until("publishing again succeeds", within, async || {
+    wait_until("publishing again succeeds", async || {
         admin.publish(&package).await.status == 200
     })
     .await;
@@ -148,13 +146,13 @@ async fn a_slow_upload_succeeds_if_the_crate_is_published_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_upload_keeps_its_slot_and_stops_with_the_node() {
-    let store = Compatible::start("upload_at_the_end", StoreFault::None).await;
+    let store = Compatible::start(StoreFault::None).await;
     let setup = store
         .node()
         .set("http.publish_deadline_seconds", 2)
         .set("http.publish_in_flight_max", 1)
         .set("tarballs.timeout_seconds", 300);
-    let mut cluster = setup.start("upload_at_the_end").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     let endless = StoreFault::SlowUploads(Duration::from_secs(300));
     store.proxy.fails(endless);

@@ -19,7 +19,7 @@ const NODES: [&str; 3] = ["cratekeeper-0", "cratekeeper-1", "cratekeeper-2"];
 
 #[test]
 fn compose_files_contain_no_unknown_keys() {
-    let scratch = Scratch::new("compose_files");
+    let scratch = Scratch::new();
     let variables = secrets(&scratch);
     for file in ["compose.yaml", "single-node.yaml"] {
         let compose = parsed(file, &variables);
@@ -68,7 +68,7 @@ fn compose_explains_how_to_create_missing_secrets() {
 
 #[test]
 fn every_compose_installation_keeps_its_own_secrets() {
-    let scratch = Scratch::new("compose_secrets");
+    let scratch = Scratch::new();
     let first = secrets(&scratch);
     let lengths = [
         ("GARAGE_RPC_SECRET", 64),
@@ -79,13 +79,13 @@ fn every_compose_installation_keeps_its_own_secrets() {
         assert_eq!(first[name].len(), length, "{name}");
     }
     assert_eq!(secrets(&scratch), first, "a second start keeps them");
-    let other = Scratch::new("compose_other_secrets");
+    let other = Scratch::new();
     assert_ne!(secrets(&other), first, "every installation has its own");
 }
 
 #[test]
 fn every_configuration_that_compose_gives_a_node_is_accepted() {
-    let scratch = Scratch::new("compose_configuration");
+    let scratch = Scratch::new();
     let variables = secrets(&scratch);
     for file in ["compose.yaml", "single-node.yaml"] {
         let compose = parsed(file, &variables);
@@ -133,7 +133,7 @@ async fn compose_runs_and_a_stopping_node_fails_no_read() {
         figure("the compose file as it is", format!("SKIPPED, {why}"));
         return;
     }
-    let scratch = Scratch::new("compose_runs");
+    let scratch = Scratch::new();
     let mut project = Project::start(&scratch).await;
     let url = project.url.clone();
     let cargo = Cargo::new(
@@ -246,26 +246,22 @@ async fn balance(
     let health = compose.services["balancer"].health_command();
     let health = health.expect("the balancer has a health check");
     let url = health.last().expect("it asks a URL");
-    wait_until(
-        "the balancer is healthy",
-        Duration::from_secs(20),
-        async || {
-            let ask = [
-                "netns",
-                "exec",
-                namespace.name(),
-                "curl",
-                "--fail",
-                "--silent",
-                url,
-            ];
-            let asked = tokio::process::Command::new("ip").args(ask).output().await;
-            asked.expect("ip starts").status.success()
-        },
-    )
+    wait_until("the balancer is healthy", async || {
+        let ask = [
+            "netns",
+            "exec",
+            namespace.name(),
+            "curl",
+            "--fail",
+            "--silent",
+            url,
+        ];
+        let asked = tokio::process::Command::new("ip").args(ask).output().await;
+        asked.expect("ip starts").status.success()
+    })
     .await;
     let client = Client::new(&format!("http://{}:8080", namespace.address), "");
-    wait_until("the balancer serves", Duration::from_secs(20), async || {
+    wait_until("the balancer serves", async || {
         let path = "/index/config.json";
         let answer = client.try_send(reqwest::Method::GET, path, None, &[]).await;
         answer.is_ok_and(|answer| answer.status == 200)
@@ -277,15 +273,11 @@ async fn balance(
 async fn wait_healthy(compose: &Compose, name: &str, container: &mut Container) {
     let command = compose.services[name].health_command();
     let command = command.expect("every service has a health check");
-    wait_until(
-        &format!("{name} is healthy"),
-        Duration::from_secs(60),
-        async || {
-            let ended = container.exited();
-            assert!(ended.is_none(), "{name} ended: {ended:?}");
-            container.execute(&command).await.status.success()
-        },
-    )
+    wait_until(&format!("{name} is healthy"), async || {
+        let ended = container.exited();
+        assert!(ended.is_none(), "{name} ended: {ended:?}");
+        container.execute(&command).await.status.success()
+    })
     .await;
 }
 
@@ -305,7 +297,7 @@ fn parsed(file: &str, variables: &BTreeMap<String, String>) -> Compose {
 
 #[test]
 fn compose_uses_the_url_in_an_existing_file() {
-    let scratch = Scratch::new("compose_existing_file");
+    let scratch = Scratch::new();
     let file = scratch.path().join(".env");
     fs::write(&file, "PUBLIC_URL=\"https://crates.example.org\"").expect("it is writable");
     let said = start(&scratch);

@@ -30,7 +30,7 @@ async fn the_chart_scales_up_and_down_without_losing_data() {
         );
         return;
     }
-    let scratch = Scratch::new("pods_of_the_chart");
+    let scratch = Scratch::new();
     let mut installation = Installation::start(&scratch).await;
     let cargo = installation.cargo("alice");
     let library = cargo.library("podded", "1.0.0", "");
@@ -228,7 +228,7 @@ impl Installation<'_> {
     }
 
     async fn leader(&self) -> u32 {
-        wait_for("a leader", Duration::from_secs(30), async || {
+        wait_for("a leader", async || {
             let state = self.state(self.pods.running()[0]).await?;
             let leader = state["members"].as_array()?;
             let leader = leader
@@ -245,23 +245,19 @@ impl Installation<'_> {
         for ordinal in self.pods.running() {
             self.pods.wait_ready(ordinal).await;
         }
-        wait_until(
-            &format!("{count} voters"),
-            Duration::from_secs(60),
-            async || {
-                for ordinal in self.pods.running() {
-                    let Some(state) = self.state(ordinal).await else {
-                        return false;
-                    };
-                    let members = state["members"].as_array().cloned().unwrap_or_default();
-                    let voters = members.iter().filter(|member| member["role"] == "voter");
-                    if (voters.count(), members.len()) != (count, count) {
-                        return false;
-                    }
+        wait_until(&format!("{count} voters"), async || {
+            for ordinal in self.pods.running() {
+                let Some(state) = self.state(ordinal).await else {
+                    return false;
+                };
+                let members = state["members"].as_array().cloned().unwrap_or_default();
+                let voters = members.iter().filter(|member| member["role"] == "voter");
+                if (voters.count(), members.len()) != (count, count) {
+                    return false;
                 }
-                true
-            },
-        )
+            }
+            true
+        })
         .await;
     }
 }

@@ -3,20 +3,18 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
 
 use cratekeeper_tests::lab::bridge;
-use cratekeeper_tests::{Cluster, Package, Setup, wait_until};
+use cratekeeper_tests::{BEFORE_FALLBACK, Cluster, Package, Setup, wait_until, wait_until_within};
 use serde_json::{Value, json};
 
 use crate::operator_mistakes::{copy, kill_all, publish, refuses, versions, wait_reason};
 
 const NODES: usize = 3;
-const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_of_nodes_and_store_never_lose_a_publish() {
-    let mut cluster = Setup::nodes(NODES).start("copied_nodes").await;
+    let mut cluster = Setup::nodes(NODES).quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     copies_in_a_test_network_stop(&mut cluster).await;
     a_node_with_a_copy_of_the_store_waits(&mut cluster).await;
@@ -45,7 +43,7 @@ async fn copies_in_a_test_network_stop(cluster: &mut Cluster) {
         twin.start();
     }
     // What the originals change before this would reveal that the copies are older.
-    wait_until("the copies count their starts", WAIT_TIMEOUT, async || {
+    wait_until("the copies count their starts", async || {
         let mut twins = cluster.nodes[NODES..].iter();
         twins.all(|twin| {
             fs::read_to_string(twin.directory.join("STARTS")).is_ok_and(|starts| starts == "2\n")
@@ -117,7 +115,7 @@ async fn an_outdated_copy_of_the_store_is_reported(cluster: &mut Cluster) {
         cluster.nodes[place].start();
     }
     cluster.wait_voters(NODES).await;
-    wait_until("a report", WAIT_TIMEOUT, async || {
+    wait_until_within("a report", BEFORE_FALLBACK, async || {
         let status = cluster.command(&["cluster", "status"]).await;
         status.contains("late 1.2.0") && status.contains("replaced by an older copy")
     })
@@ -136,7 +134,7 @@ async fn an_outdated_copy_of_the_store_is_reported(cluster: &mut Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_of_the_store_is_not_used_before_it_is_compared() {
-    let mut cluster = Setup::nodes(NODES).start("copied_store").await;
+    let mut cluster = Setup::nodes(NODES).quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     let [old, new] = ["tarballs", "copied"].map(|name| cluster.scratch.path().join(name));
     copy(&old, &new);
@@ -174,7 +172,7 @@ async fn a_node_accepts_no_uploads_while_it_starts(
 async fn a_new_leader_steps_aside(cluster: &mut Cluster, place: usize) {
     let node = json!({ "node": node_file(cluster, place)["node"] });
     cluster.nodes[place].start();
-    wait_until("the node leads", WAIT_TIMEOUT, async || {
+    wait_until("the node leads", async || {
         let asked = cluster.admin().post("/api/v1/cluster/leader", &node).await;
         asked.status == 200
     })
@@ -184,15 +182,12 @@ async fn a_new_leader_steps_aside(cluster: &mut Cluster, place: usize) {
     for other in (0..NODES).filter(|other| *other != place) {
         publish(cluster, other, "kept", &format!("2.{other}.0")).await;
     }
-    wait_until("another leader", WAIT_TIMEOUT, async || {
-        cluster.leader().await != place
-    })
-    .await;
+    wait_until("another leader", async || cluster.leader().await != place).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_tarball_never_hides_later_ones() {
-    let mut cluster = Setup::nodes(1).start("missing_tarballs").await;
+    let mut cluster = Setup::nodes(1).start().await;
     publish(&cluster, 0, "lost", "1.0.0").await;
     // The nodes check 500 events at a time.
     let admin = cluster.admin();
@@ -213,7 +208,7 @@ async fn a_missing_tarball_never_hides_later_ones() {
         }
     }
     cluster.nodes[0].start_and_wait().await;
-    wait_until("a report", WAIT_TIMEOUT, async || {
+    wait_until_within("a report", BEFORE_FALLBACK, async || {
         let status = cluster.command(&["cluster", "status"]).await;
         status.contains("lost 1.0.0") && status.contains("lost 1.1.0")
     })

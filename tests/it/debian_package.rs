@@ -18,7 +18,7 @@ async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
     let Some(previous) = previous_release() else {
         return;
     };
-    let scratch = Scratch::new("debian_package");
+    let scratch = Scratch::new();
     let debian = Debian::start(&scratch).await;
     package(&debian, "previous", previous);
     let checksums = package(&debian, "current", &cratekeeper());

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     Block, Client, NO_TOKEN, Page, Process, Scratch, Stage, cratekeeper, figure, free_port, pages,
-    released_pages, wait_for, workspace,
+    released_pages, test_name, wait_for, workspace,
 };
 use serde_json::Value;
 
@@ -42,7 +42,7 @@ async fn every_command_in_the_documentation_works() {
             }
         }
         if page.blocks.iter().any(|block| block.not_run.is_none()) {
-            run_page("docs", &page).await;
+            run_page(&page).await;
         }
     }
     figure("blocks of commands in the documentation, run", run);
@@ -56,35 +56,17 @@ async fn released_commands_still_work() {
         return;
     };
     let mut run = 0;
-    for mut page in released {
+    for page in released {
         let is_run = |block: &&Block| block.not_run.is_none() && !block.prepares;
         let blocks = page.blocks.iter().filter(is_run).count();
         if blocks == 0 {
             continue;
         }
-        if page.stage == Stage::Nodes(1) {
-            page.blocks.insert(0, claim_of_names());
-        }
-        run_page("released", &page).await;
+        run_page(&page).await;
         run += blocks;
     }
     assert!(run > 40, "where are the commands? {run} blocks");
     figure("blocks of commands of the previous release, run", run);
-}
-
-/// Unlike an upgraded registry, a new one requires namespaces, which the pages of release 0.3.0 do not know.
-fn claim_of_names() -> Block {
-    let commands = format!(
-        "'{}' namespace claim npm:@acme 'pypi:acme-*' maven:com.acme go:example.com/acme 'gem:acme_*' \
-         --server https://crates.example.com --token-file admin-token",
-        cratekeeper().display()
-    );
-    Block {
-        line: 1,
-        commands,
-        not_run: None,
-        prepares: true,
-    }
 }
 
 #[test]
@@ -125,8 +107,12 @@ fn read_sources(directory: &Path, sources: &mut String) {
 
 /// Runs a page in an empty directory with an empty home. `cratekeeper` is the binary under test, and `deploy` and `docs` are those of the
 /// workspace.
-async fn run_page(test: &str, page: &Page) {
-    let scratch = Scratch::new(&format!("{test}-{}", page.path.replace(['/', '.'], "-")));
+async fn run_page(page: &Page) {
+    let scratch = Scratch::named(&format!(
+        "{}-{}",
+        test_name(),
+        page.path.replace(['/', '.'], "-")
+    ));
     let place = scratch.path().join("place");
     let programs = scratch.path().join("bin");
     for directory in [&place, &programs, &scratch.path().join("home")] {
@@ -247,7 +233,7 @@ impl Running {
         arguments.extend(ISSUERS.map(|issuer| format!("--set={issuer}")));
         let log = scratch.log("dev");
         let mut process = Process::start("dev", &cratekeeper(), arguments, &log);
-        let ops = wait_for("the stage is ready", Duration::from_secs(60), async || {
+        let ops = wait_for("the stage is ready", async || {
             if let Some(status) = process.exited() {
                 let said = fs::read_to_string(&log).unwrap_or_default();
                 panic!("`cratekeeper dev` ended ({status}): {said}");

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     Authority, Cargo, CertificateFiles, Client, Cluster, Leaf, NO_TOKEN, Outcome, Package, Setup,
-    frame, wait_until,
+    frame, wait_until_within,
 };
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
@@ -17,7 +17,7 @@ const DOCUMENTED_WITHIN: Duration = Duration::from_secs(180);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn documentation_links_between_private_crates() {
-    let cluster = Setup::nodes(1).start("docs_links").await;
+    let cluster = Setup::nodes(1).start().await;
     let (admin, cargo) = (cluster.admin(), cluster.cargo("alice"));
     let library = "\n[lib]\nname = \"metal\"\n";
     for version in ["1.0.0", "1.1.0"] {
@@ -109,7 +109,7 @@ async fn the_worker_documents_what_ci_has_not() {
         files.trust(&[&authority]);
         cluster.nodes[0].secure(&files, &authority.pem);
     };
-    let cluster = Setup::nodes(1).start_with("docs_worker", prepare).await;
+    let cluster = Setup::nodes(1).start_with(prepare).await;
     let admin = cluster.admin();
     admin.create_account("docs", "publisher").await;
     let scopes = json!({"name": "worker", "scopes": ["read", "docs"]});
@@ -252,12 +252,12 @@ impl Worker<'_> {
         publish_long_ago(admin, &slow).await;
         let id = running.id().expect("the worker runs");
         let folder = self.cargo.home().join("cratekeeper-docs");
-        wait_until("the build script runs", DOCUMENTED_WITHIN, async || {
+        wait_until_within("the build script runs", DOCUMENTED_WITHIN, async || {
             runs_build_script(&folder)
         })
         .await;
         kill(&children(id)).await;
-        wait_until("the build ends", DOCUMENTED_WITHIN, async || {
+        wait_until_within("the build ends", DOCUMENTED_WITHIN, async || {
             children(id).is_empty()
         })
         .await;
@@ -280,7 +280,7 @@ impl Worker<'_> {
 
     async fn prints(&self, log: &str, line: &str) {
         let failure = line.trim_end().replace("documented", "cannot document");
-        wait_until(line, DOCUMENTED_WITHIN, async || {
+        wait_until_within(line, DOCUMENTED_WITHIN, async || {
             let log = self.log(log);
             assert!(!log.contains(&failure), "{log}");
             log.contains(line)

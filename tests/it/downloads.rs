@@ -2,9 +2,10 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, Package, Setup, Visitor, wait_until};
+use cratekeeper_tests::{
+    BEFORE_FALLBACK, Cluster, Package, Setup, Visitor, wait_until, wait_until_within,
+};
 use serde_json::json;
 use time::{Date, OffsetDateTime};
 
@@ -15,7 +16,7 @@ const FETCHES: u64 = 3;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_total_of_downloads_survives_other_leaders_and_expired_records() {
-    let mut cluster = Setup::nodes(3).balanced().not_started("total_downloads");
+    let mut cluster = Setup::nodes(3).balanced().not_started();
     let records = cluster.scratch.path().join("tarballs/downloads");
     let long_ago = OffsetDateTime::now_utc().date() - time::Duration::days(20);
     let record = records.join(format!("{:02}", long_ago.to_julian_day() % 90));
@@ -31,7 +32,7 @@ async fn the_total_of_downloads_survives_other_leaders_and_expired_records() {
     }
     assert_shown(&cluster, 2, [EARLIER + FETCHES, EARLIER + FETCHES]).await;
     let added = "a leader has added the day to the total";
-    wait_until(added, Duration::from_secs(120), async || {
+    wait_until(added, async || {
         texts(&records).any(|text| text.contains("\nlibrary 1.0.0=1200/1100"))
     })
     .await;
@@ -52,7 +53,7 @@ async fn the_total_of_downloads_survives_other_leaders_and_expired_records() {
 #[tokio::test(flavor = "multi_thread")]
 async fn owners_of_private_crates_see_who_downloads_an_old_version() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let mut cluster = setup.start("who_downloads").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     let (alice, bob) = (admin.publisher("alice").await, admin.publisher("bob").await);
     for version in ["1.0.0", "1.1.0"] {
@@ -73,7 +74,7 @@ async fn owners_of_private_crates_see_who_downloads_an_old_version() {
     };
     let path = "/crates/anvils/downloads";
     let used = "bob</a> (today)";
-    wait_until("the owner sees bob", Duration::from_secs(30), async || {
+    wait_until_within("the owner sees bob", BEFORE_FALLBACK, async || {
         page(alice.token(), path).await.contains(used)
     })
     .await;
@@ -143,7 +144,7 @@ async fn fetch_with_cargo(cluster: &Cluster) {
 async fn assert_shown(cluster: &Cluster, place: usize, expected: [u64; 2]) {
     let node = cluster.admin_at(place);
     let what = format!("node {place} shows {expected:?} downloads");
-    wait_until(&what, Duration::from_secs(90), async || {
+    wait_until(&what, async || {
         let found = node.get("/api/v1/crates/library").await;
         let found = found.expect_ok("the crate").json();
         let krate = &found["crate"];

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Cluster, Outcome, Package, Scratch, Setup, cratekeeper, wait_for, wait_until,
+    BEFORE_FALLBACK, Cluster, Outcome, Package, Scratch, Setup, cratekeeper, wait_for,
+    wait_for_within, wait_until, wait_until_within,
 };
 use serde_json::Value;
 
@@ -25,9 +26,9 @@ fn setup(place: &Path) -> Setup {
 }
 
 /// Starts a cluster with its own tarball store, restored from the backup of `other` and configured like it.
-async fn restored(other: &Cluster, place: &Path, test: &str) -> Cluster {
+async fn restored(other: &Cluster, place: &Path) -> Cluster {
     let setup = setup(place).set("cluster.restore_from", text(place));
-    let mut cluster = setup.prepare(test, |cluster| {
+    let mut cluster = setup.prepare(|cluster| {
         let token = &other.admin_token;
         cluster.admin_token.clone_from(token);
         let file = cluster.scratch.path().join("admin-token");
@@ -67,20 +68,23 @@ async fn store_problem(cluster: &Cluster) -> Value {
 }
 
 /// Starts a cluster and waits until it has created a backup.
-async fn backed_up(test: &str) -> (Cluster, PathBuf) {
-    let scratch = Scratch::new(test);
+async fn backed_up() -> (Cluster, PathBuf) {
+    let scratch = Scratch::new();
     let place = scratch.path().join("backup");
     let cluster = setup(&place).start_in(scratch).await;
-    let made = wait_for("a backup", Duration::from_secs(60), async || owner(&place)).await;
+    let made = wait_for_within("a backup", BEFORE_A_RETRY, async || owner(&place)).await;
     assert_eq!(made, history(&cluster).await);
     (cluster, place)
 }
 
+/// A backup that has failed is retried after this time.
+const BEFORE_A_RETRY: Duration = Duration::from_secs(60);
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drill_never_overwrites_the_backup_of_the_live_cluster() {
-    let (mut living, place) = backed_up("living").await;
-    let drill = restored(&living, &place, "drill").await;
-    wait_until("a failed backup", Duration::from_secs(60), async || {
+    let (mut living, place) = backed_up().await;
+    let drill = restored(&living, &place).await;
+    wait_until("a failed backup", async || {
         drill.nodes[0].metric(FAILURES).await >= Some(1.0)
     })
     .await;
@@ -118,14 +122,14 @@ async fn a_drill_never_overwrites_the_backup_of_the_live_cluster() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wrong_clock_never_reserves_a_backup_for_long() {
-    let scratch = Scratch::new("reserved_for_long");
+    let scratch = Scratch::new();
     let place = scratch.path().join("backup");
     let setup = setup(&place).set("backup.every", "1s");
     let _cluster = setup.start_in(scratch).await;
-    wait_for("a backup", Duration::from_secs(60), async || owner(&place)).await;
+    wait_for("a backup", async || owner(&place)).await;
     let reserved = place.join("reserved-until");
     std::fs::write(&reserved, "2999-01-01T00:00:00Z\n").expect("the place is writable");
-    wait_until("a new reservation", Duration::from_secs(60), async || {
+    wait_until("a new reservation", async || {
         std::fs::read_to_string(&reserved).is_ok_and(|until| !until.starts_with("2999"))
     })
     .await;
@@ -134,7 +138,7 @@ async fn a_wrong_clock_never_reserves_a_backup_for_long() {
 /// Otherwise the cluster, which may continue without these events, could no longer continue its own backup.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_gets_no_events_that_its_cluster_may_replace() {
-    let mut cluster = Setup::nodes(3).start("uncommitted").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     let place = cluster.scratch.path().join("backup");
     let first = back_up(&cluster, &place, &[]).await;
     assert!(first.success, "{}", first.stderr);
@@ -162,13 +166,13 @@ async fn a_backup_gets_no_events_that_its_cluster_may_replace() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drill_never_takes_the_tarball_store_of_the_live_cluster() {
-    let (mut living, place) = backed_up("living_store").await;
+    let (mut living, place) = backed_up().await;
     let package = Package::new("late", "1.0.0");
     living.admin().publish(&package).await.expect_ok("publish");
     let store = living.scratch.path().join("tarballs");
     let mut drill = Setup::nodes(1)
         .set("cluster.restore_from", text(&place))
-        .prepare("drill_in_the_same_store", |drill| {
+        .prepare(|drill| {
             drill.nodes[0].set("tarballs.directory", text(&store));
         });
     drill.nodes[0].start();
@@ -184,7 +188,7 @@ async fn a_drill_never_takes_the_tarball_store_of_the_live_cluster() {
         .await;
     let restored: Outcome = restored.expect("the binary starts").into();
     assert!(restored.success, "{}", restored.stderr);
-    let reported = wait_for("a report", Duration::from_secs(30), async || {
+    let reported = wait_for_within("a report", BEFORE_FALLBACK, async || {
         store_problem(&living).await.as_str().map(str::to_owned)
     })
     .await;
@@ -205,10 +209,10 @@ async fn a_drill_never_takes_the_tarball_store_of_the_live_cluster() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_restored_after_a_disaster_continues_the_backup() {
-    let (mut lost, place) = backed_up("disaster").await;
+    let (mut lost, place) = backed_up().await;
     lost.nodes[0].kill();
-    let mut cluster = restored(&lost, &place, "after_the_disaster").await;
-    wait_until("a failed backup", Duration::from_secs(60), async || {
+    let mut cluster = restored(&lost, &place).await;
+    wait_until("a failed backup", async || {
         cluster.nodes[0].metric(FAILURES).await >= Some(1.0)
     })
     .await;
@@ -219,14 +223,14 @@ async fn a_cluster_restored_after_a_disaster_continues_the_backup() {
     cluster.nodes[0].stop().await;
     cluster.nodes[0].start_and_wait().await;
     let now = Some(history(&cluster).await);
-    wait_until("a new backup", Duration::from_secs(60), async || {
+    wait_until_within("a new backup", BEFORE_A_RETRY, async || {
         owner(&place) == now
     })
     .await;
 
     // `--take-over-place` continues the backup without waiting for the reservation to expire.
     cluster.nodes[0].kill();
-    let next = restored(&cluster, &place, "after_another_disaster").await;
+    let next = restored(&cluster, &place).await;
     let taken = back_up(&next, &place, &["--take-over-place"]).await;
     assert!(taken.success, "{}", taken.stderr);
     assert_eq!(owner(&place), Some(history(&next).await));

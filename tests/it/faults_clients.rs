@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::Coverage;
-use cratekeeper_tests::{Client, Node, Package, Setup, figure, wait_until, within};
+use cratekeeper_tests::{Client, Node, Package, Setup, figure, wait_until_within, within};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -60,7 +60,7 @@ async fn slow_and_vanished_clients_do_not_affect_others() {
             bad.spawn(async move { trickle(to, head.as_bytes()).await });
         }
     }
-    wait_until("they are connected", Duration::from_secs(20), async || {
+    wait_until_within("they are connected", Duration::from_secs(20), async || {
         files + 2 * CLIENTS_OF_EACH_KIND <= open_files(node)
     })
     .await;
@@ -79,7 +79,7 @@ async fn slow_and_vanished_clients_do_not_affect_others() {
         "a publish among bad clients, ms",
         publishing.elapsed().as_millis(),
     );
-    wait_until("all that they held is free", RELEASE_TIMEOUT, async || {
+    wait_until_within("all that they held is free", RELEASE_TIMEOUT, async || {
         open_files(node) <= files + EXTRA_FILES_MAX
     })
     .await;

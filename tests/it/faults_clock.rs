@@ -30,7 +30,8 @@ async fn clock_jumps_never_change_event_times() {
     let setup = Setup::nodes(3).balanced().in_networks(bridge);
     let setup = setup.set("log.level", LOG);
     let cluster = setup
-        .start_with(name, |cluster| {
+        .quick_elections()
+        .start_with(|cluster| {
             for node in &mut cluster.nodes {
                 clocks.extend(FakeClock::of(node, &cluster.scratch));
             }

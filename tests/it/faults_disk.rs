@@ -4,7 +4,9 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::{self, Coverage, Inject, SmallDisk, failing_log_writes, sabotaged};
-use cratekeeper_tests::{Client, Package, Setup, figure, wait_for, wait_until, within};
+use cratekeeper_tests::{
+    Client, Package, Setup, figure, wait_for_within, wait_until_within, within,
+};
 
 use crate::ground::{Ground, LOG};
 use crate::workload::{Workload, assert_nothing_lost};
@@ -32,7 +34,8 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
         .set("log.level", LOG)
         .set("node.disk_reserve_bytes", (RESERVE_MIB * MIB).cast_signed());
     let cluster = setup
-        .start_with(name, |cluster| {
+        .quick_elections()
+        .start_with(|cluster| {
             disk = Some(SmallDisk::mount(&cluster.nodes[1].directory, 400));
         })
         .await;
@@ -60,7 +63,7 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
     ground.cluster.transfer_leader(1).await;
     disk.fill(RESERVE_MIB * 1024 * 3 / 4);
     coverage.injected(kinds[1]);
-    let elsewhere = wait_for("another leads", Duration::from_secs(20), async || {
+    let elsewhere = wait_for_within("another leads", Duration::from_secs(20), async || {
         Some(ground.cluster.leader().await).filter(|leader| *leader != 1)
     });
     elsewhere.await;
@@ -89,7 +92,7 @@ async fn a_node_with_a_full_disk_rejects_writes_and_recovers() {
 
 async fn not_ready(ground: &Ground, why: &str) {
     let node = &ground.cluster.nodes[1];
-    wait_until("it is not ready", Duration::from_secs(10), async || {
+    wait_until_within("it is not ready", Duration::from_secs(10), async || {
         let answer = node.ops_client().get("/readyz").await;
         answer.status == 503 && answer.text().contains(why)
     })

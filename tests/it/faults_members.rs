@@ -84,7 +84,7 @@ async fn membership_changes_survive_killed_nodes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_being_removed_never_serves_stale_data() {
     let setup = Setup::nodes(3).spares(1).set("log.level", "warn");
-    let mut cluster = setup.start("leaving_node").await;
+    let mut cluster = setup.quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let mut versions = [0; 4];
     for _ in rounds(2) {

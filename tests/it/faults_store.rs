@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use cratekeeper_tests::lab::{self, Coverage, FaultyStore, StoreFault, rounds};
 use cratekeeper_tests::{
-    Bridge, Client, Package, S3Server, Scratch, Setup, Store, figure, wait_until, within,
+    Bridge, Client, Package, S3Server, Scratch, Setup, Store, figure, wait_until_within, within,
 };
 use reqwest::Method;
 
@@ -36,7 +36,7 @@ async fn over_a_faulty_store(
     name: &'static str,
     bridge: Bridge,
 ) -> (S3Server, FaultyStore, Ground) {
-    let scratch = Scratch::new(name);
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let faulty = FaultyStore::in_front_of(&s3.endpoint(), bridge.gateway()).await;
     let store = Store::S3 {
@@ -52,7 +52,7 @@ async fn over_a_faulty_store(
         .set("tarballs.timeout_seconds", 6)
         .set("log.level", LOG)
         .store(store);
-    let cluster = setup.start_in(scratch).await;
+    let cluster = setup.quick_elections().start_in(scratch).await;
     let ground = Ground::of(name, cluster).await;
     (s3, faulty, ground)
 }
@@ -216,7 +216,7 @@ async fn the_next_try_succeeds(ground: &Ground, begun: &str) {
     for number in 0..CONCURRENT_PUBLISHES {
         let package = Package::new(&format!("{begun}-{number}"), "1.0.0");
         let publisher = &ground.publisher;
-        wait_until("the next publish", Duration::from_secs(15), async || {
+        wait_until_within("the next publish", Duration::from_secs(15), async || {
             publisher.publish(&package).await.status == 200
         })
         .await;

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::{Coverage, Cut, rounds};
-use cratekeeper_tests::{Client, Package, Setup, figure, wait_until};
+use cratekeeper_tests::{Client, Package, Setup, figure, wait_until_within};
 use reqwest::Method;
 use serde_json::json;
 
@@ -150,7 +150,7 @@ async fn cut_off(ground: &mut Ground, lone: usize, id: &str, token: &str) -> Dur
     let began = Instant::now();
     let outside = ground.cluster.admin_at(others[0]);
     let path = format!("/api/v1/tokens/{id}");
-    wait_until("it is revoked", Duration::from_secs(20), async || {
+    wait_until_within("it is revoked", Duration::from_secs(20), async || {
         let answer = outside.try_send(Method::DELETE, &path, None, &[]).await;
         answer.is_ok_and(|answer| answer.status < 300)
     })

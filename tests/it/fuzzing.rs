@@ -23,7 +23,7 @@ const SEED: u64 = 20_261_127;
 #[test]
 fn no_fuzz_target_fails_on_its_mutated_corpus() {
     let (each, seed) = budget();
-    let scratch = Scratch::new("fuzzing");
+    let scratch = Scratch::new();
     let (mut runs, mut inputs) = (0, 0);
     for target in &TARGETS {
         let corpus = corpus(target);

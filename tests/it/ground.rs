@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_tests::history::{Promises, Recorder, Traffic, TrafficSpec, assert_sound, collect};
 use cratekeeper_tests::{
-    Client, Cluster, NO_TOKEN, Package, Setup, amount, figure, lab, wait_for, wait_until,
+    Client, Cluster, NO_TOKEN, Package, Setup, amount, figure, lab, wait_for_within,
+    wait_until_within,
 };
 use reqwest::Method;
 use serde_json::Value;
@@ -30,8 +31,8 @@ impl Ground {
     /// Returns `None`, and prints why, on a machine that cannot inject faults.
     pub(crate) async fn prepare(test: &'static str, setup: Setup) -> Option<Ground> {
         let bridge = lab::bridge(test)?;
-        let setup = setup.balanced().in_networks(bridge);
-        let cluster = setup.set("log.level", LOG).start(test).await;
+        let setup = setup.quick_elections().balanced().in_networks(bridge);
+        let cluster = setup.set("log.level", LOG).start().await;
         Some(Ground::of(test, cluster).await)
     }
 
@@ -66,14 +67,14 @@ impl Ground {
         self.markers += 1;
         let marker = Package::new("marker", &format!("1.{}.0", self.markers));
         let publisher = self.publisher.clone();
-        wait_until("a publish is accepted again", left(), async || {
+        wait_until_within("a publish is accepted again", left(), async || {
             let answer = publisher.try_publish(marker.frame()).await;
             answer.is_ok_and(|answer| answer.status == 200)
         })
         .await;
         self.same_everywhere(&marker.version, began).await;
         let what = format!("{voters} ready voters after the fault");
-        wait_until(&what, left(), async || {
+        wait_until_within(&what, left(), async || {
             for node in self.cluster.nodes.iter().filter(|node| node.running()) {
                 if !node.ready().await {
                     return false;
@@ -87,7 +88,7 @@ impl Ground {
 
     /// Every running node returns the marker, in the same bytes, to a client that has seen it on another node.
     async fn same_everywhere(&self, version: &str, began: Instant) {
-        let seen = wait_for("a node shows the marker", HEAL_WITHIN, async || {
+        let seen = wait_for_within("a node shows the marker", HEAL_WITHIN, async || {
             let answer = self.marker_at(&self.publisher, None).await?;
             let there = answer.text().contains(&format!("\"vers\":\"{version}\""));
             there.then_some(answer)
@@ -98,7 +99,7 @@ impl Ground {
             let client = node.client(self.publisher.token());
             let left = HEAL_WITHIN.saturating_sub(began.elapsed());
             let what = format!("{} shows what was acknowledged", node.name);
-            wait_until(&what, left, async || {
+            wait_until_within(&what, left, async || {
                 match self.marker_at(&client, Some(etag)).await {
                     Some(answer) if answer.status == 304 => true,
                     // A client that sends the ETag of the newer file never gets an older one.

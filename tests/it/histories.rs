@@ -40,7 +40,7 @@ async fn responses_match_the_history_while_nodes_are_killed() {
 /// Runs until `end`, or until the rounds of an ordinary run are done.
 async fn one_history(end: Option<Instant>) {
     let setup = Setup::nodes(3).balanced().set("log.level", LOG);
-    let mut cluster = setup.start("histories_kills").await;
+    let mut cluster = setup.quick_elections().start().await;
     let spec = TrafficSpec::of(&cluster).seed(seed("histories"));
     let traffic = Traffic::start(spec).await;
     traffic.progress(operations_between()).await;
@@ -91,7 +91,7 @@ async fn responses_match_the_history_after_operator_mistakes() {
         .by_ordinal()
         .balanced()
         .set("log.level", LOG);
-    let mut cluster = setup.start("histories_operator").await;
+    let mut cluster = setup.quick_elections().start().await;
     let spec = TrafficSpec::of(&cluster).seed(seed("histories of an operator"));
     let traffic = Traffic::start(spec).await;
     for mistake in ["volume lost", "older copy", "share missing"] {
@@ -146,7 +146,8 @@ async fn a_healthy_cluster_never_serves_stale_reads() {
 async fn one_calm_history(seed: u64) {
     let cluster = Setup::nodes(3)
         .set("log.level", LOG)
-        .start("histories_calm")
+        .quick_elections()
+        .start()
         .await;
     let spec = TrafficSpec::of(&cluster).seed(seed);
     let traffic = Traffic::start(spec).await;

@@ -52,7 +52,7 @@ pub(crate) fn tar() -> Tar {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_class_of_hostile_archive_is_refused() {
-    let mut attack = Attack::begin("hostile_archives").await;
+    let mut attack = Attack::begin().await;
     let cases = cases::all();
     let names: BTreeSet<&str> = cases.iter().map(|case| case.name).collect();
     assert_eq!(names.len(), cases.len(), "two cases have one name");

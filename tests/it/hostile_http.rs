@@ -4,15 +4,13 @@
 mod floods;
 mod smuggling;
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Setup, figure, raw_exchange, raw_request, wait_until};
 use reqwest::Method;
 use serde_json::Value;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn oversized_request_headers_are_refused() {
-    let mut cluster = Setup::nodes(1).start("oversized_heads").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let address = cluster.nodes[0].http;
     let line = |name: &str, bytes: usize| format!("{name}: {}\r\n", "a".repeat(bytes));
     let heads = [
@@ -77,7 +75,7 @@ async fn clients_cannot_forge_log_lines() {
     let setup = Setup::nodes(1)
         .set("log.format", "json")
         .set("log.level", "debug");
-    let cluster = setup.start("forged_lines").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let address = cluster.nodes[0].http;
     let forged = "%0a{\"message\":\"forged\"}%1b[2J%0d%0a";
@@ -115,7 +113,7 @@ async fn clients_cannot_forge_log_lines() {
     }
     let last = admin.get("/api/v1/crates/last").await;
     let id = last.header("x-request-id").expect("an id").to_owned();
-    wait_until("the last line", Duration::from_secs(10), async || {
+    wait_until("the last line", async || {
         cluster.nodes[0].said().contains(&id)
     })
     .await;

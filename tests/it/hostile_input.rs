@@ -28,7 +28,7 @@ pub(crate) struct Attack {
 }
 
 impl Attack {
-    pub(crate) async fn begin(test: &str) -> Attack {
+    pub(crate) async fn begin() -> Attack {
         let bytes_max = i64::try_from(TARBALL_BYTES_MAX).expect("a small number");
         let setup = Setup::nodes(1)
             .set("http.tarball_bytes_max", bytes_max)
@@ -36,7 +36,7 @@ impl Attack {
                 "registry.allowed_registries",
                 toml::Value::Array(Vec::new()),
             );
-        let cluster = setup.start(test).await;
+        let cluster = setup.start().await;
         let alice = cluster.admin().publisher("alice").await;
         let mut attack = Attack {
             cluster,
@@ -142,7 +142,7 @@ pub(crate) fn files_below(directory: &Path, files: &mut BTreeSet<PathBuf>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_broken_frame_is_refused() {
-    let mut attack = Attack::begin("broken_frames").await;
+    let mut attack = Attack::begin().await;
     let package = Package::new("framed", "1.0.0");
     let json = package.metadata().to_string().into_bytes();
     let tarball = package.tarball();
@@ -195,7 +195,7 @@ async fn a_broken_frame_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_body_beyond_its_limit_is_refused() {
-    let mut attack = Attack::begin("oversized").await;
+    let mut attack = Attack::begin().await;
     let package = Package::new("big", "1.0.0");
     let json = package.metadata().to_string().into_bytes();
     let json_bytes = json.len() as u32;
@@ -250,7 +250,7 @@ async fn a_body_beyond_its_limit_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn json_that_contradicts_the_manifest_is_refused() {
-    let mut attack = Attack::begin("contradictions").await;
+    let mut attack = Attack::begin().await;
     let package = Package::new("honest", "1.0.0").tables(
         "[dependencies.serde]\nversion = \"1\"\noptional = true\n[features]\nfast = [\"dep:serde\"]\n",
     );
@@ -294,7 +294,7 @@ async fn json_that_contradicts_the_manifest_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn names_and_versions_that_break_the_rules_are_refused() {
-    let mut attack = Attack::begin("names_and_versions").await;
+    let mut attack = Attack::begin().await;
     let long = "a".repeat(65);
     let names = [
         "", "1st", "-a", "a b", "a/b", "..", "é", "a.b", "nul", "CON", "foo::bar", &long,
@@ -333,7 +333,7 @@ fn named(name: &str, version: &str) -> Bytes {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn fields_of_a_future_cargo_are_ignored() {
-    let cluster = Setup::nodes(1).start("unknown_fields").await;
+    let cluster = Setup::nodes(1).start().await;
     let package = Package::new("from-the-future", "1.0.0");
     let mut json = package.metadata();
     json["provenance"] = json!({"signed": true});
@@ -347,7 +347,7 @@ async fn fields_of_a_future_cargo_are_ignored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_published_version_never_changes() {
-    let mut attack = Attack::begin("published_stays").await;
+    let mut attack = Attack::begin().await;
     let package = Package::new("settled", "1.0.0");
     attack
         .alice
@@ -381,7 +381,7 @@ async fn a_published_version_never_changes() {
 #[expect(clippy::too_many_lines, reason = "one table of mistakes and answers")]
 #[tokio::test(flavor = "multi_thread")]
 async fn tokens_are_limited_to_their_scopes_crates_and_lifetime() {
-    let mut attack = Attack::begin("tokens").await;
+    let mut attack = Attack::begin().await;
     let admin = attack.cluster.admin();
     let crate_of_alice = Package::new("alices", "1.0.0");
     attack
@@ -410,7 +410,7 @@ async fn tokens_are_limited_to_their_scopes_crates_and_lifetime() {
     let body = json!({"name": "e", "scopes": all, "expires_at": soon});
     let (_, expired) = admin.create_token("alice", &body).await;
     let expiring = admin.with_token(&expired);
-    wait_until("the token expires", Duration::from_secs(20), async || {
+    wait_until("the token expires", async || {
         expiring
             .delete("/api/v1/crates/alices/9.9.9/yank")
             .await
@@ -517,7 +517,7 @@ async fn foreign_calls(attack: &mut Attack, mallory: &Client) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_error_is_json() {
-    let mut attack = Attack::begin("every_error_is_json").await;
+    let mut attack = Attack::begin().await;
     let cases = [
         (Method::GET, "/no/such/path", 404),
         (Method::GET, "/api/v1/no-such-call", 404),

@@ -28,7 +28,7 @@ async fn refuse_all(attack: &mut Attack, status: u16, cases: Vec<(String, Vec<u8
 
 #[tokio::test(flavor = "multi_thread")]
 async fn entries_other_than_files_and_directories_are_refused() {
-    let mut attack = Attack::begin("entry_types").await;
+    let mut attack = Attack::begin().await;
     let allowed = [0, b'0', b'5', b'L'];
     let kinds = (0..=u8::MAX).filter(|kind| !allowed.contains(kind));
     let cases = kinds.map(|kind| {
@@ -42,7 +42,7 @@ async fn entries_other_than_files_and_directories_are_refused() {
 #[expect(clippy::too_many_lines, reason = "one table of mistakes and answers")]
 #[tokio::test(flavor = "multi_thread")]
 async fn a_manifest_that_breaks_the_rules_is_refused() {
-    let mut attack = Attack::begin("hostile_manifests").await;
+    let mut attack = Attack::begin().await;
     let package = honest();
     let good = package.manifest();
     let tarball = |manifest: &str| {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
@@ -20,10 +20,10 @@ const CLIENTS: usize = 8;
 async fn it_hosts_what_it_is_built_from() {
     fetch_locked();
     let crates = locked_crates();
-    let scratch = Scratch::new("hosts_what_it_is_built_from");
+    let scratch = Scratch::new();
     let (_s3, store) = s3_store(&scratch).await;
     let setup = Setup::nodes(3).balanced().store(store);
-    let mut cluster = setup.start_in(scratch).await;
+    let mut cluster = setup.quick_elections().start_in(scratch).await;
     let publisher = cluster.admin().publisher("builder").await;
 
     publish_all(&publisher, &crates).await;
@@ -147,11 +147,9 @@ async fn fetch_while_the_leader_dies(cluster: &mut Cluster, crates: usize) {
     let leader = cluster.leader().await;
     let root = workspace();
     let fetched = tokio::spawn(async move { cargo.run(&root, &["fetch", "--locked"]).await });
-    wait_until(
-        "half of the crates have come",
-        Duration::from_secs(120),
-        async || files_below(&cache) > crates / 2 || fetched.is_finished(),
-    )
+    wait_until("half of the crates have come", async || {
+        files_below(&cache) > crates / 2 || fetched.is_finished()
+    })
     .await;
     cluster.nodes[leader].kill();
     assert!(

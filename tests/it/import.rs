@@ -7,7 +7,6 @@ mod sources;
 mod switch;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use cratekeeper_tests::{Cluster, Outcome, Package, Reply, Setup, Upstream, wait_until};
 use serde_json::{Value, json};
@@ -85,7 +84,7 @@ pub(crate) async fn import_all(cluster: &Cluster, upstream: &Upstream) -> String
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_is_complete_and_repeatable() {
     let upstream = Upstream::start().await;
-    let cluster = Setup::nodes(3).balanced().start("import").await;
+    let cluster = Setup::nodes(3).balanced().start().await;
     add(&upstream, "anvils", "1.0.0", &[("zinc", "normal")]);
     add(&upstream, "anvils", "1.1.0", &[("zinc", "build")]);
     add(&upstream, "zinc", "1.0.0", &[("anvils", "dev")]);
@@ -109,7 +108,7 @@ async fn an_import_is_complete_and_repeatable() {
         .expect("starts");
     // Anvils have to wait for zinc, and so for this tool.
     let first = 1 + MANY;
-    wait_until("all other tarballs", Duration::from_secs(60), async || {
+    wait_until("all other tarballs", async || {
         upstream.tarball_requests() >= first
     })
     .await;
@@ -239,7 +238,7 @@ pub(crate) async fn the_old_token_stays_with_the_old_registry(cluster: &Cluster)
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_keeps_its_promises_on_one_node() {
-    let cluster = Setup::nodes(1).start("import_promises").await;
+    let cluster = Setup::nodes(1).start().await;
     every_page_of_the_search_is_read(&cluster).await;
     build_dependencies_are_imported_first(&cluster).await;
     later_yanks_are_imported(&cluster).await;
@@ -278,11 +277,7 @@ async fn an_expired_token_ends_the_import(cluster: &Cluster) {
     let expired = Arc::new(Notify::new());
     upstream.reply("/crates/", Reply::status(401).after(&expired));
     let expiry = async {
-        let in_time = Duration::from_secs(60);
-        wait_until("a download", in_time, async || {
-            upstream.tarball_requests() > 0
-        })
-        .await;
+        wait_until("a download", async || upstream.tarball_requests() > 0).await;
         upstream.reply("/index/config.json", Reply::status(401));
         expired.notify_one();
     };

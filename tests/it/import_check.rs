@@ -16,7 +16,7 @@ const CHECK: &[&str] = &["--check"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_finds_a_changed_file() {
-    let stage = Stage::start(Product::Nexus, "import_check_files", &[]).await;
+    let stage = Stage::start(Product::Nexus, &[]).await;
     let (old, sources) = (&stage.old, JAR.replace(".jar", "-sources.jar"));
     let without_checksum = |code: &str| {
         let content = zip(&[("Kit.java", code)]);
@@ -110,7 +110,7 @@ fn file_with(directory: &Path, content: &[u8]) -> Option<PathBuf> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_compares_versions_marks_tags_and_dependencies() {
-    let stage = Stage::start(Product::Artifactory, "import_check_lists", &[]).await;
+    let stage = Stage::start(Product::Artifactory, &[]).await;
     let old = &stage.old;
     let [removed, previous] = ["0.8.0", "0.9.0"].map(|it| old.add_npm("npm", &ui(it)));
     old.change("npm", &previous, |file| file.tags = vec!["stable"]);
@@ -156,7 +156,7 @@ async fn check_compares_versions_marks_tags_and_dependencies() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_compares_removals_and_messages_but_not_spellings() {
-    let stage = Stage::start(Product::Nexus, "import_check_removals", &[]).await;
+    let stage = Stage::start(Product::Nexus, &[]).await;
     let old = &stage.old;
     old.add_npm("npm", &ui("0.8.0"));
     old.add_npm("npm", &ui("0.9.0").field("deprecated", "use 1.0"));
@@ -181,12 +181,7 @@ async fn check_compares_removals_and_messages_but_not_spellings() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_finds_old_packages_at_any_source_of_a_lock_file() {
-    let stage = Stage::start(
-        Product::Nexus,
-        "import_check_sources",
-        &["npm", "pypi", "gem"],
-    )
-    .await;
+    let stage = Stage::start(Product::Nexus, &["npm", "pypi", "gem"]).await;
     stage.import(&[]).await.expect(true, &[]);
     let [registry, index, source] = ["npm", "pypi", "gem"].map(|it| stage.old.address(it));
     let second_name = "https://second.example.com/nexus/repository/npm/";
@@ -315,7 +310,7 @@ fn lock_files(stage: &Stage, npm: &str) -> [(&'static str, String); 9] {
 #[tokio::test(flavor = "multi_thread")]
 async fn check_requests_what_lock_files_need_at_the_old_urls() {
     let answered = ["npm", "pypi", "go", "gem"];
-    let stage = Stage::start(Product::Artifactory, "import_check_locks", &answered).await;
+    let stage = Stage::start(Product::Artifactory, &answered).await;
     stage.import(&[]).await.expect(true, &[]);
     let files = lock_files(&stage, "1.0.0");
     files

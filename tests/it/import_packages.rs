@@ -7,7 +7,6 @@ mod selection;
 pub(crate) mod stage;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use cratekeeper_tests::{NpmPackage, Reply, wait_until};
 use serde_json::{Value, json};
@@ -33,7 +32,7 @@ fn column(package: &Value, field: &str) -> Vec<String> {
 
 /// Imports a package whose versions are not in the order of their numbers.
 async fn import_with_dates() -> NpmStage {
-    let stage = NpmStage::start("import_packages", &["@acme/ui"]).await;
+    let stage = NpmStage::start(&["@acme/ui"]).await;
     for (version, time) in DATES {
         stage.old.add_published(&ui(version), time);
     }
@@ -140,7 +139,7 @@ async fn people_change_the_package(stage: &NpmStage) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_imports_continue() {
-    let stage = NpmStage::start("import_packages_killed", &["@acme/ui", "@acme/kit"]).await;
+    let stage = NpmStage::start(&["@acme/ui", "@acme/kit"]).await;
     let versions = Vec::from_iter((0..10).map(|minor| format!("1.{minor}.0")));
     for version in &versions {
         stage.old.add(&ui(version));
@@ -161,7 +160,7 @@ async fn killed_imports_continue() {
         .spawn()
         .expect("it starts");
     let admin = stage.cluster.admin();
-    wait_until("all other versions", Duration::from_secs(60), async || {
+    wait_until("all other versions", async || {
         let history = admin.history().await;
         history
             .iter()

@@ -11,7 +11,7 @@ use self::stage::{JAR, Stage, ui};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_formats_move_from_nexus() {
-    let stage = Stage::start(Product::Nexus, "import_nexus", &[]).await;
+    let stage = Stage::start(Product::Nexus, &[]).await;
     everything_moves(&stage).await;
     groups_choose_and_order_repositories(&stage).await;
     mistakes_are_explained(&stage).await;
@@ -19,7 +19,7 @@ async fn all_formats_move_from_nexus() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_formats_move_from_artifactory() {
-    let stage = Stage::start(Product::Artifactory, "import_artifactory", &[]).await;
+    let stage = Stage::start(Product::Artifactory, &[]).await;
     // People can upload an archive to any path.
     let uploaded = NpmPackage::new("@acme/uploaded", "1.0.0");
     let path = "acme-uploaded-1.0.0.tgz";
@@ -36,7 +36,7 @@ async fn all_formats_move_from_artifactory() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_free_artifactory_is_listed_without_sorting() {
-    let stage = Stage::start(Product::Artifactory, "import_artifactory_free", &[]).await;
+    let stage = Stage::start(Product::Artifactory, &[]).await;
     stage.old.use_free_edition();
     stage
         .import(&["--repository", "maven"])
@@ -48,7 +48,7 @@ async fn the_free_artifactory_is_listed_without_sorting() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn archives_move_from_any_folder_of_artifactory() {
-    let stage = Stage::start(Product::Artifactory, "import_artifactory_paths", &[]).await;
+    let stage = Stage::start(Product::Artifactory, &[]).await;
     let old = &stage.old;
     // Its folder has the name that lists have in Nexus.
     old.add_wheel("pypi", &Wheel::new("simple", "1.0"));

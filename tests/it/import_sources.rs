@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use crate::import_packages::stage::{command, run, write};
 
 /// Starts a node that owns all names in these tests. The file `token` contains a token of the old registry.
-async fn start(test: &str) -> Cluster {
+async fn start() -> Cluster {
     let formats = vec!["npm", "pypi", "maven", "go", "gem"];
     let setup = Setup::nodes(1).set("packages.formats", formats);
-    let cluster = setup.start(test).await;
+    let cluster = setup.start().await;
     for names in [
         "npm:@acme",
         "pypi:acme-kit",

@@ -22,7 +22,7 @@ const CRATES: usize = 9;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_workspace_is_published_completely_or_not_at_all() {
-    let cluster = Setup::nodes(1).start("joint_workspace").await;
+    let cluster = Setup::nodes(1).start().await;
     let (alice, bob) = publishers(&cluster).await;
     let cargo = Cargo::new(&cluster.scratch, "alice", &cluster.index(), alice.token());
     let root = workspace(&cargo);
@@ -149,7 +149,7 @@ fn body(packages: &[Package]) -> Bytes {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_rejections_are_reported() {
-    let cluster = Setup::nodes(1).start("joint_rejections").await;
+    let cluster = Setup::nodes(1).start().await;
     let (alice, bob) = publishers(&cluster).await;
     for name in ["bolts", "gears"] {
         let published = bob.publish(&Package::new(name, "1.0.0")).await;
@@ -202,7 +202,7 @@ async fn all_rejections_are_reported() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_without_answers_does_not_delay_large_releases() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("joint_warnings").await;
+    let cluster = mirroring(1, &upstream).start().await;
     // Otherwise, no new name would be sent to the upstream.
     let allow = ["policy", "allow", "crates-io/*", "--rule", "private_names"];
     let allow = [&allow[..], &["--reason", "copies"]].concat();
@@ -237,7 +237,7 @@ const POINTS: [&str; 9] = [
 #[tokio::test(flavor = "multi_thread")]
 async fn a_release_survives_a_crash_at_any_point() {
     let setup = Setup::nodes(1).faulty();
-    let mut cluster = setup.start("joint_publish_crashes").await;
+    let mut cluster = setup.start().await;
     for point in &POINTS[..amount(4, POINTS.len())] {
         an_interrupted_release_is_complete_or_missing(&mut cluster, point).await;
     }
@@ -283,7 +283,7 @@ pub(crate) async fn a_new_crate_has_one_publisher(cluster: &Cluster) {
     let taking = async {
         let what = "the release is about to be decided";
         let is_stored = async || cluster.stored_tarball(&stored).is_some();
-        wait_until(what, Duration::from_secs(30), is_stored).await;
+        wait_until(what, is_stored).await;
         bob.publish(&Package::new("second", "0.9.0")).await
     };
     let (released, taken) = tokio::join!(release(&alice, &packages), taking);

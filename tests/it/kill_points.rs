@@ -12,18 +12,14 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
 
 use cratekeeper_faults::{Named, POINTS, WOUNDS};
 use cratekeeper_tests::{Node, figure, wait_for, workspace};
 
-/// Far longer than it takes to reach any point.
-const REACHED_WITHIN: Duration = Duration::from_secs(60);
-
 /// Waits until the process has exited at `point`, where the test made it abort. Afterward, no abort is set.
 pub(crate) async fn ends_at(node: &mut Node, point: &str) {
     let what = format!("{} passes `{point}`", node.name);
-    let ended = wait_for(&what, REACHED_WITHIN, async || node.exited()).await;
+    let ended = wait_for(&what, async || node.exited()).await;
     node.kill();
     assert!(
         node.aborts_at(point) > 0,

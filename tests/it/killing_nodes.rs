@@ -10,7 +10,7 @@ const PUBLISHES_BETWEEN: usize = 60;
 #[tokio::test(flavor = "multi_thread")]
 async fn killing_each_node_in_turn_fails_no_cargo_command() {
     let setup = Setup::nodes(3).balanced();
-    let mut cluster = setup.start("killing_each_node").await;
+    let mut cluster = setup.quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, CLIENTS);
     let cargo = CargoAtWork::start(&cluster);
@@ -49,7 +49,7 @@ async fn killing_each_node_in_turn_fails_no_cargo_command() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killing_all_nodes_together_loses_nothing() {
-    let mut cluster = Setup::nodes(3).balanced().start("killing_all_nodes").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, CLIENTS);
     for _ in 0..2 {
@@ -70,7 +70,7 @@ async fn killing_all_nodes_together_loses_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stopping_leader_transfers_leadership_without_a_gap() {
-    let mut cluster = Setup::nodes(3).balanced().start("polite_stop").await;
+    let mut cluster = Setup::nodes(3).balanced().quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, CLIENTS);
     workload.progress(PUBLISHES_BETWEEN).await;

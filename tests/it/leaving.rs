@@ -4,13 +4,15 @@ use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::time::Duration;
 
-use cratekeeper_tests::{Package, Process, Setup, cratekeeper, figure, wait_until};
+use cratekeeper_tests::{
+    Package, Process, Setup, cratekeeper, figure, wait_until, wait_until_within,
+};
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stopping_does_not_wait_for_balancers_on_one_node() {
     let setup = Setup::nodes(1).set("node.drain_linger_seconds", 30);
-    let mut cluster = setup.start("single_stop").await;
+    let mut cluster = setup.start().await;
     let stopping = cluster.nodes[0].stop().await;
     figure("a single node's stop, ms", stopping.as_millis());
     assert!(stopping < Duration::from_secs(15), "it took {stopping:?}");
@@ -18,7 +20,7 @@ async fn stopping_does_not_wait_for_balancers_on_one_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn verbose_probes_show_their_checks_on_one_node() {
-    let cluster = Setup::nodes(1).start("probes").await;
+    let cluster = Setup::nodes(1).start().await;
     let ops = cluster.nodes[0].ops_client();
     let ready = ops.get("/readyz?verbose").await.expect_ok("readyz");
     let text = ready.text();
@@ -57,7 +59,7 @@ async fn verbose_probes_show_their_checks_on_one_node() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_drains_only_when_the_others_have_a_quorum() {
     let setup = Setup::nodes(3).set("node.drain_wait_seconds", 60);
-    let mut cluster = setup.start("drain_guard").await;
+    let mut cluster = setup.quick_elections().start().await;
     let leader = cluster.leader().await;
     let (away, leaving) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.nodes[away].kill();
@@ -68,7 +70,7 @@ async fn a_node_drains_only_when_the_others_have_a_quorum() {
         .spawn()
         .expect("it starts");
     let wait = Duration::from_secs(10);
-    wait_until("it is not ready", wait, async || {
+    wait_until_within("it is not ready", wait, async || {
         !cluster.nodes[leaving].ready().await
     })
     .await;
@@ -113,12 +115,12 @@ async fn a_node_drains_only_when_the_others_have_a_quorum() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_needed_node_stops_after_its_maximum_drain_time() {
     let setup = Setup::nodes(3).set("node.drain_wait_seconds", 2);
-    let mut cluster = setup.start("drain_bound").await;
+    let mut cluster = setup.quick_elections().start().await;
     let leader = cluster.leader().await;
     cluster.nodes[(leader + 1) % 3].kill();
     // Until the leader notices this, it does not seem to be needed.
     let client = cluster.admin_at(leader);
-    wait_until("two ready nodes", Duration::from_secs(10), async || {
+    wait_until("two ready nodes", async || {
         let state = client.cluster().await;
         let members = state["members"].as_array().expect("members");
         members.iter().filter(|one| one["ready"] == true).count() == 2
@@ -133,9 +135,11 @@ async fn a_needed_node_stops_after_its_maximum_drain_time() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn systemd_is_notified_on_one_node() {
-    let mut cluster = Setup::nodes(1).start("supervised").await;
+    let mut cluster = Setup::nodes(1).start().await;
     cluster.nodes[0].stop().await;
-    let path = cluster.scratch.path().join("notify");
+    // The path of a socket can have only 107 bytes.
+    let directory = tempfile::tempdir_in("/tmp").expect("it is writable");
+    let path = directory.path().join("notify");
     let socket = UnixDatagram::bind(&path).expect("a short path");
     let patience = Duration::from_secs(20);
     socket.set_read_timeout(Some(patience)).expect("a timeout");
@@ -177,7 +181,7 @@ async fn systemd_is_notified_on_one_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_failed_storage_ends_a_node_and_not_a_failed_snapshot_on_one_node() {
-    let mut cluster = Setup::nodes(1).start("storage_fails").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let admin = cluster.admin();
     let snapshot = async || admin.post("/api/v1/cluster/snapshot", &json!({})).await;
     let in_the_way = |directory: &Path| {
@@ -215,7 +219,7 @@ async fn only_failed_storage_ends_a_node_and_not_a_failed_snapshot_on_one_node()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_with_the_same_configuration_form_one_cluster() {
-    let cluster = Setup::nodes(3).by_ordinal().start("by_ordinal").await;
+    let cluster = Setup::nodes(3).by_ordinal().start().await;
     let names: Vec<&str> = cluster
         .nodes
         .iter()

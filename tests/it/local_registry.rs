@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::process::Command;
-use std::time::Duration;
 
 use cratekeeper_tests::{
     Authority, CertificateFiles, Client, Leaf, NO_TOKEN, Process, Scratch, cratekeeper, free_port,
@@ -12,7 +11,7 @@ use serde_json::Value;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_local_registry_obeys_its_options_alone() {
-    let scratch = Scratch::new("local_registry");
+    let scratch = Scratch::new();
     let (data, elsewhere) = (
         scratch.path().join("it's dev"),
         scratch.path().join("production"),
@@ -46,15 +45,11 @@ async fn a_local_registry_obeys_its_options_alone() {
     arguments.push(data.display().to_string());
     let log = scratch.log("dev");
     let mut dev = Process::start("dev", "/usr/bin/env".as_ref(), arguments, &log);
-    wait_until(
-        "the registry is ready",
-        Duration::from_secs(60),
-        async || {
-            let said = fs::read_to_string(&log).unwrap_or_default();
-            assert!(dev.exited().is_none(), "{said}");
-            said.contains("Cratekeeper is ready") && said.contains("[registries.mine]")
-        },
-    )
+    wait_until("the registry is ready", async || {
+        let said = fs::read_to_string(&log).unwrap_or_default();
+        assert!(dev.exited().is_none(), "{said}");
+        said.contains("Cratekeeper is ready") && said.contains("[registries.mine]")
+    })
     .await;
     let probe = Client::new(&format!("http://{ops}"), NO_TOKEN);
     probe.get("/readyz").await.expect_ok("the chosen port");

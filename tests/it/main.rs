@@ -67,6 +67,7 @@ mod past_index;
 mod plain_cargo;
 mod power_loss;
 mod prefetch;
+mod previous_release;
 mod public;
 mod public_formats;
 mod public_go;

@@ -1,7 +1,5 @@
 //! The command line adds and removes nodes, and a node that lost its volume rejoins as a new member.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Cluster, Package, Setup, wait_until};
 use serde_json::Value;
 
@@ -10,7 +8,7 @@ use crate::workload::{Workload, assert_nothing_lost};
 #[tokio::test(flavor = "multi_thread")]
 async fn one_node_grows_to_five_and_shrinks_again() {
     let setup = Setup::nodes(1).set("node.drain_linger_seconds", 0);
-    let mut cluster = setup.start("one_to_five").await;
+    let mut cluster = setup.start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 2);
     workload.progress(20).await;
@@ -60,7 +58,7 @@ async fn one_node_grows_to_five_and_shrinks_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_single_node_can_change_its_name_and_address() {
-    let mut cluster = Setup::nodes(1).start("another_address").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let port = cluster.nodes[0].peer.port();
     let address = format!("localhost:{port}");
     let node = &mut cluster.nodes[0];
@@ -68,7 +66,7 @@ async fn a_single_node_can_change_its_name_and_address() {
     node.set("peer.advertise", address.as_str());
     node.set("node.name", "renamed");
     node.start_and_wait().await;
-    wait_until("it has moved", Duration::from_secs(20), async || {
+    wait_until("it has moved", async || {
         let members = cluster.admin().cluster().await["members"].take();
         members[0]["address"] == *address && members[0]["name"] == "renamed"
     })
@@ -77,7 +75,7 @@ async fn a_single_node_can_change_its_name_and_address() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn refuses_to_found_over_an_existing_store() {
-    let mut cluster = Setup::nodes(1).start("everything_lost").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let answer = cluster
         .admin()
         .publish(&Package::new("precious", "1.0.0"))
@@ -89,10 +87,7 @@ async fn refuses_to_found_over_an_existing_store() {
     node.stop().await;
     node.wipe();
     node.start();
-    wait_until("it refuses", Duration::from_secs(20), async || {
-        node.exited().is_some()
-    })
-    .await;
+    wait_until("it refuses", async || node.exited().is_some()).await;
     let said = node.said();
     for part in ["founded earlier", "cratekeeper restore", "empty store"] {
         assert!(said.contains(part), "it did not say {part:?}:\n{said}");
@@ -101,7 +96,7 @@ async fn refuses_to_found_over_an_existing_store() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_its_directory_rejoins_with_a_new_id() {
-    let mut cluster = Setup::nodes(3).balanced().start("volume_lost").await;
+    let mut cluster = Setup::nodes(3).balanced().quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 2);
     workload.progress(20).await;
@@ -133,7 +128,7 @@ async fn a_node_without_its_directory_rejoins_with_a_new_id() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_founder_with_an_empty_disk_does_not_found_a_second_cluster() {
-    let mut cluster = Setup::nodes(1).start("no_second_founding").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let answer = cluster
         .admin()
         .publish(&Package::new("once", "1.0.0"))
@@ -143,11 +138,9 @@ async fn a_founder_with_an_empty_disk_does_not_found_a_second_cluster() {
     cluster.nodes[0].wipe();
     cluster.nodes[0].set("cluster.id", "another");
     cluster.nodes[0].start();
-    let ended = cratekeeper_tests::wait_for(
-        "the node refuses to found",
-        Duration::from_secs(20),
-        async || cluster.nodes[0].exited(),
-    )
+    let ended = cratekeeper_tests::wait_for("the node refuses to found", async || {
+        cluster.nodes[0].exited()
+    })
     .await;
     assert!(!ended.success());
     let said = cluster.nodes[0].said();

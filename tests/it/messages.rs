@@ -9,7 +9,7 @@ const ENDS_WITHIN: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_data_directory_in_use_causes_a_clear_error() {
-    let mut cluster = Setup::nodes(1).start("second_process").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let directory = cluster.nodes[0].directory.clone();
     let second = cluster.add_node();
     second.live_in(&directory);
@@ -30,7 +30,7 @@ async fn a_restart_on_a_full_disk_explains_what_to_do() {
     let mut disk = None;
     let mut cluster = Setup::nodes(1)
         .set("node.disk_reserve_bytes", 48 << 20)
-        .start_with("restart_on_full_disk", |cluster| {
+        .start_with(|cluster| {
             disk = Some(SmallDisk::mount(&cluster.nodes[0].directory, 400));
         })
         .await;
@@ -63,7 +63,7 @@ async fn refused(cluster: &Cluster, arguments: &[&str]) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_accept_names_of_nodes_and_show_names_and_ids() {
-    let mut cluster = Setup::nodes(3).start("names_and_ids").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     // Give the third node an ID that differs from the number in its name.
     cluster.nodes[2].kill();
     cluster.nodes[2].wipe();

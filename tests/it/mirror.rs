@@ -43,9 +43,6 @@ pub(crate) use corrupt_tarballs::corrupt_tarballs_never_arrive;
 pub(crate) use retractions::one_answer_removes_nothing;
 pub(crate) use verdicts::{denying, rules_apply_to_stored_tarballs};
 
-/// A file is checked again after two seconds.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
-
 /// Nodes that mirror this upstream as `crates-io`.
 pub(crate) fn mirroring(nodes: usize, upstream: &Upstream) -> Setup {
     Setup::nodes(nodes).set("upstream.crates-io", upstream.settings())
@@ -157,7 +154,7 @@ async fn checked_file(client: &Client, name: &str) -> String {
         return known.text();
     }
     let what = format!("the upstream is asked for {name}");
-    let checked = wait_for(&what, CHECK_TIMEOUT, async || {
+    let checked = wait_for(&what, async || {
         let answer = get_again(client, &known, name).await;
         answer.header("age").is_none().then_some(answer)
     });

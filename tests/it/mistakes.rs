@@ -12,7 +12,7 @@ const ALREADY_EXISTS: &str = "already exists";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_explains_each_mistake_on_one_node() {
-    let cluster = Setup::nodes(1).start("mistakes").await;
+    let cluster = Setup::nodes(1).start().await;
     let alice = user(
         &cluster,
         "alice",
@@ -175,7 +175,7 @@ async fn owners(alice: &Cargo) {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_recommended_tokens_work_with_authenticated_reads() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("recommended_tokens").await;
+    let cluster = setup.start().await;
     let first = user(&cluster, "alice", &["read", "publish-new"]).await;
     let place = first.library("tool", "1.0.0", "");
     publish(&first, &place).await;

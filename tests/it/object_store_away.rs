@@ -1,7 +1,5 @@
 //! The object store is unreachable. Publishing reports it, reads still work, and a partly published version is never visible.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Package, S3Server, Scratch, Setup, Store, wait_until};
 
 /// Starts an S3 server in the test's directory. Also returns the settings that nodes need to use it.
@@ -13,7 +11,7 @@ pub(crate) async fn s3_store(scratch: &Scratch) -> (S3Server, Store) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_index_works_while_the_object_store_is_down() {
-    let scratch = Scratch::new("object_store_away");
+    let scratch = Scratch::new();
     let (mut s3, store) = s3_store(&scratch).await;
     let cluster = Setup::nodes(3)
         .balanced()
@@ -49,11 +47,9 @@ async fn the_index_works_while_the_object_store_is_down() {
     }
 
     s3.restart().await;
-    wait_until(
-        "the publish succeeds",
-        Duration::from_secs(30),
-        async || publisher.publish(&late).await.status == 200,
-    )
+    wait_until("the publish succeeds", async || {
+        publisher.publish(&late).await.status == 200
+    })
     .await;
     for package in [&early, &late] {
         let answer = publisher.download(&package.name, &package.version).await;

@@ -7,8 +7,6 @@ mod npm;
 mod python;
 mod repeated_files;
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Answer, Client, ClientNetwork, Cluster, Visitor, wait_until};
 use serde_json::Value;
 
@@ -31,8 +29,8 @@ struct Registry {
 }
 
 impl Registry {
-    async fn start(test: &str) -> Registry {
-        let cluster = serving_all_formats(1).start(test).await;
+    async fn start() -> Registry {
+        let cluster = serving_all_formats(1).start().await;
         let admin = cluster.admin();
         Registry { cluster, admin }
     }
@@ -78,7 +76,7 @@ impl Registry {
     async fn must_link(&self, path: &str, id: &str) {
         let (visitor, link) = (Visitor::new(self.url()), format!("href=\"/packages/{id}\""));
         let what = format!("{id} on {path}");
-        wait_until(&what, Duration::from_secs(30), async || {
+        wait_until(&what, async || {
             visitor.get(path).await.text().contains(&link)
         })
         .await;

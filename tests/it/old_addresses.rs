@@ -2,8 +2,6 @@
 
 pub(crate) mod tokens;
 
-use std::time::Duration;
-
 use cratekeeper_tests::{
     Answer, Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, PypiUpstream, Setup, Wheel,
     raw_exchange, upload_form, wait_until,
@@ -12,7 +10,6 @@ use reqwest::Method;
 
 use crate::packages::all_formats::{FORMATS, publish, serving_all_formats};
 
-const WAIT: Duration = Duration::from_secs(30);
 /// Format, beginning of the host name, and path of each address.
 const ADDRESSES: [(&str, &str, &str); 9] = [
     ("npm", "nexus", "/repository/npm"),
@@ -86,13 +83,13 @@ async fn publish_all(cluster: &Cluster, name: &str) {
     }
 }
 
-async fn start(setup: Setup, test: &str) -> Cluster {
-    setup.start_with(test, add_addresses).await
+async fn start(setup: Setup) -> Cluster {
+    setup.start_with(add_addresses).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn old_addresses_serve_and_receive_all_formats() {
-    let cluster = start(serving_all_formats(1), "old-addresses").await;
+    let cluster = start(serving_all_formats(1)).await;
     publish_all(&cluster, "kit").await;
     unknown_tokens_count_as_no_token(&cluster).await;
     documents_spell_tarballs_as_the_old_product(&cluster).await;
@@ -105,7 +102,7 @@ async fn old_addresses_serve_and_receive_all_formats() {
         "cratekeeper_old_address_requests_total{{address=\"{address}\",token=\"ignored\"}}"
     );
     assert!(cluster.nodes[0].metric(&series).await > Some(0.0));
-    wait_until("the log names the old address", WAIT, async || {
+    wait_until("the log names the old address", async || {
         let log = cluster.nodes[0].said();
         let mut lines = log.lines();
         lines.any(|line| line.contains(&address) && line.contains("(old token)"))
@@ -249,7 +246,7 @@ async fn old_addresses_lead_to_public_packages() {
     let setup = serving_all_formats(1)
         .set("upstream.npm", npm.settings())
         .set("upstream.pypi", pypi.settings());
-    let cluster = start(setup, "old-addresses-public").await;
+    let cluster = start(setup).await;
 
     let own = format!("{}/npm", cluster.public_url);
     for registry in [url(&cluster, "verdaccio"), own] {

@@ -10,7 +10,7 @@ const CLIENTS: usize = 1100;
 const REQUEST: &[u8] = b"HEAD /index/config.json HTTP/1.1\r\nhost: localhost\r\n\r\n";
 
 /// Starts one node with these limits, written as `soft:hard`.
-async fn node_with(limits: &str, test: &str) -> Cluster {
+async fn node_with(limits: &str) -> Cluster {
     let this = std::process::id().to_string();
     let raised = Command::new("prlimit")
         .args(["--pid", &this, "--nofile=4096:"])
@@ -21,7 +21,7 @@ async fn node_with(limits: &str, test: &str) -> Cluster {
     );
     let prlimit = ["prlimit".to_owned(), format!("--nofile={limits}")];
     Setup::nodes(1)
-        .start_with(test, |cluster| cluster.nodes[0].start_through(&prlimit))
+        .start_with(|cluster| cluster.nodes[0].start_through(&prlimit))
         .await
 }
 
@@ -65,7 +65,7 @@ async fn publishes(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_raises_its_soft_limit_of_open_files() {
-    let cluster = node_with("1024:4096", "soft_limit").await;
+    let cluster = node_with("1024:4096").await;
     let mut clients = clients(&cluster).await;
     publishes(&cluster).await;
     for client in &mut clients {
@@ -77,7 +77,7 @@ async fn a_node_raises_its_soft_limit_of_open_files() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_low_hard_limit_reserves_open_files_for_the_node() {
-    let cluster = node_with("1024:1024", "hard_limit").await;
+    let cluster = node_with("1024:1024").await;
     let said = cluster.nodes[0].said();
     assert!(
         said.contains("the limit of open files is too low for http.connections_max"),

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cratekeeper_tests::{Cluster, Package, S3Server, Scratch, Setup, wait_for, wait_until};
 
-const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
+const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) async fn publish(cluster: &Cluster, place: usize, name: &str, version: &str) {
     let answer = cluster
@@ -52,7 +52,7 @@ pub(crate) fn copy(from: &Path, to: &Path) {
 pub(crate) async fn wait_reason(cluster: &Cluster, place: usize, parts: &[&str]) {
     let client = cluster.nodes[place].ops_client();
     let what = format!("node {place} is not ready because of {parts:?}");
-    wait_until(&what, WAIT_TIMEOUT, async || {
+    wait_until(&what, async || {
         let answer = client
             .try_send(reqwest::Method::GET, "/readyz", None, &[])
             .await;
@@ -64,7 +64,7 @@ pub(crate) async fn wait_reason(cluster: &Cluster, place: usize, parts: &[&str])
 /// Waits until the node exits with an error. Its log must contain all `parts`.
 pub(crate) async fn refuses(cluster: &mut Cluster, place: usize, parts: &[&str]) {
     let node = &mut cluster.nodes[place];
-    let status = node.ended(WAIT_TIMEOUT).await;
+    let status = node.ended(STEP_TIMEOUT).await;
     let log = node.said();
     assert!(!status.success(), "{log}");
     for part in parts {
@@ -73,8 +73,12 @@ pub(crate) async fn refuses(cluster: &mut Cluster, place: usize, parts: &[&str])
 }
 
 /// Runs the test with the nodes in `first` started before the others.
-async fn a_lost_founder_joins(test: &str, nodes: usize, first: &[usize]) {
-    let mut cluster = Setup::nodes(nodes).by_ordinal().start(test).await;
+async fn a_lost_founder_joins(nodes: usize, first: &[usize]) {
+    let mut cluster = Setup::nodes(nodes)
+        .by_ordinal()
+        .quick_elections()
+        .start()
+        .await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     kill_all(&mut cluster);
     cluster.nodes[0].wipe();
@@ -101,20 +105,17 @@ async fn a_lost_founder_joins(test: &str, nodes: usize, first: &[usize]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_founder_without_data_or_share_never_founds_again() {
-    a_lost_founder_joins("lost_founder", 3, &[0]).await;
+    a_lost_founder_joins(3, &[0]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_founder_joins_a_cluster_of_five_that_starts_late() {
-    a_lost_founder_joins("lost_founder_of_five", 5, &[0, 3]).await;
+    a_lost_founder_joins(5, &[0, 3]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_forgotten_restore_setting_never_replaces_live_nodes() {
-    let mut cluster = Setup::nodes(3)
-        .by_ordinal()
-        .start("forgotten_restore")
-        .await;
+    let mut cluster = Setup::nodes(3).by_ordinal().quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     let backup = cluster.scratch.path().join("backup").display().to_string();
     cluster
@@ -139,7 +140,7 @@ async fn a_forgotten_restore_setting_never_replaces_live_nodes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_the_share_accepts_no_tarballs() {
-    let mut cluster = Setup::nodes(3).start("missing_share").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     cluster.nodes[1].stop().await;
     let mount = unmount_store(&mut cluster, 1);
@@ -191,7 +192,7 @@ async fn a_node_serves_the_index_until_its_share_is_there(cluster: &mut Cluster,
     );
 
     symlink(cluster.scratch.path().join("tarballs"), &share).expect("links");
-    wait_until("uploads", WAIT_TIMEOUT, async || {
+    wait_until("uploads", async || {
         cluster.nodes[1].probe("/readyz/write").await
     })
     .await;
@@ -209,7 +210,7 @@ async fn a_node_serves_the_index_while_its_store_hangs(cluster: &mut Cluster, mo
     assert_eq!(versions(cluster, 1, "kept").await, 3);
 
     mount_store(cluster, mount);
-    wait_until("uploads", WAIT_TIMEOUT, async || {
+    wait_until("uploads", async || {
         cluster.nodes[1].probe("/readyz/write").await
     })
     .await;
@@ -218,7 +219,7 @@ async fn a_node_serves_the_index_while_its_store_hangs(cluster: &mut Cluster, mo
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_the_store_of_another_cluster_does_not_start() {
-    let mut cluster = Setup::nodes(1).start("another_store").await;
+    let mut cluster = Setup::nodes(1).start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     cluster.nodes[0].stop().await;
     let mount = unmount_store(&mut cluster, 0);
@@ -229,15 +230,15 @@ async fn a_node_with_the_store_of_another_cluster_does_not_start() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_older_copy_of_a_data_directory_never_outvotes_the_newest() {
-    an_older_copy_is_refused(Setup::nodes(3).start("older_copy").await).await;
+    an_older_copy_is_refused(Setup::nodes(3).quick_elections().start().await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_older_copy_is_also_detected_with_a_bucket() {
-    let scratch = Scratch::new("older_copy_on_s3");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let setup = Setup::nodes(3).store(s3.store());
-    an_older_copy_is_refused(setup.start_in(scratch).await).await;
+    an_older_copy_is_refused(setup.quick_elections().start_in(scratch).await).await;
 }
 
 async fn an_older_copy_is_refused(mut cluster: Cluster) {
@@ -283,7 +284,7 @@ async fn an_older_copy_is_refused(mut cluster: Cluster) {
 /// The copy is younger than the record in the tarball store, and from the same run. So only the leader can notice it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_that_is_seconds_old_is_refused() {
-    let mut cluster = Setup::nodes(3).start("young_copy").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     let place = (cluster.leader().await + 1) % 3;
     let directory = cluster.nodes[place].directory.clone();
@@ -308,7 +309,7 @@ async fn a_copy_that_is_seconds_old_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_left_by_a_lost_majority_serves_what_it_has() {
-    let mut cluster = Setup::nodes(3).start("lost_majority").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     kill_all(&mut cluster);
     for node in &mut cluster.nodes[1..] {
@@ -339,7 +340,7 @@ async fn a_node_left_by_a_lost_majority_serves_what_it_has() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_error_for_swapped_data_directories_names_both_nodes() {
-    let mut cluster = Setup::nodes(3).start("exchanged_directories").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     publish(&cluster, 0, "kept", "1.0.0").await;
     kill_all(&mut cluster);
     let exchange = |cluster: &Cluster| {
@@ -365,10 +366,7 @@ async fn the_error_for_swapped_data_directories_names_both_nodes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_volumes_can_be_replaced_one_after_the_other() {
-    let mut cluster = Setup::nodes(3)
-        .by_ordinal()
-        .start("all_volumes_replaced")
-        .await;
+    let mut cluster = Setup::nodes(3).by_ordinal().quick_elections().start().await;
     for place in [2, 1, 0] {
         publish(&cluster, place, "kept", &format!("{place}.0.0")).await;
         cluster.nodes[place].stop().await;
@@ -379,10 +377,7 @@ async fn all_volumes_can_be_replaced_one_after_the_other() {
         cluster.wait_voters(3).await;
     }
     let token = cluster.nodes[0].directory.join("admin-token");
-    wait_until("the unknown token is deleted", WAIT_TIMEOUT, async || {
-        !token.exists()
-    })
-    .await;
+    wait_until("the unknown token is deleted", async || !token.exists()).await;
     for place in 0..3 {
         assert_eq!(versions(&cluster, place, "kept").await, 3, "node {place}");
     }
@@ -390,23 +385,19 @@ async fn all_volumes_can_be_replaced_one_after_the_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_resumed_node_serves_no_stale_index_files() {
-    let cluster = Setup::nodes(3).start("frozen_node").await;
+    let cluster = Setup::nodes(3).start().await;
     let leader = cluster.leader().await;
     let frozen = (leader + 1) % 3;
     for patch in 0..10 {
         cluster.nodes[frozen].process().signal("STOP");
         let version = format!("1.0.{patch}");
-        let answer = wait_for(
-            "a publish without the frozen node",
-            WAIT_TIMEOUT,
-            async || {
-                let published = cluster
-                    .admin_at(leader)
-                    .publish(&Package::new("kept", &version))
-                    .await;
-                (published.status == 200).then_some(published)
-            },
-        );
+        let answer = wait_for("a publish without the frozen node", async || {
+            let published = cluster
+                .admin_at(leader)
+                .publish(&Package::new("kept", &version))
+                .await;
+            (published.status == 200).then_some(published)
+        });
         answer.await;
         cluster.nodes[frozen].process().signal("CONT");
         assert_eq!(versions(&cluster, frozen, "kept").await, patch + 1);

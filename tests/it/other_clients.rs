@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 #[tokio::test(flavor = "multi_thread")]
 async fn index_paths_of_other_clients_lead_to_the_same_file() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("index_paths").await;
+    let cluster = setup.start().await;
     let client = cluster.admin().publisher("alice").await;
     for name in ["abc", "Inflected", "refs"] {
         publish(&client, Package::new(name, "1.0.0")).await;
@@ -45,7 +45,7 @@ async fn index_paths_of_other_clients_lead_to_the_same_file() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_client_learns_why_it_is_refused() {
-    let cluster = Setup::nodes(1).start("refused_clients").await;
+    let cluster = Setup::nodes(1).start().await;
     let visitor = Visitor::new(&cluster.public_url);
     for (path, status) in [("/crates/%FF", 400), ("/nowhere", 404), ("/search/", 200)] {
         let page = visitor.get(path).await;
@@ -84,7 +84,7 @@ async fn every_client_learns_why_it_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn browsers_get_compressed_pages() {
-    let cluster = Setup::nodes(1).start("compressed_pages").await;
+    let cluster = Setup::nodes(1).start().await;
     let admin = cluster.admin();
     for (path, encoding) in [
         ("/", Some("gzip")),
@@ -107,7 +107,7 @@ async fn config_json_keeps_its_bytes() {
         ("authenticated", r#","auth-required":true"#),
     ] {
         let setup = Setup::nodes(1).set("registry.read_access", read_access);
-        let cluster = setup.start(&format!("config_json_{read_access}")).await;
+        let cluster = setup.start().await;
         let config = cluster.admin().get("/index/config.json").await;
         let url = &cluster.public_url;
         assert_eq!(
@@ -119,7 +119,7 @@ async fn config_json_keeps_its_bytes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_explains_an_index_url_without_sparse() {
-    let cluster = Setup::nodes(1).start("without_sparse").await;
+    let cluster = Setup::nodes(1).start().await;
     let client = cluster.admin().publisher("alice").await;
     publish(&client, Package::new("refs", "1.0.0")).await;
     let index = cluster.index();
@@ -138,7 +138,7 @@ async fn cargo_explains_an_index_url_without_sparse() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn responses_contain_the_fields_of_crates_io() {
-    let cluster = Setup::nodes(1).start("crates_io_fields").await;
+    let cluster = Setup::nodes(1).start().await;
     let client = cluster.admin().publisher("alice").await;
     with_links(&client).await;
     without_links(&client).await;

@@ -104,7 +104,7 @@ const LISTS: [[&str; 5]; 7] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_and_api_agree() {
-    let cluster = Setup::nodes(1).start("pages_and_api_agree").await;
+    let cluster = Setup::nodes(1).start().await;
     let (admin, index) = (cluster.admin(), cluster.index());
     let alice = admin.publisher("alice").await;
     let newest = Package::new("anvils", "1.10.0").depends_on("coal", "1", &index);
@@ -191,7 +191,7 @@ fn links_after<'a>(html: &'a str, beginning: &str) -> Vec<&'a str> {
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_work_without_a_majority() {
     let setup = Setup::nodes(2).set("registry.token_trust_seconds", 3);
-    let mut cluster = setup.start("pages_without_a_majority").await;
+    let mut cluster = setup.quick_elections().start().await;
     let alice = cluster.admin().publisher("alice").await;
     let published = alice.publish(&Package::new("anvils", "1.0.0")).await;
     published.expect_ok("a crate");
@@ -201,7 +201,7 @@ async fn pages_work_without_a_majority() {
     assert!(!anyone.get("/").await.text().contains(banner));
 
     cluster.nodes[1].kill();
-    wait_until("pages have a banner", Duration::from_secs(20), async || {
+    wait_until("pages have a banner", async || {
         anyone.get("/").await.text().contains(banner)
     })
     .await;
@@ -217,15 +217,11 @@ async fn pages_work_without_a_majority() {
             "{path}: {page}"
         );
     }
-    wait_until(
-        "the cluster has no majority",
-        Duration::from_secs(20),
-        async || {
-            let state = admin.get("/admin/cluster").await;
-            let state = state.expect_ok("the state of the cluster").text();
-            state.contains("No majority.")
-        },
-    )
+    wait_until("the cluster has no majority", async || {
+        let state = admin.get("/admin/cluster").await;
+        let state = state.expect_ok("the state of the cluster").text();
+        state.contains("No majority.")
+    })
     .await;
     // The token may have been revoked meanwhile, so it opens nothing else.
     for path in ["/me", "/admin/history"] {
@@ -238,7 +234,7 @@ async fn pages_work_without_a_majority() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_keep_their_style_during_an_upgrade() {
-    let cluster = Setup::nodes(1).start("style_of_the_pages").await;
+    let cluster = Setup::nodes(1).start().await;
     let visitor = Visitor::new(&cluster.public_url);
     let page = visitor.get("/").await.text();
     let assets = page.split("\"/assets/").skip(1);

@@ -14,7 +14,7 @@ const NAMES: [&str; 2] = ["anvils", "Iron-Bolts"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn past_indexes_equal_the_files_of_that_time() {
-    let cluster = Setup::nodes(1).start("past_index_files").await;
+    let cluster = Setup::nodes(1).start().await;
     let admin = cluster.admin();
     let mut random = fastrand::Rng::with_seed(seed("past_index_files"));
     let mut yanked: Vec<(String, bool)> = Vec::new();
@@ -91,7 +91,7 @@ async fn last_change(client: &Client) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_resolves_as_of_a_moment() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("past_index_cargo").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let publish = async |version| {
         let published = admin.publish(&Package::new("anvils", version)).await;
@@ -136,7 +136,7 @@ async fn past_indexes_protect_like_the_current_one() {
         upstream.add(&Package::new("mirrored", version));
     }
     let setup = mirroring(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("past_index_protection").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     past_files_have_the_yanks_of_their_time(&cluster).await;
     past_files_omit_removed_versions(&cluster).await;

@@ -9,14 +9,14 @@ const REGISTRY: [&str; 2] = ["--registry", "mine"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_works_on_one_node_read_publicly() {
-    let cluster = Setup::nodes(1).start("cargo_on_one_node_public").await;
+    let cluster = Setup::nodes(1).start().await;
     a_day_with_cargo(&cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_works_on_one_node_read_with_a_token() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("cargo_on_one_node_token").await;
+    let cluster = setup.start().await;
     a_day_with_cargo(&cluster).await;
     strangers_are_turned_away(&cluster).await;
 }
@@ -24,7 +24,7 @@ async fn cargo_works_on_one_node_read_with_a_token() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_works_on_three_balanced_nodes_read_publicly() {
     let setup = Setup::nodes(3).balanced();
-    let cluster = setup.start("cargo_on_three_nodes_public").await;
+    let cluster = setup.start().await;
     a_day_with_cargo(&cluster).await;
     cluster.one_history().await;
 }
@@ -34,7 +34,7 @@ async fn cargo_works_on_three_balanced_nodes_read_with_a_token() {
     let setup = Setup::nodes(3)
         .balanced()
         .set("registry.read_access", "authenticated");
-    let cluster = setup.start("cargo_on_three_nodes_token").await;
+    let cluster = setup.start().await;
     a_day_with_cargo(&cluster).await;
     strangers_are_turned_away(&cluster).await;
     cluster.one_history().await;

@@ -84,7 +84,7 @@ async fn power_cuts_of_all_nodes_lose_no_acknowledged_write() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts of the whole cluster"));
-    let mut on = OnDisks::start(setup(), "power_cuts_of_all").await;
+    let mut on = OnDisks::start(setup()).await;
     let mut writers = Writers::new(&on.cluster, WRITERS, &mut dice).await;
     let (mut cuts, began) = (Cuts::default(), Instant::now());
     while !enough(cuts.count, amount(4, 40), began, WHOLE_SHARE) {
@@ -129,7 +129,7 @@ async fn power_cuts_of_one_node_do_not_stop_the_others() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts of one node"));
-    let mut on = OnDisks::start(setup(), "power_cuts_of_one").await;
+    let mut on = OnDisks::start(setup()).await;
     let mut writers = Writers::new(&on.cluster, WRITERS, &mut dice).await;
     let (mut cuts, began) = (Cuts::default(), Instant::now());
     while !enough(cuts.count, amount(2, 16), began, SINGLE_SHARE) {
@@ -161,7 +161,7 @@ async fn receiving_a_snapshot_survives_power_cuts() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts while a snapshot is received"));
-    let mut on = OnDisks::start(setup(), "power_cuts_receiving").await;
+    let mut on = OnDisks::start(setup()).await;
     let mut writers = Writers::new(&on.cluster, WRITERS, &mut dice).await;
     let mut cuts = Cuts::default();
     let away = (on.cluster.leader().await + 1) % 3;
@@ -192,7 +192,7 @@ async fn founding_and_joining_survive_power_cuts() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts while founding and joining"));
-    let mut on = OnDisks::lay_out(setup(), "power_cuts_founding").await;
+    let mut on = OnDisks::lay_out(setup()).await;
     let mut cuts = Cuts::default();
     for sign in FILES_WHILE_ENTERING {
         on.start_until_there(&[0], sign);
@@ -226,7 +226,7 @@ async fn acknowledged_tarballs_survive_power_cuts() {
         return;
     }
     let mut dice = Rng::with_seed(seed("power cuts of a single node"));
-    let mut on = OnDisks::start_with_tarballs(Setup::nodes(1), "power_cuts_tarballs").await;
+    let mut on = OnDisks::start_with_tarballs(Setup::nodes(1)).await;
     let mut writers = Writers::new(&on.cluster, WRITERS, &mut dice).await;
     let (mut cuts, began) = (Cuts::default(), Instant::now());
     while !enough(cuts.count, amount(3, 12), began, TARBALLS_SHARE) {

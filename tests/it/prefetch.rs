@@ -7,7 +7,7 @@ use cratekeeper_tests::{
 use serde_json::json;
 
 use crate::images::small_index;
-use crate::public::{WITHIN, set_rules};
+use crate::public::set_rules;
 
 /// The clients write their lock files without the registry.
 const LOCK: &str = "set -e
@@ -45,7 +45,7 @@ async fn prefetched_projects_build_without_upstreams() {
         .set("upstream.pypi", pypi.settings())
         .set("upstream.go", go.settings())
         .set("upstream.gems", gems.settings());
-    let cluster = setup.start("prefetched_projects").await;
+    let cluster = setup.start().await;
     let programs = ["npm", "uv", "go", "bundle"];
     let Some(network) = ClientNetwork::new(&cluster.scratch, "prefetch", &programs).await else {
         return;
@@ -90,7 +90,7 @@ async fn prefetched_projects_build_without_upstreams() {
     let printed = cluster.command(&command).await;
     assert_eq!(printed, "fetched versions: 6 of 6\n");
     let is_recorded = async || before < asked();
-    wait_until("the node reads what frame 1.0 needs", WITHIN, is_recorded).await;
+    wait_until("the node reads what frame 1.0 needs", is_recorded).await;
     let info = cluster.admin().get("/gems/info/old_pad").await;
     info.expect_ok("what Bundler needs");
 
@@ -112,7 +112,7 @@ async fn a_prefetch_names_what_is_refused_or_missing() {
         .set("packages.formats", vec!["maven", "image"])
         .set("upstream.maven", maven.settings())
         .set("upstream.hub", hub.settings());
-    let cluster = setup.start("refused_prefetch").await;
+    let cluster = setup.start().await;
     let rule = json!({"name": "not this", "deny": {"package": "maven:org.example:bad"}});
     set_rules(&cluster.admin(), json!([rule])).await;
     let write = |name: &str, text: &str| {
@@ -168,7 +168,7 @@ async fn a_prefetch_follows_gradle_and_notices_a_full_mirror() {
     let setup = Setup::nodes(1)
         .set("packages.formats", vec!["maven"])
         .set("upstream.maven", settings);
-    let cluster = setup.start("prefetch_for_gradle").await;
+    let cluster = setup.start().await;
     let path = cluster.scratch.path().join("verification-metadata.xml");
     let write = |file: &str| {
         let text = format!(

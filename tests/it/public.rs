@@ -21,11 +21,10 @@ mod refusals;
 mod rules;
 pub(crate) mod usage;
 
-use std::time::Duration;
-
 use cratekeeper_tests::lab::FakeClock;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, NpmPackage, NpmUpstream, Setup, figure, wait_for, wait_until,
+    Answer, Client, Cluster, NpmPackage, NpmUpstream, Setup, figure, test_name, wait_for,
+    wait_until,
 };
 use reqwest::Method;
 use serde_json::Value;
@@ -33,9 +32,6 @@ use serde_json::Value;
 pub(crate) use crate::images::passing_time::{DAY, HOUR, MINUTE};
 pub(crate) use crate::mirror::{ago, apply, set_rules};
 use crate::packages::serving_npm;
-
-/// Time limit for what nodes do within seconds.
-pub(crate) const WITHIN: Duration = Duration::from_secs(30);
 
 /// Nodes that own `@acme`, and mirror this upstream as `npm`.
 pub(crate) fn mirroring_npm(nodes: usize, upstream: &NpmUpstream) -> Setup {
@@ -47,18 +43,14 @@ pub(crate) struct Clocks(Vec<FakeClock>);
 
 impl Clocks {
     /// Starts nodes whose clocks can jump. Without libfaketime, reports that the test is skipped, and returns `None`.
-    pub(crate) async fn start(setup: Setup, test: &str) -> Option<(Cluster, Clocks)> {
-        Clocks::start_ahead(setup, 0, test).await
+    pub(crate) async fn start(setup: Setup) -> Option<(Cluster, Clocks)> {
+        Clocks::start_ahead(setup, 0).await
     }
 
     /// Like `start`, with clocks that are this many seconds ahead from the beginning.
-    pub(crate) async fn start_ahead(
-        setup: Setup,
-        seconds: i64,
-        test: &str,
-    ) -> Option<(Cluster, Clocks)> {
+    pub(crate) async fn start_ahead(setup: Setup, seconds: i64) -> Option<(Cluster, Clocks)> {
         let mut clocks = Vec::new();
-        let starting = setup.start_with(test, |cluster| {
+        let starting = setup.start_with(|cluster| {
             for node in &mut cluster.nodes {
                 let clock = FakeClock::of(node, &cluster.scratch);
                 clocks.extend(clock.inspect(|it| it.jump(seconds)));
@@ -67,7 +59,7 @@ impl Clocks {
         let cluster = starting.await;
         if clocks.is_empty() {
             let why = "skipped: libfaketime is not installed: run scripts/setup";
-            figure(test, why);
+            figure(&test_name(), why);
             return None;
         }
         Some((cluster, Clocks(clocks)))
@@ -123,7 +115,7 @@ pub(crate) async fn checked_list(client: &Client, upstream: &NpmUpstream, name: 
     let before = upstream.document_requests(name);
     let known = client.get(&list_path(name)).await.expect_ok(name);
     let what = format!("the upstream is asked for {name}");
-    wait_until(&what, WITHIN, async || {
+    wait_until(&what, async || {
         get_again(client, &known, name).await;
         upstream.document_requests(name) > before
     })
@@ -134,7 +126,7 @@ pub(crate) async fn checked_list(client: &Client, upstream: &NpmUpstream, name: 
 /// Revalidates a document until it has exactly these versions, and returns it.
 pub(crate) async fn list_with(client: &Client, name: &str, expected: &[&str]) -> Value {
     let what = format!("{name} has the versions {expected:?}");
-    wait_for(&what, WITHIN, async || {
+    wait_for(&what, async || {
         let known = client.get(&list_path(name)).await.expect_ok(name);
         let document = known.json();
         if versions(&document) == expected {
@@ -149,7 +141,7 @@ pub(crate) async fn list_with(client: &Client, name: &str, expected: &[&str]) ->
 /// Waits until the history has at least this many events of a type, and returns them.
 pub(crate) async fn recorded(admin: &Client, kind: &str, count: usize) -> Vec<Value> {
     let what = format!("{count} events of the type {kind}");
-    wait_for(&what, WITHIN, async || {
+    wait_for(&what, async || {
         let mut events = admin.history().await;
         events.retain(|event| event["type"] == kind);
         (events.len() >= count).then_some(events)
@@ -163,7 +155,7 @@ pub(crate) async fn use_version(cluster: &Cluster, package: &NpmPackage) {
     admin.get(&path).await.expect_ok(&path);
     let stream = format!("public:npm/npm:{}", package.name);
     let what = format!("the use of {path} is recorded");
-    wait_until(&what, WITHIN, async || {
+    wait_until(&what, async || {
         admin.history().await.iter().any(|event| {
             let version = format!("\"{}\"", package.version);
             event["type"] == "public_file_used"

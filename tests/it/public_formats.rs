@@ -17,7 +17,7 @@ async fn hidden_packages_stay_missing_while_the_upstream_is_down() {
     let setup = mirroring_maven(1, &maven)
         .set("upstream.go", go.settings())
         .set("registry.read_access", "authenticated");
-    let mut cluster = setup.start("formats_hidden").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     publish_hidden_packages(&admin).await;
     paths_above_namespaces_stay_here(&cluster, &go).await;
@@ -79,7 +79,7 @@ async fn paths_above_namespaces_stay_here(cluster: &Cluster, go: &GoUpstream) {
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_know_the_same_on_all_nodes_and_after_a_restore() {
     let upstream = MavenUpstream::start().await;
-    let mut cluster = mirroring_maven(3, &upstream).start("formats_rules").await;
+    let mut cluster = mirroring_maven(3, &upstream).start().await;
     let (admin, clients) = (cluster.admin(), nodes(&cluster));
     let [first, old, young] = ["0.9", "1.0", "2.0"].map(|it| format!("org.example:kit:{it}"));
     let last_week = OffsetDateTime::now_utc() - Duration::days(7);
@@ -138,7 +138,7 @@ async fn the_first_download_knows_the_license(cluster: &Cluster, upstream: &Mave
 async fn offline_lists_have_only_versions_that_builds_can_use() {
     let (maven, go) = (MavenUpstream::start().await, GoUpstream::start().await);
     let setup = mirroring_maven(1, &maven).set("upstream.go", go.settings());
-    let mut cluster = setup.start("formats_offline").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     // New versions of Go would be too young.
     set_rules(&admin, json!([])).await;

@@ -14,7 +14,6 @@ use std::collections::BTreeSet;
 use cratekeeper_tests::{Cluster, ImageContent, ImageUpstream, Setup, digest_of, wait_until};
 
 use crate::images::serving_images;
-use crate::public::WITHIN;
 
 /// Nodes that serve images, and mirror this upstream as `hub`.
 pub(crate) fn mirroring_images(nodes: usize, upstream: &ImageUpstream) -> Setup {
@@ -25,7 +24,7 @@ pub(crate) fn mirroring_images(nodes: usize, upstream: &ImageUpstream) -> Setup 
 pub(crate) async fn wait_recorded(cluster: &Cluster, images: &[&ImageContent]) {
     let files = images.iter().flat_map(|image| image.everything());
     let digests: BTreeSet<String> = files.map(|file| digest_of(file)).collect();
-    wait_until("all files of the images are recorded", WITHIN, async || {
+    wait_until("all files of the images are recorded", async || {
         let mut events = cluster.admin().history().await;
         events.retain(|event| event["type"] == "public_file_used");
         let text = serde_json::Value::from(events).to_string();

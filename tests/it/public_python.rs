@@ -22,7 +22,6 @@ use reqwest::{Method, Url};
 use serde_json::Value;
 
 use crate::packages::serving_python;
-use crate::public::WITHIN;
 
 const ACCEPT_JSON: (&str, &str) = ("accept", "application/vnd.pypi.simple.v1+json");
 
@@ -61,7 +60,7 @@ pub(crate) async fn checked_list(client: &Client, upstream: &PypiUpstream, name:
     let before = upstream.document_requests(name);
     let known = get_list(client, name).await.expect_ok(name);
     let what = format!("the upstream is asked for {name}");
-    wait_until(&what, WITHIN, async || {
+    wait_until(&what, async || {
         get_again(client, &known, name).await;
         upstream.document_requests(name) > before
     })
@@ -72,7 +71,7 @@ pub(crate) async fn checked_list(client: &Client, upstream: &PypiUpstream, name:
 /// Revalidates a list until it has exactly these versions, and returns it.
 pub(crate) async fn list_with(client: &Client, name: &str, expected: &[&str]) -> Value {
     let what = format!("{name} has the versions {expected:?}");
-    wait_for(&what, WITHIN, async || {
+    wait_for(&what, async || {
         let known = get_list(client, name).await.expect_ok(name);
         let document = known.json();
         if versions(&document) == expected {
@@ -122,7 +121,7 @@ pub(crate) async fn use_file(cluster: &Cluster, file: impl Into<PythonFile>) {
     let path = file_path(&admin, &file).await;
     admin.get(&path).await.expect_ok(&path);
     let what = format!("the use of {path} is recorded");
-    wait_until(&what, WITHIN, async || {
+    wait_until(&what, async || {
         admin.history().await.iter().any(|event| {
             event["type"] == "public_file_used" && event.to_string().contains(&file.name)
         })

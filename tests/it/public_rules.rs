@@ -8,7 +8,7 @@ use cratekeeper_tests::{
     OsvReport, Outcome, Setup, Visitor, WebhookReceiver, wait_until,
 };
 
-use crate::public::{WITHIN, recorded};
+use crate::public::recorded;
 use crate::public_images::tags::a_young_manifest_waits;
 use crate::public_images::{mirroring_images, wait_recorded};
 
@@ -87,7 +87,7 @@ async fn malware_of_maven_go_and_ruby_is_refused_shown_and_recalled() {
         .set("upstream.go", go.settings())
         .set("upstream.gems", gems.settings())
         .set("policy.osv", osv.url());
-    let mut cluster = setup.start("public_rules_malware").await;
+    let mut cluster = setup.start().await;
     let alice = cluster.admin().publisher("alice").await;
     for path in samples.iter().flat_map(|it| &it.paths) {
         alice.get(path).await.expect_ok(path);
@@ -106,7 +106,7 @@ async fn malware_of_maven_go_and_ruby_is_refused_shown_and_recalled() {
     cluster.nodes[0].start_and_wait().await;
     for sample in &samples {
         let is_refused = async || alice.get(&sample.paths[1]).await.status == 403;
-        wait_until("the malware is refused", WITHIN, is_refused).await;
+        wait_until("the malware is refused", is_refused).await;
         is_shown_and_recalled(&cluster, sample).await;
     }
     recorded(&cluster.admin(), "public_version_reported", 3).await;
@@ -123,7 +123,7 @@ async fn malware_of_maven_go_and_ruby_is_refused_shown_and_recalled() {
 }
 
 async fn is_sent(receiver: &WebhookReceiver, names: &[&str]) {
-    wait_until("the webhook names all versions", WITHIN, async || {
+    wait_until("the webhook names all versions", async || {
         let text = serde_json::Value::from(receiver.accepted()).to_string();
         names.iter().all(|name| text.contains(name))
     })
@@ -172,7 +172,7 @@ async fn other_spellings_are_accepted(cluster: &Cluster, go: &GoUpstream) {
 async fn a_recall_and_a_denial_of_a_moved_tag_point_to_its_earlier_digest() {
     let (upstream, receiver) = (ImageUpstream::start().await, WebhookReceiver::start().await);
     let setup = mirroring_images(1, &upstream).set("webhook.security", receiver.settings());
-    let mut cluster = setup.start("public_rules_moved").await;
+    let mut cluster = setup.start().await;
     let [old, new] = a_young_manifest_waits(&mut cluster, &upstream).await;
     let all_output = async |arguments: &[&str]| {
         let output = cluster.tool(arguments).output().await;
@@ -267,7 +267,7 @@ async fn commands_and_pages_find_the_digest_of_a_public_tag() {
     let image = ImageContent::with(vec![Bytes::from("{}"), Bytes::from("layer")]);
     upstream.add("library/web", "1.27", &image);
     let setup = mirroring_images(1, &upstream).set("policy.osv", osv.url());
-    let mut cluster = setup.start("public_rules_images").await;
+    let mut cluster = setup.start().await;
     let alice = cluster.admin().publisher("alice").await;
     let (manifest, tagged) = ("/v2/hub/library/web/manifests/1.27", "hub/library/web:1.27");
     alice.get(manifest).await.expect_ok(manifest);

@@ -7,7 +7,7 @@ const CRATE: &str = "/index/ac/me/acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rate_limits_are_disabled_by_default() {
-    let cluster = Setup::nodes(1).start("no_rate_limit").await;
+    let cluster = Setup::nodes(1).start().await;
     let admin = cluster.admin();
     admin
         .publish(&Package::new("acme", "1.0.0"))
@@ -29,7 +29,7 @@ async fn a_limited_client_learns_when_to_retry() {
     let cluster = Setup::nodes(1)
         .set("http.rate_limit_per_second", 1)
         .set("http.rate_limit_burst", 60)
-        .start("rate_limit")
+        .start()
         .await;
     let first = cluster.admin().publisher("first").await;
     let second = cluster.admin().publisher("second").await;
@@ -90,7 +90,7 @@ async fn trusted_proxies_can_identify_their_clients() {
             "http.trusted_proxies",
             toml::Value::Array(vec!["127.0.0.0/8".into()]),
         )
-        .start("trusted_proxy")
+        .start()
         .await;
     let anybody = cluster.admin().with_token(NO_TOKEN);
     let asks = async |address: &str| {
@@ -159,7 +159,7 @@ async fn cargo_succeeds_in_spite_of_a_rate_limit() {
     let cluster = Setup::nodes(1)
         .set("http.rate_limit_per_second", 5)
         .set("http.rate_limit_burst", 40)
-        .start("patient_cargo")
+        .start()
         .await;
     let publisher = cluster.admin().publisher("diligent").await;
     let mut dependencies = String::new();

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::{Cluster, Package, Setup, wait_until};
+use cratekeeper_tests::{Cluster, Package, Setup, wait_until, wait_until_within};
 use serde_json::Value;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_read_replica_serves_clients_but_never_votes() {
-    let mut cluster = Setup::nodes(3).start("reader").await;
+    let mut cluster = Setup::nodes(3).quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     publisher
         .publish(&Package::new("before", "1.0.0"))
@@ -31,17 +31,13 @@ async fn a_read_replica_serves_clients_but_never_votes() {
         assert_eq!(reader.index_lines(name).await.len(), 1, "{name}");
         reader.download(name, "1.0.0").await.expect_ok(name);
     }
-    wait_until(
-        "the reader's search knows it",
-        Duration::from_secs(10),
-        async || {
-            reader
-                .get("/api/v1/crates?q=elsewhere")
-                .await
-                .text()
-                .contains("elsewhere")
-        },
-    )
+    wait_until("the reader's search knows it", async || {
+        reader
+            .get("/api/v1/crates?q=elsewhere")
+            .await
+            .text()
+            .contains("elsewhere")
+    })
     .await;
 
     // If the replica voted, two of four nodes would not be a majority.
@@ -61,7 +57,7 @@ async fn a_read_replica_serves_clients_but_never_votes() {
     assert!(ready, "losing the majority does not take a reader out");
     let reader = cluster.nodes[3].client(publisher.token());
     let (began, wait) = (Instant::now(), Duration::from_secs(15));
-    wait_until("no writes are promised", wait, async || {
+    wait_until_within("no writes are promised", wait, async || {
         // Sometimes the last voter still sends heartbeats.
         assert_eq!(reader.index_lines("two-of-three").await.len(), 1);
         let is_over = Duration::from_secs(8) < began.elapsed();
@@ -72,7 +68,7 @@ async fn a_read_replica_serves_clients_but_never_votes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_read_replica_without_its_volume_replaces_itself() {
-    let mut cluster = Setup::nodes(1).start("reader_volume").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let publisher = cluster.admin().publisher("steady").await;
     publisher
         .publish(&Package::new("kept", "1.0.0"))

@@ -11,7 +11,6 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::access_matrix::{pages_about_alices, requests_about_alices};
-use crate::public::WITHIN;
 
 /// Headers that differ between any two responses.
 const UNIQUE_HEADERS: [&str; 3] = ["date", "x-request-id", "x-amz-request-id"];
@@ -26,7 +25,7 @@ const MEMBER: &str = "/api/v1/teams/crypto/members/carol";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hidden_crates_look_like_free_names() {
-    let registry = Registry::begin("hidden_crates").await;
+    let registry = Registry::begin().await;
     let Registry {
         admin,
         alice,
@@ -72,7 +71,7 @@ async fn hidden_crates_look_like_free_names() {
 /// Without authentication, cargo sends no token, so no one can build with a limited crate. It must not become public, though.
 #[tokio::test(flavor = "multi_thread")]
 async fn limits_need_authenticated_reading() {
-    let mut registry = Registry::begin("limits_with_public_reads").await;
+    let mut registry = Registry::begin().await;
     let node = &mut registry.cluster.nodes[0];
     node.stop().await;
     node.set("registry.read_access", "public");
@@ -121,12 +120,12 @@ struct Registry {
 }
 
 impl Registry {
-    async fn begin(test: &str) -> Registry {
+    async fn begin() -> Registry {
         let setup = Setup::nodes(1)
             .set("registry.read_access", "authenticated")
             // The node never has the crate in memory, as after a restart.
             .set("node.folded_crates_max", 1);
-        let cluster = setup.start(test).await;
+        let cluster = setup.start().await;
         let admin = cluster.admin();
         let registry = Registry {
             alice: admin.publisher("alice").await,
@@ -149,7 +148,7 @@ impl Registry {
         let readers = json!({"readers": ["team:crypto", "builds"]});
         change(admin, Method::PUT, LIMIT, Some(readers)).await;
         // Otherwise, the first record of downloads can appear between two answers that must be equal.
-        wait_until("the first record", WITHIN, async || {
+        wait_until("the first record", async || {
             let recall = admin.get("/api/v1/recall?version=anvils@1.0.0").await;
             !recall.json()["recorded_since"].is_null()
         })

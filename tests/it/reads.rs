@@ -74,7 +74,7 @@ async fn read(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_shows_acknowledged_crates_while_leadership_moves() {
-    let cluster = Setup::nodes(3).start("moving_leadership").await;
+    let cluster = Setup::nodes(3).start().await;
     let moved = AtomicBool::new(false);
     let moving = async {
         for _ in 0..8 {
@@ -104,7 +104,7 @@ async fn every_node_shows_acknowledged_crates_while_leadership_moves() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_shows_acknowledged_crates_from_its_start_until_it_stops() {
-    let mut cluster = Setup::nodes(3).start("restarted_reader").await;
+    let mut cluster = Setup::nodes(3).start().await;
     let (publisher, reader) = (cluster.admin_at(0), cluster.admin_at(2));
     let restarted = AtomicBool::new(false);
     let restarting = async {

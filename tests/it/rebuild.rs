@@ -7,7 +7,7 @@ const STEPS: u64 = 400;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rebuilt_projections_equal_the_live_ones() {
-    let mut cluster = Setup::nodes(1).start("rebuild").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let seed = seed("rebuild");
     random_workload(&cluster, seed).await;
     let (sequence, chain) = cluster.wait_converged().await;

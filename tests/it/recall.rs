@@ -20,7 +20,7 @@ use cratekeeper_tests::{
 };
 use serde_json::{Value, json};
 
-use crate::public::{WITHIN, mirroring_npm, recorded, tarball_path};
+use crate::public::{mirroring_npm, recorded, tarball_path};
 use crate::trusted_jobs::{github_job, gitlab_job, trust};
 
 /// The services around a registry.
@@ -74,7 +74,7 @@ impl Company {
         }
         cluster.wait_converged().await;
         let path = "/api/v1/upstreams/npm/crates/any/1.0.0/users";
-        wait_until("the first record of downloads", WITHIN, async || {
+        wait_until("the first record of downloads", async || {
             !admin.get(path).await.expect_ok(path).json()["recorded_since"].is_null()
         })
         .await;
@@ -105,7 +105,7 @@ impl Company {
         let (admin, path) = (self.cluster.admin(), tarball_path(package));
         client.get(&path).await.expect_ok(&path);
         let stream = format!("public:npm/npm:{}", package.name);
-        wait_until("the use is recorded", WITHIN, async || {
+        wait_until("the use is recorded", async || {
             let uses = recorded(&admin, "public_file_used", 1).await;
             let mut own = uses.iter().filter(|event| event["stream"] == stream);
             own.any(|event| {

@@ -71,7 +71,7 @@ pub(crate) fn closed() -> Setup {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn websites_cannot_use_the_password_of_a_visitor() {
-    let cluster = closed().start("remembered_passwords").await;
+    let cluster = closed().start().await;
     websites_change_nothing(&cluster).await;
     browsers_are_not_asked_for_a_password(&cluster.admin().with_token(NO_TOKEN)).await;
 

@@ -2,14 +2,17 @@
 
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::{Client, Cluster, Node, PUBLISHER_SCOPES, Package, Setup, wait_until};
+use cratekeeper_tests::{
+    BEFORE_FALLBACK, Client, Cluster, Node, PUBLISHER_SCOPES, Package, Setup, wait_until,
+    wait_until_within,
+};
 use reqwest::Method;
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::timeout;
 
-const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
+const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 /// More than the kernel buffers for a client that does not read.
 const LARGE_FILE_BYTES: usize = 6 << 20;
 
@@ -17,7 +20,7 @@ const LARGE_FILE_BYTES: usize = 6 << 20;
 async fn removing_a_running_node_fails_no_request() {
     let setup = Setup::nodes(3).set("registry.read_access", "authenticated");
     let setup = setup.set("node.drain_linger_seconds", 1);
-    let mut cluster = setup.start("removal_under_load").await;
+    let mut cluster = setup.start().await;
     // This is the hardest case: the node leads, and receives the request for its own removal.
     let place = cluster.leader().await;
     let (node, other) = (&cluster.nodes[place], cluster.admin_at((place + 1) % 3));
@@ -35,12 +38,9 @@ async fn removing_a_running_node_fails_no_request() {
     let (admin, path) = (cluster.admin_at(place), member_path(&cluster, place).await);
     let began = Instant::now();
     let removal = tokio::spawn(async move { admin.delete(&path).await });
-    wait_until("it is not ready", WAIT_TIMEOUT, async || {
-        !node.ready().await
-    })
-    .await;
+    wait_until("it is not ready", async || !node.ready().await).await;
     let (client, mut versions) = (node.client(&token), 0);
-    wait_until("the linger is over", WAIT_TIMEOUT, async || {
+    wait_until("the linger is over", async || {
         versions += 1;
         let package = Package::new("late", &format!("0.{versions}.0"));
         client.publish(&package).await.expect_ok("a publish");
@@ -58,16 +58,16 @@ async fn removing_a_running_node_fails_no_request() {
     upload.write_all(&frame).await.expect("the node reads");
     let answer = String::from_utf8(rest_of(upload).await).expect("text");
     assert!(answer.contains("HTTP/1.1 200"), "{answer}");
-    let removed = timeout(WAIT_TIMEOUT, removal).await.expect("it ends");
+    let removed = timeout(STEP_TIMEOUT, removal).await.expect("it ends");
     removed.expect("an answer").expect_ok("the removal");
     assert_eq!(other.index_lines("slow").await.len(), 1);
 
-    wait_until("the port is closed", WAIT_TIMEOUT, async || {
+    wait_until("the port is closed", async || {
         TcpStream::connect(node.http).await.is_err()
     })
     .await;
     assert!(rest_of(download).await.ends_with(&large), "it was cut");
-    let ended = cluster.nodes[place].ended(WAIT_TIMEOUT).await;
+    let ended = cluster.nodes[place].ended(STEP_TIMEOUT).await;
     let said = cluster.nodes[place].said();
     assert_eq!(ended.code(), Some(1), "{said}");
     let message = "the node cannot continue: this node was removed from its cluster";
@@ -77,27 +77,27 @@ async fn removing_a_running_node_fails_no_request() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_is_ready_again_if_its_removal_is_interrupted() {
     let setup = Setup::nodes(3).set("node.drain_linger_seconds", 60);
-    let cluster = setup.start("removal_interrupted").await;
+    let cluster = setup.start().await;
     let leader = cluster.leader().await;
     let place = (leader + 1) % 3;
     let (node, admin) = (&cluster.nodes[place], cluster.admin_at(leader));
     let path = member_path(&cluster, place).await;
     let path_of_leader = member_path(&cluster, leader).await;
     tokio::spawn(async move { admin.try_send(Method::DELETE, &path, None, &[]).await });
-    wait_until("it drains", WAIT_TIMEOUT, async || {
+    wait_until("it drains", async || {
         node.metric("cratekeeper_draining").await == Some(1.0)
     })
     .await;
 
     cluster.nodes[leader].process().signal("STOP");
-    wait_until("it is ready for writes", WAIT_TIMEOUT, async || {
+    wait_until_within("it is ready for writes", BEFORE_FALLBACK, async || {
         node.probe("/readyz/write").await
     })
     .await;
 
     // A node that hangs gets no linger.
     let admin = cluster.admin_at(place);
-    let removed = timeout(WAIT_TIMEOUT, admin.delete(&path_of_leader)).await;
+    let removed = timeout(STEP_TIMEOUT, admin.delete(&path_of_leader)).await;
     removed.expect("it does not wait").expect_ok("the removal");
     assert!(node.running());
 }
@@ -109,7 +109,7 @@ async fn a_node_is_ready_again_if_the_others_fail_while_it_drains() {
     let setup = setup
         .set("cluster.election_min_ms", 3000)
         .set("cluster.election_max_ms", 5000);
-    let mut cluster = setup.start("removal_refused_late").await;
+    let mut cluster = setup.start().await;
     let leader = cluster.leader().await;
     let (place, other) = ((leader + 1) % 3, (leader + 2) % 3);
     let admin = cluster.admin_at(leader);
@@ -119,17 +119,17 @@ async fn a_node_is_ready_again_if_the_others_fail_while_it_drains() {
     let upload = begin(&cluster.nodes[place], head, publisher.token(), 100).await;
     let (asked, path) = (admin.clone(), member_path(&cluster, place).await);
     let removal = tokio::spawn(async move { asked.delete(&path).await });
-    wait_until("the status explains it", WAIT_TIMEOUT, async || {
+    wait_until("the status explains it", async || {
         admin.cluster().await.to_string().contains("being removed")
     })
     .await;
 
     cluster.nodes[other].kill();
     drop(upload);
-    let refused = timeout(WAIT_TIMEOUT, removal).await.expect("it ends");
+    let refused = timeout(STEP_TIMEOUT, removal).await.expect("it ends");
     let refused = refused.expect("an answer");
     assert_eq!(refused.status, 409, "{}", refused.text());
-    wait_until("it is ready for writes", WAIT_TIMEOUT, async || {
+    wait_until("it is ready for writes", async || {
         cluster.nodes[place].probe("/readyz/write").await
     })
     .await;
@@ -170,7 +170,7 @@ async fn begin(node: &Node, head: &str, token: &str, status: u16) -> TcpStream {
 
 async fn rest_of(mut stream: TcpStream) -> Vec<u8> {
     let mut rest = Vec::new();
-    let read = timeout(WAIT_TIMEOUT, stream.read_to_end(&mut rest)).await;
+    let read = timeout(STEP_TIMEOUT, stream.read_to_end(&mut rest)).await;
     read.expect("it ends").expect("the connection is intact");
     rest
 }

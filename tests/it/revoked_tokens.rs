@@ -1,7 +1,6 @@
 //! A revoked token is useless on every node, even on one that has not received the revocation.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use cratekeeper_domain::TokenText;
 use cratekeeper_tests::{Client, Package, Setup, wait_until};
@@ -14,7 +13,7 @@ async fn a_node_that_restarts_alone_accepts_no_tokens() {
     let setup = Setup::nodes(3)
         .set("registry.read_access", "authenticated")
         .set("http.publish_deadline_seconds", 3);
-    let mut cluster = setup.start("revoked_meanwhile").await;
+    let mut cluster = setup.quick_elections().start().await;
     let admin = cluster.admin();
     let account = admin.create_account("alice", "publisher").await;
     assert_eq!(account.status, 200, "{}", account.text());
@@ -39,11 +38,9 @@ async fn a_node_that_restarts_alone_accepts_no_tokens() {
     cluster.nodes[2].start();
     cluster.nodes[2].wait_alive().await;
     let here = cluster.admin_at(2);
-    wait_until(
-        "the node shows what it knows of the cluster",
-        Duration::from_secs(30),
-        async || here.get("/api/v1/cluster").await.status == 200,
-    )
+    wait_until("the node shows what it knows of the cluster", async || {
+        here.get("/api/v1/cluster").await.status == 200
+    })
     .await;
     for path in paths {
         let answer = stolen.get(path).await;
@@ -80,7 +77,7 @@ async fn assert_no_call_succeeds(stolen: &Client) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_with_invented_tokens_share_questions_to_the_leader() {
-    let cluster = Setup::nodes(3).start("invented_tokens").await;
+    let cluster = Setup::nodes(3).start().await;
     let follower = &cluster.nodes[(cluster.leader().await + 1) % 3];
     let sent = (0..100).map(|number| async move {
         let invented = TokenText::from_random([number; 32]);
@@ -94,7 +91,7 @@ async fn requests_with_invented_tokens_share_questions_to_the_leader() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lagging_node_can_revoke_a_new_token() {
-    let cluster = Setup::nodes(3).faulty().start("revoked_behind").await;
+    let cluster = Setup::nodes(3).faulty().start().await;
     let leader = cluster.leader().await;
     let admin = cluster.admin_at(leader);
     admin.create_account("alice", "publisher").await;

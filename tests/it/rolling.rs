@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_domain::{Feature, NEWEST_LEVEL};
 use cratekeeper_tests::{
-    Answer, Balance, Cluster, Package, Setup, figure, first_release, older_release,
-    previous_release, wait_until,
+    Answer, Balance, Cluster, Package, Setup, figure, older_release, previous_release, wait_until,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use crate::backups::is_restored_only_by_newer_releases;
+use crate::previous_release::PREVIOUS_LEVEL;
 use crate::traffic::Traffic;
 use crate::workload::CargoAtWork;
 
@@ -21,7 +21,7 @@ async fn a_rolling_restart_behind_a_default_balancer_fails_no_request() {
     let setup = Setup::nodes(3).behind(Balance::Stock);
     // With its stock configuration, the balancer needs about three seconds to notice that a node stops.
     let setup = setup.set("node.drain_linger_seconds", 5);
-    let mut cluster = setup.start("rolling_restart").await;
+    let mut cluster = setup.start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let traffic = Traffic::start(&publisher).await;
     let cargo = CargoAtWork::start(&cluster);
@@ -57,60 +57,66 @@ async fn a_rolling_restart_behind_a_default_balancer_fails_no_request() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rolling_upgrade_and_downgrade_fail_no_request() {
     if let Some(previous) = previous_release() {
-        upgrade_and_downgrade("rolling_upgrade", previous, 11).await;
+        upgrade_and_downgrade(previous, PREVIOUS_LEVEL).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upgrades_from_release_0_3_0_fail_no_request() {
+    if let Some(older) = older_release("0.3.0") {
+        upgrade_and_downgrade(&older, 11).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_from_release_0_2_0_fail_no_request() {
     if let Some(older) = older_release("0.2.0") {
-        upgrade_and_downgrade("release_0_2_0", &older, 4).await;
+        upgrade_and_downgrade(&older, 4).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_from_the_first_release_fail_no_request() {
-    if let Some(first) = first_release() {
-        upgrade_and_downgrade("first_release", first, 1).await;
+    if let Some(first) = older_release("0.1.0") {
+        upgrade_and_downgrade(&first, 1).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_from_a_commit_before_the_mirror_fail_no_request() {
     if let Some(older) = older_release("60882bd") {
-        upgrade_and_downgrade("older_commit", &older, 2).await;
+        upgrade_and_downgrade(&older, 2).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_from_a_commit_before_imports_fail_no_request() {
     if let Some(older) = older_release("67f86f6") {
-        upgrade_and_downgrade("before_imports", &older, 9).await;
+        upgrade_and_downgrade(&older, 9).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_from_a_commit_before_packages_fail_no_request() {
     if let Some(older) = older_release("7dfea22") {
-        upgrade_and_downgrade("before_packages", &older, 8).await;
+        upgrade_and_downgrade(&older, 8).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_from_older_releases_restore_their_backups() {
-    for release in ["0.2.0", "60882bd"] {
+    for release in ["0.3.0", "0.2.0", "60882bd"] {
         if let Some(older) = older_release(release) {
-            let test = format!("backup_of_{}", release.replace('.', "_"));
-            is_restored_only_by_newer_releases(&test, &older).await;
+            is_restored_only_by_newer_releases(&older).await;
         }
     }
 }
 
 /// `level` is the highest feature level of the previous release. Release 0.1.0 closes its port immediately when it stops, so this balancer
 /// retries a refused connection on another node.
-async fn upgrade_and_downgrade(test: &str, previous: &Path, level: u32) {
+async fn upgrade_and_downgrade(previous: &Path, level: u32) {
     let setup = Setup::nodes(3).balanced().binary(previous);
-    let mut cluster = setup.start(test).await;
+    let mut cluster = setup.start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let wanted = Package::new("wanted", "1.0.0");
     publisher.publish(&wanted).await.expect_ok("a publish");
@@ -129,13 +135,9 @@ async fn upgrade_and_downgrade(test: &str, previous: &Path, level: u32) {
     finds_wanted(&cluster, 1).await;
     // While one node runs the previous release, the feature level does not rise, and a downgrade is possible.
     assert_eq!(feature_level(&cluster).await, level);
-    let refused = claim_a_namespace(&cluster).await;
-    let reason = format!(
-        "need feature level {}, and the cluster is at level {level}",
-        Feature::NAMESPACES.level
-    );
-    assert_eq!(refused.status, 503, "{}", refused.text());
-    assert!(refused.detail().contains(&reason), "{}", refused.detail());
+    if level < Feature::NAMESPACES.level {
+        refuses_namespaces(&cluster, level).await;
+    }
     for place in [1, 0] {
         change(&mut cluster, place, Some(previous)).await;
     }
@@ -150,19 +152,19 @@ async fn upgrade_and_downgrade(test: &str, previous: &Path, level: u32) {
     assert_eq!(feature_level(&cluster).await, level);
     cluster.nodes[2].unset("cluster.feature_level_max");
     change(&mut cluster, 2, None).await;
-    wait_until(
-        "the feature level rises",
-        Duration::from_secs(20),
-        async || claim_a_namespace(&cluster).await.status == 200,
-    )
+    wait_until("the feature level rises", async || {
+        feature_level(&cluster).await == NEWEST_LEVEL
+            && claim_a_namespace(&cluster).await.status == 200
+    })
     .await;
-    assert_eq!(feature_level(&cluster).await, NEWEST_LEVEL);
     figure(
         "upgrade, back, and upgrade again of three nodes, s a restart",
         format!("{:.1}", began.elapsed().as_secs_f64() / 8.0),
     );
 
-    refuses_the_previous_release(&mut cluster, previous, level).await;
+    if level < NEWEST_LEVEL {
+        refuses_the_previous_release(&mut cluster, previous, level).await;
+    }
     let commands = cargo.finish().await;
     figure(
         "cargo commands during rolling upgrades, none failed",
@@ -172,10 +174,20 @@ async fn upgrade_and_downgrade(test: &str, previous: &Path, level: u32) {
     cluster.one_history().await;
 }
 
+async fn refuses_namespaces(cluster: &Cluster, level: u32) {
+    let refused = claim_a_namespace(cluster).await;
+    let reason = format!(
+        "need feature level {}, and the cluster is at level {level}",
+        Feature::NAMESPACES.level
+    );
+    assert_eq!(refused.status, 503, "{}", refused.text());
+    assert!(refused.detail().contains(&reason), "{}", refused.detail());
+}
+
 /// Search works with a state that the previous release wrote, on this node's disk or in a snapshot.
 async fn finds_wanted(cluster: &Cluster, place: usize) {
     let client = cluster.admin_at(place);
-    wait_until("search works", Duration::from_secs(10), async || {
+    wait_until("search works", async || {
         let found = client.get("/api/v1/crates?q=wanted").await;
         found.status == 200 && found.text().contains("\"total\":1}")
     })
@@ -233,7 +245,7 @@ async fn feature_level(cluster: &Cluster) -> u32 {
     u32::try_from(level).expect("a small number")
 }
 
-/// Claims a namespace at an upgraded node, which needs the newest feature level.
+/// Claims a namespace at an upgraded node, which needs feature level 12.
 async fn claim_a_namespace(cluster: &Cluster) -> Answer {
     let body = json!({"owner": "company"}).to_string().into();
     let path = "/api/v1/namespaces/pypi:acme-*";

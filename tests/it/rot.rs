@@ -5,7 +5,7 @@ mod judge;
 mod stores;
 mod transit;
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use cratekeeper_tests::{
     Client, Cluster, Package, Setup, amount, figure, prove_time, say, seed, wait_until,
@@ -14,8 +14,6 @@ use fastrand::Rng;
 
 use damage::{KINDS, Kind, inflict};
 use judge::{Verdict, answers, assert_none_is_wrong, assert_same_search, judge};
-
-const PUBLISH_WITHIN: Duration = Duration::from_secs(20);
 
 fn setup() -> Setup {
     Setup::nodes(3)
@@ -52,7 +50,7 @@ struct Rotting {
 impl Rotting {
     async fn start(test: &str) -> Rotting {
         let dice = Rng::with_seed(seed(test));
-        let cluster = setup().start(test).await;
+        let cluster = setup().quick_elections().start().await;
         let publisher = cluster.admin().publisher("steady").await;
         let mut rotting = Rotting {
             cluster,
@@ -72,7 +70,7 @@ impl Rotting {
         let name = format!("rot-{}", self.names.len());
         let client = self.cluster.nodes[place].client(self.publisher.token());
         let frame = Package::new(&name, "1.0.0").frame();
-        wait_until("a publish is accepted", PUBLISH_WITHIN, async || {
+        wait_until("a publish is accepted", async || {
             let answer = client.try_publish(frame.clone()).await;
             answer.is_ok_and(|answer| answer.status == 200)
         })
@@ -162,7 +160,7 @@ async fn corruption_of_any_node_file_is_detected_or_harmless() {
     let mut rotting = Rotting::start("rot_at_rest").await;
     let began = Instant::now();
     let share = prove_time().map(|time| time / 2);
-    // `scripts/test` tests every third kind. `scripts/prove` tests each kind with a stopped and with a running node.
+    // `scripts/test --all` tests every third kind. `scripts/prove` tests each kind with a stopped and with a running node.
     let kinds: Vec<Kind> = KINDS.into_iter().step_by(amount(3, 1)).collect();
     let each = amount(1, 2);
     let mut number = 0;

@@ -1,7 +1,5 @@
 //! People find packages of all formats, in the same order everywhere, and see who uses a crate.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{
     Browser, Cargo, Client, Cluster, NpmPackage, Package, Setup, Visitor, wait_until,
 };
@@ -15,7 +13,7 @@ const DOWNLOADS: usize = 40;
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_the_api_and_pages_show_the_most_used_crates_first() {
     let setup = Setup::nodes(1).set("packages.formats", vec!["npm", "maven"]);
-    let mut cluster = setup.start("search_order").await;
+    let mut cluster = setup.start().await;
     let alice = cluster.admin().publisher("alice").await;
     for (name, description) in [
         ("acme-json", "Reads JSON"),
@@ -37,7 +35,7 @@ async fn cargo_the_api_and_pages_show_the_most_used_crates_first() {
     cluster.nodes[0].stop().await;
     cluster.nodes[0].start_and_wait().await;
     let what = "the crate with downloads is first";
-    wait_until(what, Duration::from_secs(90), async || {
+    wait_until(what, async || {
         found(&alice, "json").await == ["the-json", "acme-json"]
     })
     .await;
@@ -133,7 +131,7 @@ async fn searches_suggest_only_visible_crates(alice: &Visitor, bob: &Visitor) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_team_lead_sees_who_uses_an_old_version() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("who_is_behind").await;
+    let cluster = setup.start().await;
     let (admin, index) = (cluster.admin(), cluster.index());
     let [alice, bob] = [admin.publisher("alice").await, admin.publisher("bob").await];
     for version in ["0.4.0", "1.0.0", "1.2.0"] {
@@ -179,7 +177,7 @@ async fn a_team_lead_sees_who_uses_an_old_version() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_badge_shows_the_current_version_on_one_node() {
     let setup = Setup::nodes(1).set("packages.formats", vec!["npm"]);
-    let cluster = setup.start("badges").await;
+    let cluster = setup.start().await;
     let alice = cluster.admin().publisher("alice").await;
     let visitor = Visitor::new(&cluster.public_url);
     let badge = "/crates/anvils/badge.svg";

@@ -15,7 +15,7 @@ const CONTROL: &str = "canary-login";
 #[tokio::test(flavor = "multi_thread")]
 async fn tokens_never_appear_in_files_logs_or_responses() {
     let setup = Setup::nodes(3).set("log.level", "debug,openraft=info");
-    let cluster = setup.start("secrets").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let owner = admin.publisher(CONTROL).await;
     let canaries = [owner.token().to_owned(), cluster.admin_token.clone()];

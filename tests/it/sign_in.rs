@@ -14,7 +14,9 @@ mod teams;
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Answer, Cluster, IdentityProvider, Setup, Visitor, wait_until, within};
+use cratekeeper_tests::{
+    Answer, Cluster, IdentityProvider, Setup, Visitor, wait_until_within, within,
+};
 
 pub(crate) use logins::expiring_tokens_link_nothing;
 pub(crate) use sign_out::sessions_end_on_all_nodes;
@@ -60,7 +62,7 @@ fn assert_refused(answer: &Answer, status: u16, message: &str) {
 async fn wait_for_login(cluster: &Cluster, device: &Visitor, login: Option<&str>) {
     for node in cluster.nodes.iter().filter(|node| node.running()) {
         let what = format!("{} shows the login {login:?}", node.name);
-        wait_until(&what, within(SESSION_TIMEOUT), async || {
+        wait_until_within(&what, within(SESSION_TIMEOUT), async || {
             device.login_at(&node.url()).await.as_deref() == login
         })
         .await;

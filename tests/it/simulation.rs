@@ -7,7 +7,7 @@ use cratekeeper_faults::WOUNDS;
 use cratekeeper_tests::{Scratch, amount, figure, prove_time, seed, simulate};
 use serde_json::Value;
 
-/// Simulated hours for each seed, and for all seeds together in `scripts/test`.
+/// Simulated hours for each seed, and for all seeds together in `scripts/test --all`.
 const HOURS: &str = "0.25";
 const HOURS_ENOUGH: &str = "1";
 /// The same for seeds with packages of all formats.
@@ -18,7 +18,7 @@ const MINUTES_MAX: u64 = 8;
 
 #[test]
 fn the_same_seed_repeats_the_same_run() {
-    let scratch = Scratch::new("simulation");
+    let scratch = Scratch::new();
     let hours = ["0.05", "0.1"][amount(0, 1)];
     let trace = |name: &str| {
         let file = scratch.path().join(name);

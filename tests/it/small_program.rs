@@ -8,7 +8,7 @@ use crate::verify::Project;
 #[tokio::test(flavor = "multi_thread")]
 async fn it_calls_a_registry_and_says_that_it_has_no_node() {
     let program = small_cratekeeper();
-    let cluster = Setup::nodes(1).start("small_program").await;
+    let cluster = Setup::nodes(1).start().await;
     let project = Project::new(&cluster).await;
     let run = async |arguments: &[&str]| -> Outcome {
         let mut command = cluster.against_this(Command::new(&program), arguments);

@@ -4,7 +4,7 @@ use cratekeeper_tests::{S3Server, Scratch, Setup};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn smoke_publishes_fetches_and_yanks_on_any_node() {
-    let cluster = Setup::nodes(3).balanced().start("smoke").await;
+    let cluster = Setup::nodes(3).balanced().start().await;
     for _ in 0..3 {
         let said = cluster.command(&["smoke"]).await;
         let steps: Vec<&str> = said
@@ -20,7 +20,7 @@ async fn smoke_publishes_fetches_and_yanks_on_any_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn smoke_follows_a_download_into_the_bucket() {
-    let scratch = Scratch::new("smoke_redirected");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let store = s3.store();
     let setup = Setup::nodes(1)

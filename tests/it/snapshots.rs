@@ -10,18 +10,18 @@ use crate::workload::{Workload, assert_nothing_lost};
 
 fn setup() -> Setup {
     Setup::nodes(3)
-        .balanced()
         .set("cluster.snapshot_entries", 50)
         .set("cluster.keep_entries", 10)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_catches_up_with_a_snapshot() {
-    let mut cluster = setup().start("away_and_back").await;
+    let mut cluster = setup().start().await;
+    // Without a balancer, clients use the first node.
+    let away = if cluster.leader().await == 1 { 2 } else { 1 };
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 4);
     workload.progress(20).await;
-    let away = a_follower(&cluster).await;
     let seen = applied(&cluster, away).await;
     cluster.nodes[away].kill();
     workload.progress(200).await;
@@ -43,8 +43,10 @@ async fn a_follower_catches_up_with_a_snapshot() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_receives_a_snapshot_does_not_blame_the_network() {
-    let slow = setup().set("peer.snapshot_bytes_per_second", 65_536);
-    let mut cluster = slow.start("slow_snapshot").await;
+    let slow = setup()
+        .balanced()
+        .set("peer.snapshot_bytes_per_second", 65_536);
+    let mut cluster = slow.start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let away = a_follower(&cluster).await;
     let seen = applied(&cluster, away).await;
@@ -57,7 +59,7 @@ async fn a_node_that_receives_a_snapshot_does_not_blame_the_network() {
     let node = &mut cluster.nodes[away];
     node.start();
     node.wait_alive().await;
-    wait_until("it is ready", Duration::from_secs(60), async || {
+    wait_until("it is ready", async || {
         let receives = !names_in(&node.directory.join("incoming")).is_empty();
         let answer = node.ops_client().get("/readyz").await;
         let reason = answer.text();
@@ -70,7 +72,7 @@ async fn a_node_that_receives_a_snapshot_does_not_blame_the_network() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_killed_while_it_receives_a_snapshot_starts_cleanly() {
-    let mut cluster = setup().start("killed_while_receiving").await;
+    let mut cluster = setup().balanced().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 4);
     let away = a_follower(&cluster).await;
@@ -109,7 +111,7 @@ fn kill_in_the_middle(node: &mut Node, late: bool) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_killed_while_it_builds_a_snapshot_starts_cleanly() {
-    let mut cluster = setup().start("killed_while_building").await;
+    let mut cluster = setup().balanced().quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 4);
     for _ in 0..amount(2, 4) {
@@ -143,7 +145,7 @@ pub(crate) async fn applied(cluster: &Cluster, node: usize) -> u64 {
 
 /// Creates snapshots until the leader's log no longer reaches back to `index`.
 pub(crate) async fn purge_beyond(cluster: &Cluster, index: u64) {
-    wait_until("the log is purged", Duration::from_secs(60), async || {
+    wait_until("the log is purged", async || {
         cluster.command(&["cluster", "snapshot"]).await;
         let leader = cluster.leader().await;
         let state: Value = cluster.admin_at(leader).cluster().await;

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::{Client, Cluster, NO_TOKEN, Package, Setup, wait_until, within};
+use cratekeeper_tests::{
+    Client, Cluster, NO_TOKEN, Package, Setup, wait_until, wait_until_within, within,
+};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
@@ -89,7 +91,7 @@ async fn relay(
 }
 
 /// Three nodes. The first one is behind a gate, and leads if `leads`.
-async fn gated(test: &str, leads: bool) -> (Cluster, Gate) {
+async fn gated(leads: bool) -> (Cluster, Gate) {
     let mut gate = None;
     let prepared = |cluster: &mut Cluster| {
         let node = &mut cluster.nodes[0];
@@ -97,7 +99,7 @@ async fn gated(test: &str, leads: bool) -> (Cluster, Gate) {
         node.set("peer.advertise", address.to_string());
         gate = Some(before);
     };
-    let cluster = Setup::nodes(3).start_with(test, prepared).await;
+    let cluster = Setup::nodes(3).quick_elections().start_with(prepared).await;
     let to = if leads { "node-1" } else { "node-2" };
     cluster.command(&["cluster", "transfer-leader", to]).await;
     (cluster, gate.expect("it was prepared"))
@@ -133,7 +135,7 @@ async fn revoke_and_use(cluster: &Cluster, id: &str, stolen: &Client) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_single_stalled_connection_makes_no_node_return_old_data() {
-    let (mut cluster, gate) = gated("stalled_connections", false).await;
+    let (mut cluster, gate) = gated(false).await;
     for connection in 0..gate.connections.load(Ordering::Relaxed) {
         let (id, stolen) = used_token(&cluster, &format!("stolen-{connection}")).await;
         gate.stall(Stalled::One(connection));
@@ -148,7 +150,7 @@ async fn a_single_stalled_connection_makes_no_node_return_old_data() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_cannot_be_called_neither_leads_nor_returns_old_data() {
-    let (mut cluster, gate) = gated("no_calls_in", true).await;
+    let (mut cluster, gate) = gated(true).await;
     // After the first round, another node leads.
     for round in ["leader", "follower"] {
         gate.stall(Stalled::All);
@@ -159,7 +161,7 @@ async fn a_node_that_cannot_be_called_neither_leads_nor_returns_old_data() {
             assert!(took < within(Duration::from_secs(15)), "{round}: {took:?}");
         }
         let limit = Duration::from_secs(10);
-        wait_until("it is not ready", limit, async || {
+        wait_until_within("it is not ready", limit, async || {
             !cluster.nodes[0].ready().await
         })
         .await;
@@ -172,7 +174,7 @@ async fn a_node_that_cannot_be_called_neither_leads_nor_returns_old_data() {
 /// Restarts the gated node, and returns when it has caught up through its own calls. It must not be ready while it follows.
 async fn restart_out_of_reach(cluster: &mut Cluster, gate: &Gate) {
     // If the log grows while the node is away, for example after an election, it cannot catch up. Then this begins again.
-    wait_until("it catches up", Duration::from_secs(90), async || {
+    wait_until("it catches up", async || {
         gate.stall(Stalled::Nothing);
         cluster.transfer_leader(1).await;
         cluster.wait_voters(3).await;
@@ -183,7 +185,7 @@ async fn restart_out_of_reach(cluster: &mut Cluster, gate: &Gate) {
         node.start();
         node.wait_alive().await;
         let (mut caught_up, began) = (false, Instant::now());
-        wait_until("an attempt ends", Duration::from_secs(60), async || {
+        wait_until("an attempt ends", async || {
             let checks = node.ops_client().get("/readyz?verbose").await;
             // On a busy machine, it can win an election. A leader does not wait, so this attempt shows nothing.
             let elections = node.metric("cratekeeper_raft_elections_total").await;
@@ -202,7 +204,7 @@ async fn restart_out_of_reach(cluster: &mut Cluster, gate: &Gate) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_node_is_ready_only_when_the_leader_reaches_it() {
-    let (mut cluster, gate) = gated("restart_out_of_reach", false).await;
+    let (mut cluster, gate) = gated(false).await;
     restart_out_of_reach(&mut cluster, &gate).await;
     let reason = cluster.nodes[0].ops_client().get("/readyz").await.text();
     let cause = "the leader has not reached this node since it started";
@@ -215,7 +217,7 @@ async fn a_restarted_node_is_ready_only_when_the_leader_reaches_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_node_does_not_wait_for_a_leader_that_is_gone() {
-    let (mut cluster, gate) = gated("restart_without_leader", false).await;
+    let (mut cluster, gate) = gated(false).await;
     publish_and_read(&cluster, 1, "kept").await;
     restart_out_of_reach(&mut cluster, &gate).await;
     cluster.nodes[1].kill();

@@ -15,7 +15,7 @@ const DROP_IN: &str = "cratekeeper.service.d/10-credentials.conf";
 
 #[test]
 fn systemd_accepts_the_unit_and_its_sandbox_is_tight() {
-    let scratch = Scratch::new("systemd_unit");
+    let scratch = Scratch::new();
     let unit = scratch.path().join("cratekeeper.service");
     let text = text("deploy/systemd/cratekeeper.service");
     let binary = cratekeeper().display().to_string();
@@ -47,7 +47,7 @@ fn systemd_accepts_the_unit_and_its_sandbox_is_tight() {
 
 #[test]
 fn older_systemds_get_the_same_credentials_from_a_drop_in() {
-    let scratch = Scratch::new("systemd_drop_in");
+    let scratch = Scratch::new();
     let unit = scratch.path().join("cratekeeper.service");
     let binary = cratekeeper().display().to_string();
     let service =
@@ -125,7 +125,7 @@ fn the_unit_allows_draining_and_never_retries_invalid_settings() {
 
 #[test]
 fn the_user_and_directories_of_the_unit_are_created() {
-    let scratch = Scratch::new("systemd_user");
+    let scratch = Scratch::new();
     let root = format!("--root={}", scratch.path().display());
     fs::create_dir_all(scratch.path().join("etc")).expect("it is writable");
     let file = |name: &str| workspace().join("deploy/systemd").join(name);
@@ -159,7 +159,7 @@ fn the_user_and_directories_of_the_unit_are_created() {
 
 #[test]
 fn the_example_configuration_is_valid_with_all_its_options() {
-    let scratch = Scratch::new("systemd_example");
+    let scratch = Scratch::new();
     let example = text("deploy/systemd/cratekeeper.toml");
     check(&scratch, &example);
 

@@ -23,8 +23,8 @@ struct Bucket {
 }
 
 impl Bucket {
-    async fn start(test: &str) -> Bucket {
-        let scratch = Scratch::new(test);
+    async fn start() -> Bucket {
+        let scratch = Scratch::new();
         let s3 = S3Server::start(&scratch).await;
         Bucket { s3, scratch }
     }
@@ -112,7 +112,7 @@ fn bytes_of_length(length: usize) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tarballs_stored_in_s3_can_be_read() {
-    let bucket = Bucket::start("s3_round_trip").await;
+    let bucket = Bucket::start().await;
     for prefix in ["", "some/where"] {
         let store = bucket.store(prefix).await;
         store.check().await.expect("the server is there");
@@ -145,7 +145,7 @@ async fn tarballs_stored_in_s3_can_be_read() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn corrupt_tarballs_are_neither_stored_nor_delivered() {
-    let bucket = Bucket::start("s3_damage").await;
+    let bucket = Bucket::start().await;
     let store = bucket.store("shop").await;
     let file = bucket.upload(b"honest");
     let other = Checksum::of(b"other");
@@ -178,7 +178,7 @@ async fn corrupt_tarballs_are_neither_stored_nor_delivered() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unreachable_s3_server_never_means_a_missing_tarball() {
-    let mut bucket = Bucket::start("s3_away").await;
+    let mut bucket = Bucket::start().await;
     let store = bucket.store("shop").await;
     let checksum = bucket.put(&store, b"early").await.expect("a put");
 
@@ -234,7 +234,7 @@ async fn unavailable(bucket: &Bucket, store: &Store, checksum: &Checksum, server
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bucket_belongs_to_the_first_cluster() {
-    let bucket = Bucket::start("s3_claim").await;
+    let bucket = Bucket::start().await;
     let ours = bucket.store("shop").await;
     assert_eq!(ours.claimed_by().await.expect("an answer"), None);
     assert_eq!(ours.claim("first").await.expect("a claim"), "first");
@@ -250,7 +250,7 @@ async fn a_bucket_belongs_to_the_first_cluster() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_claim_that_conflicts_with_another_request_is_retried() {
-    let bucket = Bucket::start("s3_conflict").await;
+    let bucket = Bucket::start().await;
     let proxy = FaultyStore::in_front_of(&bucket.s3.endpoint(), Ipv4Addr::LOCALHOST).await;
     let mut options = bucket.options("shop");
     options.endpoint = Some(proxy.endpoint());
@@ -262,7 +262,7 @@ async fn a_claim_that_conflicts_with_another_request_is_retried() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_existing_tarball_is_not_uploaded_again() {
-    let bucket = Bucket::start("s3_once").await;
+    let bucket = Bucket::start().await;
     let proxy = FaultyStore::in_front_of(&bucket.s3.endpoint(), Ipv4Addr::LOCALHOST).await;
     // The proxy only counts the uploads.
     proxy.fails(StoreFault::SlowUploads(Duration::ZERO));
@@ -280,7 +280,7 @@ async fn an_existing_tarball_is_not_uploaded_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_presigned_url_returns_the_tarball() {
-    let bucket = Bucket::start("s3_redirect").await;
+    let bucket = Bucket::start().await;
     let mut options = bucket.options("shop");
     options.redirect = Some(Duration::from_secs(60));
     let store = open(options).await;

@@ -1,6 +1,8 @@
 //! The shape of the repository itself: which crate may use which, what files are called and how they begin.
 
+mod builds;
 mod floors;
+mod test_runs;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,8 +14,9 @@ use cargo_metadata::{DependencyKind, MetadataCommand};
 use cratekeeper_tests::workspace;
 
 /// Who may depend on whom. The tests may use anything.
-const MAY_USE: [(&str, &[&str]); 13] = [
+const MAY_USE: [(&str, &[&str]); 14] = [
     ("cratekeeper-api", &[]),
+    ("cratekeeper-base", &[]),
     ("cratekeeper-domain", &[]),
     ("cratekeeper-faults", &[]),
     ("cratekeeper-formats", &["cratekeeper-domain"]),
@@ -22,15 +25,24 @@ const MAY_USE: [(&str, &[&str]); 13] = [
     ("cratekeeper-pages", &["cratekeeper-domain"]),
     (
         "cratekeeper-store",
-        &["cratekeeper-domain", "cratekeeper-faults"],
+        &[
+            "cratekeeper-base",
+            "cratekeeper-domain",
+            "cratekeeper-faults",
+        ],
     ),
     (
         "cratekeeper-upstream",
-        &["cratekeeper-domain", "cratekeeper-faults"],
+        &[
+            "cratekeeper-base",
+            "cratekeeper-domain",
+            "cratekeeper-faults",
+        ],
     ),
     (
         "cratekeeper-cluster",
         &[
+            "cratekeeper-base",
             "cratekeeper-domain",
             "cratekeeper-faults",
             "cratekeeper-wire",
@@ -40,6 +52,7 @@ const MAY_USE: [(&str, &[&str]); 13] = [
         "cratekeeper-client",
         &[
             "cratekeeper-api",
+            "cratekeeper-base",
             "cratekeeper-domain",
             "cratekeeper-faults",
             "cratekeeper-formats",
@@ -55,6 +68,7 @@ const MAY_USE: [(&str, &[&str]); 13] = [
         "cratekeeper-node",
         &[
             "cratekeeper-api",
+            "cratekeeper-base",
             "cratekeeper-client",
             "cratekeeper-domain",
             "cratekeeper-faults",
@@ -159,40 +173,6 @@ fn crates_use_only_what_lies_below_them() {
     }
 }
 
-/// The beginnings of the names of what takes long to compile, and only a node needs.
-const NOT_IN_THE_SMALL_PROGRAM: [&str; 9] = [
-    "aws-config",
-    "aws-sdk",
-    "axum",
-    "bindgen",
-    "librocksdb",
-    "maud",
-    "openraft",
-    "opentelemetry",
-    "tonic",
-];
-
-#[test]
-fn the_small_program_contains_nothing_of_a_node() {
-    let output = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
-        .args(["tree", "--frozen", "--package=cratekeeper-server"])
-        .args([
-            "--no-default-features",
-            "--edges=normal,build",
-            "--prefix=none",
-        ])
-        .current_dir(workspace())
-        .output()
-        .expect("cargo starts");
-    let tree = String::from_utf8_lossy(&output.stdout);
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(tree.contains("cratekeeper-client"), "{said}");
-    for name in NOT_IN_THE_SMALL_PROGRAM {
-        let found = tree.lines().find(|line| line.starts_with(name));
-        assert_eq!(found, None, "`cargo tree --invert` shows who needs it");
-    }
-}
-
 /// Cargo reads the manifests of all members, also to build only the program.
 #[test]
 fn the_build_of_the_image_sees_the_whole_workspace() {
@@ -229,8 +209,8 @@ const CLUSTER_LAYERS: Layers = Layers {
         "store",
         "raft_types",
         "api net",
-        "blocking causes certificates clock contact disk_space identity",
-        "simulated_calls simulated_disk",
+        "causes certificates clock contact disk_space identity",
+        "running_time simulated_calls simulated_disk",
     ],
     upward: &[],
 };
@@ -268,7 +248,7 @@ const NODE_LAYERS: Layers = Layers {
         "issuers mirror new_versions old_tokens other_urls sign_in",
         "downloads",
         "docs_url existing_objects listen running_requests spool",
-        "blocking kept secret_file",
+        "kept secret_file",
     ],
     // `App` contains their state, and their work needs `App`.
     upward: &[("problems", "app"), ("recall", "app"), ("webhooks", "app")],

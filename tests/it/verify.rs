@@ -90,7 +90,7 @@ impl Project {
 async fn changed_lock_files_are_rejected() {
     let gitlab = IdentityProvider::start().await;
     let setup = Setup::nodes(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let mut cluster = setup.start("changed_lock_files").await;
+    let mut cluster = setup.start().await;
     publish_core_by_a_job(&cluster, &gitlab).await;
     let project = Project::new(&cluster).await;
     let shown = project.verified(&cluster, &["--save"]).await;
@@ -261,7 +261,7 @@ fn hash(text: &Value) -> [u8; 32] {
 #[tokio::test(flavor = "multi_thread")]
 async fn logs_are_equal_on_all_nodes() {
     let setup = Setup::nodes(3).set("cluster.keep_entries", 5);
-    let mut cluster = setup.start("equal_logs").await;
+    let mut cluster = setup.start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 3);
     let mut seen = vec![log(&cluster.admin(), None).await];
@@ -306,7 +306,7 @@ pub(crate) async fn removed_versions_stay_in_the_log(cluster: &mut Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 async fn proofs_respect_reading_limits() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("limited_proofs").await;
+    let cluster = setup.start().await;
     hidden_versions_have_no_proof(&cluster).await;
 }
 
@@ -332,7 +332,7 @@ pub(crate) async fn hidden_versions_have_no_proof(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restores_are_reported() {
-    let mut cluster = Setup::nodes(1).start("verified_restores").await;
+    let mut cluster = Setup::nodes(1).start().await;
     let project = Project::new(&cluster).await;
     project.verified(&cluster, &["--save"]).await;
     let backup = cluster.scratch.path().join("backup");

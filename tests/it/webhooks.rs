@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use cratekeeper_tests::lab::FakeClock;
 use cratekeeper_tests::{
-    Client, Cluster, Package, Reply, Scratch, Setup, Visitor, WebhookMessage, WebhookReceiver,
-    Wheel, figure, wait_until,
+    BEFORE_FALLBACK, Client, Cluster, Package, Reply, Scratch, Setup, Visitor, WebhookMessage,
+    WebhookReceiver, Wheel, figure, wait_until, wait_until_within,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -21,7 +21,6 @@ const SECRETS: [&str; 2] = [
     "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw",
     "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=",
 ];
-const WITHIN: Duration = Duration::from_secs(20);
 /// A receiver that was down twice gets the next request after a minute.
 const RETRIED_WITHIN: Duration = Duration::from_secs(90);
 const FOUR_DAYS: i64 = 4 * 24 * 60 * 60;
@@ -31,7 +30,7 @@ async fn webhooks_lose_no_event() {
     let mut receiver = WebhookReceiver::start().await;
     let setup = Setup::nodes(3).balanced();
     let setup = setup.set("webhook.ci", receiver.settings());
-    let mut cluster = setup.start("webhooks").await;
+    let mut cluster = setup.quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 2);
     for _ in 0..2 {
@@ -51,7 +50,7 @@ async fn webhooks_lose_no_event() {
         .iter()
         .filter(|it| it["type"] == "version_published");
     let published: Vec<u64> = published.filter_map(|it| it["sequence"].as_u64()).collect();
-    wait_until("the last event arrives", RETRIED_WITHIN, async || {
+    wait_until_within("the last event arrives", RETRIED_WITHIN, async || {
         let messages = receiver.accepted();
         let last = messages
             .last()
@@ -84,12 +83,12 @@ async fn webhooks_lose_no_event() {
 async fn the_next_leader_repeats_an_unanswered_event() {
     let receiver = WebhookReceiver::start().await;
     let setup = Setup::nodes(1).set("webhook.ci", receiver.settings());
-    let mut cluster = setup.start("unanswered_event").await;
+    let mut cluster = setup.start().await;
     unanswered_events_arrive_later(&mut cluster, &receiver).await;
 
     let stored = store(&cluster.admin(), "anvils/1.0.0", documentation(&[])).await;
     stored.expect_ok("documentation");
-    wait_until("the documentation is reported", WITHIN, async || {
+    wait_until("the documentation is reported", async || {
         let messages = receiver.accepted();
         messages
             .last()
@@ -104,7 +103,7 @@ async fn the_next_leader_repeats_an_unanswered_event() {
 async fn others_do_not_delay_a_resend(cluster: &Cluster, receiver: &WebhookReceiver) {
     let admin = cluster.admin();
     let newest = receiver.accepted().last().cloned().unwrap_or_default();
-    wait_until("the position is stored", WITHIN, async || {
+    wait_until("the position is stored", async || {
         listed(&admin, "ci").await["sequence"].as_u64() >= newest["data"]["sequence"].as_u64()
     })
     .await;
@@ -113,13 +112,17 @@ async fn others_do_not_delay_a_resend(cluster: &Cluster, receiver: &WebhookRecei
         .command(&["webhook", "resend", "ci", "--after", "0"])
         .await;
     let mut others = 0;
-    wait_until("the events arrive again", WITHIN, async || {
-        others += 1;
-        let login = format!("other-{others}");
-        let created = admin.create_account(&login, "publisher").await;
-        assert!(created.status < 300, "{}", created.text());
-        before < receiver.messages().len()
-    })
+    wait_until_within(
+        "the events arrive again",
+        Duration::from_secs(20),
+        async || {
+            others += 1;
+            let login = format!("other-{others}");
+            let created = admin.create_account(&login, "publisher").await;
+            assert!(created.status < 300, "{}", created.text());
+            before < receiver.messages().len()
+        },
+    )
     .await;
 }
 
@@ -131,14 +134,14 @@ pub(crate) async fn unanswered_events_arrive_later(
     let admin = cluster.admin();
     receiver.reply(Some(Reply::silence()));
     publish(&admin, "anvils", "1.0.0").await;
-    wait_until("a request arrives", WITHIN, async || {
+    wait_until("a request arrives", async || {
         !receiver.messages().is_empty()
     })
     .await;
     cluster.nodes[0].kill();
     receiver.reply(None);
     cluster.nodes[0].start_and_wait().await;
-    wait_until("the next leader sends it again", WITHIN, async || {
+    wait_until("the next leader sends it again", async || {
         !receiver.accepted().is_empty()
     })
     .await;
@@ -186,7 +189,7 @@ pub(crate) async fn nothing_leaks(cluster: &Cluster, receivers: &Receivers) {
     publish(&admin, "secret-plan", "1.0.0").await;
     publish(&admin, "anvils", "1.0.0").await;
     for receiver in [&receivers.signed, &receivers.chat] {
-        wait_until("a visible crate is reported", WITHIN, async || {
+        wait_until("a visible crate is reported", async || {
             let messages = receiver.accepted().into_iter();
             messages
                 .map(|it| it.to_string())
@@ -206,7 +209,7 @@ pub(crate) async fn nothing_leaks(cluster: &Cluster, receivers: &Receivers) {
     let is_signed = SECRETS.map(|secret| signed[0].is_signed_with(secret));
     assert_eq!(is_signed, [true; 2], "a signature is wrong");
 
-    wait_until("the redirect has an effect", WITHIN, async || {
+    wait_until("the redirect has an effect", async || {
         let moved = listed(&admin, "moved").await;
         !moved["problem"].is_null() || !receivers.elsewhere.messages().is_empty()
     })
@@ -232,13 +235,13 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
         .set("webhook.chat", chat.chat_settings())
         .set("webhook.team", of_team)
         .set("webhook.builder", of_builder);
-    let cluster = setup.start("release_in_a_chat").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let packages = ["anvils", "bolts"].map(|name| Package::new(name, "1.0.0"));
     release(&admin, &packages).await.expect_ok("a release");
     // The chat waits for more events at the moment, and must still get these only once.
     cluster.command(&["webhook", "resend", "chat"]).await;
-    wait_until("the chat learns about it", WITHIN, async || {
+    wait_until_within("the chat learns about it", BEFORE_FALLBACK, async || {
         !chat.accepted().is_empty()
     })
     .await;
@@ -257,7 +260,7 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
     stored.expect_ok("documentation");
     publish(&admin, "anvils", "1.1.0").await;
     publish(&admin, "bolts", "1.1.0").await;
-    wait_until("the team learns about its crate", WITHIN, async || {
+    wait_until("the team learns about its crate", async || {
         versions(&team).contains(&"1.1.0".to_owned())
     })
     .await;
@@ -270,16 +273,20 @@ async fn chats_get_a_release_in_one_message_and_teams_their_crates() {
         let texts = messages.map(|message| message.json()["text"].to_string());
         texts.filter(|text| text.contains(version)).count()
     };
-    wait_until("the chat learns about the updates", WITHIN, async || {
-        lines("anvils 1.1.0") == 1
-    })
+    wait_until_within(
+        "the chat learns about the updates",
+        BEFORE_FALLBACK,
+        async || lines("anvils 1.1.0") == 1,
+    )
     .await;
     assert_eq!(lines("anvils 1.0.0"), 1, "a release is reported twice");
     assert_eq!(lines("documentation"), 0, "chats must ask for that");
     versions_are_announced_when_builds_can_choose_them(&admin, &builder).await;
-    wait_until("the chat learns about the packages", WITHIN, async || {
-        lines("pypi:acme-kit 1.0") == 1
-    })
+    wait_until_within(
+        "the chat learns about the packages",
+        BEFORE_FALLBACK,
+        async || lines("pypi:acme-kit 1.0") == 1,
+    )
     .await;
     let texts = chat.messages().into_iter();
     let texts: String = texts.map(|it| it.json()["text"].to_string()).collect();
@@ -311,7 +318,7 @@ async fn versions_are_announced_when_builds_can_choose_them(
     let begin = Instant::now();
     let wheel = admin.publish_wheel(&Wheel::new("acme-kit", "1.0")).await;
     assert!(wheel.status < 300, "{}", wheel.text());
-    wait_until("all versions are announced", WITHIN, async || {
+    wait_until_within("all versions are announced", BEFORE_FALLBACK, async || {
         builder.accepted().len() == 5
     })
     .await;
@@ -345,14 +352,14 @@ async fn a_failing_receiver_delays_only_itself() {
     // Like many servers, it repeats the path, which can be a secret.
     gone.reply(Some(Reply::json(410, &json!({"path": "/hook"}))));
     picky.reply(Some(Reply::status(422).header("retry-after", "1")));
-    let scratch = Scratch::new("failing_receivers");
+    let scratch = Scratch::new();
     let setup = receivers.configure(Setup::nodes(1), scratch.path());
     let setup = setup
         .set("webhook.slow", slow.settings())
         .set("webhook.gone", gone.settings())
         .set("webhook.picky", picky.settings());
     let mut clock = None;
-    let starting = setup.start_with(scratch, |cluster| {
+    let starting = setup.start_in_with(scratch, |cluster| {
         clock = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
     });
     let cluster = starting.await;
@@ -366,7 +373,7 @@ async fn a_failing_receiver_delays_only_itself() {
     let refused = cluster.refused_command(&["webhook", "test", "gone"]).await;
     assert!(refused.contains("410 Gone"), "{refused}");
     assert!(!refused.contains("/hook"), "{refused}");
-    wait_until("a timeout", WITHIN, async || {
+    wait_until("a timeout", async || {
         let problem = listed(&admin, "slow").await["problem"].to_string();
         problem.contains("nothing arrived within 15s")
     })
@@ -383,7 +390,7 @@ async fn a_failing_receiver_delays_only_itself() {
 /// The receiver refuses everything at first, as if it was switched off, and then only one event.
 async fn refused_events_wait_for_a_later_one(admin: &Client, picky: &WebhookReceiver) {
     publish(admin, "anvils", "1.1.0").await;
-    wait_until("the receiver has refused both events", WITHIN, async || {
+    wait_until("the receiver has refused both events", async || {
         let messages = picky.messages();
         let tried = |version: &str| {
             let of_version = |it: &&WebhookMessage| it.json()["data"]["version"] == version;
@@ -396,12 +403,12 @@ async fn refused_events_wait_for_a_later_one(admin: &Client, picky: &WebhookRece
     let refusal = Reply::status(422).header("retry-after", "1");
     picky.reply_to("\"1.0.0\"", refusal);
     publish(admin, "anvils", "1.2.0").await;
-    wait_until("the others follow, except for one", WITHIN, async || {
+    wait_until("the others follow, except for one", async || {
         versions(picky).len() == 2
     })
     .await;
     assert_eq!(versions(picky), ["1.2.0", "1.1.0"]);
-    wait_until("the list shows that event", WITHIN, async || {
+    wait_until("the list shows that event", async || {
         listed(admin, "picky").await["skipped"]["events"] == 1
     })
     .await;
@@ -413,19 +420,19 @@ async fn refused_events_keep_their_order_and_stop_no_others() {
     let refusal = |seconds: &str| Reply::status(400).header("retry-after", seconds);
     receiver.reply(Some(refusal("1")));
     let setup = Setup::nodes(1).set("webhook.ci", receiver.settings());
-    let cluster = setup.start("refused_events").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     publish(&admin, "anvils", "1.0.0").await;
     let attempts = || receiver.messages().len();
-    wait_until("five attempts", WITHIN, async || attempts() >= 5).await;
+    wait_until("five attempts", async || attempts() >= 5).await;
     let before = attempts();
     receiver.reply(Some(refusal("3600")));
-    wait_until("another one", WITHIN, async || attempts() > before).await;
+    wait_until("another one", async || attempts() > before).await;
 
     // Someone switches the receiver on, long before the next attempt.
     receiver.reply_to("yanked", refusal("1"));
     publish(&admin, "anvils", "1.1.0").await;
-    wait_until("both events arrive", WITHIN, async || {
+    wait_until("both events arrive", async || {
         versions(&receiver).len() == 2
     })
     .await;
@@ -438,7 +445,7 @@ async fn refused_events_keep_their_order_and_stop_no_others() {
         admin.send(Method::PUT, path, None).await.expect_ok(path);
     }
     publish(&admin, "anvils", "1.2.0").await;
-    wait_until("all yanks are skipped", RETRIED_WITHIN, async || {
+    wait_until_within("all yanks are skipped", RETRIED_WITHIN, async || {
         listed(&admin, "ci").await["skipped"]["events"] == 110
     })
     .await;
@@ -453,7 +460,7 @@ async fn a_clock_that_was_ahead_delays_no_event() {
         .set("packages.formats", vec!["pypi"])
         .set("webhook.ci", receiver.settings());
     let mut faked = None;
-    let starting = setup.start_with(Scratch::new("clock_ahead"), |cluster| {
+    let starting = setup.start_with(|cluster| {
         faked = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
     });
     let cluster = starting.await;
@@ -466,7 +473,7 @@ async fn a_clock_that_was_ahead_delays_no_event() {
     clock.jump(0);
     let wheel = admin.publish_wheel(&Wheel::new("acme-kit", "2.0")).await;
     assert!(wheel.status < 300, "{}", wheel.text());
-    wait_until("both versions are announced", WITHIN, async || {
+    wait_until("both versions are announced", async || {
         versions(&receiver) == ["1.0.0", "2.0"]
     })
     .await;
@@ -476,12 +483,12 @@ async fn a_clock_that_was_ahead_delays_no_event() {
 async fn old_events_are_skipped(cluster: &Cluster, gone: &WebhookReceiver, clock: &FakeClock) {
     clock.jump(FOUR_DAYS);
     let skipped = "cratekeeper_webhook_deliveries_total{webhook=\"gone\",outcome=\"skipped\"}";
-    wait_until("all events are skipped", WITHIN, async || {
+    wait_until_within("all events are skipped", BEFORE_FALLBACK, async || {
         cluster.nodes[0].metric(skipped).await == Some(3.0)
     })
     .await;
     let admin = cluster.admin();
-    wait_until("the list shows them", WITHIN, async || {
+    wait_until("the list shows them", async || {
         listed(&admin, "gone").await["skipped"]["events"] == 3
     })
     .await;
@@ -495,7 +502,7 @@ async fn old_events_are_skipped(cluster: &Cluster, gone: &WebhookReceiver, clock
     assert!(refused.text().contains("410 Gone"), "{}", refused.text());
     gone.reply(None);
     assert_eq!(press("resend").await.status, 303);
-    wait_until("they are sent again", WITHIN, async || {
+    wait_until_within("they are sent again", BEFORE_FALLBACK, async || {
         gone.accepted().len() == 3
     })
     .await;

@@ -5,13 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use cratekeeper_tests::{Cargo, Client, Cluster, Package, wait_until};
+use cratekeeper_tests::{Cargo, Client, Cluster, Package, wait_for, wait_until};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-
-const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
 
 /// One acknowledged publish.
 #[derive(Debug, Clone)]
@@ -49,7 +47,7 @@ impl Workload {
     pub(crate) async fn progress(&self, more: usize) {
         let goal = *self.count.borrow() + more;
         let what = format!("{more} further publishes");
-        wait_until(&what, Duration::from_secs(60), async || {
+        wait_until(&what, async || {
             let complains = self.clients.iter().any(JoinHandle::is_finished);
             assert!(!complains, "a client has a complaint");
             *self.count.borrow() >= goal
@@ -144,8 +142,10 @@ pub(crate) async fn assert_nothing_lost(cluster: &Cluster, acknowledged: &[Ackno
                 .collect();
             // On a busy machine, a node may still be applying the latest versions.
             let what = format!("{} has {name} {expected:?}", node.name);
-            wait_until(&what, CAUGHT_UP_WITHIN, async || {
-                let lines = client.index_lines(name).await;
+            wait_until(&what, async || {
+                let Some(lines) = client.try_index_lines(name).await else {
+                    return false;
+                };
                 let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
                 let shown = lines
                     .iter()
@@ -160,12 +160,13 @@ pub(crate) async fn assert_nothing_lost(cluster: &Cluster, acknowledged: &[Ackno
             .filter(|node| cluster.nodes[*node].running())
             .collect();
         let client = cluster.admin_at(running[place % running.len()]);
-        let answer = client
-            .download(&one.name, &one.version)
-            .await
-            .expect_ok(&one.name);
+        let answer = wait_for("the node has caught up", async || {
+            let answer = client.download(&one.name, &one.version).await;
+            (!answer.is_from_lagging_node()).then_some(answer)
+        })
+        .await;
         assert_eq!(
-            hex::encode(Sha256::digest(&answer.body)),
+            hex::encode(Sha256::digest(&answer.expect_ok(&one.name).body)),
             one.checksum,
             "{one:?}"
         );

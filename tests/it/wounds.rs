@@ -28,6 +28,7 @@ mod withdrawals;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_faults::WOUNDS;
 use cratekeeper_tests::{Cluster, Scratch, Setup, figure, wounded_cratekeeper};
 use futures::StreamExt;
@@ -41,7 +42,9 @@ const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(30);
 const UNWOUNDED_TIMEOUT: Duration = Duration::from_secs(300);
 /// A scenario with a wound is stopped after this many times the normal duration.
 const WOUNDED_TIMEOUT_FACTOR: u32 = 4;
-const WOUNDED_TIMEOUT_MIN: Duration = Duration::from_secs(40);
+/// Long enough for a wait to fail with its own message.
+const WOUNDED_TIMEOUT_MIN: Duration =
+    Duration::from_secs(cratekeeper_tests::WAIT_TIMEOUT.as_secs() + 40);
 /// Number of scenarios that run at the same time.
 const CONCURRENT_SCENARIOS: usize = 2;
 
@@ -61,7 +64,11 @@ struct Stage {
 
 impl Stage {
     async fn start(self, setup: Setup) -> Cluster {
-        setup.wounded(self.wound).start_in(self.scratch).await
+        setup
+            .quick_elections()
+            .wounded(self.wound)
+            .start_in(self.scratch)
+            .await
     }
 }
 
@@ -109,10 +116,10 @@ fn play(
     let place = place.replace(' ', "-");
     let scratch = match wound {
         Some(_) => Scratch::quiet(&place),
-        None => Scratch::new(&place),
+        None => Scratch::named(&place),
     };
     let begin = move || EXPECTED.set(wound.is_some());
-    let playing = std::thread::spawn(move || {
+    let playing = std::thread::Builder::new().name(place).spawn(move || {
         begin();
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
@@ -125,7 +132,7 @@ fn play(
             tokio::time::timeout(within, playing).await
         })
     });
-    match playing.join() {
+    match playing.expect("a thread starts").join() {
         Ok(Ok(())) => Ok(()),
         Ok(Err(_)) => Err(format!("did not end within {within:?}")),
         Err(panic) => {
@@ -154,7 +161,7 @@ async fn every_wound_is_caught() {
     }
     let all: usize = detectors.iter().map(|one| one.wounds.len()).sum();
     let outcomes = futures::stream::iter(detectors).map(async |detector| {
-        let examining = tokio::task::spawn_blocking(move || examine(detector));
+        let examining = spawn_blocking(move || examine(detector));
         examining.await.expect("examining does not panic")
     });
     let outcomes: Vec<_> = outcomes

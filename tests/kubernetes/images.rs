@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use cratekeeper_tests::{cratekeeper, previous_commit, previous_release};
+use cratekeeper_tests::{cratekeeper, previous_release};
 
 use crate::harness::{Terminal, block};
 
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
-pub(crate) const PREVIOUS_VERSION: &str = "0.3.0";
+pub(crate) const PREVIOUS_VERSION: &str = "0.4.0";
 
 /// This runs before the cluster starts, because cargo may need the network.
 #[test]
@@ -25,9 +25,8 @@ async fn the_images_can_be_built_and_pushed() {
         buildah commit --quiet --rm base localhost/debian-base"#;
     terminal.run(base).await;
 
-    let target = std::env::var("CARGO_TARGET_DIR").expect("the scripts set it");
-    let previous = format!("{target}/debug/cratekeeper-{}", &previous_commit()[..7]);
-    build(&terminal, previous.as_ref(), PREVIOUS_VERSION).await;
+    let previous = previous_release().expect("an earlier test has built it");
+    build(&terminal, previous, PREVIOUS_VERSION).await;
     build(&terminal, &cratekeeper(), VERSION).await;
     push(
         &terminal,

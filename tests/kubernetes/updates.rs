@@ -216,8 +216,8 @@ async fn the_previous_release_upgrades_and_returns_with_its_packages(release: &R
     assert_eq!(runs(PREVIOUS_VERSION).await, level);
     release.upgrade("").await;
     runs(VERSION).await;
-    eventually("the feature level is raised", 60, async || {
-        level < release.healthy().await.feature_level
+    eventually("the cluster has the newest feature level", 60, async || {
+        release.healthy().await.feature_level == cratekeeper_domain::NEWEST_LEVEL
     })
     .await;
     let report = traffic.stop(release).await;
@@ -226,16 +226,12 @@ async fn the_previous_release_upgrades_and_returns_with_its_packages(release: &R
     release.terminal.follow(GUIDE, "helm test").await;
 }
 
-/// Its chart has the version of its image, and no failover.
+/// Its chart has the version of its image.
 async fn install_previous_release(release: &Release) {
     let chart = released_chart(&release.terminal.scratch).expect("the repository has its history");
-    let commands = release.install_commands();
-    let known: Vec<&str> = commands
-        .lines()
-        .filter(|line| !line.contains("traefikFailover"))
-        .collect();
-    let old = known
-        .join("\n")
+    let old = release
+        .install_commands()
+        .trim_end()
         .replace("deploy/helm/cratekeeper", &chart.to_string_lossy());
     release
         .run(&format!(

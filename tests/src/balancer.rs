@@ -5,7 +5,6 @@ use std::fmt::Write;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
-use std::time::Duration;
 
 use crate::bridge::Namespace;
 use crate::client::{Client, NO_TOKEN};
@@ -153,7 +152,7 @@ impl Balancer {
     /// Waits until it has a node to which it can send requests.
     pub async fn wait_serving(&mut self) {
         let client = Client::new(&self.url(), NO_TOKEN);
-        wait_until("the balancer serves", Duration::from_secs(20), async || {
+        wait_until("the balancer serves", async || {
             let path = "/index/config.json";
             let answer = client.try_send(reqwest::Method::GET, path, None, &[]).await;
             answer.is_ok_and(|answer| [200, 401].contains(&answer.status))

@@ -23,7 +23,6 @@ const TAB: &str = "\u{e004}";
 const TAB_STOPS_MAX: usize = 250;
 /// The name of an element's ID in the answers of chromedriver.
 const ELEMENT: &str = "element-6066-11e4-a52e-4f735466cecf";
-const LOAD_WITHIN: Duration = Duration::from_secs(30);
 
 const CLICKABLE: &str = r"
     const text = (element) => element.innerText.replace(/\s+/g, ' ');
@@ -65,7 +64,7 @@ impl Browser {
         let driver = Process::start("chromedriver", program, [format!("--port={port}")], &log);
         let url = format!("http://127.0.0.1:{port}");
         let client = Client::new(&url, NO_TOKEN);
-        wait_until("chromedriver answers", LOAD_WITHIN, async || {
+        wait_until("chromedriver answers", async || {
             let answer = client.try_send(Method::GET, "/status", None, &[]).await;
             answer.is_ok_and(|answer| answer.status == 200)
         })
@@ -162,7 +161,7 @@ impl Browser {
     /// Waits until the page contains this text.
     pub async fn wait_text(&self, text: &str) {
         let what = format!("the page shows `{text}`");
-        wait_until(&what, LOAD_WITHIN, async || {
+        wait_until(&what, async || {
             // This fails while the next page is loading.
             let script = json!({ "script": "return document.body.innerText", "args": [] });
             let shown = self.session.post("/execute/sync", &script).await;
@@ -189,7 +188,7 @@ impl Browser {
             json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": false });
         self.devtools("Emulation.setDeviceMetricsOverride", screen)
             .await;
-        wait_until("the page has a new width", LOAD_WITHIN, async || {
+        wait_until("the page has a new width", async || {
             self.run("return innerWidth").await == width
         })
         .await;

@@ -82,6 +82,21 @@ impl Answer {
         self
     }
 
+    /// True if the node refuses a read because it lacks acknowledged changes.
+    pub fn is_from_lagging_node(&self) -> bool {
+        self.status == 503 && self.text().contains("lacks recent changes")
+    }
+
+    fn index_lines(self, name: &str) -> Vec<Value> {
+        if self.status == 404 {
+            return Vec::new();
+        }
+        let text = self.expect_ok(name).text();
+        text.lines()
+            .map(|line| serde_json::from_str(line).expect("an index line is JSON"))
+            .collect()
+    }
+
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name)?.to_str().ok()
     }
@@ -203,15 +218,13 @@ impl Client {
 
     /// The lines of a crate's index file, or nothing if there is no such file.
     pub async fn index_lines(&self, name: &str) -> Vec<Value> {
+        self.get(&index_path(name)).await.index_lines(name)
+    }
+
+    /// Like [`Client::index_lines`]. Returns `None` if the node reports that it lags.
+    pub async fn try_index_lines(&self, name: &str) -> Option<Vec<Value>> {
         let answer = self.get(&index_path(name)).await;
-        if answer.status == 404 {
-            return Vec::new();
-        }
-        let answer = answer.expect_ok(name);
-        let text = answer.text();
-        text.lines()
-            .map(|line| serde_json::from_str(line).expect("an index line is JSON"))
-            .collect()
+        (!answer.is_from_lagging_node()).then(|| answer.index_lines(name))
     }
 
     pub async fn download(&self, name: &str, version: &str) -> Answer {

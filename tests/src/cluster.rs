@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -44,6 +43,7 @@ pub struct Setup {
     settings: Table,
     spares: usize,
     bridge: Option<Bridge>,
+    has_quick_elections: bool,
 }
 
 impl Setup {
@@ -58,7 +58,15 @@ impl Setup {
             settings: Table::new(),
             spares: 0,
             bridge: None,
+            has_quick_elections: false,
         }
+    }
+
+    /// Keeps the election timeouts of production, for tests in which a leader fails. Other clusters wait 3 to 4 seconds, so that a stall of a
+    /// busy machine does not change their leader.
+    pub fn quick_elections(mut self) -> Setup {
+        self.has_quick_elections = true;
+        self
     }
 
     /// Adds nodes that the balancer knows but that are not started. They join when a test starts them.
@@ -119,9 +127,8 @@ impl Setup {
     }
 
     /// Starts everything in an empty directory named after the test. Waits until all nodes are voters and ready.
-    pub async fn start(self, test: &str) -> Cluster {
-        let scratch = Scratch::new(test);
-        self.start_in(scratch).await
+    pub async fn start(self) -> Cluster {
+        self.start_in(Scratch::new()).await
     }
 
     pub async fn start_in(self, scratch: Scratch) -> Cluster {
@@ -132,29 +139,33 @@ impl Setup {
     }
 
     /// Prepares everything, but starts nothing.
-    pub fn not_started(self, test: &str) -> Cluster {
-        Cluster::lay_out(self, Scratch::new(test))
+    pub fn not_started(self) -> Cluster {
+        Cluster::lay_out(self, Scratch::new())
     }
 
     /// Like [`Setup::start`], for tests that change single nodes. It calls `prepared` once ports are known, before it starts
     /// anything.
-    pub async fn start_with(
+    pub async fn start_with(self, prepared: impl FnOnce(&mut Cluster)) -> Cluster {
+        self.start_in_with(Scratch::new(), prepared).await
+    }
+
+    pub async fn start_in_with(
         self,
-        scratch: impl Into<Scratch>,
+        scratch: Scratch,
         prepared: impl FnOnce(&mut Cluster),
     ) -> Cluster {
-        let mut cluster = self.prepare(scratch, prepared);
+        let mut cluster = self.prepare_in(scratch, prepared);
         cluster.start(false).await;
         cluster
     }
 
     /// Like [`Setup::start_with`], but starts nothing.
-    pub fn prepare(
-        self,
-        scratch: impl Into<Scratch>,
-        prepared: impl FnOnce(&mut Cluster),
-    ) -> Cluster {
-        let mut cluster = Cluster::lay_out(self, scratch.into());
+    pub fn prepare(self, prepared: impl FnOnce(&mut Cluster)) -> Cluster {
+        self.prepare_in(Scratch::new(), prepared)
+    }
+
+    fn prepare_in(self, scratch: Scratch, prepared: impl FnOnce(&mut Cluster)) -> Cluster {
+        let mut cluster = Cluster::lay_out(self, scratch);
         prepared(&mut cluster);
         cluster.tell_urls();
         cluster.tell_peers();
@@ -192,11 +203,10 @@ impl Cluster {
         set(&mut settings, "cluster.admin_token_file", token_file.into());
         set(&mut settings, "cluster.id", "tests".into());
         // The balancer checks nodes several times a second, so a short wait is enough.
-        let linger = settings
-            .get("node")
-            .and_then(|node| node.get("drain_linger_seconds"));
-        if linger.is_none() {
-            set(&mut settings, "node.drain_linger_seconds", 1.into());
+        set_default(&mut settings, "node.drain_linger_seconds", 1);
+        if !setup.has_quick_elections {
+            set_default(&mut settings, "cluster.election_min_ms", 1000);
+            set_default(&mut settings, "cluster.election_max_ms", 2000);
         }
         set(&mut settings, "peer.insecure", true.into());
         if !settings.contains_key("log") {
@@ -278,7 +288,7 @@ impl Cluster {
 
     /// A new receiver gets only the events after the leader has stored its position, which can take a second.
     async fn wait_for_webhooks(&self) {
-        wait_until("the webhooks begin", Duration::from_secs(30), async || {
+        wait_until("the webhooks begin", async || {
             let list = self.admin().get("/api/v1/webhooks").await.json();
             let webhooks = list["webhooks"].as_array();
             webhooks.is_some_and(|all| all.iter().all(|it| !it["sequence"].is_null()))
@@ -458,30 +468,26 @@ impl Cluster {
 
     /// The index in `nodes` of the leader. Waits until all running nodes agree on it.
     pub async fn leader(&self) -> usize {
-        wait_for(
-            "a leader that every node knows",
-            Duration::from_secs(30),
-            async || {
-                let mut leaders = Vec::new();
-                for node in self.nodes.iter().filter(|node| node.running()) {
-                    let state = state_of(node, &self.admin_token).await?;
-                    leaders.push(leader_name(&state)?);
-                }
-                leaders.dedup();
-                let [leader] = leaders.as_slice() else {
-                    return None;
-                };
-                let place = self.nodes.iter().position(|node| node.name == *leader)?;
-                self.nodes[place].running().then_some(place)
-            },
-        )
+        wait_for("a leader that every node knows", async || {
+            let mut leaders = Vec::new();
+            for node in self.nodes.iter().filter(|node| node.running()) {
+                let state = state_of(node, &self.admin_token).await?;
+                leaders.push(leader_name(&state)?);
+            }
+            leaders.dedup();
+            let [leader] = leaders.as_slice() else {
+                return None;
+            };
+            let place = self.nodes.iter().position(|node| node.name == *leader)?;
+            self.nodes[place].running().then_some(place)
+        })
         .await
     }
 
     /// Transfers leadership to the node at `place`, and returns when it leads.
     pub async fn transfer_leader(&self, place: usize) {
         let what = format!("{} leads", self.nodes[place].name);
-        wait_until(&what, Duration::from_secs(30), async || {
+        wait_until(&what, async || {
             if self.leader().await == place {
                 return true;
             }
@@ -511,7 +517,7 @@ impl Cluster {
             node.wait_ready().await;
         }
         let what = format!("{count} voters and {readers} readers");
-        wait_until(&what, Duration::from_secs(60), async || {
+        wait_until(&what, async || {
             for node in self.nodes.iter().filter(|node| node.running()) {
                 let Some(state) = state_of(node, &self.admin_token).await else {
                     return false;
@@ -543,21 +549,17 @@ impl Cluster {
 
     /// Waits until all running nodes have the same sequence and chain hash. Returns both.
     pub async fn wait_converged(&self) -> (u64, String) {
-        wait_for(
-            "one sequence and chain hash everywhere",
-            Duration::from_secs(60),
-            async || {
-                let mut ends = Vec::new();
-                for node in self.nodes.iter().filter(|node| node.running()) {
-                    let state = state_of(node, &self.admin_token).await?;
-                    let chain = state["chain"].as_str()?.to_owned();
-                    ends.push((state["sequence"].as_u64()?, chain));
-                }
-                ends.dedup();
-                let [end] = ends.as_slice() else { return None };
-                Some(end.clone())
-            },
-        )
+        wait_for("one sequence and chain hash everywhere", async || {
+            let mut ends = Vec::new();
+            for node in self.nodes.iter().filter(|node| node.running()) {
+                let state = state_of(node, &self.admin_token).await?;
+                let chain = state["chain"].as_str()?.to_owned();
+                ends.push((state["sequence"].as_u64()?, chain));
+            }
+            ends.dedup();
+            let [end] = ends.as_slice() else { return None };
+            Some(end.clone())
+        })
         .await
     }
 
@@ -613,6 +615,18 @@ fn leader_name(state: &Value) -> Option<String> {
         .into_iter()
         .find(|member| member["node"] == leader)?;
     leader["name"].as_str().map(str::to_owned)
+}
+
+/// Sets `section.key`, unless the test has done so.
+fn set_default(settings: &mut Table, key: &str, value: i64) {
+    let (section, name) = key.split_once('.').expect("section.key");
+    if settings
+        .get(section)
+        .and_then(|keys| keys.get(name))
+        .is_none()
+    {
+        set(settings, key, value.into());
+    }
 }
 
 fn store_settings(settings: &mut Table, store: &Store, scratch: &Scratch) {

@@ -10,7 +10,6 @@ use crate::process::Process;
 use crate::scratch::Scratch;
 use crate::wait::wait_for;
 
-const BOOT_WITHIN: Duration = Duration::from_secs(60);
 const STOP_WITHIN: Duration = Duration::from_secs(20);
 /// Programs are looked up here, as in the shell of an administrator.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -46,7 +45,7 @@ impl Debian {
         let arguments = [&namespace[..], &nspawn, &options, &[directory.as_str()]].concat();
         let log = scratch.log("debian");
         let container = Process::start("debian", Path::new("unshare"), arguments, &log);
-        let init = wait_for("the container has a systemd", BOOT_WITHIN, async || {
+        let init = wait_for("the container has a systemd", async || {
             let init = child_of(child_of(container.pid())?)?;
             let name = fs::read_to_string(format!("/proc/{init}/comm")).ok()?;
             (name.trim() == "systemd").then_some(init)
@@ -57,7 +56,7 @@ impl Debian {
             container,
             init,
         };
-        wait_for("the container has booted", BOOT_WITHIN, async || {
+        wait_for("the container has booted", async || {
             let state = debian.run("systemctl is-system-running --wait || true");
             state
                 .ok()

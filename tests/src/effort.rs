@@ -1,5 +1,5 @@
 //! How much a test does, for how long and with which random numbers. `scripts/test` runs everything once; `scripts/prove` runs more
-//! for as long as it is asked to. Tests that only `scripts/prove` runs are listed in `scripts/long-tests`.
+//! for as long as it is asked to. Tests that only `scripts/prove` runs are listed in `tests/groups`.
 
 use std::time::Duration;
 

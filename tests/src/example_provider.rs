@@ -2,7 +2,6 @@
 
 use std::ffi::OsStr;
 use std::path::Path;
-use std::time::Duration;
 
 use reqwest::Method;
 
@@ -12,8 +11,6 @@ use crate::garage::tool;
 use crate::process::Process;
 use crate::scratch::figure;
 use crate::wait::wait_until;
-
-const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Debug)]
 pub struct ExampleProvider {
@@ -52,7 +49,7 @@ impl ExampleProvider {
         let process = Process::start("oidc-provider", Path::new(&enter), arguments, &log);
         let url = format!("http://{}:9998", network.address);
         let client = Client::new(&url, NO_TOKEN);
-        wait_until("the provider answers", START_TIMEOUT, async || {
+        wait_until("the provider answers", async || {
             let path = "/.well-known/openid-configuration";
             let answer = client.try_send(Method::GET, path, None, &[]).await;
             answer.is_ok_and(|answer| answer.status == 200)

@@ -4,15 +4,12 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use crate::binary::{cratekeeper, wounded_cratekeeper};
 use crate::node::Node;
 use crate::scratch::Scratch;
 use crate::wait::wait_until;
 
-/// Time limit for a process to apply the contents of its file.
-const ARM_TIMEOUT: Duration = Duration::from_secs(30);
 const FOLLOWING_MESSAGE: &str = "faults: follows its file";
 
 #[derive(Debug, Clone)]
@@ -98,7 +95,7 @@ impl Node {
             return;
         }
         let what = format!("{} follows", self.name);
-        wait_until(&what, ARM_TIMEOUT, async || {
+        wait_until(&what, async || {
             applied < self.said().matches(FOLLOWING_MESSAGE).count() || self.was_aborted(text)
         })
         .await;

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use crate::binary::tools;
 use crate::ports::free_port;
-use crate::s3_server::{BUCKET, START_WITHIN};
+use crate::s3_server::BUCKET;
 use crate::wait::wait_until;
 
 /// Not a secret: the server listens only on this machine, and runs only as long as a test.
@@ -33,7 +33,7 @@ pub(crate) fn configure(directory: &Path, region: &str, address: Ipv4Addr, port:
 
 /// Creates the bucket and a key in a running server. Returns the ID and the secret of the key.
 pub(crate) async fn prepare(config: &Path) -> (String, String) {
-    wait_until("garage knows its id", START_WITHIN, async || {
+    wait_until("garage knows its id", async || {
         command(config, &["node", "id", "-q"]).is_some()
     })
     .await;
@@ -41,7 +41,7 @@ pub(crate) async fn prepare(config: &Path) -> (String, String) {
     let node = id.split('@').next().unwrap_or_default().trim();
     ask(config, &["layout", "assign", "-z", "dc1", "-c", "1G", node]);
     ask(config, &["layout", "apply", "--version", "1"]);
-    wait_until("garage accepts a bucket", START_WITHIN, async || {
+    wait_until("garage accepts a bucket", async || {
         command(config, &["bucket", "create", BUCKET]).is_some()
     })
     .await;

@@ -112,7 +112,7 @@ pub use pages::{Block, Page, Stage, pages, released_pages};
 pub use pods::{Manifests, Pods, Termination};
 pub use ports::free_port;
 pub use power::{PoweredDisk, Tear, Torn, UnsyncedTails};
-pub use previous::{first_release, older_release, previous_commit, previous_release};
+pub use previous::{older_release, previous_commit, previous_release};
 pub use process::Process;
 pub use promtool::promtool;
 pub use public_registry::{
@@ -123,13 +123,15 @@ pub use python_file::PythonFile;
 pub use raw_http::{RawAnswer, raw_exchange, raw_request};
 pub use s3_server::S3Server;
 pub use schema::complaints;
-pub use scratch::{Scratch, figure, say};
+pub use scratch::{Scratch, figure, say, test_name};
 pub use scripted_server::ScriptedServer;
 pub use tar_bytes::{Tar, gzip};
 pub use token_server::TokenServer;
 pub use upstream::{Upstream, UpstreamRequest};
 pub use upstream_behavior::UpstreamFault;
 pub use visitor::Visitor;
-pub use wait::{wait_for, wait_until};
+pub use wait::{
+    BEFORE_FALLBACK, WAIT_TIMEOUT, wait_for, wait_for_within, wait_until, wait_until_within,
+};
 pub use webhook_receiver::{WebhookMessage, WebhookReceiver};
 pub use wheel::{Wheel, upload_form, zip};

@@ -323,15 +323,12 @@ impl Node {
     /// Waits until the process answers liveness probes, whether or not it is ready.
     pub async fn wait_alive(&mut self) {
         let what = format!("{} is alive", self.name);
-        wait_until(&what, Duration::from_secs(20), async || {
-            self.probe("/livez").await
-        })
-        .await;
+        wait_until(&what, async || self.probe("/livez").await).await;
     }
 
     pub async fn wait_ready(&mut self) {
         let what = format!("{} is ready", self.name);
-        wait_until(&what, Duration::from_secs(60), async || {
+        wait_until(&what, async || {
             let ended = self.exited();
             assert!(ended.is_none(), "{} ended: {ended:?}", self.name);
             self.ready().await

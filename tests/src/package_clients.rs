@@ -52,7 +52,7 @@ impl ClientNetwork {
             relays: JoinSet::new(),
         };
         let (own, inside) = (Path::new("/proc/self/ns/net"), network.path());
-        wait_until("a new network", Duration::from_secs(10), async || {
+        wait_until("a new network", async || {
             let inside = fs::read_link(&inside);
             inside.is_ok_and(|inside| fs::read_link(own).is_ok_and(|own| own != inside))
         })

@@ -236,16 +236,12 @@ impl Pods {
 
     pub async fn wait_ready(&mut self, ordinal: u32) {
         let name = self.name(ordinal);
-        wait_until(
-            &format!("{name} is ready"),
-            Duration::from_secs(60),
-            async || {
-                let pod = self.pods.get_mut(&ordinal).expect("a pod that runs");
-                let ended = pod.exited();
-                assert!(ended.is_none(), "{name} ended: {ended:?}");
-                self.ready(ordinal).await
-            },
-        )
+        wait_until(&format!("{name} is ready"), async || {
+            let pod = self.pods.get_mut(&ordinal).expect("a pod that runs");
+            let ended = pod.exited();
+            assert!(ended.is_none(), "{name} ended: {ended:?}");
+            self.ready(ordinal).await
+        })
         .await;
     }
 

@@ -1,7 +1,7 @@
 //! Builds older releases from this repository's history, for tests in which different releases run together.
 //!
 //! The old sources stay unchanged, but the old manifests are merged with today's. Thus every library has the same version and
-//! features as in the build of the tests, and is not compiled a second time. RocksDB alone would take a quarter of an hour.
+//! features as in the build of the tests, and is not compiled a second time.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,10 +9,11 @@ use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use semver::VersionReq;
 use toml::{Table, Value};
 
-use crate::binary::{target_profile_dir, workspace};
+use crate::binary::{target_profile_dir, tools, workspace};
 use crate::scratch::figure;
 
 const DEPENDENCIES: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
@@ -27,13 +28,6 @@ struct OlderRelease {
 pub fn previous_release() -> Option<&'static Path> {
     static BUILT: OnceLock<Option<PathBuf>> = OnceLock::new();
     let built = BUILT.get_or_init(|| older_releases().first()?.build());
-    built.as_deref()
-}
-
-/// Like [`previous_release`], for release 0.1.0. Building it takes minutes more, so only `scripts/prove` needs it.
-pub fn first_release() -> Option<&'static Path> {
-    static BUILT: OnceLock<Option<PathBuf>> = OnceLock::new();
-    let built = BUILT.get_or_init(|| older_releases().last()?.build());
     built.as_deref()
 }
 
@@ -74,24 +68,34 @@ impl OlderRelease {
     }
 }
 
-/// The binary is in the same directory as `cratekeeper`. Its name ends with that of the commit.
+/// Builds a release only once. Its binary is kept with the tools, so it outlasts `cargo clean` and changes of today's libraries.
 fn build(release: &str, commit: &str) -> Result<PathBuf, String> {
-    let began = Instant::now();
+    static BUILDING: Mutex<()> = Mutex::new(());
+    let _building = BUILDING.lock();
     let binary = format!("cratekeeper-{}", &commit[..7]);
-    let sources = target_profile_dir().join("older").join(commit);
-    if !sources.join("Cargo.lock").exists() {
-        extract(commit, &sources)?;
-        join_manifests(&sources, &binary);
-        // Copy the lock file last. If it is missing, the next run repeats all these steps.
-        fs::copy(workspace().join("Cargo.lock"), sources.join("Cargo.lock"))
-            .expect("the sources can be completed");
+    let kept = tools().join("releases").join(&binary);
+    if kept.exists() {
+        return Ok(kept);
     }
+
+    let began = Instant::now();
+    let sources = target_profile_dir().join("older").join(commit);
+    extract(commit, &sources)?;
+    join_manifests(&sources, &binary);
+    fs::copy(workspace().join("Cargo.lock"), sources.join("Cargo.lock"))
+        .expect("the sources can be completed");
     compile(&sources, &binary);
     figure(
         &format!("building release {release}, s"),
         began.elapsed().as_secs(),
     );
-    Ok(target_profile_dir().join(binary))
+
+    // An interrupted copy must not look like a kept program.
+    let unfinished = kept.with_extension("unfinished");
+    fs::create_dir_all(tools().join("releases")).expect("the tools are writable");
+    fs::copy(target_profile_dir().join(binary), &unfinished).expect("cargo has built it");
+    fs::rename(unfinished, &kept).expect("the tools are writable");
+    Ok(kept)
 }
 
 fn extract(commit: &str, to: &Path) -> Result<(), String> {
@@ -182,6 +186,9 @@ fn join_manifests(sources: &Path, binary: &str) {
         new.get("profile")
             .map(|profile| ("profile".to_owned(), profile.clone())),
     );
+    // No one edits or debugs these crates, and they compile faster without the data for that.
+    let profile = old["profile"]["dev"].as_table_mut().expect("a profile");
+    profile.extend(["debug", "incremental"].map(|key| (key.to_owned(), false.into())));
     write(&sources.join(root), &old);
     let old_crates = crates(sources);
     let new_crates = crates(&workspace());

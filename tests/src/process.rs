@@ -7,7 +7,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{OnceLock, mpsc};
 use std::time::Duration;
 
-use crate::wait::wait_for;
+use crate::wait::wait_for_within;
 
 #[derive(Debug)]
 pub struct Process {
@@ -70,7 +70,7 @@ impl Process {
     /// Waits until the process ends without being killed.
     pub async fn ended(&mut self, within: Duration) -> ExitStatus {
         let what = format!("{} ends", self.name);
-        wait_for(&what, within, async || self.exited()).await
+        wait_for_within(&what, within, async || self.exited()).await
     }
 
     /// The peak memory usage, in bytes.

@@ -3,7 +3,6 @@
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use crate::binary::target_profile_dir;
 use crate::client::{Client, NO_TOKEN};
@@ -16,7 +15,6 @@ use crate::wait::wait_until;
 
 pub(crate) const BUCKET: &str = "crates";
 const REGION: &str = "garage";
-pub(crate) const START_WITHIN: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub struct S3Server {
@@ -138,7 +136,7 @@ impl S3Server {
             None => self.start_own(),
         });
         let client = Client::new(&self.endpoint(), NO_TOKEN);
-        wait_until("the S3 server answers", START_WITHIN, async || {
+        wait_until("the S3 server answers", async || {
             // Accept any status, because the server refuses a request without a signature.
             let answer = client.try_send(reqwest::Method::GET, "/", None, &[]).await;
             answer.is_ok()

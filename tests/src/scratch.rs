@@ -1,8 +1,11 @@
 //! A directory for each test, with data, logs and cargo homes. If the test fails, the directory is kept and the ends of its logs
 //! are printed.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use parking_lot::Mutex;
 
 use crate::binary::target_profile_dir;
 
@@ -15,8 +18,26 @@ pub struct Scratch {
 }
 
 impl Scratch {
-    /// Creates an empty directory for the test `name`, on the same disk as the build.
-    pub fn new(name: &str) -> Scratch {
+    /// Creates an empty directory with the name of the running test, on the same disk as the build. Further directories with this name get a
+    /// number, so no two tests share one.
+    #[expect(clippy::new_without_default, reason = "it changes the disk")]
+    pub fn new() -> Scratch {
+        static USES: Mutex<BTreeMap<String, u32>> = Mutex::new(BTreeMap::new());
+        let name = test_name();
+        let number = *USES
+            .lock()
+            .entry(name.clone())
+            .and_modify(|uses| *uses += 1)
+            .or_insert(1);
+
+        match number {
+            1 => Scratch::named(&name),
+            _ => Scratch::named(&format!("{name}-{number}")),
+        }
+    }
+
+    /// Creates an empty directory for one of several scenarios of a test. The caller chooses a unique name.
+    pub fn named(name: &str) -> Scratch {
         let directory = target_profile_dir().join("it").join(name);
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(directory.join("logs")).expect("the build directory is writable");
@@ -26,9 +47,9 @@ impl Scratch {
         }
     }
 
-    /// Like [`Scratch::new`], for tests that are expected to fail. Nothing is printed or kept.
+    /// Like [`Scratch::named`], for tests that are expected to fail. Nothing is printed or kept.
     pub fn quiet(name: &str) -> Scratch {
-        let mut scratch = Scratch::new(name);
+        let mut scratch = Scratch::named(name);
         scratch.quiet = true;
         scratch
     }
@@ -61,12 +82,6 @@ impl Scratch {
     }
 }
 
-impl From<&str> for Scratch {
-    fn from(name: &str) -> Scratch {
-        Scratch::new(name)
-    }
-}
-
 impl Drop for Scratch {
     fn drop(&mut self) {
         if std::thread::panicking() && !self.quiet {
@@ -75,6 +90,13 @@ impl Drop for Scratch {
             let _ = fs::remove_dir_all(&self.directory);
         }
     }
+}
+
+/// The name of the running test, without its modules. Rust's test harness gives each test a thread with its name.
+pub fn test_name() -> String {
+    let thread = std::thread::current();
+    let path = thread.name().unwrap_or("test");
+    path.rsplit("::").next().unwrap_or(path).to_owned()
 }
 
 /// Prints one measured figure. `scripts/test` repeats these lines at the end.

@@ -4,26 +4,39 @@ use std::time::{Duration, Instant};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 
-/// Polls `probe` until it returns a value. Panics and names `what` if there is none after `within`.
-pub async fn wait_for<T>(
+/// Time limit for whatever must happen eventually. Only a test that hangs reaches it, however busy the machine is.
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Time limit for a reaction that periodic work would also bring, at the earliest after a minute. A longer wait would hide that it is missing.
+pub const BEFORE_FALLBACK: Duration = Duration::from_secs(30);
+
+/// Polls `probe` until it returns a value. Panics and names `what` after [`WAIT_TIMEOUT`].
+pub async fn wait_for<T>(what: &str, probe: impl AsyncFnMut() -> Option<T>) -> T {
+    wait_for_within(what, WAIT_TIMEOUT, probe).await
+}
+
+/// Polls `holds` until it returns true. Panics and names `what` after [`WAIT_TIMEOUT`].
+pub async fn wait_until(what: &str, holds: impl AsyncFnMut() -> bool) {
+    wait_until_within(what, WAIT_TIMEOUT, holds).await;
+}
+
+/// Like [`wait_for`], for a test that is about the time limit itself.
+pub async fn wait_for_within<T>(
     what: &str,
-    within: Duration,
+    limit: Duration,
     mut probe: impl AsyncFnMut() -> Option<T>,
 ) -> T {
-    let deadline = Instant::now() + within;
+    let deadline = Instant::now() + limit;
     loop {
         if let Some(value) = probe().await {
             return value;
         }
-        assert!(
-            Instant::now() < deadline,
-            "waited {within:?} in vain: {what}"
-        );
+        assert!(Instant::now() < deadline, "not within {limit:?}: {what}");
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Polls `holds` until it returns true. Panics and names `what` if that does not happen within `within`.
-pub async fn wait_until(what: &str, within: Duration, mut holds: impl AsyncFnMut() -> bool) {
-    wait_for(what, within, async || holds().await.then_some(())).await;
+/// Like [`wait_until`], for a test that is about the time limit itself.
+pub async fn wait_until_within(what: &str, limit: Duration, mut holds: impl AsyncFnMut() -> bool) {
+    wait_for_within(what, limit, async || holds().await.then_some(())).await;
 }

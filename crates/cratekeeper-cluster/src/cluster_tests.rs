@@ -128,8 +128,9 @@ impl Place {
             },
             raft: RaftOptions {
                 heartbeat: Duration::from_millis(100),
-                election_min: Duration::from_millis(300),
-                election_max: Duration::from_millis(600),
+                // A stall of a busy machine must not change the leader.
+                election_min: Duration::from_millis(1000),
+                election_max: Duration::from_millis(2000),
                 snapshot_entries: 1_000,
                 keep_entries: 100,
             },
@@ -235,6 +236,10 @@ async fn nodes_agree_on_one_history_and_detect_a_changed_one() {
         create_account(node, &format!("account-{number}"))
             .await
             .expect("created");
+    }
+    // Each request passes this check, because the leader waits only briefly for a slow follower.
+    for node in nodes.iter().filter(|node| !node.is_current()) {
+        node.wait_current().await.expect("it catches up");
     }
     let histories: Vec<_> = nodes.iter().map(chain).collect();
     assert_eq!(
@@ -568,21 +573,17 @@ async fn a_node_accepts_tokens_only_while_it_reaches_a_majority() {
         until(|| node.readiness().ready).await;
         nodes.push(node);
     }
-    let soon = || Instant::now() + Duration::from_secs(1);
-    assert!(nodes[0].knows_tokens(soon()).await);
+    assert!(nodes[0].knows_tokens(Instant::now() + TIMEOUT).await);
     for node in nodes.drain(1..) {
         node.shutdown().await;
     }
     let left = &nodes[0];
-    until(|| !left.readiness().ready).await;
+    until(|| {
+        let readiness = left.readiness();
+        !readiness.ready && readiness.reason.contains("no contact with a majority")
+    })
+    .await;
     assert!(!left.knows_tokens(Instant::now()).await);
-    assert!(
-        left.readiness()
-            .reason
-            .contains("no contact with a majority"),
-        "{}",
-        left.readiness().reason
-    );
     until(|| {
         let state = place.data_dir(1).join("state/gen-000001");
         Database::open(&state).is_ok()

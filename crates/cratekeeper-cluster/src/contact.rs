@@ -7,6 +7,8 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::running_time::timeout_while_running;
+
 pub(crate) const TICK: Duration = Duration::from_millis(50);
 /// Time limit for one question to the leader.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -304,7 +306,9 @@ impl Contact {
                 let _ = timeout(TICK, confirmed.changed()).await;
             }
         };
-        timeout(ANSWER_TIMEOUT + TICK, current).await.is_ok()
+        timeout_while_running(ANSWER_TIMEOUT + TICK, current)
+            .await
+            .is_some()
     }
 
     /// Number of the next question that will be asked after this call. Makes sure that it is asked.

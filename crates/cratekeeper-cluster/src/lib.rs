@@ -7,7 +7,6 @@
 #[cfg(test)]
 mod access_tests;
 mod api;
-mod blocking;
 mod causes;
 pub mod certificates;
 mod clock;
@@ -29,6 +28,7 @@ mod raft;
 mod raft_types;
 #[cfg(test)]
 mod restore_tests;
+mod running_time;
 #[cfg(feature = "simulation")]
 mod simulated_calls;
 #[cfg(feature = "simulation")]

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use futures::future::BoxFuture;
 use sha2::{Digest, Sha256};
 use url::Url;
 
@@ -60,13 +61,15 @@ impl Issuer {
     }
 
     /// Verifies the identity token of a job, which may have exchanged it. It must have one of the audiences, and no other.
-    pub async fn verify(
-        &self,
-        token: &str,
-        audiences: &[String],
-    ) -> Result<Arc<VerifiedToken>, IdentityFault> {
-        let verified = self.verify_at(token, audiences, now_s()).await;
-        verified.map_err(|fault| fault.during("verify the identity token"))
+    pub fn verify<'a>(
+        &'a self,
+        token: &'a str,
+        audiences: &'a [String],
+    ) -> BoxFuture<'a, Result<Arc<VerifiedToken>, IdentityFault>> {
+        Box::pin(async move {
+            let verified = self.verify_at(token, audiences, now_s()).await;
+            verified.map_err(|fault| fault.during("verify the identity token"))
+        })
     }
 
     /// Returns a token that this node has already verified. Never waits.
@@ -87,8 +90,8 @@ impl Issuer {
     }
 
     /// Reads the keys now, and returns the reason if that fails.
-    pub async fn check(&self) -> Result<(), IdentityFault> {
-        self.keys.check(now_s()).await
+    pub fn check(&self) -> BoxFuture<'_, Result<(), IdentityFault>> {
+        Box::pin(async move { self.keys.check(now_s()).await })
     }
 
     pub(crate) async fn verify_at(

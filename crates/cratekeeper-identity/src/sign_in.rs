@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use futures::future::BoxFuture;
 use oauth2::basic::{
     BasicClient, BasicErrorResponse, BasicErrorResponseType, BasicRevocationErrorResponse,
     BasicTokenIntrospectionResponse, BasicTokenType,
@@ -88,88 +89,107 @@ impl Provider {
     }
 
     /// Returns the URL where the person signs in, and what [`Provider::finish`] needs afterwards.
-    pub async fn begin(&self) -> Result<(String, Pending), IdentityFault> {
-        let endpoint = self.endpoint("authorization_endpoint").await;
-        let endpoint = endpoint.map_err(|fault| fault.during("sign in"))?;
-        let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
-        let nonce = CsrfToken::new_random_len(32).into_secret();
-        let client = BasicClient::new(ClientId::new(self.options.client_id.clone()))
-            .set_auth_uri(AuthUrl::from_url(endpoint))
-            .set_redirect_uri(self.redirect_url.clone());
-        let (url, state) = client
-            .authorize_url(|| CsrfToken::new_random_len(32))
-            .add_scopes(self.options.scopes.iter().cloned().map(Scope::new))
-            .set_pkce_challenge(challenge)
-            .add_extra_param("nonce", hashed(&nonce))
-            .url();
-        let pending = Pending {
-            state: state.into_secret(),
-            nonce,
-            verifier: verifier.into_secret(),
-        };
-        Ok((url.into(), pending))
+    pub fn begin(&self) -> BoxFuture<'_, Result<(String, Pending), IdentityFault>> {
+        Box::pin(async move {
+            let endpoint = self.endpoint("authorization_endpoint").await;
+            let endpoint = endpoint.map_err(|fault| fault.during("sign in"))?;
+            let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
+            let nonce = CsrfToken::new_random_len(32).into_secret();
+            let client = BasicClient::new(ClientId::new(self.options.client_id.clone()))
+                .set_auth_uri(AuthUrl::from_url(endpoint))
+                .set_redirect_uri(self.redirect_url.clone());
+            let (url, state) = client
+                .authorize_url(|| CsrfToken::new_random_len(32))
+                .add_scopes(self.options.scopes.iter().cloned().map(Scope::new))
+                .set_pkce_challenge(challenge)
+                .add_extra_param("nonce", hashed(&nonce))
+                .url();
+            let pending = Pending {
+                state: state.into_secret(),
+                nonce,
+                verifier: verifier.into_secret(),
+            };
+            Ok((url.into(), pending))
+        })
     }
 
     /// Exchanges the code that the provider has returned for the identity of the person.
-    pub async fn finish(&self, pending: &Pending, code: &str) -> Result<Person, IdentityFault> {
-        let signing_in = |fault: IdentityFault| fault.during("sign in");
-        let published = self.issuer.published(now_s()).await.map_err(signing_in)?;
-        let metadata = &published.metadata;
-        let tokens = self.exchange(metadata, pending, code).await;
-        let tokens = tokens.map_err(signing_in)?;
-        let values = self.open(&tokens, &pending.nonce, now_s()).await;
-        let mut values = values.map_err(|fault| fault.during("verify the identity token"))?;
-        let access_token = tokens.access_token().secret();
-        let completed = self.complete(&mut values, metadata, access_token).await;
-        completed.map_err(signing_in)?;
-        self.options.person(&values).map_err(signing_in)
+    pub fn finish<'a>(
+        &'a self,
+        pending: &'a Pending,
+        code: &'a str,
+    ) -> BoxFuture<'a, Result<Person, IdentityFault>> {
+        Box::pin(async move {
+            let signing_in = |fault: IdentityFault| fault.during("sign in");
+            let published = self.issuer.published(now_s()).await.map_err(signing_in)?;
+            let metadata = &published.metadata;
+            let tokens = self.exchange(metadata, pending, code).await;
+            let tokens = tokens.map_err(signing_in)?;
+            let values = self.open(&tokens, &pending.nonce, now_s()).await;
+            let mut values = values.map_err(|fault| fault.during("verify the identity token"))?;
+            let access_token = tokens.access_token().secret();
+            let completed = self.complete(&mut values, metadata, access_token).await;
+            completed.map_err(signing_in)?;
+            self.options.person(&values).map_err(signing_in)
+        })
     }
 
     /// Verifies a logout token (OpenID Connect Back-Channel Logout). Returns the issuer, and the subject as in [`Person`].
-    pub async fn signed_out(&self, logout_token: &str) -> Result<(String, String), IdentityFault> {
-        let subject = self.signed_out_at(logout_token, now_s()).await;
-        let subject = subject.map_err(|fault| fault.during("verify the logout token"))?;
-        Ok((self.issuer.url().to_owned(), subject))
+    pub fn signed_out<'a>(
+        &'a self,
+        logout_token: &'a str,
+    ) -> BoxFuture<'a, Result<(String, String), IdentityFault>> {
+        Box::pin(async move {
+            let subject = self.signed_out_at(logout_token, now_s()).await;
+            let subject = subject.map_err(|fault| fault.during("verify the logout token"))?;
+            Ok((self.issuer.url().to_owned(), subject))
+        })
     }
 
     /// Returns a URL with which people can also sign out at the provider, and what [`Provider::sign_out_url`] needs afterwards. Okta and PingAM
     /// demand an ID token that has not expired, so the browser first gets a code for a new one.
-    pub async fn begin_sign_out(&self) -> Option<(String, Pending)> {
-        self.endpoint("end_session_endpoint").await.ok()?;
-        let (url, pending) = self.begin().await.ok()?;
-        Some((url + "&prompt=none", pending))
+    pub fn begin_sign_out(&self) -> BoxFuture<'_, Option<(String, Pending)>> {
+        Box::pin(async move {
+            self.endpoint("end_session_endpoint").await.ok()?;
+            let (url, pending) = self.begin().await.ok()?;
+            Some((url + "&prompt=none", pending))
+        })
     }
 
     /// Returns where the person signs out at the provider. Without a valid code, most providers ask for a confirmation.
-    pub async fn sign_out_url(
-        &self,
-        pending: &Pending,
-        code: Option<&str>,
-    ) -> Result<String, IdentityFault> {
-        let published = self.issuer.published(now_s()).await?;
-        let metadata = &published.metadata;
-        let mut url = metadata.endpoint("end_session_endpoint")?;
-        let client_id = &self.options.client_id;
-        url.query_pairs_mut().append_pair("client_id", client_id);
-        let tokens = match code {
-            Some(code) => self.exchange(metadata, pending, code).await.ok(),
-            None => None,
-        };
-        let id_token = tokens
-            .as_ref()
-            .and_then(|it| it.extra_fields().id_token.as_ref());
-        if let Some(token) = id_token {
-            url.query_pairs_mut()
-                .append_pair("id_token_hint", token.secret());
-        }
-        Ok(url.into())
+    pub fn sign_out_url<'a>(
+        &'a self,
+        pending: &'a Pending,
+        code: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<String, IdentityFault>> {
+        Box::pin(async move {
+            let published = self.issuer.published(now_s()).await?;
+            let metadata = &published.metadata;
+            let mut url = metadata.endpoint("end_session_endpoint")?;
+            let client_id = &self.options.client_id;
+            url.query_pairs_mut().append_pair("client_id", client_id);
+            let tokens = match code {
+                Some(code) => self.exchange(metadata, pending, code).await.ok(),
+                None => None,
+            };
+            let id_token = tokens
+                .as_ref()
+                .and_then(|it| it.extra_fields().id_token.as_ref());
+            if let Some(token) = id_token {
+                url.query_pairs_mut()
+                    .append_pair("id_token_hint", token.secret());
+            }
+            Ok(url.into())
+        })
     }
 
     /// Reads the provider's configuration now, and compares it with ours.
-    pub async fn check(&self) -> Result<(), IdentityFault> {
-        self.issuer.check().await?;
-        let published = self.issuer.published(now_s()).await?;
-        self.compare(&published.metadata)
+    pub fn check(&self) -> BoxFuture<'_, Result<(), IdentityFault>> {
+        Box::pin(async move {
+            self.issuer.check().await?;
+            let published = self.issuer.published(now_s()).await?;
+            self.compare(&published.metadata)
+        })
     }
 
     pub(crate) fn compare(&self, metadata: &Metadata) -> Result<(), IdentityFault> {

@@ -22,6 +22,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Feature, Login, PackageId};
 use cratekeeper_store::{Shelf, ShelfError, Stamp};
@@ -30,7 +31,6 @@ use parking_lot::Mutex;
 use time::{Date, OffsetDateTime};
 use tokio::time::{Instant, sleep};
 
-use crate::blocking::spawn_blocking;
 pub(crate) use accounts::{AccountDownloads, Accounts};
 pub(crate) use by::FirstDays;
 pub(crate) use by::{

@@ -2,7 +2,6 @@
 
 mod app;
 mod backup;
-mod blocking;
 mod cli;
 mod config;
 mod dev;

@@ -7,6 +7,7 @@ mod scrape;
 mod traces;
 
 use anyhow::Context;
+use cratekeeper_base::spawn_blocking;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 
 pub(crate) use catalogue::{json as metrics_json, markdown as metrics_markdown};
@@ -43,7 +44,7 @@ impl Observed {
     pub(crate) async fn stop(self) {
         if let Some(traces) = self.traces {
             // This call waits for a thread that needs this runtime.
-            let _ = tokio::task::spawn_blocking(move || traces.stop()).await;
+            let _ = spawn_blocking(move || traces.stop()).await;
         }
     }
 }

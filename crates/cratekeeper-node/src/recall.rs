@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_api::{Recall, RecallQuestion, RecallWarning};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{DownloadersOfNodes, ReadError};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Rejection, Release, judge_releases};
@@ -26,7 +27,6 @@ use tokio::task::JoinError;
 use tokio::time::Instant;
 
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::downloads::Downloader;
 pub(crate) use asker::Asker;
 pub(crate) use blind_spots::{BlindSpot, blind_spots};

@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::{fs, mem};
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::Checksum;
 use cratekeeper_store::{Fingerprint, OpenSource, Source};
 use tempfile::{NamedTempFile, TempPath};
 
-use crate::blocking::spawn_blocking;
 use hashing::Hashing;
 pub(crate) use object::NotWritten;
 pub(crate) use pieces::PieceReader;

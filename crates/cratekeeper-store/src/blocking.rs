@@ -1,9 +1,10 @@
-//! Runs blocking work on a separate thread. In a simulation it runs immediately on the same thread, so that the order of events is fixed.
+//! Blocking calls to directories, with limits for their time and their number.
 
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -39,16 +40,6 @@ impl Calls {
         });
         Ok(timeout(within, call).await.map_err(late)??)
     }
-}
-
-#[cfg(not(feature = "simulation"))]
-pub(crate) use tokio::task::spawn_blocking;
-
-#[cfg(feature = "simulation")]
-pub(crate) fn spawn_blocking<T: Send + 'static>(
-    work: impl FnOnce() -> T + Send + 'static,
-) -> tokio::task::JoinHandle<T> {
-    tokio::spawn(async move { work() })
 }
 
 /// Reads the part of the file at `offset` that is already in memory. Returns `None` if the read would wait for the disk, or if the

@@ -2,6 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
+use futures::future::BoxFuture;
+
 use crate::error::StoreError;
 use crate::store::Store;
 
@@ -14,37 +16,47 @@ impl Store {
     /// holds the claim afterwards.
     /// Checks first, then writes conditionally and reads the claim back. Some S3 servers ignore `If-None-Match`. With these, two
     /// clusters that claim at the same moment may both see success, and the last claim stays.
-    pub async fn claim(&self, cluster: &str) -> Result<String, StoreError> {
-        let claim = async {
-            match self {
-                Store::Disk(disk) => disk.claim(cluster).await,
-                Store::S3(s3) => s3.claim(cluster).await,
-            }
-        };
-        self.call("claim", Box::pin(claim)).await
+    pub fn claim<'a>(&'a self, cluster: &'a str) -> BoxFuture<'a, Result<String, StoreError>> {
+        Box::pin(async move {
+            let claim = async {
+                match self {
+                    Store::Disk(disk) => disk.claim(cluster).await,
+                    Store::S3(s3) => s3.claim(cluster).await,
+                }
+            };
+            self.call("claim", Box::pin(claim)).await
+        })
     }
 
     /// Transfers the claim from `from` to `to`, if `from` holds it, and returns the holder afterwards. Only for a restore that an
     /// operator started: of two concurrent calls, both may see success, and the last claim stays.
-    pub async fn reclaim(&self, from: &str, to: &str) -> Result<String, StoreError> {
-        let reclaim = async {
-            match self {
-                Store::Disk(disk) => disk.reclaim(from, to).await,
-                Store::S3(s3) => s3.reclaim(from, to).await,
-            }
-        };
-        self.call("reclaim", Box::pin(reclaim)).await
+    pub fn reclaim<'a>(
+        &'a self,
+        from: &'a str,
+        to: &'a str,
+    ) -> BoxFuture<'a, Result<String, StoreError>> {
+        Box::pin(async move {
+            let reclaim = async {
+                match self {
+                    Store::Disk(disk) => disk.reclaim(from, to).await,
+                    Store::S3(s3) => s3.reclaim(from, to).await,
+                }
+            };
+            self.call("reclaim", Box::pin(reclaim)).await
+        })
     }
 
     /// Returns the cluster that has claimed this store, if any. A joining node rejects a store that its cluster has not claimed.
-    pub async fn claimed_by(&self) -> Result<Option<String>, StoreError> {
-        let claimed_by = async {
-            match self {
-                Store::Disk(disk) => disk.claimed_by().await,
-                Store::S3(s3) => s3.claimed_by().await,
-            }
-        };
-        self.call("claimed_by", Box::pin(claimed_by)).await
+    pub fn claimed_by(&self) -> BoxFuture<'_, Result<Option<String>, StoreError>> {
+        Box::pin(async move {
+            let claimed_by = async {
+                match self {
+                    Store::Disk(disk) => disk.claimed_by().await,
+                    Store::S3(s3) => s3.claimed_by().await,
+                }
+            };
+            self.call("claimed_by", Box::pin(claimed_by)).await
+        })
     }
 
     /// Fails if no cluster has claimed this store, because then it is not the store that the other nodes use. Checks until it has

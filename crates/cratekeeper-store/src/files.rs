@@ -2,6 +2,7 @@
 //! stored once. A file is never deleted, because a late deletion could remove a new upload of the same bytes.
 
 use cratekeeper_domain::Checksum;
+use futures::future::BoxFuture;
 
 use crate::error::StoreError;
 use crate::health::SHARED_PATIENCE;
@@ -28,16 +29,19 @@ impl Store {
     /// Verifies the bytes of `source` and stores them under `checksum`. They are durable when this returns. Storing the same bytes
     /// twice creates one file.
     /// Fails with `Corrupt` and stores nothing if the size is not `bytes` or the checksum does not match.
-    pub async fn put(
-        &self,
-        checksum: &Checksum,
+    pub fn put<'a>(
+        &'a self,
+        checksum: &'a Checksum,
         source: impl Into<Source>,
         bytes: u64,
-    ) -> Result<(), StoreError> {
-        self.must_be_shared(SHARED_PATIENCE).await?;
-        let put = self.put_here(checksum, source.into(), bytes).await;
-        self.note_write(&put);
-        put
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        let source = source.into();
+        Box::pin(async move {
+            self.must_be_shared(SHARED_PATIENCE).await?;
+            let put = self.put_here(checksum, source, bytes).await;
+            self.note_write(&put);
+            put
+        })
     }
 
     async fn put_here(
@@ -59,58 +63,78 @@ impl Store {
     }
 
     /// Returns what to answer to a client that downloads the file.
-    pub async fn get(&self, checksum: &Checksum) -> Result<Download, StoreError> {
-        if let Store::S3(s3) = self
-            && let Some(validity) = s3.redirect
-        {
-            let presign = Box::pin(s3.presign(checksum, validity));
-            return Ok(Download::Redirect(self.call("get", presign).await?));
-        }
-        let (bytes, stream) = self.read(checksum).await?;
-        Ok(Download::Stream { bytes, stream })
+    pub fn get<'a>(
+        &'a self,
+        checksum: &'a Checksum,
+    ) -> BoxFuture<'a, Result<Download, StoreError>> {
+        Box::pin(async move {
+            if let Store::S3(s3) = self
+                && let Some(validity) = s3.redirect
+            {
+                let presign = Box::pin(s3.presign(checksum, validity));
+                return Ok(Download::Redirect(self.call("get", presign).await?));
+            }
+            let (bytes, stream) = self.read(checksum).await?;
+            Ok(Download::Stream { bytes, stream })
+        })
     }
 
     /// Like [`Store::get`], but for a file that the store may not have.
-    pub async fn find(&self, checksum: &Checksum) -> Result<Option<Download>, StoreError> {
-        if matches!(self, Store::S3(s3) if s3.redirect.is_some()) {
-            // A signed URL does not show whether the file exists.
-            return if self.contains(checksum).await? {
-                Ok(Some(self.get(checksum).await?))
-            } else {
-                Ok(None)
-            };
-        }
-        let find = async {
-            match self.open(checksum).await {
-                Err(StoreError::Absent(_)) => Ok(None),
-                opened => opened.map(Some),
+    pub fn find<'a>(
+        &'a self,
+        checksum: &'a Checksum,
+    ) -> BoxFuture<'a, Result<Option<Download>, StoreError>> {
+        Box::pin(async move {
+            if matches!(self, Store::S3(s3) if s3.redirect.is_some()) {
+                // A signed URL does not show whether the file exists.
+                return if self.contains(checksum).await? {
+                    Ok(Some(self.get(checksum).await?))
+                } else {
+                    Ok(None)
+                };
             }
-        };
-        let found = self.call("find", Box::pin(find)).await?;
-        Ok(found.map(|(bytes, stream)| Download::Stream {
-            bytes,
-            stream: self.count_read(stream),
-        }))
+            let find = async {
+                match self.open(checksum).await {
+                    Err(StoreError::Absent(_)) => Ok(None),
+                    opened => opened.map(Some),
+                }
+            };
+            let found = self.call("find", Box::pin(find)).await?;
+            Ok(found.map(|(bytes, stream)| Download::Stream {
+                bytes,
+                stream: self.count_read(stream),
+            }))
+        })
     }
 
     /// Returns the size of the file and a stream of its bytes, even if clients are redirected. The stream ends like
     /// [`Download::Stream`].
-    pub async fn read(&self, checksum: &Checksum) -> Result<(u64, ChunkStream), StoreError> {
-        let read = Box::pin(self.open(checksum));
-        let (bytes, stream) = self.call("get", read).await?;
-        Ok((bytes, self.count_read(stream)))
+    pub fn read<'a>(
+        &'a self,
+        checksum: &'a Checksum,
+    ) -> BoxFuture<'a, Result<(u64, ChunkStream), StoreError>> {
+        Box::pin(async move {
+            let read = Box::pin(self.open(checksum));
+            let (bytes, stream) = self.call("get", read).await?;
+            Ok((bytes, self.count_read(stream)))
+        })
     }
 
     /// Returns where the file can be read without a request, if the store is a directory. Its bytes are not verified.
-    pub async fn file(&self, checksum: &Checksum) -> Result<Option<Source>, StoreError> {
-        let file = async {
-            match self {
-                Store::Disk(disk) => disk.file(checksum).await,
-                Store::S3(_) => Ok(None),
-            }
-        };
-        let path = self.call("size", Box::pin(file)).await?;
-        Ok(path.as_ref().map(Source::from))
+    pub fn file<'a>(
+        &'a self,
+        checksum: &'a Checksum,
+    ) -> BoxFuture<'a, Result<Option<Source>, StoreError>> {
+        Box::pin(async move {
+            let file = async {
+                match self {
+                    Store::Disk(disk) => disk.file(checksum).await,
+                    Store::S3(_) => Ok(None),
+                }
+            };
+            let path = self.call("size", Box::pin(file)).await?;
+            Ok(path.as_ref().map(Source::from))
+        })
     }
 
     async fn open(&self, checksum: &Checksum) -> Result<(u64, ChunkStream), StoreError> {
@@ -121,23 +145,34 @@ impl Store {
     }
 
     /// Returns whether the file exists. Does not read its bytes; use `get` to verify them.
-    pub async fn contains(&self, checksum: &Checksum) -> Result<bool, StoreError> {
-        Ok(self.size(checksum).await?.is_some())
+    pub fn contains<'a>(
+        &'a self,
+        checksum: &'a Checksum,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        Box::pin(async move { Ok(self.size(checksum).await?.is_some()) })
     }
 
     /// Returns the size of the file, or `None` if it does not exist. Does not read its bytes.
-    pub async fn size(&self, checksum: &Checksum) -> Result<Option<u64>, StoreError> {
-        Ok(self.sizes(vec![*checksum]).await?.pop().flatten())
+    pub fn size<'a>(
+        &'a self,
+        checksum: &'a Checksum,
+    ) -> BoxFuture<'a, Result<Option<u64>, StoreError>> {
+        Box::pin(async move { Ok(self.sizes(vec![*checksum]).await?.pop().flatten()) })
     }
 
     /// Like [`Store::size`], for several files. In a directory, this costs much less than a call for each of them.
-    pub async fn sizes(&self, checksums: Vec<Checksum>) -> Result<Vec<Option<u64>>, StoreError> {
-        let sizes = async {
-            match self {
-                Store::Disk(disk) => disk.sizes(checksums).await,
-                Store::S3(s3) => s3.sizes(checksums).await,
-            }
-        };
-        self.call("size", Box::pin(sizes)).await
+    pub fn sizes(
+        &self,
+        checksums: Vec<Checksum>,
+    ) -> BoxFuture<'_, Result<Vec<Option<u64>>, StoreError>> {
+        Box::pin(async move {
+            let sizes = async {
+                match self {
+                    Store::Disk(disk) => disk.sizes(checksums).await,
+                    Store::S3(s3) => s3.sizes(checksums).await,
+                }
+            };
+            self.call("size", Box::pin(sizes)).await
+        })
     }
 }

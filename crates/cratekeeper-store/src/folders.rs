@@ -1,6 +1,7 @@
 //! Lists objects by folder, so that a store of any size can be examined in parts.
 
 use cratekeeper_domain::ObjectId;
+use futures::future::BoxFuture;
 
 use crate::{Store, StoreError};
 
@@ -20,26 +21,32 @@ pub struct Folders {
 
 impl Store {
     /// Lists complete folders, beginning with `first`, until it has seen `enough` objects.
-    pub async fn list_folders(&self, first: u8, enough: usize) -> Result<Folders, StoreError> {
-        let mut after = first.checked_sub(1).map(last_id_in);
-        let mut objects = Vec::new();
-        loop {
-            let page = self.list_objects(after).await?;
-            let Some(last) = page.last().copied() else {
-                let next = None;
-                return Ok(Folders { objects, next });
-            };
-            objects.extend(page);
-            // The folder of the last object may continue on the next page.
-            let unfinished = folder_of(&last);
-            let complete = objects.partition_point(|object| folder_of(object) < unfinished);
-            if objects.len() >= enough && complete > 0 {
-                objects.truncate(complete);
-                let next = Some(unfinished);
-                return Ok(Folders { objects, next });
+    pub fn list_folders(
+        &self,
+        first: u8,
+        enough: usize,
+    ) -> BoxFuture<'_, Result<Folders, StoreError>> {
+        Box::pin(async move {
+            let mut after = first.checked_sub(1).map(last_id_in);
+            let mut objects = Vec::new();
+            loop {
+                let page = self.list_objects(after).await?;
+                let Some(last) = page.last().copied() else {
+                    let next = None;
+                    return Ok(Folders { objects, next });
+                };
+                objects.extend(page);
+                // The folder of the last object may continue on the next page.
+                let unfinished = folder_of(&last);
+                let complete = objects.partition_point(|object| folder_of(object) < unfinished);
+                if objects.len() >= enough && complete > 0 {
+                    objects.truncate(complete);
+                    let next = Some(unfinished);
+                    return Ok(Folders { objects, next });
+                }
+                after = Some(last);
             }
-            after = Some(last);
-        }
+        })
     }
 }
 

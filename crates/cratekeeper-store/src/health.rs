@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 
 use crate::condition::Trouble;
 use crate::error::StoreError;
@@ -17,30 +18,34 @@ pub(crate) const SHARED_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Store {
     /// Checks whether the store is reachable now.
-    pub async fn check(&self) -> Result<(), StoreError> {
-        let check = async {
-            match self {
-                Store::Disk(disk) => disk.check().await,
-                Store::S3(s3) => s3.check().await,
-            }
-        };
-        self.call("check", Box::pin(check)).await
+    pub fn check(&self) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            let check = async {
+                match self {
+                    Store::Disk(disk) => disk.check().await,
+                    Store::S3(s3) => s3.check().await,
+                }
+            };
+            self.call("check", Box::pin(check)).await
+        })
     }
 
     /// After a failed write: finds out whether the store accepts writes again.
-    pub async fn retry_write(&self) {
-        if self.condition().get(Trouble::NotWritable).is_none() {
-            return;
-        }
-        let records = self.node_records();
-        let written = async {
-            self.must_be_claimed().await?;
-            self.check().await?;
-            let test = Bytes::from_static(&[0; WRITE_TEST_BYTES]);
-            let written = records.put(WRITE_TEST, test).await;
-            written.map_err(StoreError::unavailable)
-        };
-        self.note_write(&written.await);
+    pub fn retry_write(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if self.condition().get(Trouble::NotWritable).is_none() {
+                return;
+            }
+            let records = self.node_records();
+            let written = async {
+                self.must_be_claimed().await?;
+                self.check().await?;
+                let test = Bytes::from_static(&[0; WRITE_TEST_BYTES]);
+                let written = records.put(WRITE_TEST, test).await;
+                written.map_err(StoreError::unavailable)
+            };
+            self.note_write(&written.await);
+        })
     }
 
     /// Records a problem of this store for operators, or that it is resolved. Returns whether that is news.

@@ -7,11 +7,12 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use rustix::fs::fgetxattr;
 use tokio::runtime::Handle;
 use uuid::Uuid;
 
-use crate::blocking::{Calls, WRITE_WITHIN, spawn_blocking};
+use crate::blocking::{Calls, WRITE_WITHIN};
 use crate::error::{StoreError, at};
 use crate::leftovers::UNFINISHED;
 use crate::source::Source;

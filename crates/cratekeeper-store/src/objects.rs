@@ -8,6 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytes::Bytes;
 use cratekeeper_domain::{Checksum, ObjectId};
 use cratekeeper_faults::system_time;
+use futures::future::BoxFuture;
 use uuid::{NoContext, Timestamp, Uuid};
 
 use crate::disk::objects::ObjectFile;
@@ -51,30 +52,35 @@ struct Incomplete(ObjectId);
 
 impl ObjectWriter {
     /// After an error, or if this future is dropped, the object cannot be finished any more.
-    pub async fn write(&mut self, piece: Bytes) -> Result<(), StoreError> {
-        let mut to = self.destination()?;
-        let written = match &mut to {
-            Destination::Disk(file) => file.write(&piece).await,
-            Destination::S3(upload) => upload.write(&piece).await,
-        };
-        written.inspect_err(|error| self.store.note_failed_upload(error))?;
-        self.fingerprint.update(&piece);
-        self.to = Some(to);
-        Ok(())
+    pub fn write(&mut self, piece: Bytes) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            let mut to = self.destination()?;
+            let written = match &mut to {
+                Destination::Disk(file) => file.write(&piece).await,
+                Destination::S3(upload) => upload.write(&piece).await,
+            };
+            written.inspect_err(|error| self.store.note_failed_upload(error))?;
+            self.fingerprint.update(&piece);
+            self.to = Some(to);
+            Ok(())
+        })
     }
 
     /// Makes this file the whole object without a copy, so it must not change afterwards. Call this before any write. Returns `false` if
     /// the bytes must be written instead, as for S3 or another file system.
-    pub async fn link(&mut self, source: &Path) -> Result<bool, StoreError> {
-        let Some(Destination::Disk(file)) = &mut self.to else {
-            return Ok(false);
-        };
-        let linked = file.link(source.to_owned()).await;
-        let Some(found) = linked.inspect_err(|error| self.store.note_failed_upload(error))? else {
-            return Ok(false);
-        };
-        self.fingerprint = found;
-        Ok(true)
+    pub fn link<'a>(&'a mut self, source: &'a Path) -> BoxFuture<'a, Result<bool, StoreError>> {
+        Box::pin(async move {
+            let Some(Destination::Disk(file)) = &mut self.to else {
+                return Ok(false);
+            };
+            let linked = file.link(source.to_owned()).await;
+            let Some(found) = linked.inspect_err(|error| self.store.note_failed_upload(error))?
+            else {
+                return Ok(false);
+            };
+            self.fingerprint = found;
+            Ok(true)
+        })
     }
 
     /// Returns the fingerprint of everything that was written.
@@ -84,25 +90,30 @@ impl ObjectWriter {
 
     /// Returns the ID of the object, which is durable now. With the checksum of everything that was written, this process can verify reads
     /// quickly from the first one on.
-    pub async fn finish(mut self, checksum: Option<Checksum>) -> Result<ObjectId, StoreError> {
-        let to = self.destination()?;
-        // The upload may have taken an hour.
-        self.store.must_be_shared(SHARED_PATIENCE).await?;
-        let finish = async {
-            match to {
-                Destination::Disk(file) => file.finish().await,
-                Destination::S3(upload) => upload.finish().await,
+    pub fn finish(
+        mut self,
+        checksum: Option<Checksum>,
+    ) -> BoxFuture<'static, Result<ObjectId, StoreError>> {
+        Box::pin(async move {
+            let to = self.destination()?;
+            // The upload may have taken an hour.
+            self.store.must_be_shared(SHARED_PATIENCE).await?;
+            let finish = async {
+                match to {
+                    Destination::Disk(file) => file.finish().await,
+                    Destination::S3(upload) => upload.finish().await,
+                }
+            };
+            let finished = self.store.call("put", Box::pin(finish)).await;
+            self.store.note_write(&finished);
+            finished?;
+            self.store.count_stored(self.fingerprint().bytes);
+            if let Some(checksum) = checksum {
+                let proven = self.store.proven();
+                proven.remember(checksum, self.fingerprint());
             }
-        };
-        let finished = self.store.call("put", Box::pin(finish)).await;
-        self.store.note_write(&finished);
-        finished?;
-        self.store.count_stored(self.fingerprint().bytes);
-        if let Some(checksum) = checksum {
-            let proven = self.store.proven();
-            proven.remember(checksum, self.fingerprint());
-        }
-        Ok(self.object)
+            Ok(self.object)
+        })
     }
 
     fn destination(&mut self) -> Result<Destination, StoreError> {
@@ -114,31 +125,38 @@ impl ObjectWriter {
 impl Store {
     /// Begins a new object with a new ID. It exists when [`ObjectWriter::finish`] returns.
     /// `uploads` is a directory for temporary files. With S3, up to two parts of the object are there.
-    pub async fn write_object(&self, uploads: &Path) -> Result<ObjectWriter, StoreError> {
-        self.copy_object(new_object_id(), uploads).await
+    pub fn write_object<'a>(
+        &'a self,
+        uploads: &'a Path,
+    ) -> BoxFuture<'a, Result<ObjectWriter, StoreError>> {
+        Box::pin(async move { self.copy_object(new_object_id(), uploads).await })
     }
 
     /// Like [`Store::write_object`], for an object of another store, or one that this store has lost. Replaces what is left of it. The
     /// caller must write the bytes that the object had.
-    pub async fn copy_object(
-        &self,
+    pub fn copy_object<'a>(
+        &'a self,
         object: ObjectId,
-        uploads: &Path,
-    ) -> Result<ObjectWriter, StoreError> {
-        self.must_be_shared(SHARED_PATIENCE).await?;
-        let begin = async {
-            self.must_be_claimed().await?;
-            Ok(match self {
-                Store::Disk(disk) => Destination::Disk(Box::new(disk.write_object(object).await?)),
-                Store::S3(s3) => Destination::S3(Box::new(Upload::new(s3, object, uploads))),
+        uploads: &'a Path,
+    ) -> BoxFuture<'a, Result<ObjectWriter, StoreError>> {
+        Box::pin(async move {
+            self.must_be_shared(SHARED_PATIENCE).await?;
+            let begin = async {
+                self.must_be_claimed().await?;
+                Ok(match self {
+                    Store::Disk(disk) => {
+                        Destination::Disk(Box::new(disk.write_object(object).await?))
+                    }
+                    Store::S3(s3) => Destination::S3(Box::new(Upload::new(s3, object, uploads))),
+                })
+            };
+            let begun = Box::pin(begin).await;
+            Ok(ObjectWriter {
+                store: self.clone(),
+                object,
+                fingerprint: Fingerprint::default(),
+                to: Some(begun.inspect_err(|error| self.note_failed_upload(error))?),
             })
-        };
-        let begun = Box::pin(begin).await;
-        Ok(ObjectWriter {
-            store: self.clone(),
-            object,
-            fingerprint: Fingerprint::default(),
-            to: Some(begun.inspect_err(|error| self.note_failed_upload(error))?),
         })
     }
 
@@ -150,97 +168,127 @@ impl Store {
 
     /// Reads the bytes in this range. With the checksum of the whole object, which needs the whole range, the stream ends with `Corrupt`
     /// before its last chunk if the bytes do not match.
-    pub async fn read_object(
-        &self,
-        object: &ObjectId,
+    pub fn read_object<'a>(
+        &'a self,
+        object: &'a ObjectId,
         range: Range<u64>,
         checksum: Option<Checksum>,
-    ) -> Result<ChunkStream, StoreError> {
-        let read = async {
-            let bytes = range.end.saturating_sub(range.start);
-            let chunks = match self {
-                Store::Disk(disk) => disk.read_object(object, range).await?,
-                Store::S3(s3) => s3.read_object(object, range).await?,
+    ) -> BoxFuture<'a, Result<ChunkStream, StoreError>> {
+        Box::pin(async move {
+            let read = async {
+                let bytes = range.end.saturating_sub(range.start);
+                let chunks = match self {
+                    Store::Disk(disk) => disk.read_object(object, range).await?,
+                    Store::S3(s3) => s3.read_object(object, range).await?,
+                };
+                let item = Item::Object(*object);
+                Ok(match checksum {
+                    Some(checksum) => verified::stream(item, checksum, self.proven(), chunks),
+                    None => verified::stream_of_length(item, bytes, chunks),
+                })
             };
-            let item = Item::Object(*object);
-            Ok(match checksum {
-                Some(checksum) => verified::stream(item, checksum, self.proven(), chunks),
-                None => verified::stream_of_length(item, bytes, chunks),
-            })
-        };
-        let stream = self.call("get", Box::pin(read)).await?;
-        Ok(self.count_read(stream))
+            let stream = self.call("get", Box::pin(read)).await?;
+            Ok(self.count_read(stream))
+        })
     }
 
     /// Returns a URL at which clients can download the object, if the store is configured to redirect. Does not check whether it exists.
-    pub async fn object_url(&self, object: &ObjectId) -> Result<Option<String>, StoreError> {
-        if let Store::S3(s3) = self
-            && let Some(validity) = s3.redirect
-        {
-            let name = name_of(object);
-            let presign = Box::pin(s3.objects.presign(&name, validity));
-            return self.call("get", presign).await.map(Some);
-        }
-        Ok(None)
+    pub fn object_url<'a>(
+        &'a self,
+        object: &'a ObjectId,
+    ) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        Box::pin(async move {
+            if let Store::S3(s3) = self
+                && let Some(validity) = s3.redirect
+            {
+                let name = name_of(object);
+                let presign = Box::pin(s3.objects.presign(&name, validity));
+                return self.call("get", presign).await.map(Some);
+            }
+            Ok(None)
+        })
     }
 
     /// Returns at most 1,000 objects that follow `after`, and none at the end. They are in the order of the store, not of their IDs: pass the
     /// last one as the next `after`.
-    pub async fn list_objects(&self, after: Option<ObjectId>) -> Result<Vec<ObjectId>, StoreError> {
-        let list = async {
-            match self {
-                Store::Disk(disk) => disk.list_objects(after).await,
-                Store::S3(s3) => s3.list_objects(after).await,
-            }
-        };
-        self.call("list", Box::pin(list)).await
+    pub fn list_objects(
+        &self,
+        after: Option<ObjectId>,
+    ) -> BoxFuture<'_, Result<Vec<ObjectId>, StoreError>> {
+        Box::pin(async move {
+            let list = async {
+                match self {
+                    Store::Disk(disk) => disk.list_objects(after).await,
+                    Store::S3(s3) => s3.list_objects(after).await,
+                }
+            };
+            self.call("list", Box::pin(list)).await
+        })
     }
 
     /// Returns the size of the object, or `None` if it does not exist.
-    pub async fn object_bytes(&self, object: &ObjectId) -> Result<Option<u64>, StoreError> {
-        let size = async {
-            match self {
-                Store::Disk(disk) => disk.object_bytes(object).await,
-                Store::S3(s3) => s3.object_bytes(object).await,
-            }
-        };
-        self.call("size", Box::pin(size)).await
+    pub fn object_bytes<'a>(
+        &'a self,
+        object: &'a ObjectId,
+    ) -> BoxFuture<'a, Result<Option<u64>, StoreError>> {
+        Box::pin(async move {
+            let size = async {
+                match self {
+                    Store::Disk(disk) => disk.object_bytes(object).await,
+                    Store::S3(s3) => s3.object_bytes(object).await,
+                }
+            };
+            self.call("size", Box::pin(size)).await
+        })
     }
 
     /// Fails with `Absent` or `Corrupt` unless the object exists with this size. That counts like a download that fails, because alerts watch
     /// those, and a client that learns of the loss starts none.
-    pub async fn check_object(&self, object: &ObjectId, bytes: u64) -> Result<(), StoreError> {
-        let error = match self.object_bytes(object).await? {
-            Some(found) if found == bytes => return Ok(()),
-            Some(_) => StoreError::Corrupt(Item::Object(*object)),
-            None => StoreError::Absent(Item::Object(*object)),
-        };
-        self.count("get", outcome_of(&error));
-        Err(error)
+    pub fn check_object<'a>(
+        &'a self,
+        object: &'a ObjectId,
+        bytes: u64,
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            let error = match self.object_bytes(object).await? {
+                Some(found) if found == bytes => return Ok(()),
+                Some(_) => StoreError::Corrupt(Item::Object(*object)),
+                None => StoreError::Absent(Item::Object(*object)),
+            };
+            self.count("get", outcome_of(&error));
+            Err(error)
+        })
     }
 
     /// Succeeds if the object does not exist.
-    pub async fn delete_object(&self, object: &ObjectId) -> Result<(), StoreError> {
-        self.must_be_shared(SHARED_PATIENCE).await?;
-        let delete = async {
-            self.must_be_claimed().await?;
-            match self {
-                Store::Disk(disk) => disk.delete_object(object).await,
-                Store::S3(s3) => s3.delete_object(object).await,
-            }
-        };
-        self.call("delete", Box::pin(delete)).await
+    pub fn delete_object<'a>(
+        &'a self,
+        object: &'a ObjectId,
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            self.must_be_shared(SHARED_PATIENCE).await?;
+            let delete = async {
+                self.must_be_claimed().await?;
+                match self {
+                    Store::Disk(disk) => disk.delete_object(object).await,
+                    Store::S3(s3) => s3.delete_object(object).await,
+                }
+            };
+            self.call("delete", Box::pin(delete)).await
+        })
     }
 
     /// Removes what is left of uploads that began at least this long ago and were never finished. Some S3 servers do this themselves, and
     /// cannot be asked for it.
-    pub async fn end_old_uploads(&self, age: Duration) -> Result<(), StoreError> {
-        let end = async {
-            match self {
-                Store::Disk(disk) => disk.end_old_uploads(age).await,
-                Store::S3(s3) => s3.end_old_uploads(age).await,
-            }
-        };
-        self.call("end_old_uploads", Box::pin(end)).await
+    pub fn end_old_uploads(&self, age: Duration) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            let end = async {
+                match self {
+                    Store::Disk(disk) => disk.end_old_uploads(age).await,
+                    Store::S3(s3) => s3.end_old_uploads(age).await,
+                }
+            };
+            self.call("end_old_uploads", Box::pin(end)).await
+        })
     }
 }

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use futures::future::BoxFuture;
+
 use crate::bucket::Bucket;
 use crate::bucket::options::S3Options;
 use crate::disk::Disk;
@@ -14,16 +16,20 @@ use crate::store::Store;
 impl Store {
     /// Opens the directory, and creates it if necessary. If that fails, for example because a share is not mounted yet, the next write
     /// tries it again.
-    pub async fn disk(directory: PathBuf) -> Store {
-        measures::prepare("disk");
-        Store::Disk(Disk::open(directory).await)
+    pub fn disk(directory: PathBuf) -> BoxFuture<'static, Store> {
+        Box::pin(async move {
+            measures::prepare("disk");
+            Store::Disk(Disk::open(directory).await)
+        })
     }
 
     /// Sends no requests yet, except if the SDK has to look up a region that is missing in the options.
-    pub async fn s3(options: S3Options) -> Result<Store, StoreError> {
-        measures::prepare("s3");
-        let bucket = Bucket::connect(&options).await;
-        Ok(Store::S3(S3::new(bucket, options.redirect)))
+    pub fn s3(options: S3Options) -> BoxFuture<'static, Result<Store, StoreError>> {
+        Box::pin(async move {
+            measures::prepare("s3");
+            let bucket = Bucket::connect(&options).await;
+            Ok(Store::S3(S3::new(bucket, options.redirect)))
+        })
     }
 
     /// Returns access to this store for a restore. Its node is in no cluster yet, so it has not compared the store with that of others, and

@@ -6,6 +6,7 @@ mod directory;
 use std::path::PathBuf;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 
 use crate::blocking::Calls;
 use crate::bucket::Bucket;
@@ -59,8 +60,8 @@ impl Shelf {
     }
 
     /// Sends no requests yet, except if the SDK has to look up a region that is missing in the options.
-    pub async fn s3(options: S3Options) -> Shelf {
-        Shelf(Place::S3(Bucket::connect(&options).await))
+    pub fn s3(options: S3Options) -> BoxFuture<'static, Shelf> {
+        Box::pin(async move { Shelf(Place::S3(Bucket::connect(&options).await)) })
     }
 
     /// Returns a shelf inside the bucket of a store, which uses the store's client.
@@ -69,68 +70,83 @@ impl Shelf {
     }
 
     /// Returns the entry, or `None` if it does not exist.
-    pub async fn get(&self, name: &str) -> Result<Option<Entry>, ShelfError> {
-        match &self.0 {
-            Place::Directory(directory) => directory.get(name).await,
-            Place::S3(bucket) => bucket.get(name).await,
-        }
-        .map_err(|cause| self.unavailable(cause))
+    pub fn get<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<Entry>, ShelfError>> {
+        Box::pin(async move {
+            match &self.0 {
+                Place::Directory(directory) => directory.get(name).await,
+                Place::S3(bucket) => bucket.get(name).await,
+            }
+            .map_err(|cause| self.unavailable(cause))
+        })
     }
 
     /// Like [`Shelf::get`], but without the stamp. Needs less time and memory for many large entries.
-    pub async fn content(&self, name: &str) -> Result<Option<Bytes>, ShelfError> {
-        match &self.0 {
-            Place::Directory(directory) => directory.content(name).await,
-            Place::S3(bucket) => bucket.get(name).await.map(|entry| Some(entry?.bytes)),
-        }
-        .map_err(|cause| self.unavailable(cause))
+    pub fn content<'a>(
+        &'a self,
+        name: &'a str,
+    ) -> BoxFuture<'a, Result<Option<Bytes>, ShelfError>> {
+        Box::pin(async move {
+            match &self.0 {
+                Place::Directory(directory) => directory.content(name).await,
+                Place::S3(bucket) => bucket.get(name).await.map(|entry| Some(entry?.bytes)),
+            }
+            .map_err(|cause| self.unavailable(cause))
+        })
     }
 
     /// Stores an entry. Use it only for names that always have the same content, because it overwrites an existing entry.
-    pub async fn put(&self, name: &str, bytes: Bytes) -> Result<(), ShelfError> {
-        match &self.0 {
-            Place::Directory(directory) => directory.put(name, bytes).await,
-            Place::S3(bucket) => bucket.put(name, &bytes).await,
-        }
-        .map_err(|cause| self.unavailable(cause))
+    pub fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<(), ShelfError>> {
+        Box::pin(async move {
+            match &self.0 {
+                Place::Directory(directory) => directory.put(name, bytes).await,
+                Place::S3(bucket) => bucket.put(name, &bytes).await,
+            }
+            .map_err(|cause| self.unavailable(cause))
+        })
     }
 
     /// Replaces the entry that was read with the stamp `expected`, or creates it if `expected` is `None`. Returns the new stamp.
     /// Fails with `Changed` if the entry has changed since.
     /// Some S3 servers ignore conditions. With these, two concurrent calls may both succeed, and the last write stays.
-    pub async fn replace(
-        &self,
-        name: &str,
+    pub fn replace<'a>(
+        &'a self,
+        name: &'a str,
         bytes: Bytes,
-        expected: Option<&Stamp>,
-    ) -> Result<Stamp, ShelfError> {
-        let replaced = match &self.0 {
-            Place::Directory(directory) => directory.replace(name, bytes, expected).await,
-            Place::S3(bucket) => bucket.replace(name, &bytes, expected).await,
-        }
-        .map_err(|cause| self.unavailable(cause))?;
-        match replaced {
-            Replaced::Done(stamp) => Ok(stamp),
-            Replaced::Changed => Err(ShelfError::Changed(name.to_owned())),
-        }
+        expected: Option<&'a Stamp>,
+    ) -> BoxFuture<'a, Result<Stamp, ShelfError>> {
+        Box::pin(async move {
+            let replaced = match &self.0 {
+                Place::Directory(directory) => directory.replace(name, bytes, expected).await,
+                Place::S3(bucket) => bucket.replace(name, &bytes, expected).await,
+            }
+            .map_err(|cause| self.unavailable(cause))?;
+            match replaced {
+                Replaced::Done(stamp) => Ok(stamp),
+                Replaced::Changed => Err(ShelfError::Changed(name.to_owned())),
+            }
+        })
     }
 
     /// Removes an entry. Does nothing if it does not exist.
-    pub async fn remove(&self, name: &str) -> Result<(), ShelfError> {
-        match &self.0 {
-            Place::Directory(directory) => directory.remove(name).await,
-            Place::S3(bucket) => bucket.remove(name).await,
-        }
-        .map_err(|cause| self.unavailable(cause))
+    pub fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), ShelfError>> {
+        Box::pin(async move {
+            match &self.0 {
+                Place::Directory(directory) => directory.remove(name).await,
+                Place::S3(bucket) => bucket.remove(name).await,
+            }
+            .map_err(|cause| self.unavailable(cause))
+        })
     }
 
     /// Removes what interrupted writes to entries in `directory` have left behind for more than a day. S3 leaves nothing behind.
-    pub async fn tidy(&self, directory: &str) -> Result<(), ShelfError> {
-        match &self.0 {
-            Place::Directory(place) => place.tidy(directory).await,
-            Place::S3(_) => Ok(()),
-        }
-        .map_err(|cause| self.unavailable(cause))
+    pub fn tidy<'a>(&'a self, directory: &'a str) -> BoxFuture<'a, Result<(), ShelfError>> {
+        Box::pin(async move {
+            match &self.0 {
+                Place::Directory(place) => place.tidy(directory).await,
+                Place::S3(_) => Ok(()),
+            }
+            .map_err(|cause| self.unavailable(cause))
+        })
     }
 
     /// Location, for logs and messages.

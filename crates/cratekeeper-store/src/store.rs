@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use futures::future::BoxFuture;
+
 use crate::condition::Condition;
 use crate::disk::Disk;
 use crate::error::StoreError;
@@ -38,11 +40,13 @@ impl Store {
     }
 
     /// Returns the free space, or `None` if it is unknown.
-    pub async fn free_bytes(&self) -> Result<Option<u64>, StoreError> {
-        match self {
-            Store::Disk(disk) => disk.free_bytes().await,
-            Store::S3(_) => Ok(None),
-        }
+    pub fn free_bytes(&self) -> BoxFuture<'_, Result<Option<u64>, StoreError>> {
+        Box::pin(async move {
+            match self {
+                Store::Disk(disk) => disk.free_bytes().await,
+                Store::S3(_) => Ok(None),
+            }
+        })
     }
 
     pub(crate) fn condition(&self) -> &Condition {

@@ -2,6 +2,7 @@
 
 use cratekeeper_domain::{Checksum, ObjectId, PackageFile, StoredArchive};
 use futures::TryStreamExt;
+use futures::future::BoxFuture;
 
 use crate::{ChunkStream, Store, StoreError};
 
@@ -49,40 +50,46 @@ impl From<StoredArchive> for StoredFile {
 
 impl Store {
     /// Returns the bytes of the file. If they do not match its checksum, the stream ends with `Corrupt` before its last chunk.
-    pub async fn read_file(&self, file: StoredFile) -> Result<ChunkStream, StoreError> {
-        let StoredFile { checksum, object } = file;
-        match object {
-            Some((object, bytes)) => self.read_object(&object, 0..bytes, Some(checksum)).await,
-            None => Ok(self.read(&checksum).await?.1),
-        }
+    pub fn read_file(&self, file: StoredFile) -> BoxFuture<'_, Result<ChunkStream, StoreError>> {
+        Box::pin(async move {
+            let StoredFile { checksum, object } = file;
+            match object {
+                Some((object, bytes)) => self.read_object(&object, 0..bytes, Some(checksum)).await,
+                None => Ok(self.read(&checksum).await?.1),
+            }
+        })
     }
 
     /// Returns whether the file exists. Does not read its bytes.
-    pub async fn has_file(&self, file: StoredFile) -> Result<bool, StoreError> {
-        match file.object() {
-            Some(object) => Ok(self.object_bytes(&object).await?.is_some()),
-            None => self.contains(&file.checksum).await,
-        }
+    pub fn has_file(&self, file: StoredFile) -> BoxFuture<'_, Result<bool, StoreError>> {
+        Box::pin(async move {
+            match file.object() {
+                Some(object) => Ok(self.object_bytes(&object).await?.is_some()),
+                None => self.contains(&file.checksum).await,
+            }
+        })
     }
 
     /// Returns whether the object has exactly this content. Reads all of it.
-    pub async fn has_intact_object(
-        &self,
-        object: &ObjectId,
+    pub fn has_intact_object<'a>(
+        &'a self,
+        object: &'a ObjectId,
         checksum: Checksum,
         bytes: u64,
-    ) -> Result<bool, StoreError> {
-        if self.object_bytes(object).await? != Some(bytes) {
-            return Ok(false);
-        }
-        let read = async {
-            let mut pieces = self.read_object(object, 0..bytes, Some(checksum)).await?;
-            while pieces.try_next().await?.is_some() {}
-            Ok(true)
-        };
-        match read.await {
-            Err(StoreError::Absent(_) | StoreError::Corrupt(_)) => Ok(false),
-            read => read,
-        }
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        Box::pin(async move {
+            if self.object_bytes(object).await? != Some(bytes) {
+                return Ok(false);
+            }
+            let read = async {
+                let mut pieces = self.read_object(object, 0..bytes, Some(checksum)).await?;
+                while pieces.try_next().await?.is_some() {}
+                Ok(true)
+            };
+            match read.await {
+                Err(StoreError::Absent(_) | StoreError::Corrupt(_)) => Ok(false),
+                read => read,
+            }
+        })
     }
 }

@@ -5,8 +5,10 @@ use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::{ADVISORIES_MAX, ADVISORY_FILE_BYTES_MAX};
 use cratekeeper_domain::{AdvisoryList, Format};
+use futures::future::BoxFuture;
 use reqwest::StatusCode;
 use reqwest::header::HeaderMap;
 use tokio::time::timeout;
@@ -76,34 +78,37 @@ impl AdvisorySource {
     }
 
     /// Reads all advisories. Fails if there are none, because then the source is probably wrong.
-    pub async fn read(&self) -> Result<AdvisoryList, Fault> {
-        let reading = match &self.0 {
-            Place::Path(path) => {
-                let path = path.clone();
-                tokio::task::spawn_blocking(move || {
-                    read_path(&path).map_err(|error| not_read(&path.display().to_string(), &error))
-                })
+    pub fn read(&self) -> BoxFuture<'_, Result<AdvisoryList, Fault>> {
+        Box::pin(async move {
+            let reading = match &self.0 {
+                Place::Path(path) => {
+                    let path = path.clone();
+                    spawn_blocking(move || {
+                        read_path(&path)
+                            .map_err(|error| not_read(&path.display().to_string(), &error))
+                    })
+                }
+                Place::Url(url, host) => {
+                    let (place, archive) = (shown(url), download(url, host).await?);
+                    spawn_blocking(move || {
+                        read_archive(archive.as_slice()).map_err(|error| not_read(&place, &error))
+                    })
+                }
+            };
+            let list = reading
+                .await
+                .map_err(|error| Fault::Unusable(error.to_string()))??;
+            match list.len() {
+                0 => Err(Fault::Unusable(
+                    "there are no advisories: expected files like `crates/foo/RUSTSEC-2026-0001.md`"
+                        .to_owned(),
+                )),
+                1..=ADVISORIES_MAX => Ok(list),
+                _ => Err(Fault::Unusable(format!(
+                    "there are more than {ADVISORIES_MAX} advisories"
+                ))),
             }
-            Place::Url(url, host) => {
-                let (place, archive) = (shown(url), download(url, host).await?);
-                tokio::task::spawn_blocking(move || {
-                    read_archive(archive.as_slice()).map_err(|error| not_read(&place, &error))
-                })
-            }
-        };
-        let list = reading
-            .await
-            .map_err(|error| Fault::Unusable(error.to_string()))??;
-        match list.len() {
-            0 => Err(Fault::Unusable(
-                "there are no advisories: expected files like `crates/foo/RUSTSEC-2026-0001.md`"
-                    .to_owned(),
-            )),
-            1..=ADVISORIES_MAX => Ok(list),
-            _ => Err(Fault::Unusable(format!(
-                "there are more than {ADVISORIES_MAX} advisories"
-            ))),
-        }
+        })
     }
 }
 

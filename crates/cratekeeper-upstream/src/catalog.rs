@@ -1,5 +1,6 @@
 //! What the API of an upstream says about its crates, apart from the index: their names and owners. Only imports need this.
 
+use futures::future::BoxFuture;
 use reqwest::header::HeaderMap;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -44,33 +45,37 @@ struct CrateOwner {
 
 impl Upstream {
     /// Searches crates, as `cargo search` does. Pages count from 1.
-    pub async fn search(
-        &self,
-        query: &str,
+    pub fn search<'a>(
+        &'a self,
+        query: &'a str,
         page: usize,
         per_page: usize,
-    ) -> Result<FoundCrates, Fault> {
-        let mut url = self.downloads().await?.api_url()?;
-        url.query_pairs_mut()
-            .append_pair("q", query)
-            .append_pair("per_page", &per_page.to_string())
-            .append_pair("page", &page.to_string());
-        let answer: SearchAnswer = self.json(url).await?;
-        let names = answer.crates.into_iter().map(|found| found.name);
-        Ok(FoundCrates {
-            names: names.collect(),
-            total: answer.meta.and_then(|meta| meta.total).unwrap_or_default(),
+    ) -> BoxFuture<'a, Result<FoundCrates, Fault>> {
+        Box::pin(async move {
+            let mut url = self.downloads().await?.api_url()?;
+            url.query_pairs_mut()
+                .append_pair("q", query)
+                .append_pair("per_page", &per_page.to_string())
+                .append_pair("page", &page.to_string());
+            let answer: SearchAnswer = self.json(url).await?;
+            let names = answer.crates.into_iter().map(|found| found.name);
+            Ok(FoundCrates {
+                names: names.collect(),
+                total: answer.meta.and_then(|meta| meta.total).unwrap_or_default(),
+            })
         })
     }
 
     /// Returns the logins of the owners of a crate.
-    pub async fn owners(&self, krate: &str) -> Result<Vec<String>, Fault> {
-        let mut url = self.downloads().await?.api_url()?;
-        if let Ok(mut segments) = url.path_segments_mut() {
-            segments.extend([krate, "owners"]);
-        }
-        let answer: OwnersAnswer = self.json(url).await?;
-        Ok(answer.users.into_iter().map(|owner| owner.login).collect())
+    pub fn owners<'a>(&'a self, krate: &'a str) -> BoxFuture<'a, Result<Vec<String>, Fault>> {
+        Box::pin(async move {
+            let mut url = self.downloads().await?.api_url()?;
+            if let Ok(mut segments) = url.path_segments_mut() {
+                segments.extend([krate, "owners"]);
+            }
+            let answer: OwnersAnswer = self.json(url).await?;
+            Ok(answer.users.into_iter().map(|owner| owner.login).collect())
+        })
     }
 
     async fn json<T: DeserializeOwned>(&self, url: Url) -> Result<T, Fault> {

@@ -8,6 +8,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use cratekeeper_domain::Format;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use reqwest::header::HeaderMap;
 use url::Url;
@@ -120,18 +121,20 @@ impl Upstream {
     }
 
     /// Reads a path of the checksum database, such as `latest`. Returns `None` if it has nothing there. Nothing is verified.
-    pub async fn checksums(&self, path: &str) -> Result<Option<Bytes>, Fault> {
-        let Some(database) = self.checksum_database() else {
-            return Ok(None);
-        };
-        let found = database.found_url.lock().clone();
-        let url = match database.configured_url.clone().or(found) {
-            Some(url) => url,
-            None => self.find_database(&database.name).await?,
-        };
-        let answer = self.read_checksums(&url, path).await;
-        *database.found_url.lock() = answer.is_ok().then_some(url);
-        answer
+    pub fn checksums<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<Bytes>, Fault>> {
+        Box::pin(async move {
+            let Some(database) = self.checksum_database() else {
+                return Ok(None);
+            };
+            let found = database.found_url.lock().clone();
+            let url = match database.configured_url.clone().or(found) {
+                Some(url) => url,
+                None => self.find_database(&database.name).await?,
+            };
+            let answer = self.read_checksums(&url, path).await;
+            *database.found_url.lock() = answer.is_ok().then_some(url);
+            answer
+        })
     }
 
     /// Like `go`, this asks the database itself only if the proxy does not serve it.

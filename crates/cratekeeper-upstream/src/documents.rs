@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_domain::Format;
 use cratekeeper_domain::limits::{PUBLIC_DOCUMENT_BYTES_MAX, PUBLIC_PACKED_BYTES_MAX};
+use futures::future::BoxFuture;
 use reqwest::header::{ACCEPT, HeaderValue};
 use serde::de::IgnoredAny;
 use url::Url;
@@ -61,34 +62,40 @@ impl DocumentBody {
 
 impl Upstream {
     /// Reads the document of a package. For npm, that is the full one, because the abbreviated one lacks times and licenses. `etag` is the one of the last answer.
-    pub async fn document(&self, name: &str, etag: Option<&str>) -> Result<DocumentAnswer, Fault> {
-        self.announced_document(name, etag, || {}).await
+    pub fn document<'a>(
+        &'a self,
+        name: &'a str,
+        etag: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<DocumentAnswer, Fault>> {
+        Box::pin(async move { self.announced_document(name, etag, || {}).await })
     }
 
     /// Like [`Upstream::document`], and calls `announce` when a document begins to arrive.
-    pub async fn announced_document(
-        &self,
-        name: &str,
-        etag: Option<&str>,
-        announce: impl FnOnce(),
-    ) -> Result<DocumentAnswer, Fault> {
-        let (path, accept) = match self.format() {
-            // Without the slash, indexes redirect, and the token does not follow.
-            Format::Pypi => (format!("{name}/"), SIMPLE_API),
-            // Some registries only understand the spelling that npm sends.
-            _ => (name.replace('/', "%2f"), JSON),
-        };
-        self.document_at(&path, accept, etag, announce).await
+    pub fn announced_document<'a>(
+        &'a self,
+        name: &'a str,
+        etag: Option<&'a str>,
+        announce: impl FnOnce() + Send + 'a,
+    ) -> BoxFuture<'a, Result<DocumentAnswer, Fault>> {
+        Box::pin(async move {
+            let (path, accept) = match self.format() {
+                // Without the slash, indexes redirect, and the token does not follow.
+                Format::Pypi => (format!("{name}/"), SIMPLE_API),
+                // Some registries only understand the spelling that npm sends.
+                _ => (name.replace('/', "%2f"), JSON),
+            };
+            self.document_at(&path, accept, etag, announce).await
+        })
     }
 
     /// Like [`Upstream::announced_document`], for the list of a Maven package, a Go module or a gem. The path is already encoded.
-    pub async fn list(
-        &self,
-        path: &str,
-        etag: Option<&str>,
-        announce: impl FnOnce(),
-    ) -> Result<DocumentAnswer, Fault> {
-        self.document_at(path, "*/*", etag, announce).await
+    pub fn list<'a>(
+        &'a self,
+        path: &'a str,
+        etag: Option<&'a str>,
+        announce: impl FnOnce() + Send + 'a,
+    ) -> BoxFuture<'a, Result<DocumentAnswer, Fault>> {
+        Box::pin(async move { self.document_at(path, "*/*", etag, announce).await })
     }
 
     async fn document_at(
@@ -117,20 +124,22 @@ impl Upstream {
     }
 
     /// Reads JSON such as `-/npm/v1/keys`. The path is already encoded. Returns `None` if the upstream does not have it.
-    pub async fn small_json(&self, path: &str) -> Result<Option<Bytes>, Fault> {
-        let answer = self.get_below(path, JSON, None).await?;
-        match answer.response.status().as_u16() {
-            200 => {}
-            404 | 405 | 410 | 451 | 501 => return Ok(None),
-            _ => return Err(answer.refused()),
-        }
-        let body = self.receive_body(answer, &SMALL_JSON, None).await?;
-        let json = body.unpack_within(&SMALL_JSON)?;
-        if serde_json::from_slice::<IgnoredAny>(&json).is_err() {
-            let problem = "the upstream returned something else than JSON";
-            return Err(Fault::Unusable(problem.to_owned()));
-        }
-        Ok(Some(json))
+    pub fn small_json<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<Bytes>, Fault>> {
+        Box::pin(async move {
+            let answer = self.get_below(path, JSON, None).await?;
+            match answer.response.status().as_u16() {
+                200 => {}
+                404 | 405 | 410 | 451 | 501 => return Ok(None),
+                _ => return Err(answer.refused()),
+            }
+            let body = self.receive_body(answer, &SMALL_JSON, None).await?;
+            let json = body.unpack_within(&SMALL_JSON)?;
+            if serde_json::from_slice::<IgnoredAny>(&json).is_err() {
+                let problem = "the upstream returned something else than JSON";
+                return Err(Fault::Unusable(problem.to_owned()));
+            }
+            Ok(Some(json))
+        })
     }
 
     async fn get_below(

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_domain::{Checksum, Format};
+use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::client::Upstream;
@@ -18,20 +19,22 @@ const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 
 impl Upstream {
     /// Reads `config.json` and checks that the node may send requests to the download host. For operators who check a configuration.
-    pub async fn check(&self) -> Result<(), Fault> {
-        match self.format() {
-            Format::Crate => {}
-            Format::Pypi => return self.check_python().await,
-            Format::Npm => return self.check_npm().await,
-            Format::Maven | Format::Go | Format::Gem => return self.check_files().await,
-            Format::Image => return self.check_images().await,
-        }
-        let downloads = self.read_downloads().await?;
-        let url = downloads.url("example", "1.0.0", &Checksum([0; 32]))?;
-        match self.shared.hosts.route(&url, &url.origin()) {
-            Some(_) => Ok(()),
-            None => Err(Fault::forbidden(&url)),
-        }
+    pub fn check(&self) -> BoxFuture<'_, Result<(), Fault>> {
+        Box::pin(async move {
+            match self.format() {
+                Format::Crate => {}
+                Format::Pypi => return self.check_python().await,
+                Format::Npm => return self.check_npm().await,
+                Format::Maven | Format::Go | Format::Gem => return self.check_files().await,
+                Format::Image => return self.check_images().await,
+            }
+            let downloads = self.read_downloads().await?;
+            let url = downloads.url("example", "1.0.0", &Checksum([0; 32]))?;
+            match self.shared.hosts.route(&url, &url.origin()) {
+                Some(_) => Ok(()),
+                None => Err(Fault::forbidden(&url)),
+            }
+        })
     }
 
     /// Sends the request of `npm ping`. Some registries return 404 for it, as a wrong URL does, so these must have a well-known package.
@@ -74,11 +77,13 @@ impl Upstream {
     }
 
     /// Reads `config.json` unless it is known, and so opens a connection. Then the first index file and the first tarball arrive sooner.
-    pub async fn prepare(&self) {
-        if !self.is_offline() && self.format() == Format::Crate {
-            // A failure is recorded, and the next download tries again.
-            drop(self.downloads().await);
-        }
+    pub fn prepare(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if !self.is_offline() && self.format() == Format::Crate {
+                // A failure is recorded, and the next download tries again.
+                drop(self.downloads().await);
+            }
+        })
     }
 
     /// Returns the known `config.json`. If it is old, it is still used while it is read again. Concurrent calls wait for the first request.

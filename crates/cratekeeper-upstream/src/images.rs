@@ -11,6 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_domain::ContentDigest;
 use cratekeeper_domain::limits::IMAGE_MANIFEST_BYTES_MAX;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use reqwest::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderValue};
 use reqwest::{Method, StatusCode};
@@ -76,49 +77,61 @@ impl Upstream {
     }
 
     /// Returns the digest that a tag leads to, without using up a pull. `None` means that only [`Upstream::manifest`] can find it.
-    pub async fn tag_digest(
-        &self,
-        repository: &str,
-        tag: &str,
-    ) -> Result<Option<ContentDigest>, Fault> {
-        let query = self.query(Method::HEAD, repository, "manifests", tag)?;
-        let headers = self.headers_of(&query).await?;
-        let digest = header(&headers, "docker-content-digest");
-        Ok(digest.and_then(|digest| ContentDigest::parse(digest).ok()))
+    pub fn tag_digest<'a>(
+        &'a self,
+        repository: &'a str,
+        tag: &'a str,
+    ) -> BoxFuture<'a, Result<Option<ContentDigest>, Fault>> {
+        Box::pin(async move {
+            let query = self.query(Method::HEAD, repository, "manifests", tag)?;
+            let headers = self.headers_of(&query).await?;
+            let digest = header(&headers, "docker-content-digest");
+            Ok(digest.and_then(|digest| ContentDigest::parse(digest).ok()))
+        })
     }
 
     /// Downloads the manifest with a tag or a digest. Docker Hub counts this as a pull.
-    pub async fn manifest(
-        &self,
-        repository: &str,
-        reference: &str,
-    ) -> Result<ImageManifest, Fault> {
-        let query = self.query(Method::GET, repository, "manifests", reference)?;
-        let answer = found(self.send_query(&self.shared.index_files, &query).await?)?;
-        let content_type = header(answer.response.headers(), CONTENT_TYPE.as_str());
-        Ok(ImageManifest {
-            content_type: content_type.map(str::to_owned),
-            bytes: self.unpacked_body(answer, &MANIFEST).await?,
+    pub fn manifest<'a>(
+        &'a self,
+        repository: &'a str,
+        reference: &'a str,
+    ) -> BoxFuture<'a, Result<ImageManifest, Fault>> {
+        Box::pin(async move {
+            let query = self.query(Method::GET, repository, "manifests", reference)?;
+            let answer = found(self.send_query(&self.shared.index_files, &query).await?)?;
+            let content_type = header(answer.response.headers(), CONTENT_TYPE.as_str());
+            Ok(ImageManifest {
+                content_type: content_type.map(str::to_owned),
+                bytes: self.unpacked_body(answer, &MANIFEST).await?,
+            })
         })
     }
 
     /// Starts the download of a layer or a configuration.
-    pub async fn blob(&self, repository: &str, digest: &ContentDigest) -> Result<Transfer, Fault> {
-        let query = self.query(Method::GET, repository, "blobs", &digest.to_string())?;
-        self.transfer(found(
-            self.send_query(&self.shared.tarballs, &query).await?,
-        )?)
+    pub fn blob<'a>(
+        &'a self,
+        repository: &'a str,
+        digest: &'a ContentDigest,
+    ) -> BoxFuture<'a, Result<Transfer, Fault>> {
+        Box::pin(async move {
+            let query = self.query(Method::GET, repository, "blobs", &digest.to_string())?;
+            self.transfer(found(
+                self.send_query(&self.shared.tarballs, &query).await?,
+            )?)
+        })
     }
 
     /// Returns the size of a blob, if the upstream reports it.
-    pub async fn blob_bytes(
-        &self,
-        repository: &str,
-        digest: &ContentDigest,
-    ) -> Result<Option<u64>, Fault> {
-        let query = self.query(Method::HEAD, repository, "blobs", &digest.to_string())?;
-        let headers = self.headers_of(&query).await?;
-        Ok(header(&headers, CONTENT_LENGTH.as_str()).and_then(|bytes| bytes.parse().ok()))
+    pub fn blob_bytes<'a>(
+        &'a self,
+        repository: &'a str,
+        digest: &'a ContentDigest,
+    ) -> BoxFuture<'a, Result<Option<u64>, Fault>> {
+        Box::pin(async move {
+            let query = self.query(Method::HEAD, repository, "blobs", &digest.to_string())?;
+            let headers = self.headers_of(&query).await?;
+            Ok(header(&headers, CONTENT_LENGTH.as_str()).and_then(|bytes| bytes.parse().ok()))
+        })
     }
 
     /// Asks for the version of the protocol, as `docker login` does. That also verifies the password.

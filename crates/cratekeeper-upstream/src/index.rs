@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
+use futures::future::BoxFuture;
 use reqwest::Response;
 use reqwest::header::{ACCEPT_ENCODING, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH};
 
@@ -32,19 +34,25 @@ pub enum IndexAnswer {
 
 impl Upstream {
     /// Reads the index file at `path`, such as `se/rd/serde`. `etag` is the one of the last answer.
-    pub async fn index(&self, path: &str, etag: Option<&str>) -> Result<IndexAnswer, Fault> {
-        let etag = etag.and_then(|etag| HeaderValue::from_str(etag).ok());
-        let answer = self.index_file(path, etag.as_ref()).await?;
-        match answer.response.status().as_u16() {
-            200 => {}
-            304 if etag.is_some() => return Ok(IndexAnswer::NotModified),
-            // The specification of sparse indexes lists these three for a crate that does not exist.
-            404 | 410 | 451 => return Ok(IndexAnswer::Missing),
-            _ => return Err(answer.refused()),
-        }
-        let etag = etag_of(&answer);
-        let bytes = self.body(answer).await?;
-        Ok(IndexAnswer::File { bytes, etag })
+    pub fn index<'a>(
+        &'a self,
+        path: &'a str,
+        etag: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<IndexAnswer, Fault>> {
+        Box::pin(async move {
+            let etag = etag.and_then(|etag| HeaderValue::from_str(etag).ok());
+            let answer = self.index_file(path, etag.as_ref()).await?;
+            match answer.response.status().as_u16() {
+                200 => {}
+                304 if etag.is_some() => return Ok(IndexAnswer::NotModified),
+                // The specification of sparse indexes lists these three for a crate that does not exist.
+                404 | 410 | 451 => return Ok(IndexAnswer::Missing),
+                _ => return Err(answer.refused()),
+            }
+            let etag = etag_of(&answer);
+            let bytes = self.body(answer).await?;
+            Ok(IndexAnswer::File { bytes, etag })
+        })
     }
 
     /// Requests a file of the index.
@@ -87,16 +95,18 @@ pub(crate) fn etag_of(answer: &Answer) -> Option<String> {
 }
 
 /// Unpacks an index file that is compressed with gzip.
-pub async fn unpack_index_file(packed: Bytes) -> Result<Bytes, Fault> {
-    let body = DocumentBody {
-        bytes: packed,
-        is_gzip: true,
-    };
-    if body.bytes.len() < THREAD_BYTES_MIN {
-        return body.unpack_within(&INDEX_FILE);
-    }
-    let unpacked = tokio::task::spawn_blocking(move || body.unpack_within(&INDEX_FILE)).await;
-    unpacked.unwrap_or_else(|error| Err(INDEX_FILE.not_unpacked(&error)))
+pub fn unpack_index_file(packed: Bytes) -> BoxFuture<'static, Result<Bytes, Fault>> {
+    Box::pin(async move {
+        let body = DocumentBody {
+            bytes: packed,
+            is_gzip: true,
+        };
+        if body.bytes.len() < THREAD_BYTES_MIN {
+            return body.unpack_within(&INDEX_FILE);
+        }
+        let unpacked = spawn_blocking(move || body.unpack_within(&INDEX_FILE)).await;
+        unpacked.unwrap_or_else(|error| Err(INDEX_FILE.not_unpacked(&error)))
+    })
 }
 
 /// Returns `None` if the body has more than `bytes_max` bytes.

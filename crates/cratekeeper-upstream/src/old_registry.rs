@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use reqwest::header::{AUTHORIZATION, HeaderMap, LAST_MODIFIED};
 use reqwest::{Method, Response, StatusCode};
 use tokio::time::timeout;
@@ -34,9 +35,12 @@ pub struct OldResponse {
 
 impl Upstream {
     /// Sends a request once, and follows redirects. Only a configured host gets the token, and only until it redirects to another one.
-    pub async fn ask(&self, request: &OldRequest) -> Result<OldResponse, Fault> {
-        let answered = timeout(HEAD_TIMEOUT, Box::pin(self.ask_in_time(request))).await;
-        answered.map_err(|_| unavailable(format!("no response within {HEAD_TIMEOUT:?}").into()))?
+    pub fn ask<'a>(&'a self, request: &'a OldRequest) -> BoxFuture<'a, Result<OldResponse, Fault>> {
+        Box::pin(async move {
+            let answered = timeout(HEAD_TIMEOUT, Box::pin(self.ask_in_time(request))).await;
+            answered
+                .map_err(|_| unavailable(format!("no response within {HEAD_TIMEOUT:?}").into()))?
+        })
     }
 
     async fn ask_in_time(&self, first: &OldRequest) -> Result<OldResponse, Fault> {

@@ -7,7 +7,9 @@ mod host;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Format, PublicAdvisories, UpdatedAdvisories, osv_ecosystem};
+use futures::future::BoxFuture;
 
 use crate::advisories::Place;
 use crate::fault::Fault;
@@ -60,50 +62,56 @@ impl OsvSource {
     }
 
     /// Checks that the archive exists, without reading its reports.
-    pub async fn check(&self) -> Result<(), Fault> {
-        match &self.origin {
-            Origin::Archive(path) => {
-                let (file, _) = open(path).await?;
-                in_background(move || archive::check(file)).await
+    pub fn check(&self) -> BoxFuture<'_, Result<(), Fault>> {
+        Box::pin(async move {
+            match &self.origin {
+                Origin::Archive(path) => {
+                    let (file, _) = open(path).await?;
+                    in_background(move || archive::check(file)).await
+                }
+                Origin::Host(host) => host.check(ARCHIVE).await,
             }
-            Origin::Host(host) => host.check(ARCHIVE).await,
-        }
+        })
     }
 
     /// Adds all reports to a list. Returns `None` if the archive still has this stamp. A download needs space in `spool_dir`.
-    pub async fn read_archive(
-        &self,
+    pub fn read_archive<'a>(
+        &'a self,
         known: PublicAdvisories,
-        seen: &OsvStamp,
-        spool_dir: &Path,
-    ) -> Result<Option<OsvReading>, Fault> {
-        let changed = match &self.origin {
-            Origin::Archive(path) => Some(open(path).await?).filter(|(_, stamp)| stamp != seen),
-            Origin::Host(host) => host.download(ARCHIVE, seen, spool_dir).await?,
-        };
-        let Some((file, stamp)) = changed else {
-            return Ok(None);
-        };
-        let format = self.format;
-        Ok(Some(OsvReading {
-            updated: in_background(move || archive::read(file, format, known)).await?,
-            stamp,
-            is_complete: true,
-        }))
+        seen: &'a OsvStamp,
+        spool_dir: &'a Path,
+    ) -> BoxFuture<'a, Result<Option<OsvReading>, Fault>> {
+        Box::pin(async move {
+            let changed = match &self.origin {
+                Origin::Archive(path) => Some(open(path).await?).filter(|(_, stamp)| stamp != seen),
+                Origin::Host(host) => host.download(ARCHIVE, seen, spool_dir).await?,
+            };
+            let Some((file, stamp)) = changed else {
+                return Ok(None);
+            };
+            let format = self.format;
+            Ok(Some(OsvReading {
+                updated: in_background(move || archive::read(file, format, known)).await?,
+                stamp,
+                is_complete: true,
+            }))
+        })
     }
 
     /// Adds the reports that a list lacks, one by one. Returns `None` if the list of changes still has this stamp, and [`Fault::Missing`] if the
     /// source has only the archive.
-    pub async fn read_changes(
-        &self,
+    pub fn read_changes<'a>(
+        &'a self,
         known: PublicAdvisories,
-        seen: &OsvStamp,
-        spool_dir: &Path,
-    ) -> Result<Option<OsvReading>, Fault> {
-        match &self.origin {
-            Origin::Archive(_) => Err(Fault::Missing),
-            Origin::Host(host) => changes::read(host, known, seen, spool_dir).await,
-        }
+        seen: &'a OsvStamp,
+        spool_dir: &'a Path,
+    ) -> BoxFuture<'a, Result<Option<OsvReading>, Fault>> {
+        Box::pin(async move {
+            match &self.origin {
+                Origin::Archive(_) => Err(Fault::Missing),
+                Origin::Host(host) => changes::read(host, known, seen, spool_dir).await,
+            }
+        })
     }
 }
 
@@ -118,7 +126,7 @@ async fn open(path: &Path) -> Result<(File, OsvStamp), Fault> {
 async fn in_background<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Fault> + Send + 'static,
 ) -> Result<T, Fault> {
-    let done = tokio::task::spawn_blocking(work).await;
+    let done = spawn_blocking(work).await;
     done.map_err(unusable)?
 }
 

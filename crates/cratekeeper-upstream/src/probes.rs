@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use reqwest::Method;
 use reqwest::header::{CONTENT_LENGTH, CONTENT_RANGE, HeaderMap, HeaderName, HeaderValue};
 use reqwest::header::{IF_NONE_MATCH, LAST_MODIFIED, RANGE};
@@ -66,72 +67,79 @@ impl Probed {
 
 impl Upstream {
     /// Reads a file of up to 1 MiB. Returns `None` if the upstream does not have it.
-    pub async fn get_small(&self, path: &str) -> Result<Option<Probed>, Fault> {
-        let answer = self.probe(Method::GET, path, conditional(None)).await?;
-        let Some(found) = found(answer)? else {
-            return Ok(None);
-        };
-        let head = Probed::of(found.response.headers().clone());
-        let received = self.receive_body(found, &SMALL_FILE, None).await?;
-        let body = received.unpack_within(&SMALL_FILE)?;
-        Ok(Some(Probed {
-            bytes: Some(body.len() as u64),
-            body,
-            ..head
-        }))
+    pub fn get_small<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<Probed>, Fault>> {
+        Box::pin(async move {
+            let answer = self.probe(Method::GET, path, conditional(None)).await?;
+            let Some(found) = found(answer)? else {
+                return Ok(None);
+            };
+            let head = Probed::of(found.response.headers().clone());
+            let received = self.receive_body(found, &SMALL_FILE, None).await?;
+            let body = received.unpack_within(&SMALL_FILE)?;
+            Ok(Some(Probed {
+                bytes: Some(body.len() as u64),
+                body,
+                ..head
+            }))
+        })
     }
 
     /// Asks for a file without its content. Returns `None` if the upstream does not have it.
-    pub async fn head(&self, path: &str) -> Result<Option<Probed>, Fault> {
-        let mut answer = self.probe(Method::HEAD, path, HeaderMap::new()).await?;
-        // Signed URLs of object stores often refuse all other methods.
-        if matches!(answer.response.status().as_u16(), 403 | 405 | 501) {
-            drop(answer);
-            answer = self.probe(Method::GET, path, HeaderMap::new()).await?;
-        }
-        Ok(found(answer)?.map(|it| {
-            self.note_answer();
-            Probed::of(it.response.headers().clone())
-        }))
+    pub fn head<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<Probed>, Fault>> {
+        Box::pin(async move {
+            let mut answer = self.probe(Method::HEAD, path, HeaderMap::new()).await?;
+            // Signed URLs of object stores often refuse all other methods.
+            if matches!(answer.response.status().as_u16(), 403 | 405 | 501) {
+                drop(answer);
+                answer = self.probe(Method::GET, path, HeaderMap::new()).await?;
+            }
+            Ok(found(answer)?.map(|it| {
+                self.note_answer();
+                Probed::of(it.response.headers().clone())
+            }))
+        })
     }
 
     /// Reads a large file from `start` on, unless it still has this ETag.
-    pub async fn get_from(
-        &self,
-        path: &str,
+    pub fn get_from<'a>(
+        &'a self,
+        path: &'a str,
         start: u64,
-        etag: Option<&str>,
-    ) -> Result<Tail, Fault> {
-        if start == 0 {
-            return self.whole(path, etag).await;
-        }
-        // Without compression, because the range would refer to the compressed bytes.
-        let wanted = [
-            (RANGE, Some(format!("bytes={start}-"))),
-            (IF_NONE_MATCH, etag.map(str::to_owned)),
-        ];
-        let parse = |(name, text): (_, Option<String>)| Some((name, text?.parse().ok()?));
-        let headers: HeaderMap = wanted.into_iter().filter_map(parse).collect();
-        let answer = self.probe(Method::GET, path, headers).await?;
-        let range = answer.response.headers().get(CONTENT_RANGE);
-        let is_tail = range.is_some_and(|it| is_tail(it, start));
-        let (sent_etag, room) = (etag_of(&answer), Some(&self.shared.documents));
-        match answer.response.status().as_u16() {
-            304 if etag.is_some() => return Ok(Tail::NotModified),
-            200 => {
-                let (body, etag) = (self.receive_body(answer, &DOCUMENT, room).await?, sent_etag);
-                return Ok(Tail::Whole { body, etag });
+        etag: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<Tail, Fault>> {
+        Box::pin(async move {
+            if start == 0 {
+                return self.whole(path, etag).await;
             }
-            206 if is_tail => {
-                let body = self.receive_body(answer, &DOCUMENT, room).await?;
-                if !body.is_gzip {
-                    let (bytes, etag) = (body.bytes, sent_etag);
-                    return Ok(Tail::Part { bytes, etag });
+            // Without compression, because the range would refer to the compressed bytes.
+            let wanted = [
+                (RANGE, Some(format!("bytes={start}-"))),
+                (IF_NONE_MATCH, etag.map(str::to_owned)),
+            ];
+            let parse = |(name, text): (_, Option<String>)| Some((name, text?.parse().ok()?));
+            let headers: HeaderMap = wanted.into_iter().filter_map(parse).collect();
+            let answer = self.probe(Method::GET, path, headers).await?;
+            let range = answer.response.headers().get(CONTENT_RANGE);
+            let is_tail = range.is_some_and(|it| is_tail(it, start));
+            let (sent_etag, room) = (etag_of(&answer), Some(&self.shared.documents));
+            match answer.response.status().as_u16() {
+                304 if etag.is_some() => return Ok(Tail::NotModified),
+                200 => {
+                    let (body, etag) =
+                        (self.receive_body(answer, &DOCUMENT, room).await?, sent_etag);
+                    return Ok(Tail::Whole { body, etag });
                 }
+                206 if is_tail => {
+                    let body = self.receive_body(answer, &DOCUMENT, room).await?;
+                    if !body.is_gzip {
+                        let (bytes, etag) = (body.bytes, sent_etag);
+                        return Ok(Tail::Part { bytes, etag });
+                    }
+                }
+                _ => drop(answer),
             }
-            _ => drop(answer),
-        }
-        self.whole(path, None).await
+            self.whole(path, None).await
+        })
     }
 
     async fn whole(&self, path: &str, etag: Option<&str>) -> Result<Tail, Fault> {

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use futures::TryStreamExt;
+use futures::future::BoxFuture;
 use reqwest::header::{CONTENT_RANGE, HeaderMap, HeaderValue, RANGE};
 use url::Url;
 
@@ -24,36 +25,48 @@ pub enum FilePart {
 
 impl Upstream {
     /// Starts the download of a file.
-    pub async fn file(&self, url: &str) -> Result<Transfer, Fault> {
-        let slots = &self.shared.tarballs;
-        let answer = self
-            .get(slots, self.file_url(url)?, HeaderMap::new())
-            .await?;
-        self.whole_file(answer)
+    pub fn file<'a>(&'a self, url: &'a str) -> BoxFuture<'a, Result<Transfer, Fault>> {
+        Box::pin(async move {
+            let slots = &self.shared.tarballs;
+            let answer = self
+                .get(slots, self.file_url(url)?, HeaderMap::new())
+                .await?;
+            self.whole_file(answer)
+        })
     }
 
     /// Downloads a file that must fit into memory.
-    pub async fn small_file(&self, url: &str, bytes_max: u64) -> Result<Bytes, Fault> {
-        collect(self.file(url).await?, bytes_max).await
+    pub fn small_file<'a>(
+        &'a self,
+        url: &'a str,
+        bytes_max: u64,
+    ) -> BoxFuture<'a, Result<Bytes, Fault>> {
+        Box::pin(async move { collect(self.file(url).await?, bytes_max).await })
     }
 
     /// Downloads a range that is not empty, or what the file has of it. No range counts from the end, because the hosts of PyPI refuse that.
-    pub async fn file_part(&self, url: &str, range: Range<u64>) -> Result<FilePart, Fault> {
-        let text = format!("bytes={}-{}", range.start, range.end.saturating_sub(1));
-        let headers = HeaderValue::try_from(text).map(|value| (RANGE, value));
-        let slots = &self.shared.tarballs;
-        let answer = self
-            .get(slots, self.file_url(url)?, headers.into_iter().collect())
-            .await?;
-        match answer.response.status().as_u16() {
-            206 => self.part_of_file(answer, range).await,
-            // Some servers refuse a range that ends after the file, or all ranges.
-            400 | 416 | 501 => {
-                drop(answer);
-                self.file(url).await.map(FilePart::Whole)
+    pub fn file_part<'a>(
+        &'a self,
+        url: &'a str,
+        range: Range<u64>,
+    ) -> BoxFuture<'a, Result<FilePart, Fault>> {
+        Box::pin(async move {
+            let text = format!("bytes={}-{}", range.start, range.end.saturating_sub(1));
+            let headers = HeaderValue::try_from(text).map(|value| (RANGE, value));
+            let slots = &self.shared.tarballs;
+            let answer = self
+                .get(slots, self.file_url(url)?, headers.into_iter().collect())
+                .await?;
+            match answer.response.status().as_u16() {
+                206 => self.part_of_file(answer, range).await,
+                // Some servers refuse a range that ends after the file, or all ranges.
+                400 | 416 | 501 => {
+                    drop(answer);
+                    self.file(url).await.map(FilePart::Whole)
+                }
+                _ => self.whole_file(answer).map(FilePart::Whole),
             }
-            _ => self.whole_file(answer).map(FilePart::Whole),
-        }
+        })
     }
 
     async fn part_of_file(&self, answer: Answer, asked: Range<u64>) -> Result<FilePart, Fault> {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use futures::Stream;
+use futures::future::BoxFuture;
 use futures::stream::try_unfold;
 use reqwest::header::{HeaderMap, LAST_MODIFIED};
 use time::OffsetDateTime;
@@ -42,30 +43,32 @@ struct Receiving {
 
 impl Upstream {
     /// Requests the tarball of a version. `checksum` is the one in the index, which some upstreams need in the URL.
-    pub async fn tarball(
-        &self,
-        krate: &str,
-        version: &str,
-        checksum: &Checksum,
-    ) -> Result<Transfer, Fault> {
-        let url = self.downloads().await?.url(krate, version, checksum)?;
-        let slots = &self.shared.tarballs;
-        let answer = self.get(slots, url, HeaderMap::new()).await?;
-        match answer.response.status().as_u16() {
-            200 => {}
-            404 | 410 | 451 => return Err(Fault::Missing),
-            // The store of the public registry returns this for a missing file. With a token, it can also mean missing rights.
-            403 if !answer.with_token => {
-                tracing::warn!(
-                    krate,
-                    version,
-                    "the upstream returned 403 for a tarball, which counts as missing; if it exists, the upstream or a proxy refuses requests of this registry"
-                );
-                return Err(Fault::Missing);
+    pub fn tarball<'a>(
+        &'a self,
+        krate: &'a str,
+        version: &'a str,
+        checksum: &'a Checksum,
+    ) -> BoxFuture<'a, Result<Transfer, Fault>> {
+        Box::pin(async move {
+            let url = self.downloads().await?.url(krate, version, checksum)?;
+            let slots = &self.shared.tarballs;
+            let answer = self.get(slots, url, HeaderMap::new()).await?;
+            match answer.response.status().as_u16() {
+                200 => {}
+                404 | 410 | 451 => return Err(Fault::Missing),
+                // The store of the public registry returns this for a missing file. With a token, it can also mean missing rights.
+                403 if !answer.with_token => {
+                    tracing::warn!(
+                        krate,
+                        version,
+                        "the upstream returned 403 for a tarball, which counts as missing; if it exists, the upstream or a proxy refuses requests of this registry"
+                    );
+                    return Err(Fault::Missing);
+                }
+                _ => return Err(answer.refused()),
             }
-            _ => return Err(answer.refused()),
-        }
-        self.transfer(answer)
+            self.transfer(answer)
+        })
     }
 
     /// Starts to receive the body of a 200.

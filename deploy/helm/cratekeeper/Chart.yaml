@@ -2,8 +2,8 @@ apiVersion: v2
 name: cratekeeper
 description: A private registry for Rust, JavaScript, Python, Java, Go, Ruby and container images, without an external database
 type: application
-version: 0.4.0
-appVersion: "0.4.0"
+version: 0.5.0
+appVersion: "0.5.0"
 kubeVersion: ">=1.30.0-0"
 keywords:
   - registry

@@ -130,7 +130,7 @@ async fn not_in_force(admin: &Client, all: &mut Vec<Caller>) -> String {
     let more = json!({"expires_at": soon.expect("a time of today")});
     let (_, token) = issue(admin, "alice", &OWN_SCOPES, &more).await;
     let expiring = admin.with_token(&token);
-    wait_until("a token expires", Duration::from_secs(20), async || {
+    wait_until("a token expires", async || {
         expiring.get("/api/v1/accounts/alice/tokens").await.status == 401
     })
     .await;

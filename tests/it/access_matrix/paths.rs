@@ -23,9 +23,9 @@ struct Hidden {
 }
 
 impl Hidden {
-    async fn begin(test: &str) -> Hidden {
+    async fn begin() -> Hidden {
         let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-        let cluster = setup.start(test).await;
+        let cluster = setup.start().await;
         let admin = cluster.admin();
         let alice = admin.publisher("alice").await;
         let hidden = Package::new("alices", "1.0.0").source(MARK);
@@ -120,7 +120,7 @@ fn spellings(path: &str) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_spelling_of_a_path_bypasses_authorization() {
-    let mut hidden = Hidden::begin("path_spellings").await;
+    let mut hidden = Hidden::begin().await;
     let before = hidden.admin.sequence().await;
     let reads = [
         "/index/config.json",
@@ -186,7 +186,7 @@ async fn no_spelling_of_a_path_bypasses_authorization() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn index_urls_with_a_git_suffix_return_404() {
-    let hidden = Hidden::begin("git_alias").await;
+    let hidden = Hidden::begin().await;
     let token = &hidden.cluster.admin_token;
     for path in [
         "/index.git",
@@ -205,7 +205,7 @@ async fn index_urls_with_a_git_suffix_return_404() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unauthorized_clients_cannot_learn_what_exists() {
-    let hidden = Hidden::begin("existence").await;
+    let hidden = Hidden::begin().await;
     let tokens = hidden
         .admin
         .get("/api/v1/accounts/alice/tokens")

@@ -16,7 +16,7 @@ use crate::closed_registries::closed_npm;
 pub(super) async fn public_bundles(calls: &mut Calls) {
     let upstream = NpmUpstream::start().await;
     let tarball = upstream.add(&NpmPackage::new("left", "1.0.0"));
-    let cluster = closed_npm(1, &upstream).start("api_document_bundles").await;
+    let cluster = closed_npm(1, &upstream).start().await;
     let admin = std::mem::replace(&mut calls.client, cluster.admin());
     let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
     let written = encoder.write_all(upstream.document("left").to_string().as_bytes());

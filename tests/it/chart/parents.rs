@@ -22,7 +22,7 @@ fn parent(directory: &Path, names: [&str; 2]) {
 
 #[test]
 fn a_parent_chart_enables_each_registry_separately() {
-    let scratch = Scratch::new("chart_parent");
+    let scratch = Scratch::new();
     parent(scratch.path(), ["crates", "vendored"]);
     for helm in Helm::installed() {
         let api = KubeApi::start();

@@ -221,7 +221,7 @@ fn upgrades_that_would_lose_data_are_refused() {
 #[test]
 fn pods_keep_their_configuration_until_they_are_updated() {
     for helm in Helm::installed() {
-        let scratch = Scratch::new(&format!("chart_old_pods_{}", helm.name));
+        let scratch = Scratch::new();
         let before = helm.rendered(None, &[]);
         let after = helm.rendered(None, &["--set", "config.registry.wrong=true"]);
         let mut pods = Workload::all(&before).into_iter();
@@ -238,7 +238,7 @@ fn pods_keep_their_configuration_until_they_are_updated() {
 
 #[test]
 fn upgrading_the_released_chart_keeps_all_data() {
-    let scratch = Scratch::new("chart_released");
+    let scratch = Scratch::new();
     let Some(released) = released_chart(&scratch) else {
         return;
     };

@@ -13,7 +13,7 @@ use super::{export, import, offline};
 use crate::images::programs::{PROGRAMS, succeeded};
 use crate::images::real_clients::host;
 use crate::images::small_index;
-use crate::public::{WITHIN, recorded};
+use crate::public::recorded;
 
 /// For each format, a command that chooses versions without a lock file, installs them, and prints them.
 const BUILDS: [(&str, &str); 5] = [
@@ -51,17 +51,14 @@ struct Upstreams {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn closed_registries_install_everything() {
-    let start = async |setup: Setup| setup.start("closed_registry").await;
-    Box::pin(one_bundle_is_enough("open_registry", start)).await;
+    let start = async |setup: Setup| setup.start().await;
+    Box::pin(one_bundle_is_enough(start)).await;
 }
 
-pub(crate) async fn one_bundle_is_enough(
-    open_name: &str,
-    start_closed: impl AsyncFnOnce(Setup) -> Cluster,
-) {
+pub(crate) async fn one_bundle_is_enough(start_closed: impl AsyncFnOnce(Setup) -> Cluster) {
     let upstreams = Upstreams::start().await;
     let (mut open, closed) = tokio::join!(
-        upstreams.setup(|settings| settings).start(open_name),
+        upstreams.setup(|settings| settings).start(),
         start_closed(upstreams.setup(offline)),
     );
     if upstreams.install(&open).await.is_none() {
@@ -95,7 +92,7 @@ pub(crate) async fn one_bundle_is_enough(
         let uses = recorded(&closed.admin(), "public_file_used", 1).await;
         uses.len() as u64 == bundle.files
     };
-    wait_until("each file has one event", WITHIN, has_all).await;
+    wait_until("each file has one event", has_all).await;
     drop(open);
 
     upstreams.install(&closed).await;

@@ -6,8 +6,8 @@ use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, wait_until};
 
 use super::{Bundle, assert_refused, closed_npm, export, import};
 use crate::public::{
-    Clocks, MINUTE, WITHIN, checked_list, list, mirroring_npm, nodes, recorded, tarball_path,
-    use_version, versions,
+    Clocks, MINUTE, checked_list, list, mirroring_npm, nodes, recorded, tarball_path, use_version,
+    versions,
 };
 
 const NAME: &str = "left-pad";
@@ -15,11 +15,11 @@ const NAME: &str = "left-pad";
 #[tokio::test(flavor = "multi_thread")]
 async fn later_bundles_bring_changes_and_older_ones_undo_nothing() {
     let upstream = NpmUpstream::start().await;
-    let starting = Clocks::start(mirroring_npm(1, &upstream), "later_bundles_open");
+    let starting = Clocks::start(mirroring_npm(1, &upstream));
     let Some((open, clocks)) = starting.await else {
         return;
     };
-    let closed = closed_npm(3, &upstream).start("later_bundles").await;
+    let closed = closed_npm(3, &upstream).start().await;
     let [first, second] = no_tag_moves_back(&open, &closed, &upstream).await;
     let (admin, old) = (closed.admin(), NpmPackage::new(NAME, "1.0.0"));
 
@@ -95,7 +95,7 @@ pub(crate) async fn no_tag_moves_back(
     import(closed, &second, &[]).await;
     for node in nodes(closed) {
         let has_moved = async || list(&node, NAME).await["dist-tags"]["stable"] == "1.1.0";
-        wait_until("the tag moves on every node", WITHIN, has_moved).await;
+        wait_until("the tag moves on every node", has_moved).await;
     }
     import(closed, &first, &[]).await;
     for node in nodes(closed) {

@@ -22,7 +22,7 @@ async fn the_names_and_rules_of_a_closed_registry_win() {
         ["plain", "young", "taken", "weak", "banned"].map(|name| NpmPackage::new(name, "1.0.0"));
     osv.add(OsvReport::vulnerability("GHSA-1", "weak", "2.0.0", "HIGH"));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let open = setup.start("bundle_mistakes_open").await;
+    let open = setup.start().await;
     upstream.add_published(&young, &ago(TEN_DAYS));
     let tarballs = [&plain, &taken, &weak, &banned].map(|package| upstream.add(package));
     for package in [&plain, &young, &taken, &weak, &banned] {
@@ -35,7 +35,7 @@ async fn the_names_and_rules_of_a_closed_registry_win() {
 
     let settings = offline(upstream.settings());
     let setup = serving_npm(1).set("upstream.public", settings.clone());
-    let mut closed = setup.start("bundle_mistakes").await;
+    let mut closed = setup.start().await;
     let noted = import(&closed, &bundle, &[]).await;
     let advice = "rename `[upstream.public]` to `[upstream.npm]`";
     assert!(noted.contains(advice), "{noted}");

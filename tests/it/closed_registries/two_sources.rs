@@ -10,7 +10,7 @@ use toml::Table;
 use super::{assert_refused, closed_npm, export, import, offline};
 use crate::images::small_image;
 use crate::public::{
-    Clocks, MINUTE, WITHIN, mirroring_npm, nodes, recorded, set_rules, tarball_path, use_version,
+    Clocks, MINUTE, mirroring_npm, nodes, recorded, set_rules, tarball_path, use_version,
 };
 
 const PLUGINS: &str = "/org/example/maven-metadata.xml";
@@ -28,11 +28,11 @@ async fn bundles_of_two_registries_add_up() {
     let (hub, maven) = (ImageUpstream::start().await, MavenUpstream::start().await);
     let open = || mirroring(1, hub.settings(), maven.settings());
     let setup = mirroring(3, offline(hub.settings()), offline(maven.settings()));
-    let scratch = Scratch::new("two_sources");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let (started, other, closed) = tokio::join!(
-        Clocks::start(open(), "two_sources_one"),
-        open().start("two_sources_other"),
+        Clocks::start(open()),
+        open().start(),
         setup.store(s3.store()).balanced().start_in(scratch),
     );
     let Some((one, clocks)) = started else {
@@ -70,12 +70,7 @@ async fn bundles_of_two_registries_add_up() {
             let tags = node.get("/v2/hub/library/web/tags/list").await.text();
             tags.contains(r#""1""#) && tags.contains(r#""stable""#)
         };
-        wait_until(
-            "the image has the tags of both registries",
-            WITHIN,
-            has_both,
-        )
-        .await;
+        wait_until("the image has the tags of both registries", has_both).await;
         node.image("hub/library/web")
             .assert_has("stable", &content)
             .await;
@@ -99,9 +94,9 @@ async fn a_gap_stops_only_the_import_into_an_offline_upstream() {
     ));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let (started, online, closed) = tokio::join!(
-        Clocks::start(setup, "bundle_gap_open"),
-        mirroring_npm(1, &upstream).start("bundle_gap_online"),
-        closed_npm(1, &upstream).start("bundle_gap_closed"),
+        Clocks::start(setup),
+        mirroring_npm(1, &upstream).start(),
+        closed_npm(1, &upstream).start(),
     );
     let Some((open, clocks)) = started else {
         return;

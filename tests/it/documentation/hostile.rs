@@ -41,7 +41,7 @@ const FORM: &str = "
 
 #[tokio::test(flavor = "multi_thread")]
 async fn scripts_in_documentation_cannot_act_for_visitors() {
-    let cluster = Setup::nodes(1).start("documentation_scripts").await;
+    let cluster = Setup::nodes(1).start().await;
     let mallory = cluster.admin().publisher("mallory").await;
     let published = mallory.publish(&Package::new("anvils", "1.0.0")).await;
     published.expect_ok("a crate");
@@ -124,7 +124,7 @@ pub(crate) async fn every_response_is_isolated(client: &Client) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hostile_documentation_is_refused() {
-    let cluster = Setup::nodes(1).start("documentation_hostile").await;
+    let cluster = Setup::nodes(1).start().await;
     let alice = cluster.admin().publisher("alice").await;
     let published = alice.publish(&Package::new("anvils", "1.0.0")).await;
     published.expect_ok("a crate");

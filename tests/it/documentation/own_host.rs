@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cratekeeper_tests::{
     Answer, Authority, Browser, CertificateFiles, Client, Cluster, ENTER, Leaf, NO_TOKEN, Package,
-    Scratch, Setup, Tar, Visitor, wait_until,
+    Scratch, Setup, Tar, Visitor, wait_until_within,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -15,12 +15,10 @@ const REGISTRY: &str = "crates.example.test";
 const PAGE: &str = "/docs/anvils/1.0.0/anvils/index.html";
 /// The cookie with which a browser reads documentation.
 const COOKIE: &str = "__Http-docs";
-/// A change reaches the other node within a second.
-const SOON: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn documentation_needs_the_same_sign_in() {
-    let site = Site::start(Setup::nodes(2), "private_documentation", "docs").await;
+    let site = Site::start(Setup::nodes(2), Scratch::new(), "docs").await;
     let (alice, bob) = site.publish_two().await;
 
     let browser = Browser::start(&site.cluster.scratch).await;
@@ -60,7 +58,7 @@ async fn documentation_needs_the_same_sign_in() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hidden_documentation_looks_missing() {
-    let site = Site::start(Setup::nodes(2), "hidden_documentation", "*.docs").await;
+    let site = Site::start(Setup::nodes(2), Scratch::new(), "*.docs").await;
     let (alice, bob) = site.publish_two().await;
     site.hide_alices().await;
     site.hidden_crates_look_missing(&alice, &bob).await;
@@ -111,7 +109,7 @@ pub(crate) struct Site {
 
 impl Site {
     /// `subdomain` is that of documentation, such as `docs` or `*.docs`.
-    pub(crate) async fn start(setup: Setup, scratch: impl Into<Scratch>, subdomain: &str) -> Site {
+    pub(crate) async fn start(setup: Setup, scratch: Scratch, subdomain: &str) -> Site {
         let authority = Authority::new("tests");
         let setup = setup.set("registry.read_access", "authenticated");
         let (mut registry, mut docs) = (String::new(), String::new());
@@ -135,7 +133,7 @@ impl Site {
                 node.set("docs.url", docs.clone());
             }
         };
-        let cluster = setup.start_with(scratch, prepare).await;
+        let cluster = setup.start_in_with(scratch, prepare).await;
         Site {
             cluster,
             authorities: authority.pem,
@@ -277,7 +275,10 @@ impl Site {
             reader.get(&page).await.expect_ok("documentation");
             admin.delete(&ended).await.expect_ok(&ended);
             let what = format!("no documentation after deleting {ended}");
-            wait_until(&what, SOON, async || reader.get(&page).await.status == 302).await;
+            wait_until_within(&what, Duration::from_secs(20), async || {
+                reader.get(&page).await.status == 302
+            })
+            .await;
         }
     }
 

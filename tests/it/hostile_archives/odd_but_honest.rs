@@ -74,7 +74,7 @@ fn honest_archives() -> Vec<(&'static str, Package, Tar)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unusual_but_valid_archives_are_accepted_unchanged() {
-    let cluster = Setup::nodes(1).start("odd_but_honest").await;
+    let cluster = Setup::nodes(1).start().await;
     let alice = cluster.admin().publisher("alice").await;
     let archives = honest_archives();
     for (what, package, tar) in &archives {

@@ -85,7 +85,7 @@ async fn requests_cannot_be_smuggled_inside_others() {
     let setup = Setup::nodes(1)
         .set("http.header_timeout_seconds", 2)
         .balanced();
-    let mut cluster = setup.start("smuggling").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     let package = Package::new("alices", "1.0.0");
     admin

@@ -9,7 +9,7 @@ use super::{serving_images, small_image, token_for};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn charts_install_from_the_registry() {
-    let cluster = serving_images(1).start("charts_in_registry").await;
+    let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["image:platform/*"]).await;

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use cratekeeper_tests::{Client, Cluster, Process, Tar, figure, installed_tool, pages, wait_until};
 use tokio::process::Command;
@@ -10,7 +9,6 @@ use tokio::process::Command;
 use super::real_clients::host;
 use super::{serving_images, small_index, token_for};
 
-const START_WITHIN: Duration = Duration::from_secs(60);
 const PROGRAMS: [&str; 6] = [
     "docker",
     "dockerd",
@@ -109,7 +107,7 @@ async fn clients_with_a_store_get_back_what_they_pushed() {
         );
         return;
     }
-    let cluster = serving_images(1).start("image_daemons").await;
+    let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["image:platform/*"]).await;
@@ -232,7 +230,7 @@ async fn start_daemons(cluster: &Cluster, data: &Path, run: &Path) -> [Process; 
         start_containerd(cluster, data, run).await,
     ];
     let listens = async || run.join("docker.sock").exists();
-    wait_until("Docker listens", START_WITHIN, listens).await;
+    wait_until("Docker listens", listens).await;
     daemons
 }
 
@@ -246,7 +244,7 @@ pub(crate) async fn start_containerd(cluster: &Cluster, data: &Path, run: &Path)
     ];
     let log = cluster.scratch.log("containerd");
     let daemon = Process::start("containerd", Path::new("containerd"), arguments, &log);
-    wait_until("containerd listens", START_WITHIN, async || socket.exists()).await;
+    wait_until("containerd listens", async || socket.exists()).await;
     daemon
 }
 

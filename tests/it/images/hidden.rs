@@ -69,7 +69,7 @@ async fn hidden_images_share_no_blobs() {
 impl Registry {
     async fn begin() -> Registry {
         let setup = serving_images(1).set("registry.read_access", "authenticated");
-        let cluster = setup.start("hidden_images").await;
+        let cluster = setup.start().await;
         let admin = cluster.admin();
         for login in ["alice", "bob"] {
             admin.publisher(login).await;

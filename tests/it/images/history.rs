@@ -10,7 +10,7 @@ use crate::trusted_jobs::{gitlab_job, trust};
 async fn the_history_names_every_move_of_a_tag() {
     let gitlab = IdentityProvider::start().await;
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let mut cluster = setup.start("history_of_tags").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["image:platform/*"]).await;

@@ -25,7 +25,7 @@ struct Layer {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn large_layers_need_no_memory() {
-    let cluster = serving_images(1).start("large_layers").await;
+    let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     let image = admin.image("large/model");
     // Until the first transfers, a node has not allocated what all later ones share.

@@ -27,7 +27,7 @@ const MISHAPS: [(PartsCall, Mishap); 10] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lost_answers_of_s3_lose_no_layer() {
-    let scratch = Scratch::new("lost_answers");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let faulty = FaultyStore::in_front_of(&s3.endpoint(), Ipv4Addr::LOCALHOST).await;
     let store = Store::S3 {

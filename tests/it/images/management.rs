@@ -1,10 +1,10 @@
 //! What people do with images on the command line: find them, choose owners and readers, and remove what is old.
 
 use std::fs;
-use std::time::Duration;
 
 use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, Image, ImageContent, Package, Setup, wait_until,
+    BEFORE_FALLBACK, Client, Cluster, IdentityProvider, Image, ImageContent, Package, Setup,
+    wait_until_within,
 };
 use serde_json::{Value, json};
 
@@ -13,13 +13,13 @@ use crate::trusted_jobs::{gitlab_job, trust};
 
 const ID: &str = "image:platform/api";
 
-async fn start(test: &str) -> (Cluster, Client, Image) {
-    begin(serving_images(1), test).await
+async fn start() -> (Cluster, Client, Image) {
+    begin(serving_images(1)).await
 }
 
-async fn begin(setup: Setup, test: &str) -> (Cluster, Client, Image) {
+async fn begin(setup: Setup) -> (Cluster, Client, Image) {
     let setup = setup.set("registry.read_access", "authenticated");
-    let cluster = setup.start(test).await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let image = admin.image("platform/api");
     (cluster, admin, image)
@@ -32,7 +32,7 @@ async fn overview(client: &Client) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_about_owners_and_readers_accept_images() {
-    let (cluster, admin, image) = start("commands_about_images").await;
+    let (cluster, admin, image) = start().await;
     admin.publisher("bob").await;
     image.push("1.0.0", &small_image(1)).await;
 
@@ -75,7 +75,7 @@ async fn commands_about_owners_and_readers_accept_images() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removal_takes_only_what_nothing_else_needs() {
-    let (cluster, _, image) = start("removed_images").await;
+    let (cluster, _, image) = start().await;
     let (old, other) = (small_index(1), small_image(3));
     let signature = ImageContent::about(&old, "application/vnd.example.signature", b"signed");
     // Older releases of cosign name the signed manifest only in the tag.
@@ -115,7 +115,7 @@ async fn a_removal_takes_only_what_nothing_else_needs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pruning_spares_the_newest_tags() {
-    let (cluster, admin, image) = start("pruned_images").await;
+    let (cluster, admin, image) = start().await;
     for number in 1..=4 {
         let content = small_image(10 * number);
         image.push(&format!("git-{number}"), &content).await;
@@ -151,7 +151,7 @@ async fn pruning_spares_the_newest_tags() {
 async fn pulls_are_counted_and_survive_a_restart() {
     let gitlab = IdentityProvider::start().await;
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let (mut cluster, admin, image) = begin(setup, "counted_pulls").await;
+    let (mut cluster, admin, image) = begin(setup).await;
     let content = small_image(1);
     image.push("1.0.0", &content).await;
     image.assert_has("1.0.0", &content).await;
@@ -191,7 +191,7 @@ async fn pulls_are_counted_and_survive_a_restart() {
     assert!(text.contains("\nanvils 1.0.0=1/0\n"), "{text}");
     cluster.nodes[0].start_and_wait().await;
     let known = "the node has read how often the image was pulled";
-    wait_until(known, Duration::from_secs(20), async || {
+    wait_until_within(known, BEFORE_FALLBACK, async || {
         overview(&admin).await["manifests"][0]["downloads"] == 4
     })
     .await;

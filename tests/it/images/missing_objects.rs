@@ -30,16 +30,16 @@ struct Registry {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_repairs_a_missing_object_everywhere() {
     tokio::join!(
-        lost_objects("lost_objects", false),
-        lost_objects("lost_objects_s3", true),
-        restored_image("restored_without_objects", false),
-        restored_image("restored_without_objects_s3", true),
+        lost_objects(false),
+        lost_objects(true),
+        restored_image(false),
+        restored_image(true),
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn manifests_are_found_while_the_store_is_down() {
-    let mut registry = Registry::start("images_without_store", 2, true).await;
+    let mut registry = Registry::start(2, true).await;
     let content = small_image(1);
     let pushed = registry.cluster.admin_at(0).image(BASE);
     pushed.push("1", &content).await;
@@ -59,8 +59,8 @@ async fn manifests_are_found_while_the_store_is_down() {
 }
 
 /// The first node receives all images, and so remembers that their objects exist. Each case loses another layer.
-async fn lost_objects(test: &str, in_s3: bool) {
-    let registry = Registry::start(test, 2, in_s3).await;
+async fn lost_objects(in_s3: bool) {
+    let registry = Registry::start(2, in_s3).await;
     let admin = registry.cluster.admin_at(0);
     admin.publisher("bob").await;
     let bob = token_for(&admin, "bob", &["image:*"]).await;
@@ -184,8 +184,8 @@ async fn a_push_repairs_a_manifest(registry: &Registry, nodes: &[Client; 2]) {
 }
 
 /// A backup names an image that was removed later, and whose objects are deleted.
-async fn restored_image(test: &str, in_s3: bool) {
-    let mut registry = Registry::start(test, 1, in_s3).await;
+async fn restored_image(in_s3: bool) {
+    let mut registry = Registry::start(1, in_s3).await;
     let (image, content) = (registry.cluster.admin().image(BASE), small_image(1));
     image.push("1", &content).await;
     let backup = registry.cluster.scratch.path().join("backup");
@@ -215,8 +215,8 @@ async fn restored_image(test: &str, in_s3: bool) {
 }
 
 impl Registry {
-    async fn start(test: &str, nodes: usize, in_s3: bool) -> Registry {
-        let scratch = Scratch::new(test);
+    async fn start(nodes: usize, in_s3: bool) -> Registry {
+        let scratch = Scratch::new();
         let setup = serving_images(nodes).set("registry.read_access", "authenticated");
         if !in_s3 {
             let cluster = setup.start_in(scratch).await;
@@ -293,10 +293,7 @@ async fn push_like_docker(image: &Image, content: &ImageContent) {
 /// Waits for the repair of an image with objects of its own, which follows the answer to the upload.
 async fn wait_for(image: &Image, content: &ImageContent) {
     let what = format!("{} is repaired", image.name);
-    wait_until(&what, TIMEOUT, async || {
-        image.compare("1", content).await.is_ok()
-    })
-    .await;
+    wait_until(&what, async || image.compare("1", content).await.is_ok()).await;
 }
 
 fn assert_part_unknown(answer: &Answer, digest: &str) {

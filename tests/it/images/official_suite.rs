@@ -14,12 +14,12 @@ const REFUSED: &str = "Sparse Manifests";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_official_suite_passes_completely_on_one_node() {
-    let scratch = Scratch::new("official_suite_one");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let setup = serving_images(1).store(s3.store());
     run(&setup.start_in(scratch).await, "on S3").await;
     if prove_time().is_some() {
-        let cluster = serving_images(1).start("official_suite_one_disk").await;
+        let cluster = serving_images(1).start().await;
         run(&cluster, "on a directory").await;
     }
 }
@@ -28,11 +28,11 @@ async fn the_official_suite_passes_completely_on_one_node() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_official_suite_passes_completely_on_three_nodes() {
     let setup = serving_images(3).balanced();
-    let cluster = setup.start("official_suite_three").await;
+    let cluster = setup.start().await;
     run(&cluster, "on three nodes with a directory").await;
     drop(cluster);
     if prove_time().is_some() {
-        let scratch = Scratch::new("official_suite_three_s3");
+        let scratch = Scratch::new();
         let s3 = S3Server::start(&scratch).await;
         let setup = serving_images(3).balanced().store(s3.store());
         let cluster = setup.start_in(scratch).await;

@@ -8,7 +8,7 @@ const PAGE: &str = "/packages/image:platform/api";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_page_of_an_image_shows_its_tags_on_one_node() {
-    let cluster = serving_images(1).start("page_of_an_image").await;
+    let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     let (image, content) = (admin.image("platform/api"), small_image(1));
     let visitor = Visitor::new(&cluster.public_url);
@@ -159,7 +159,7 @@ async fn remove_a_tag_and_undo_it(image: &Image, alice: &Visitor, bob: &Visitor)
 async fn owners_manage_an_image_on_its_page() {
     let issuer = toml::toml! { url = "https://gitlab.example.com" };
     let setup = serving_images(1).set("issuer.gitlab", issuer);
-    let cluster = setup.start("settings_of_an_image").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     for login in ["alice", "bob"] {
         admin.publisher(login).await;

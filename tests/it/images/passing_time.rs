@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use cratekeeper_tests::lab::FakeClock;
 use cratekeeper_tests::{Client, Cluster, Outcome, Scratch, Setup, cratekeeper, wait_until};
@@ -11,7 +11,6 @@ use cratekeeper_tests::{Client, Cluster, Outcome, Scratch, Setup, cratekeeper, w
 pub(crate) const MINUTE: i64 = 60;
 pub(crate) const HOUR: i64 = 60 * MINUTE;
 pub(crate) const DAY: i64 = 24 * HOUR;
-const SWEEP_TIMEOUT: Duration = Duration::from_secs(30);
 const LAST_SWEEP: &str = "cratekeeper_image_last_sweep_timestamp_seconds";
 
 pub(crate) struct Registry {
@@ -23,9 +22,9 @@ pub(crate) struct Registry {
 
 impl Registry {
     /// Returns `None` without libfaketime.
-    pub(crate) async fn start(setup: Setup, scratch: impl Into<Scratch>) -> Option<Registry> {
+    pub(crate) async fn start(setup: Setup, scratch: Scratch) -> Option<Registry> {
         let mut clocks = Vec::new();
-        let cluster = setup.start_with(scratch, |cluster| {
+        let cluster = setup.start_in_with(scratch, |cluster| {
             for node in &mut cluster.nodes {
                 clocks.extend(FakeClock::of(node, &cluster.scratch));
             }
@@ -76,7 +75,7 @@ impl Registry {
 
     /// Waits for a sweep at this time or later.
     async fn wait_for_sweep(&self, time: f64, frozen: Option<usize>) {
-        wait_until("a sweep", SWEEP_TIMEOUT, async || {
+        wait_until("a sweep", async || {
             for (place, node) in self.cluster.nodes.iter().enumerate() {
                 if Some(place) != frozen && node.metric(LAST_SWEEP).await >= Some(time) {
                     return true;

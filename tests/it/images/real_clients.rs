@@ -14,7 +14,7 @@ use crate::trusted_jobs::{gitlab_job, trust};
 async fn every_client_gets_back_what_it_pushed() {
     let gitlab = IdentityProvider::start().await;
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let mut cluster = setup.start("image_clients").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["image:platform/*"]).await;
@@ -46,7 +46,7 @@ async fn every_client_gets_back_what_it_pushed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn manifests_of_docker_and_files_about_images_can_be_pushed() {
     let setup = serving_images(1).set("images.missing_platforms", true);
-    let cluster = setup.start("other_manifests").await;
+    let cluster = setup.start().await;
     let (admin, scratch) = (cluster.admin(), &cluster.scratch);
     push_one_platform(&admin.image("platform/partial")).await;
     let own = scratch.path().join("own");

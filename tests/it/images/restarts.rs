@@ -11,7 +11,7 @@ const CLIENTS: u64 = 3;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pushes_and_pulls_continue_while_nodes_restart() {
-    let mut cluster = serving_images(3).balanced().start("images_restarts").await;
+    let mut cluster = serving_images(3).balanced().start().await;
     let image = cluster.admin().image("platform/api");
     let ended = AtomicBool::new(false);
     let restarts = async {

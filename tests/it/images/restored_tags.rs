@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Visitor, figure};
+use cratekeeper_tests::{Scratch, Visitor, figure};
 
 use super::passing_time::{DAY, HOUR, Registry};
 use super::{assert_explained, serving_images, small_image, small_index, token_for};
@@ -12,7 +12,7 @@ const HISTORY: &str = "/packages/image:platform/api?tab=history";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn removed_images_can_be_restored_for_a_day() {
-    let Some(registry) = Registry::start(serving_images(1), "restored_tags").await else {
+    let Some(registry) = Registry::start(serving_images(1), Scratch::new()).await else {
         let reason = "skipped: libfaketime is not installed: run scripts/setup";
         figure("restored_tags", reason);
         return;

@@ -24,7 +24,7 @@ const PATTERNS: [(&[&str], bool); 8] = [
 async fn tokens_for_crates_change_no_images() {
     let gitlab = IdentityProvider::start().await;
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let cluster = setup.start("tokens_for_crates").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let owner = token_for(&admin, "alice", &["image:platform/api"]).await;
@@ -58,7 +58,7 @@ async fn tokens_for_crates_change_no_images() {
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_of_images_sign_in_where_they_have_asked() {
     let setup = serving_images(1).set("http.other_urls", vec!["http://registry:8080"]);
-    let cluster = setup.start("other_url_for_images").await;
+    let cluster = setup.start().await;
     let client = cluster.admin().with_token(NO_TOKEN);
     let public = cluster.public_url.trim_start_matches("http://");
     for (host, expected) in [
@@ -82,7 +82,7 @@ async fn clients_of_images_sign_in_where_they_have_asked() {
 async fn a_pipeline_owns_the_images_that_it_may_change() {
     let gitlab = IdentityProvider::start().await;
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let cluster = setup.start("pipelines_own_images").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["image:*"]).await;

@@ -2,21 +2,20 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::time::Duration;
 
-use cratekeeper_tests::{Image, ImageContent, digest_of, figure, older_release, wait_until};
+use cratekeeper_tests::{
+    Image, ImageContent, Scratch, digest_of, figure, older_release, test_name, wait_until,
+};
 
 use super::passing_time::{DAY, HOUR, MINUTE, Registry};
 use super::{assert_explained, serving_images, small_image};
 
-const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
-
 /// Returns `None` without libfaketime.
-async fn start(test: &str) -> Option<Registry> {
-    let registry = Registry::start(serving_images(1), test).await;
+async fn start() -> Option<Registry> {
+    let registry = Registry::start(serving_images(1), Scratch::new()).await;
     if registry.is_none() {
         let reason = "skipped: libfaketime is not installed: run scripts/setup";
-        figure(test, reason);
+        figure(&test_name(), reason);
     }
     registry
 }
@@ -29,7 +28,7 @@ async fn remove(image: &Image, content: &ImageContent) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_exists_can_be_named_for_12_hours() {
-    let Some(registry) = start("unnamed_blobs").await else {
+    let Some(registry) = start().await else {
         return;
     };
     let image = registry.admin.image("platform/api");
@@ -71,7 +70,7 @@ async fn what_exists_can_be_named_for_12_hours() {
     assert_eq!(image.get(&paths[2]).await.status, 200);
 
     registry.jump(26 * HOUR);
-    wait_until("the unused blob is removed", WAIT_TIMEOUT, async || {
+    wait_until("the unused blob is removed", async || {
         image.get(&paths[2]).await.status == 404
     })
     .await;
@@ -82,7 +81,7 @@ async fn what_exists_can_be_named_for_12_hours() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unused_layers_are_gone_after_restorable_days() {
-    let Some(registry) = start("unused_layers").await else {
+    let Some(registry) = start().await else {
         return;
     };
     let [image, other] = ["platform/api", "other/api"].map(|name| registry.admin.image(name));
@@ -118,7 +117,7 @@ async fn unused_layers_are_gone_after_restorable_days() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_from_before_a_sweep_restores_all_images() {
-    let Some(mut registry) = start("restored_images").await else {
+    let Some(mut registry) = start().await else {
         return;
     };
     let (image, content) = (registry.admin.image("platform/api"), small_image(1));
@@ -156,7 +155,7 @@ async fn a_backup_from_before_a_sweep_restores_all_images() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_single_node_warns_that_a_wrong_clock_delays_deletions() {
-    let Some(registry) = start("deletions_after_wrong_clock").await else {
+    let Some(registry) = start().await else {
         return;
     };
     registry.jump(60 * DAY);
@@ -166,7 +165,7 @@ async fn a_single_node_warns_that_a_wrong_clock_delays_deletions() {
         .await
         .expect_ok("an event");
     registry.jump(0);
-    wait_until("a warning", WAIT_TIMEOUT, async || {
+    wait_until("a warning", async || {
         let said = registry.cluster.nodes[0].said();
         said.contains("no unused files are deleted")
     })
@@ -175,7 +174,7 @@ async fn a_single_node_warns_that_a_wrong_clock_delays_deletions() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_owner_of_the_store_deletes() {
-    let Some(registry) = start("taken_images").await else {
+    let Some(registry) = start().await else {
         return;
     };
     let (image, content) = (registry.admin.image("platform/api"), small_image(1));
@@ -189,7 +188,7 @@ async fn only_the_owner_of_the_store_deletes() {
     let ours = fs::read(&claim).expect("a claim");
     fs::write(&claim, "tests 0123456789abcdef\n").expect("the store is writable");
     registry.jump(26 * HOUR + 8 * DAY);
-    wait_until("a sweep that fails", WAIT_TIMEOUT, async || {
+    wait_until("a sweep that fails", async || {
         let said = registry.cluster.nodes[0].said();
         said.lines().any(|line| {
             line.contains("cannot delete unused objects") && line.contains("has taken over")
@@ -209,7 +208,7 @@ async fn an_upgrade_does_not_change_when_an_object_is_deleted() {
         return;
     };
     let setup = serving_images(1).binary(&older);
-    let Some(mut registry) = Registry::start(setup, "upgraded_sweep").await else {
+    let Some(mut registry) = Registry::start(setup, Scratch::new()).await else {
         return;
     };
     let (image, content) = (registry.admin.image("platform/api"), small_image(1));

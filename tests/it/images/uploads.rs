@@ -13,12 +13,9 @@ use tokio::time::timeout;
 use super::{serving_images, small_image, token_for};
 use crate::snapshots::bytes_below;
 
-/// Longer than an election.
-const RETRIED_FOR: Duration = Duration::from_secs(30);
-
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_continues_on_any_node() {
-    let mut cluster = serving_images(3).start("continued_uploads").await;
+    let mut cluster = serving_images(3).quick_elections().start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["image:platform/*"]).await;
@@ -39,7 +36,7 @@ async fn an_upload_continues_on_any_node() {
         }
         cluster.nodes[leader].kill();
 
-        let finished = wait_for("the upload ends", RETRIED_FOR, async || {
+        let finished = wait_for("the upload ends", async || {
             let finished = images[1].finish_upload(&address, &digest, Bytes::new());
             finished.await.ok()
         });
@@ -60,7 +57,7 @@ async fn append(image: &Image, address: &str, piece: &Bytes) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wrong_piece_or_digest_ends_no_upload_on_one_node() {
-    let cluster = serving_images(1).start("wrong_pieces").await;
+    let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     let image = admin.image("platform/api");
     let [first, second] = [random_bytes(1000), random_bytes(500)];
@@ -116,11 +113,11 @@ async fn joining_outlasts_the_client(image: &Image, store: &Path) {
         let has_begun = async || bytes_below(store) > before + 100_000;
         tokio::select! {
             finished = finish() => drop(finished.expect("the whole blob")),
-            () = wait_until("the node joins the pieces", RETRIED_FOR, has_begun) => {}
+            () = wait_until("the node joins the pieces", has_begun) => {}
         }
         let path = format!("blobs/{digest}");
         let is_there = async || image.head(&path).await.status == 200;
-        wait_until("the pieces are joined", RETRIED_FOR, is_there).await;
+        wait_until("the pieces are joined", is_there).await;
         finish().await.expect("the same request again");
         assert!(image.get(&path).await.expect_ok("the blob").body == whole);
     }
@@ -136,7 +133,7 @@ fn random_bytes(length: usize) -> Bytes {
 async fn slow_uploads_of_one_account_do_not_block_others_on_one_node() {
     /// What a node can receive at the same time.
     const UPLOADS_MAX: usize = 64;
-    let cluster = serving_images(1).start("slow_uploads").await;
+    let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["image:*"]).await;

@@ -1,7 +1,5 @@
 //! Imported versions keep their dates, wherever and whenever a node derives something from them.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Client, Setup, Upstream, wait_until};
 
 use super::{add, import_all};
@@ -10,7 +8,7 @@ use crate::backups::run;
 #[tokio::test(flavor = "multi_thread")]
 async fn imported_versions_keep_their_dates() {
     let upstream = Upstream::start().await;
-    let mut cluster = Setup::nodes(1).start("import_dates").await;
+    let mut cluster = Setup::nodes(1).start().await;
     add(&upstream, "anvils", "1.0.0", &[("zinc", "normal")]);
     add(&upstream, "anvils", "1.1.0", &[]);
     add(&upstream, "zinc", "1.0.0", &[]);
@@ -50,7 +48,7 @@ async fn imported_versions_keep_their_dates() {
     assert!(restored.success, "{}", restored.stderr);
     cluster.nodes[0].start_and_wait().await;
     let admin = cluster.admin();
-    wait_until("the index is there", Duration::from_secs(30), async || {
+    wait_until("the index is there", async || {
         !admin.index_lines("anvils").await.is_empty()
     })
     .await;

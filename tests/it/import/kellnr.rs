@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::net::TcpStream;
-use std::time::Duration;
 
 use cratekeeper_tests::{
     Cargo, Client, Package, Process, Setup, figure, free_port, installed_tool, wait_until,
@@ -23,7 +22,7 @@ async fn a_real_kellnr_is_imported_completely() {
     let index = format!("sparse+http://127.0.0.1:{port}/api/v1/crates/");
     let mut cluster = Setup::nodes(1)
         .set("registry.own_index_aliases", vec![index.clone()])
-        .start("import_kellnr")
+        .start()
         .await;
     let place = cluster.scratch.path();
     let config = place.join("kellnr.toml");
@@ -38,7 +37,7 @@ async fn a_real_kellnr_is_imported_completely() {
     let arguments = ["start", "--config", &config];
     let log = cluster.scratch.log("kellnr");
     let kellnr = Process::start("kellnr", &program, arguments, &log);
-    wait_until("Kellnr listens", Duration::from_secs(60), async || {
+    wait_until("Kellnr listens", async || {
         TcpStream::connect(("127.0.0.1", port)).is_ok()
     })
     .await;

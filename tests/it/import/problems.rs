@@ -10,7 +10,7 @@ const GIT_INDEX: &str = "registry+https://git.example.com/index";
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_reports_what_it_cannot_copy() {
     let upstream = Upstream::start().await;
-    let cluster = Setup::nodes(1).start("import_problems").await;
+    let cluster = Setup::nodes(1).start().await;
     let admin = cluster.admin();
     let ours = Package::new("changed", "1.0.0").source("//! Ours\n");
     admin.publish(&ours).await.expect_ok("another one");
@@ -146,7 +146,7 @@ async fn a_common_owner_shows_that_a_crate_is_the_same(cluster: &Cluster, upstre
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wrong_source_is_explained() {
     let upstream = Upstream::start().await;
-    let cluster = Setup::nodes(1).start("import_sources").await;
+    let cluster = Setup::nodes(1).start().await;
     let config = r#"{"dl":"http://a.test","auth-required":true}"#;
     let nowhere = cluster.scratch.path().join("nowhere").display().to_string();
     let empty = cluster.scratch.path().join("logs").display().to_string();

@@ -19,7 +19,7 @@ async fn a_git_index_and_a_folder_give_the_same_result() {
     add(&upstream, "zinc", "1.0.0", &[]);
     let mut results = Vec::new();
     for kind in ["index", "clone", "folder"] {
-        let cluster = Setup::nodes(1).start(&format!("import_from_{kind}")).await;
+        let cluster = Setup::nodes(1).start().await;
         let folder = cluster.scratch.path().join(kind);
         let source = match kind {
             "index" => upstream.index(),

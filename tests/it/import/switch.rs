@@ -24,7 +24,7 @@ async fn lock_files_survive_the_switch() {
             "registry.own_index_aliases",
             vec![old_index.clone(), GIT_INDEX.to_owned()],
         )
-        .start("import_switch")
+        .start()
         .await;
     add(&upstream, "zinc", "1.0.0", &[]);
     add(&upstream, "anvils", "1.0.0", &[("zinc", "normal")]);
@@ -139,6 +139,6 @@ pub(crate) fn with_alias(setup: Setup) -> Setup {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alias_needs_the_old_host_on_one_node() {
-    let cluster = with_alias(Setup::nodes(1)).start("import_alias").await;
+    let cluster = with_alias(Setup::nodes(1)).start().await;
     an_alias_answers_only_at_its_own_host(&cluster).await;
 }

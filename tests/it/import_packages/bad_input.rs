@@ -10,7 +10,7 @@ use crate::packages::all_formats::serving_all_formats;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dry_runs_change_nothing_and_predict_the_import() {
-    let stage = NpmStage::start("import_packages_dry", &["@acme/ui"]).await;
+    let stage = NpmStage::start(&["@acme/ui"]).await;
     for version in ["1.1.0", "1.2.0", "1.3.0", "1.0.0"] {
         stage.old.add(&ui(version));
     }
@@ -63,10 +63,7 @@ async fn dry_runs_change_nothing_and_predict_the_import() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dry_runs_of_crates_change_nothing() {
-    let (old, cluster) = (
-        Upstream::start().await,
-        Setup::nodes(1).start("import_crates_dry").await,
-    );
+    let (old, cluster) = (Upstream::start().await, Setup::nodes(1).start().await);
     add(&old, "anvils", "1.0.0", &[("zinc", "normal")]);
     add(&old, "zinc", "1.0.0", &[]);
     yank(&old, "zinc", "1.0.0", true);
@@ -85,7 +82,7 @@ async fn dry_runs_of_crates_change_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wrong_arguments_and_login_pages_stop_an_import() {
-    let stage = NpmStage::start("import_packages_input", &["@acme/ui"]).await;
+    let stage = NpmStage::start(&["@acme/ui"]).await;
     let (cluster, url) = (&stage.cluster, stage.old.url());
     stage.old.add(&ui("1.0.0"));
     write(cluster, "empty", "\n");
@@ -149,7 +146,7 @@ async fn wrong_arguments_and_login_pages_stop_an_import() {
 #[tokio::test(flavor = "multi_thread")]
 async fn imports_of_packages_wait_for_their_feature_level() {
     let setup = serving_all_formats(1).set("cluster.feature_level_max", 16);
-    let stage = NpmStage::with(setup.start("import_packages_level").await, &["@acme/ui"]).await;
+    let stage = NpmStage::with(setup.start().await, &["@acme/ui"]).await;
     let refused = stage.import(&[]).await;
     refused.says(&["imports of packages need feature level 17, and the cluster is at level 16"]);
     assert!(stage.old.requests().is_empty());

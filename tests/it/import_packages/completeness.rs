@@ -23,15 +23,15 @@ async fn nexus(repositories: &[(&str, Format)]) -> RecordedRegistry {
     old
 }
 
-async fn start(test: &str, namespace: &str) -> Cluster {
-    let cluster = serving_all_formats(1).start(test).await;
+async fn start(namespace: &str) -> Cluster {
+    let cluster = serving_all_formats(1).start().await;
     cluster.command(&["namespace", "claim", namespace]).await;
     cluster
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_bad_file_does_not_keep_out_the_others() {
-    let cluster = start("import_packages_bad_file", "pypi:acme-*").await;
+    let cluster = start("pypi:acme-*").await;
     let old = nexus(&[("pypi", Format::Pypi)]).await;
     let wheel = || Wheel::new("acme-kit", "1.0");
     old.add_wheel("pypi", &wheel());
@@ -49,7 +49,7 @@ async fn one_bad_file_does_not_keep_out_the_others() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn versions_and_packages_that_stay_behind_fail_an_import() {
-    let cluster = start("import_packages_behind", "npm:@acme").await;
+    let cluster = start("npm:@acme").await;
     let old = nexus(&[("npm", Format::Npm)]).await;
     for (name, version) in [
         ("@acme/ui", "1.0.0"),
@@ -72,7 +72,7 @@ async fn versions_and_packages_that_stay_behind_fail_an_import() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn replaced_files_of_snapshots_are_copied_again() {
-    let cluster = start("import_packages_snapshot", "maven:com.acme").await;
+    let cluster = start("maven:com.acme").await;
     let jar = |day: u8| zip(&[("day.txt", &day.to_string())]);
     let today = Arc::new(AtomicU8::new(1));
     let seen = Arc::clone(&today);
@@ -135,7 +135,7 @@ async fn forks_cannot_hide_behind_a_public_copy() {
     let setup = serving_all_formats(1)
         .set("upstream.npm", npm.settings())
         .set("upstream.maven", maven.settings());
-    let cluster = setup.start("import_packages_hidden_forks").await;
+    let cluster = setup.start().await;
 
     let report = import(&cluster, &old, &["--dry-run"]).await;
     let expected = [
@@ -162,7 +162,7 @@ async fn an_import_does_not_compare_this_registry_with_itself() {
         cluster.nodes[0].set("registry.old_addresses", old);
     };
     let setup = serving_all_formats(1);
-    let cluster = setup.start_with("import_packages_switched", switch).await;
+    let cluster = setup.start_with(switch).await;
     for source in addresses(&cluster) {
         let refused = run(command(&cluster, &[&source, "--check"])).await;
         assert!(!refused.success);
@@ -184,7 +184,7 @@ async fn a_file_that_cannot_be_read_is_not_a_fork() {
     })
     .await;
     let setup = serving_all_formats(1).set("upstream.maven", maven.settings());
-    let cluster = setup.start("import_packages_unread_copy").await;
+    let cluster = setup.start().await;
     let source = format!("maven+{}", old.url());
     let report = report(command(&cluster, &[&source, "--dry-run"])).await;
     assert_eq!(problems(&report), ["unclaimed maven:org.example:kit"]);
@@ -196,7 +196,7 @@ async fn the_old_registry_does_not_prove_that_a_package_is_public() {
     let old = NpmUpstream::start().await;
     old.add(&NpmPackage::new("acme-log", "1.0.0"));
     let setup = serving_all_formats(1).set("upstream.npm", old.settings());
-    let cluster = setup.start("import_packages_old_upstream").await;
+    let cluster = setup.start().await;
     write(&cluster, "names", "acme-log");
     let source = format!("npm+{}", old.url());
     let report = report(command(&cluster, &[&source, "--names", "names"])).await;
@@ -205,7 +205,7 @@ async fn the_old_registry_does_not_prove_that_a_package_is_public() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_that_was_deployed_here_gets_the_newest_old_builds() {
-    let cluster = start("import_packages_deployed", "maven:com.acme").await;
+    let cluster = start("maven:com.acme").await;
     let old = nexus(&[("maven", Format::Maven)]).await;
     let stem = |build: u8| format!("com/acme/kit/1-SNAPSHOT/kit-1-20200101.10{build}00-{build}");
     // They do not fit into one request.

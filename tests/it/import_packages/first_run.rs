@@ -10,7 +10,7 @@ use crate::packages::all_formats::serving_all_formats;
 async fn many_names_can_be_claimed_before_an_upstream_learns_them() {
     let public = NpmUpstream::start().await;
     let setup = serving_all_formats(1).set("upstream.npm", public.settings());
-    let cluster = setup.start("import_packages_first_run").await;
+    let cluster = setup.start().await;
     let unscoped = Vec::from_iter((100..205).map(|number| format!("shop-{number}")));
     let names = Vec::from_iter(unscoped.iter().map(String::as_str).chain(["@acme/ui"]));
     let stage = NpmStage::with(cluster, &names).await;

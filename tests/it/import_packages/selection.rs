@@ -135,7 +135,7 @@ async fn forks_of_public_packages_are_reported() {
         .set("upstream.maven", public.maven.settings())
         .set("upstream.go", public.go.settings())
         .set("upstream.gems", public.gems.settings());
-    let cluster = setup.start("import_packages_forks").await;
+    let cluster = setup.start().await;
     cluster.command(&["namespace", "claim", "npm:@acme"]).await;
 
     let first = import(&cluster, &old, &[]).await;
@@ -207,7 +207,7 @@ async fn the_first_repository_wins_and_versions_can_grow() {
     old.add_wheel("cache", &Wheel::new("acme-cached", "1.0"));
     let yanked = old.add_wheel("builds", &Wheel::new("acme-kit", "0.9"));
     old.change("builds", &yanked, |file| file.yanked = Some("it leaks"));
-    let cluster = serving_all_formats(1).start("import_packages_order").await;
+    let cluster = serving_all_formats(1).start().await;
     cluster
         .command(&["namespace", "claim", "pypi:acme-*"])
         .await;
@@ -253,11 +253,7 @@ async fn the_first_repository_wins_and_versions_can_grow() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn without_an_upstream_only_our_names_are_copied() {
-    let stage = NpmStage::start(
-        "import_packages_names",
-        &["@acme/ui", "JSONTools", "jsontools", "@shop/cart"],
-    )
-    .await;
+    let stage = NpmStage::start(&["@acme/ui", "JSONTools", "jsontools", "@shop/cart"]).await;
     let (cluster, cart) = (&stage.cluster, |version| {
         NpmPackage::new("@shop/cart", version)
     });

@@ -12,8 +12,8 @@ pub(super) struct NpmStage {
 }
 
 impl NpmStage {
-    pub(super) async fn start(test: &str, names: &[&str]) -> NpmStage {
-        NpmStage::with(serving_all_formats(1).start(test).await, names).await
+    pub(super) async fn start(names: &[&str]) -> NpmStage {
+        NpmStage::with(serving_all_formats(1).start().await, names).await
     }
 
     /// Imports ask for these names. The team `web` owns the scope `@acme`.

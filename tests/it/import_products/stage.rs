@@ -33,7 +33,7 @@ pub(crate) fn ui(version: &str) -> NpmPackage {
 
 impl Stage {
     /// The node answers at the addresses of the repositories in `answered`.
-    pub(crate) async fn start(product: Product, test: &str, answered: &[&str]) -> Stage {
+    pub(crate) async fn start(product: Product, answered: &[&str]) -> Stage {
         let old = RecordedRegistry::start(product).await;
         let formats = [
             Format::Npm,
@@ -71,7 +71,7 @@ impl Stage {
             )
             .set("registry.old_addresses", Vec::from_iter(addresses));
         let stage = Stage {
-            cluster: setup.start(test).await,
+            cluster: setup.start().await,
             old,
             tarball,
             wheel,

@@ -14,7 +14,7 @@ fn login_page() -> Option<Reply> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_that_end_early_fail() {
-    let cluster = start("import_short_lists").await;
+    let cluster = start().await;
     let mut passes = 0;
     let old = ScriptedServer::start(move |target| match target.split('?').next()? {
         "/counted/-/v1/search" if target.ends_with("from=0") => results(&["@acme/a"], 2),
@@ -62,7 +62,7 @@ async fn lists_that_end_early_fail() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn login_pages_are_never_imported() {
-    let cluster = start("import_login_pages").await;
+    let cluster = start().await;
     let old = ScriptedServer::start(|target| match target.split('?').next()? {
         "/files/" => folder(&["com/"]),
         "/files/com/" => folder(&["acme/"]),
@@ -99,7 +99,7 @@ async fn login_pages_are_never_imported() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn old_tokens_reach_only_the_hosts_of_the_source() {
-    let cluster = start("import_other_hosts").await;
+    let cluster = start().await;
     let [named, moved, renamed] =
         ["@acme/named", "@acme/moved", "@acme/renamed"].map(|it| NpmPackage::new(it, "1.0.0"));
     let tarballs = [&named, &moved, &renamed].map(NpmPackage::tarball);

@@ -12,7 +12,7 @@ use crate::import_packages::stage::{command, package, problems, report};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_kind_of_source_lists_all_files() {
-    let cluster = start("import_sources_kinds").await;
+    let cluster = start().await;
     Box::pin(a_search_has_pages_and_failures(&cluster)).await;
     Box::pin(devpi_has_bases_and_mirrors(&cluster)).await;
     Box::pin(folders_have_dates_and_checksums(&cluster)).await;

@@ -1,7 +1,5 @@
 //! Lists, the API and pages show the dates of the old registry, and nothing announces an old version. Copies of the registry agree.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{
     Client, Cluster, NpmPackage, Visitor, WebhookReceiver, Wheel, wait_until, zip,
 };
@@ -79,7 +77,7 @@ pub(crate) async fn lists_have_the_old_dates(cluster: &Cluster) {
 async fn imported_versions_are_as_old_as_they_were_there() {
     let receiver = WebhookReceiver::start().await;
     let setup = serving_all_formats(1).set("webhook.ci", receiver.settings());
-    let mut cluster = setup.start("imported_dates").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     lists_have_the_old_dates(&cluster).await;
     let (sequence, objects) = (admin.sequence().await, objects_in(&store_of(&cluster)));
@@ -155,7 +153,7 @@ async fn only_new_versions_are_news(admin: &Client, receiver: &WebhookReceiver) 
     mark(&mixed, true, "broken").await;
 
     let types = || Vec::from_iter(receiver.accepted().iter().map(|it| it["type"].clone()));
-    wait_until("the yank arrives", Duration::from_secs(30), async || {
+    wait_until("the yank arrives", async || {
         types().contains(&json!("version.yanked"))
     })
     .await;
@@ -200,7 +198,7 @@ async fn imports_wait_for_their_level_and_reach_every_node() {
     let setup = serving_all_formats(1)
         .set("cluster.keep_entries", 0)
         .set("cluster.feature_level_max", 16);
-    let mut cluster = setup.start("imported_by_snapshot").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     let capitals = json!({"name": "t", "scopes": ["read"], "crates": ["npm:JSONStream"]});
     let (namespace, company) = ("/api/v1/namespaces/npm:JSON*", json!({"owner": "company"}));
@@ -218,7 +216,7 @@ async fn imports_wait_for_their_level_and_reach_every_node() {
     cluster.nodes[0].stop().await;
     cluster.nodes[0].unset("cluster.feature_level_max");
     cluster.nodes[0].start_and_wait().await;
-    wait_until("the level rises", Duration::from_secs(30), async || {
+    wait_until("the level rises", async || {
         admin.cluster().await["feature_level"].as_u64() > Some(16)
     })
     .await;

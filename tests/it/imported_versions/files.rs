@@ -15,7 +15,7 @@ const SNAPSHOT: &str = "2.0-SNAPSHOT";
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_adds_files_and_changes_none() {
     let setup = serving_all_formats(1).set("packages.file_bytes_max", 2 << 20);
-    let cluster = setup.start("imported_files").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     bad_requests_store_nothing(&cluster).await;
     a_version_gains_files(&cluster).await;

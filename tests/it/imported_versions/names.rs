@@ -15,7 +15,7 @@ async fn name(admin: &Client, id: &str) -> Value {
 async fn an_import_accepts_old_names_but_takes_no_public_ones() {
     let upstream = NpmUpstream::start().await;
     let setup = serving_all_formats(1).set("registry.read_access", "authenticated");
-    let mut cluster = setup.start("imported_names").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     similar_names_stay_apart(&admin).await;
     teams_own_what_is_in_their_namespace(&cluster).await;

@@ -29,7 +29,7 @@ const REBUILDING: &[&str] = &["rebuild-folded", "rebuild-flushed"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn founding_rebuild_and_restore_survive_a_crash_at_any_point() {
-    let mut cluster = Setup::nodes(1).faulty().not_started("points_of_beginnings");
+    let mut cluster = Setup::nodes(1).faulty().not_started();
     for point in FOUNDING.iter().chain(STARTING) {
         cluster.nodes[0].abort_at(point).await;
         cluster.nodes[0].start();

@@ -28,7 +28,7 @@ const LEAVING: &[&str] = &["removal-before-write"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn elections_and_joins_survive_a_crash_at_any_point() {
-    let mut cluster = Setup::nodes(3).faulty().start("points_of_members").await;
+    let mut cluster = Setup::nodes(3).faulty().quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let mut published = Published::default();
     for point in VOTING {
@@ -137,10 +137,7 @@ pub(crate) async fn leave_a_tail(
         }));
     }
     let goal = before + entries as u64;
-    wait_until("a tail", Duration::from_secs(30), async || {
-        last_log(cluster, leader).await >= goal
-    })
-    .await;
+    wait_until("a tail", async || last_log(cluster, leader).await >= goal).await;
     cluster.nodes[leader].kill();
     for asking in asking {
         asking.abort();

@@ -60,7 +60,7 @@ async fn a_publish_survives_a_crash_at_any_point() {
         .faulty()
         .set("cluster.snapshot_entries", 50)
         .set("cluster.keep_entries", 10);
-    let mut cluster = setup.start("points_of_a_publish").await;
+    let mut cluster = setup.quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, CLIENTS);
     workload.progress(PUBLISHES_BETWEEN).await;

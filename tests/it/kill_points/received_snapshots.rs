@@ -33,7 +33,7 @@ async fn receiving_a_snapshot_survives_a_crash_at_any_point() {
         .faulty()
         .set("cluster.snapshot_entries", 50)
         .set("cluster.keep_entries", 10);
-    let mut cluster = setup.start("points_of_a_snapshot").await;
+    let mut cluster = setup.quick_elections().start().await;
     let publisher = cluster.admin().publisher("steady").await;
     let workload = Workload::start(&publisher, 2);
     let away = (cluster.leader().await + 1) % 3;

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use cratekeeper_tests::{
     Cargo, Cluster, Scratch, Upstream, amount, figure, locked_crates, wait_until, workspace,
@@ -25,7 +25,7 @@ url = "*"
 async fn a_project_builds_through_a_mirror_with_a_token() {
     let upstream = Upstream::start().await;
     let setup = mirroring(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("mirror_with_a_token").await;
+    let cluster = setup.start().await;
     the_command_line_shows_the_mirror(&cluster).await;
     let project = project(&cluster.scratch, &upstream).await;
     build_cold_and_warm(&cluster, &upstream, &project, "http").await;
@@ -58,7 +58,7 @@ async fn this_workspace_builds_through_three_nodes() {
     );
     let upstream = Upstream::start().await;
     let setup = mirroring(3, &upstream).balanced();
-    let cluster = setup.start("mirror_of_this_workspace").await;
+    let cluster = setup.start().await;
     // To build one of our own crates takes minutes.
     let built = ["serde_json", "cratekeeper-domain"][amount(0, 1)];
     build_cold_and_warm(&cluster, &upstream, &root, built).await;
@@ -86,7 +86,7 @@ pub(super) async fn build_cold_and_warm(
     fetch(cluster, project, "cold").await;
     // Clients get a tarball before it is stored.
     let what = "the mirror has stored all tarballs";
-    wait_until(what, Duration::from_secs(60), async || {
+    wait_until(what, async || {
         let mut locked = locked(project, "checksum").into_iter();
         locked.all(|checksum| cluster.stored_tarball(&checksum).is_some())
     })

@@ -8,7 +8,7 @@ use super::{anomalies, checked_file, mirroring, tarball_path};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_checksum_changes_only_after_accept() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("changed_checksums").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let client = cluster.admin();
     let (name, path) = ("changed-crate", tarball_path("changed-crate", "1.0.0"));
     let package = Package::new(name, "1.0.0");
@@ -52,7 +52,7 @@ async fn a_checksum_changes_only_after_accept() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_replacement_names_the_command_that_accepts_it() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("replaced_tarball").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let (client, name) = (cluster.admin(), "replaced-crate");
     let package = Package::new(name, "1.0.0");
     upstream.add(&package);

@@ -24,14 +24,14 @@ struct Networks {
 }
 
 impl Networks {
-    async fn start(test: &str) -> Networks {
+    async fn start() -> Networks {
         let [upstream, forbidden] = [Upstream::start().await, Upstream::start().await];
         let open = mirroring(1, &upstream);
         let closed = Setup::nodes(1).set("upstream.crates-io", offline_settings(&forbidden));
         Networks {
             upstream,
-            open: open.start(&format!("{test}_open")).await,
-            closed: closed.start(&format!("{test}_closed")).await,
+            open: open.start().await,
+            closed: closed.start().await,
             forbidden,
         }
     }
@@ -84,7 +84,7 @@ fn text(path: &Path) -> &str {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bundle_updates_a_closed_network() {
-    let networks = Networks::start("bundles").await;
+    let networks = Networks::start().await;
     let Networks { open, closed, .. } = &networks;
     let rule = r#"{ name = "no bad ones", deny = { crate = "bad-*" } }"#;
     apply(open, &format!("rule = [{rule}]"), &[]).await;
@@ -113,7 +113,7 @@ async fn a_bundle_updates_a_closed_network() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_import_reports_all_conflicts_of_names() {
-    let networks = Networks::start("conflicts_of_names").await;
+    let networks = Networks::start().await;
     let [open, closed] = [&networks.open, &networks.closed].map(Cluster::admin);
     let (names, copy) = (["first-twin", "second-twin"], "copied-crate");
     for name in [&names[..], &[copy]].concat() {
@@ -151,7 +151,7 @@ async fn one_import_reports_all_conflicts_of_names() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bundle_of_another_history_replaces_no_checksum() {
-    let networks = Networks::start("first_history").await;
+    let networks = Networks::start().await;
     networks.upstream.add(&Package::new(NAME, "1.0.0"));
     checked_file(&networks.open.admin(), NAME).await;
     let (bundle, _) = networks.export(0).await;
@@ -159,7 +159,7 @@ async fn a_bundle_of_another_history_replaces_no_checksum() {
     let client = networks.closed.admin();
     let kept = client.get(&file_path(NAME)).await.expect_ok(NAME).text();
 
-    let other = Networks::start("other_history").await;
+    let other = Networks::start().await;
     let package = Package::new(NAME, "1.0.0").source("//! Published again.\n");
     let tarball = other.upstream.add(&package);
     other.store("1.0.0").await;
@@ -179,7 +179,7 @@ async fn a_bundle_of_another_history_replaces_no_checksum() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_incomplete_or_changed_bundle_is_refused() {
-    let networks = Networks::start("refused_bundles").await;
+    let networks = Networks::start().await;
     networks.mirror("1.0.0").await;
     let (first, until) = networks.export(0).await;
     networks.mirror("1.1.0").await;

@@ -1,7 +1,6 @@
 //! Corrupt tarballs of an upstream: clients never receive them completely, and the mirror never keeps them.
 
 use std::fs;
-use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
@@ -16,7 +15,7 @@ const LARGE_BYTES: usize = 20 << 20;
 #[tokio::test(flavor = "multi_thread")]
 async fn corrupt_upstream_bytes_are_never_cached() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("corrupt_upstream").await;
+    let cluster = mirroring(1, &upstream).start().await;
     corrupt_tarballs_never_arrive(&cluster.admin(), &upstream).await;
     assert!(anomalies(&cluster, "corrupt").await > 0.0);
     a_copy_that_rots_is_replaced(&cluster, &upstream).await;
@@ -45,14 +44,13 @@ async fn a_copy_that_rots_is_replaced(cluster: &Cluster, upstream: &Upstream) {
     let tarball = upstream.add(&Package::new(name, "1.0.0"));
     arrives(&client, name, &tarball).await;
     let checksum = Checksum::of(&tarball).to_string();
-    let within = Duration::from_secs(20);
     let stored = async || cluster.stored_tarball(&checksum);
-    let copy = wait_for("the tarball is stored", within, stored).await;
+    let copy = wait_for("the tarball is stored", stored).await;
     fs::write(&copy, "rotten").expect("the test's directory is writable");
 
     // For a moment, clients still get what the upstream has sent.
     let path = tarball_path(name, "1.0.0");
-    wait_until("a download fails", within, async || {
+    wait_until("a download fails", async || {
         let sent = client.try_send(Method::GET, &path, None, &[]).await;
         !sent.is_ok_and(|answer| answer.status == 200)
     })
@@ -81,7 +79,7 @@ async fn is_refused(client: &Client, name: &str, bytes: usize) {
 async fn arrives(client: &Client, name: &str, tarball: &Bytes) {
     let what = format!("{name} can be downloaded");
     let path = tarball_path(name, "1.0.0");
-    let downloaded = wait_for(&what, Duration::from_secs(20), async || {
+    let downloaded = wait_for(&what, async || {
         let sent = client.try_send(Method::GET, &path, None, &[]).await;
         sent.ok().filter(|answer| answer.status == 200)
     });

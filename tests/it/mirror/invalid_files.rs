@@ -1,7 +1,5 @@
 //! Index files in the style of other registries, and answers that are no index files.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Client, Package, Reply, Upstream, gzip, wait_until};
 
 use super::{file_path, get_again, mirroring};
@@ -11,7 +9,7 @@ const CHECKSUM: &str = "0123456789abcdef0123456789abcdef0123456789abcdef01234567
 #[tokio::test(flavor = "multi_thread")]
 async fn index_lines_keep_the_upstream_bytes() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("odd_index_lines").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let file = [
         r#"{ "name" : "Odd-Lines", "vers" : "1.0.0", "cksum" : "CHECKSUM", "yanked" : false } "#,
         r#"{"name":"Odd-Lines","vers":"0.9.0","deps":[],"cksum":"CHECKSUM","yanked":true}"#,
@@ -42,7 +40,7 @@ fn invalid_reply(kind: &str, name: &str) -> Reply {
 #[tokio::test(flavor = "multi_thread")]
 async fn invalid_upstream_answers_never_change_the_index() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("invalid_index_files").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let client = cluster.admin();
     for kind in INVALID {
         let name = format!("recorded-{kind}");
@@ -71,7 +69,7 @@ async fn stays(client: &Client, upstream: &Upstream, name: &str) {
     let known = client.get(&file_path(name)).await.expect_ok(name);
     let requests = upstream.file_requests(name);
     let what = format!("the upstream is asked for {name}");
-    wait_until(&what, Duration::from_secs(20), async || {
+    wait_until(&what, async || {
         let answer = get_again(client, &known, name).await;
         assert_eq!(answer.status, 304, "{name}: {}", answer.text());
         upstream.file_requests(name) > requests

@@ -14,7 +14,7 @@ async fn a_license_rule_applies_from_the_first_download() {
     let (upstream, name) = (Upstream::start().await, "licensed-crate");
     // Its license is MIT.
     upstream.add(&Package::new(name, "1.0.0"));
-    let cluster = mirroring(1, &upstream).start("licenses").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let client = cluster.admin();
     set_rules(&client, only(&["Apache-2.0"])).await;
     let unknown = client.get(&file_path(name)).await.expect_ok(name).text();

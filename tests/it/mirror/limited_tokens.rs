@@ -10,7 +10,7 @@ async fn a_token_for_some_packages_cannot_use_mirrors() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("bellows", "1.0.0"));
     let setup = mirroring(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("mirrors_and_limited_tokens").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     // The first token also makes the node remember these answers.
     for (pattern, sees, status) in [("*", true, 200), ("image:*", false, 403)] {

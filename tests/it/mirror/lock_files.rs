@@ -9,7 +9,7 @@ use super::{ago, cargo_with_mirror, file_path, locked_project, mirroring};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lock_file_newer_than_the_cache_builds() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(2, &upstream).start("newer_lock_files").await;
+    let cluster = mirroring(2, &upstream).start().await;
     let first_node = cluster.admin_at(0);
     let names = ["for-a-warm-home", "for-a-cold-home", "for-another-node"];
     for name in names {
@@ -43,7 +43,7 @@ async fn a_lock_file_newer_than_the_cache_builds() {
 /// Waits until the last check is so old that a client can cause another one.
 async fn wait_for_old_check(client: &Client, name: &str) {
     let what = format!("the check of {name} is two seconds old");
-    wait_until(&what, Duration::from_secs(10), async || {
+    wait_until(&what, async || {
         let file = client.get(&file_path(name)).await.expect_ok(name);
         let age = file.header("age").and_then(|age| age.parse::<u64>().ok());
         age >= Some(2)

@@ -18,7 +18,7 @@ async fn offline_mode_selects_stored_versions() {
     let [stored, newer] = ["1.0.0", "1.1.0"].map(|version| Package::new(name, version));
     upstream.add(&stored);
     upstream.add(&newer);
-    let mut cluster = mirroring(1, &upstream).start("offline_mode").await;
+    let mut cluster = mirroring(1, &upstream).start().await;
     let client = cluster.admin();
     let path = tarball_path(name, "1.0.0");
     let answer = client.send(Method::HEAD, &path, None).await;

@@ -7,7 +7,7 @@ use super::{cargo_with_mirror, locked_project, mirroring};
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupted_prefetch_can_run_again() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("prefetch").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let cargo = cargo_with_mirror(&cluster, "developer", &cluster.public_url);
     let mut command = vec!["upstream".to_owned(), "prefetch".to_owned()];
     for name in ["first-crate", "second-crate", "late-crate"] {

@@ -1,7 +1,6 @@
 //! Private names: the upstream never sees them, so a crate with the same name there cannot replace the private one.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{Answer, Client, Cluster, Package, Reply, Upstream, Visitor, wait_until};
@@ -16,7 +15,7 @@ async fn private_names_are_never_sent_upstream() {
     for name in ["acme-core", "our-tools"] {
         upstream.add(&Package::new(name, "9.0.0"));
     }
-    let cluster = mirroring(1, &upstream).start("private_names").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let client = cluster.admin();
     apply(&cluster, "private_names = [\"acme-*\"]\nrule = []", &[]).await;
     let published = client.publish(&Package::new("our_tools", "1.0.0")).await;
@@ -64,8 +63,7 @@ async fn a_crate_that_is_published_during_the_question_stays_private(
     let file = Reply::body(upstream.file(name)).after(&answered);
     upstream.reply_with_file(name, file);
     let publishing = async {
-        let within = Duration::from_secs(20);
-        wait_until("the upstream is asked", within, async || {
+        wait_until("the upstream is asked", async || {
             upstream.file_requests(name) == 1
         })
         .await;
@@ -132,7 +130,7 @@ async fn an_exception_for_all_names_releases_only_copies(cluster: &Cluster, upst
 async fn a_new_private_crate_takes_no_crate_away_from_clients() {
     let (upstream, name) = (Upstream::start().await, "known-crate");
     upstream.add(&Package::new(name, "1.0.0"));
-    let cluster = mirroring(1, &upstream).start("also_mirrored").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let client = cluster.admin();
     client.get(&file_path(name)).await.expect_ok(name);
     let requests = upstream.requests().len();
@@ -160,7 +158,7 @@ async fn a_new_private_crate_takes_no_crate_away_from_clients() {
 async fn hidden_crates_look_like_missing_ones_of_the_upstream() {
     let upstream = Upstream::start().await;
     let setup = mirroring(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("hidden_private_names").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let secret = Package::new("secret-key", "1.0.0")
         .package_lines("readme = \"README.md\"")
@@ -246,7 +244,7 @@ async fn public_pages_do_not_lead_to_private_copies(
     ] {
         let visitor = visitor.with_token(client.token());
         let link = format!("{link}MORE.md\"");
-        wait_until(&link, Duration::from_secs(20), async || {
+        wait_until(&link, async || {
             visitor
                 .get(page)
                 .await
@@ -270,11 +268,9 @@ async fn no_index_opens_private_tarballs(bob: &Client, upstream: &Upstream, secr
         upstream.reply(&format!("/crates/{name}/"), Reply::status(404));
         // The exception also applies to people who cannot see the private crate.
         let path = file_path(name);
-        wait_until(
-            "the index has the crate",
-            Duration::from_secs(20),
-            async || bob.get(&path).await.status == 200,
-        )
+        wait_until("the index has the crate", async || {
+            bob.get(&path).await.status == 200
+        })
         .await;
         for method in [Method::HEAD, Method::GET] {
             let path = tarball_path(name, "1.0.0");

@@ -1,7 +1,5 @@
 //! Problems of own crates: what the registry knows about mirrored crates also concerns the crates that need them.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use cratekeeper_tests::{Client, Cluster, Package, Upstream, Visitor, wait_until};
 use reqwest::Method;
@@ -9,8 +7,6 @@ use serde_json::{Value, json};
 
 use super::rules::{advise, advisories_are_recorded};
 use super::{file_path, mirroring, set_rules, tarball_path};
-
-const WITHIN: Duration = Duration::from_secs(20);
 
 /// A crate that needs this public one.
 fn needing(name: &str, needed: &str, requirement: &str) -> Package {
@@ -25,7 +21,7 @@ async fn start(upstream: &Upstream) -> Cluster {
     }
     upstream.add(&Package::new("mit-part", "1.0.0"));
     let setup = mirroring(1, upstream).set("registry.read_access", "authenticated");
-    let starting = setup.start_with("problems", |cluster| {
+    let starting = setup.start_with(|cluster| {
         advise(cluster, "engine", "patched = [\">=0.4.2\"]");
     });
     let cluster = starting.await;
@@ -90,7 +86,7 @@ async fn advisories_yanks_and_rules_concern_own_crates() {
     let licenses = json!({ "name": "licenses", "deny": { "license_outside": ["Apache-2.0"], "crate": "mit-*" } });
     set_rules(&admin, json!([accepted, licenses])).await;
     // The license is recorded a moment after the download.
-    wait_until("the license counts", WITHIN, async || {
+    wait_until("the license counts", async || {
         listed(&admin).await == ["toy: license"]
     })
     .await;

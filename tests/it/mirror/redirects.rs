@@ -11,7 +11,7 @@ async fn redirects_reach_only_named_hosts_and_no_token() {
     let upstream = Upstream::start().await;
     let [named, other] = [Upstream::start().await, Upstream::start().await];
     let cluster = Setup::nodes(1)
-        .start_with("redirects", |cluster| {
+        .start_with(|cluster| {
             let token_file = cluster.scratch.path().join("upstream-token");
             fs::write(&token_file, "upstream-secret\n").expect("the directory is writable");
             let mut mirror = upstream.settings();

@@ -16,7 +16,7 @@ async fn only_a_lasting_removal_counts() {
     let name = "removals";
     let upstream = Upstream::start().await;
     let mut clock = None;
-    let starting = mirroring(1, &upstream).start_with(name, |cluster| {
+    let starting = mirroring(1, &upstream).start_with(|cluster| {
         clock = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
     });
     let cluster = starting.await;

@@ -63,7 +63,7 @@ async fn cargo_obeys_every_rule() {
         }
     }
     let mut clock = None;
-    let starting = mirroring(1, &upstream).start_with("every_rule", |cluster| {
+    let starting = mirroring(1, &upstream).start_with(|cluster| {
         for effect in EFFECTS {
             let versions = "patched = []\nunaffected = [\"<1.1\"]";
             advise(cluster, &format!("{effect}-advisory"), versions);
@@ -202,7 +202,7 @@ async fn a_security_fix_is_available_at_once() {
         }
     }
     upstream.write_file(name, &with_part(&upstream.file(name), part));
-    let starting = mirroring(1, &upstream).start_with("security_fix", |cluster| {
+    let starting = mirroring(1, &upstream).start_with(|cluster| {
         advise(cluster, name, "patched = [\">=1.0.1\"]");
     });
     // The first request waits for the advisories.
@@ -245,8 +245,7 @@ pub(super) fn advise(cluster: &mut Cluster, krate: &str, versions: &str) {
 
 /// A node reads them a few seconds after it has become the leader.
 pub(super) async fn advisories_are_recorded(client: &Client) {
-    let within = Duration::from_secs(30);
-    wait_until("the advisories are recorded", within, async || {
+    wait_until("the advisories are recorded", async || {
         let history = client.history().await;
         let mut kinds = history.iter().map(|event| &event["type"]);
         kinds.any(|kind| kind == "advisories_read")

@@ -14,7 +14,7 @@ async fn a_full_mirror_delivers_tarballs_without_storing_them() {
     let bytes_max = i64::try_from(stored.len()).expect("a small tarball");
     settings.insert("stored_bytes_max".to_owned(), bytes_max.into());
     let setup = Setup::nodes(1).set("upstream.crates-io", settings);
-    let cluster = setup.start("full_mirror").await;
+    let cluster = setup.start().await;
     let client = cluster.admin();
 
     let path = tarball_path("first-crate", "1.0.0");

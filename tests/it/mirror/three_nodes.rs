@@ -14,7 +14,7 @@ const CLIENTS: usize = 50;
 async fn recorded_crates_build_without_upstream_and_majority() {
     let upstream = Upstream::start().await;
     let setup = mirroring(3, &upstream).spares(1).balanced().faulty();
-    let mut cluster = setup.start("mirror_on_three_nodes").await;
+    let mut cluster = setup.start().await;
     fifty_cold_clients_cause_one_request_per_node(&cluster, &upstream).await;
     a_node_that_lags_sends_no_private_name(&cluster, &upstream).await;
     let project = project(&cluster.scratch, &upstream).await;

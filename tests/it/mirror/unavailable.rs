@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
-    Client, Package, Reply, Setup, Upstream, amount, figure, wait_until, within,
+    Client, Package, Reply, Setup, Upstream, amount, figure, wait_until, wait_until_within, within,
 };
 use time::OffsetDateTime;
 use time::macros::format_description;
@@ -16,7 +16,7 @@ async fn a_throttling_upstream_gets_no_early_request() {
     let setup = Setup::nodes(1)
         .set("upstream.by-seconds", by_seconds.settings())
         .set("upstream.by-date", by_date.settings());
-    let cluster = setup.start("throttling_upstreams").await;
+    let cluster = setup.start().await;
     let client = cluster.admin();
     let format = format_description!(
         "[weekday repr:short], [day] [month repr:short] [year] [hour]:[minute]:[second] GMT"
@@ -49,7 +49,7 @@ async fn is_left_alone(
     assert!(refused.header("retry-after").is_some());
     upstream.recover();
     let what = format!("the pause of {mirror} ends");
-    wait_until(&what, Duration::from_secs(20), async || {
+    wait_until_within(&what, Duration::from_secs(20), async || {
         client.get(&path).await.status == 200
     })
     .await;
@@ -61,7 +61,7 @@ async fn is_left_alone(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_upstream_delays_an_update_only_once() {
     let upstream = Upstream::start().await;
-    let mut cluster = mirroring(1, &upstream).start("silent_upstream").await;
+    let mut cluster = mirroring(1, &upstream).start().await;
     let crates = amount(40, 500);
     let mut dependencies = String::new();
     for number in 0..crates {
@@ -89,14 +89,14 @@ async fn a_slow_upstream_delays_an_update_only_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_crate_is_found_within_a_minute_of_a_404() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("new_crate").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let (client, path) = (cluster.admin(), file_path("brand-new-crate"));
     let missing = client.get(&path).await;
     assert_eq!(missing.status, 404, "{}", missing.text());
     assert_eq!(missing.header("x-cache"), Some("upstream-missing"));
     upstream.add(&Package::new("brand-new-crate", "1.0.0"));
     let minute = Duration::from_secs(70);
-    wait_until("the new crate is found", minute, async || {
+    wait_until_within("the new crate is found", minute, async || {
         client.get(&path).await.status == 200
     })
     .await;
@@ -108,7 +108,7 @@ async fn a_mirror_waits_until_all_nodes_support_it() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("early-crate", "1.0.0"));
     let setup = mirroring(1, &upstream).set("cluster.feature_level_max", 2);
-    let mut cluster = setup.start("mirror_before_its_level").await;
+    let mut cluster = setup.start().await;
     let (client, path) = (cluster.admin(), file_path("early-crate"));
     let early = client.get(&path).await;
     assert_eq!(early.status, 503, "{}", early.text());
@@ -120,7 +120,7 @@ async fn a_mirror_waits_until_all_nodes_support_it() {
     node.kill();
     node.unset("cluster.feature_level_max");
     node.start_and_wait().await;
-    wait_until("the mirror works", Duration::from_secs(20), async || {
+    wait_until("the mirror works", async || {
         client.get(&path).await.status == 200
     })
     .await;

@@ -47,7 +47,7 @@ fn unusual_archives() -> Vec<(Package, Vec<u8>)> {
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_builds_unusual_tarballs_through_the_mirror() {
     let upstream = Upstream::start().await;
-    let cluster = mirroring(1, &upstream).start("unusual_tarballs").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let mut dependencies = String::new();
     for (package, tarball) in unusual_archives() {
         upstream.add_packed(&package, tarball, "2020-01-01T00:00:00Z");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, NO_TOKEN, Package, Upstream, wait_until, within};
+use cratekeeper_tests::{Client, NO_TOKEN, Package, Upstream, wait_until_within, within};
 use serde_json::json;
 
 use super::{apply, file_path, mirroring, tarball_path};
@@ -10,7 +10,7 @@ use super::{apply, file_path, mirroring, tarball_path};
 /// Waits until the first downloads of `uses` clients are recorded. That takes at most a second.
 async fn uses_are_recorded(client: &Client, uses: usize) {
     let second = within(Duration::from_secs(1));
-    wait_until("the first uses are recorded", second, async || {
+    wait_until_within("the first uses are recorded", second, async || {
         let history = client.history().await;
         let count = |kind: &str| history.iter().filter(|event| event["type"] == kind).count();
         count("version_used") == uses && count("license_read") == 1
@@ -22,7 +22,7 @@ async fn uses_are_recorded(client: &Client, uses: usize) {
 async fn first_uses_survive_a_crash() {
     let upstream = Upstream::start().await;
     upstream.add(&Package::new("used-crate", "1.0.0"));
-    let mut cluster = mirroring(3, &upstream).start("first_uses").await;
+    let mut cluster = mirroring(3, &upstream).quick_elections().start().await;
     let alice = cluster.admin().publisher("alice").await;
     cluster.wait_converged().await;
     let path = tarball_path("used-crate", "1.0.0");
@@ -77,7 +77,7 @@ async fn replay_lists_the_refused_versions_in_use() {
         upstream.add(&Package::new(name, "1.0.0"));
         upstream.add(&Package::new(name, "1.1.0"));
     }
-    let cluster = mirroring(1, &upstream).start("replay").await;
+    let cluster = mirroring(1, &upstream).start().await;
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
     let lonely = admin.get(&file_path("lonely-crate")).await;

@@ -42,7 +42,7 @@ async fn all_nodes_return_the_same_verdict() {
         upstream.add(&Package::new(name, "1.0.0"));
     }
     let mut clocks = Vec::new();
-    let starting = mirroring(3, &upstream).start_with("same_verdicts", |cluster| {
+    let starting = mirroring(3, &upstream).start_with(|cluster| {
         for node in &mut cluster.nodes {
             clocks.extend(FakeClock::of(node, &cluster.scratch));
         }

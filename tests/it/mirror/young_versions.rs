@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Cluster, Package, Upstream, figure};
+use cratekeeper_tests::{Cluster, Package, Upstream, figure, test_name};
 use time::OffsetDateTime;
 use time::macros::datetime;
 
@@ -15,9 +15,9 @@ const MINUTE: i64 = 60;
 const DAY: i64 = 24 * 60 * MINUTE;
 
 /// Starts a mirror whose clock is off by this many seconds. Returns `None` if that is not possible here.
-async fn start(test: &str, upstream: &Upstream, seconds: i64) -> Option<(Cluster, FakeClock)> {
+async fn start(upstream: &Upstream, seconds: i64) -> Option<(Cluster, FakeClock)> {
     let mut clock = None;
-    let starting = mirroring(1, upstream).start_with(test, |cluster| {
+    let starting = mirroring(1, upstream).start_with(|cluster| {
         clock = FakeClock::of(&mut cluster.nodes[0], &cluster.scratch);
         if let Some(clock) = &clock {
             clock.jump(seconds);
@@ -26,7 +26,7 @@ async fn start(test: &str, upstream: &Upstream, seconds: i64) -> Option<(Cluster
     let cluster = starting.await;
     if clock.is_none() {
         let why = "skipped: libfaketime is not installed: run scripts/setup";
-        figure(test, why);
+        figure(&test_name(), why);
     }
     Some((cluster, clock?))
 }
@@ -38,7 +38,7 @@ async fn young_versions_are_hidden_but_locked_ones_build() {
     upstream.add(&Package::new(name, "1.0.0"));
     let young = Package::new(name, "1.1.0");
     upstream.add_published(&young, &ago(Duration::ZERO));
-    let Some((cluster, clock)) = start("young_versions", &upstream, 0).await else {
+    let Some((cluster, clock)) = start(&upstream, 0).await else {
         return;
     };
     let cargo = cargo_with_mirror(&cluster, "new", &cluster.public_url);
@@ -68,7 +68,7 @@ async fn a_lure_does_not_change_the_resolution() {
     }
     let morning = datetime!(2026-08-20 07:00 UTC) - OffsetDateTime::now_utc();
     let morning = morning.whole_seconds();
-    let Some((cluster, clock)) = start("a_lure", &upstream, morning).await else {
+    let Some((cluster, clock)) = start(&upstream, morning).await else {
         return;
     };
     let cargo = cargo_with_mirror(&cluster, "victim", &cluster.public_url);

@@ -31,7 +31,7 @@ impl Company {
     /// Starts both registries. Returns `None` if a program is not installed.
     pub(super) async fn start(plan: Plan, setup: Setup) -> Option<Company> {
         let product = plan.product;
-        let scratch = Scratch::new(&format!("moving_from_{product:?}"));
+        let scratch = Scratch::new();
         let mut programs = [product.programs(), plan.programs].concat();
         programs.extend(plan.projects.iter().map(|project| project.client));
         let what = format!("the switch from {product:?}");

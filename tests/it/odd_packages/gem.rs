@@ -12,7 +12,7 @@ fn old(version: &str, gem: &Gem) -> Old {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bundler_chooses_among_the_platforms_of_an_imported_gem() {
-    let registry = Registry::start("odd_gems").await;
+    let registry = Registry::start().await;
     let native = format!("1.0.0-{}-linux", std::env::consts::ARCH);
     for version in ["1.0.0-java", &native, "1.0.0"] {
         let gem = Gem::new("AcmeKit", version).needs("acme_dep", ">= 1");

@@ -72,7 +72,7 @@ fn modules() -> [(&'static str, &'static str, &'static str, Vec<u8>); 3] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn go_sums_survive_an_import() {
-    let registry = Registry::start("odd_go").await;
+    let registry = Registry::start().await;
     let Some(network) = registry.network(&["go"]).await else {
         return;
     };

@@ -56,7 +56,7 @@ async fn import_all(registry: &Registry) -> [(&'static str, &'static str, &'stat
 
 #[tokio::test(flavor = "multi_thread")]
 async fn maven_resolves_what_the_old_repository_has_served() {
-    let registry = Registry::start("odd_maven").await;
+    let registry = Registry::start().await;
     let artifacts = import_all(&registry).await;
     let get = async |path: &str| registry.text(&format!("/maven/com/acme/{path}")).await;
     assert_eq!(get("moved/1.0/moved-1.0.jar.asc").await, "signature");

@@ -10,7 +10,7 @@ use super::{Old, Registry};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_installs_what_the_old_document_has_listed() {
-    let registry = Registry::start("odd_npm").await;
+    let registry = Registry::start().await;
     let stream = NpmPackage::new("JSONStream", "1.0.0").tarball();
     let old = Old::new("npm:JSONStream", "1.0.0").file("JSONStream-1.0.0.tgz", &stream);
     registry.import(&old).await;

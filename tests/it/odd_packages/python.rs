@@ -26,7 +26,7 @@ fn bare_source(wheel: &Wheel) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn python_files_are_listed_as_in_the_old_index() {
-    let registry = Registry::start("odd_python").await;
+    let registry = Registry::start().await;
     let source = bare_source(&Wheel::new("acme-kit", "1.1"));
     let legacy =
         |content: &[u8]| Old::new(ID, "1.0-final").file("Acme.Kit-1.0-final.tar.gz", content);
@@ -94,7 +94,7 @@ async fn python_files_are_listed_as_in_the_old_index() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_source_archive_does_not_keep_out_its_wheel() {
-    let registry = Registry::start("odd_python_source").await;
+    let registry = Registry::start().await;
     let cluster = &registry.cluster;
     cluster.command(&["namespace", "claim", ID]).await;
     let wheel = Wheel::new("acme-kit", "1.0");

@@ -23,7 +23,7 @@ fn wheel(version: &str, second: &str) -> Old {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_may_repeat_a_file_only_with_the_same_content() {
-    let registry = Registry::start("odd_repeated_files").await;
+    let registry = Registry::start().await;
     for version in ["1.0.0", "1.1.0"] {
         let content = format!("run('{version}')\n");
         let packed = tarball(content.as_bytes(), content.as_bytes());

@@ -35,7 +35,7 @@ async fn status(cluster: &Cluster, token: &str) -> u16 {
 #[tokio::test(flavor = "multi_thread")]
 async fn old_tokens_never_publish() {
     let old = TokenServer::start(accepting_valid).await;
-    let cluster = start(with_old_tokens(&old), "old-tokens-publish").await;
+    let cluster = start(with_old_tokens(&old)).await;
     an_old_token_changes_nothing(&cluster).await;
 }
 
@@ -71,7 +71,7 @@ async fn old_tokens_read_only_what_the_old_registry_confirms() {
     let setup = with_old_tokens(&old)
         .set("issuer.gitlab", gitlab.issuer_settings())
         .set("http.trusted_proxies", vec!["127.0.0.0/8"]);
-    let mut cluster = start(setup, "old-tokens").await;
+    let mut cluster = start(setup).await;
     publish_all(&cluster, "kit").await;
     publish_all(&cluster, "secret").await;
     for format in FORMATS {

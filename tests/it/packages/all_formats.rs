@@ -1,7 +1,5 @@
 //! What holds for packages of all formats: who can see and change them.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use cratekeeper_tests::history::{Final, History, Promises, witness};
 use cratekeeper_tests::{
@@ -200,7 +198,7 @@ async fn assert_explained(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 async fn hidden_packages_look_missing() {
     let setup = serving_all_formats(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("hidden_packages").await;
+    let cluster = setup.start().await;
     no_one_finds_hidden_packages(&cluster).await;
     assert_explained(&cluster).await;
 }
@@ -312,7 +310,7 @@ async fn assert_pages_hide_it(cluster: &Cluster, client: &Client, format: &str) 
 #[tokio::test(flavor = "multi_thread")]
 async fn versions_of_all_formats_are_yanked_and_removed_on_pages() {
     let setup = Setup::nodes(1).set("packages.formats", FORMATS.to_vec());
-    let cluster = setup.start("yanks_on_pages").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let owner = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let anyone = owner.with_token(NO_TOKEN);
@@ -384,7 +382,7 @@ async fn patterns_for_crates_match_no_package() {
     let cluster = serving_all_formats(1)
         .set("registry.read_access", "authenticated")
         .set("issuer.gitlab", gitlab.issuer_settings())
-        .start("patterns_for_crates")
+        .start()
         .await;
     let admin = cluster.admin();
     let alice = publisher(&admin, "alice").await;
@@ -442,7 +440,7 @@ async fn pipelines_own_packages_of_their_creator(owner: &Client) {
 async fn concurrent_npm_publishes_lose_no_version() {
     const UI: &str = "/npm/@acme%2fui";
     let setup = Setup::nodes(3).set("packages.formats", vec!["npm"]);
-    let mut cluster = setup.start("npm_concurrent").await;
+    let mut cluster = setup.quick_elections().start().await;
     let token = cluster.admin().token().to_owned();
     let clients: Vec<Client> = cluster.nodes.iter().map(|it| it.client(&token)).collect();
     let versions = async |client: &Client| {
@@ -474,7 +472,7 @@ async fn concurrent_npm_publishes_lose_no_version() {
     let follower = &clients[(leader + 1) % 3];
     let killing = async {
         let has_some = async || versions(follower).await > 5;
-        wait_until("some versions", Duration::from_secs(60), has_some).await;
+        wait_until("some versions", has_some).await;
         cluster.nodes[leader].kill();
     };
     tokio::join!(join_all(publishes), killing);

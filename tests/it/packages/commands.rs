@@ -1,7 +1,7 @@
 //! Commands that take a package accept all formats, including crates.
 
 use cratekeeper_domain::{Format, PackageId};
-use cratekeeper_tests::{Cluster, IdentityProvider, Package, Setup, frame, previous_release};
+use cratekeeper_tests::{Cluster, IdentityProvider, Package, Setup, frame, older_release};
 use serde_json::{Value, json};
 
 use super::names::versions::published;
@@ -39,7 +39,7 @@ async fn state(cluster: &Cluster, id: &str, version: &str) -> Value {
 async fn every_command_accepts_every_format() {
     let gitlab = IdentityProvider::start().await;
     let setup = trusting(&gitlab).set("registry.read_access", "authenticated");
-    let cluster = setup.start("commands_for_all_formats").await;
+    let cluster = setup.start().await;
     let alice = publisher(&cluster.admin(), "alice").await;
     cluster.admin().publisher("bob").await;
     let ids = in_each_format("kit");
@@ -125,7 +125,7 @@ async fn change_version(cluster: &Cluster, id: &str, version: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_history_of_a_crate_describes_every_event() {
-    let cluster = Setup::nodes(1).start("history_of_a_crate").await;
+    let cluster = Setup::nodes(1).start().await;
     let admin = cluster.admin();
     admin.publisher("bob").await;
     let import = json!({"name": "anvils", "vers": "1.0.0", "import": {"published_at": "2020-01-01T00:00:00Z"}});
@@ -171,7 +171,7 @@ async fn the_history_of_a_crate_describes_every_event() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_forgotten_format_removes_no_crate() {
-    let cluster = serving_images(1).start("forgotten_format").await;
+    let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     for id in ["shop", "image:shop", "image:platform/api", "image:cart"] {
         published(&admin, id, "1.0.0").await;
@@ -204,11 +204,11 @@ async fn a_forgotten_format_removes_no_crate() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_about_crates_say_that_a_registry_is_too_old() {
-    let Some(previous) = previous_release() else {
+    let Some(previous) = older_release("0.3.0") else {
         return;
     };
-    let setup = serving_images(1).binary(previous);
-    let cluster = setup.start("commands_for_old_registry").await;
+    let setup = serving_images(1).binary(&previous);
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     for id in ["anvils", "image:shop"] {
         published(&admin, id, "1.0.0").await;

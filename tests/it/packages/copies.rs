@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_tests::{
-    Client, Cluster, ImageContent, Outcome, Package, Setup, cratekeeper, digest_of, wait_until,
+    BEFORE_FALLBACK, Client, Cluster, ImageContent, Outcome, Package, Setup, cratekeeper,
+    digest_of, wait_until_within,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -59,7 +59,7 @@ async fn documents(client: &Client) -> Vec<(String, Option<String>, Bytes)> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_joins_by_snapshot_serves_the_same_packages() {
     let setup = serving_all_formats(1).set("cluster.keep_entries", 0);
-    let mut cluster = setup.start("packages_by_snapshot").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     publish_all(&admin).await;
     let seen = applied(&cluster, 0).await;
@@ -168,7 +168,7 @@ pub(crate) async fn lose_and_restore(cluster: &mut Cluster, place: &str) -> Stri
 
 #[tokio::test(flavor = "multi_thread")]
 async fn backups_contain_packages_and_name_missing_ones() {
-    let mut cluster = serving_everything().start("backup_of_packages").await;
+    let mut cluster = serving_everything().start().await;
     a_lost_machine_gets_its_packages_back(&mut cluster).await;
 
     let place = cluster.scratch.path().join("backup");
@@ -247,8 +247,7 @@ async fn a_backup_without_packages_is_no_surprise(cluster: &mut Cluster, place: 
     let restored = lose_and_restore(cluster, place).await;
     assert!(restored.contains("package files are missing"), "{restored}");
     cluster.nodes[0].start_and_wait().await;
-    let waiting = Duration::from_secs(30);
-    wait_until("the cluster reports it", waiting, async || {
+    wait_until_within("the cluster reports it", BEFORE_FALLBACK, async || {
         let status = cluster.admin().cluster().await;
         let findings = status["findings"].to_string();
         status["health"] == "degraded" && findings.contains("files of published packages")

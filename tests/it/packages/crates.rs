@@ -14,8 +14,8 @@ const CRATE: &str = "/api/v1/crates/Anvil-Kit";
 const VERSIONS: [&str; 4] = ["1.0.0", "1.1.0+linux", "1.2.0", "2.0.0"];
 
 /// Returns a registry with the crate, and its owner.
-async fn start(test: &str) -> (Cluster, Client) {
-    let cluster = serving_all_formats(1).start(test).await;
+async fn start() -> (Cluster, Client) {
+    let cluster = serving_all_formats(1).start().await;
     let alice = cluster.admin().publisher("alice").await;
     for version in VERSIONS {
         let published = alice.publish(&Package::new(NAME, version)).await;
@@ -86,7 +86,7 @@ async fn assert_states(client: &Client, expected: [&str; 4]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_crate_has_the_same_versions_as_a_package_and_in_the_index() {
-    let (cluster, alice) = start("crate_versions_as_package").await;
+    let (cluster, alice) = start().await;
     let package = read(&alice, &about("", "")).await;
     assert_eq!(package["id"], NAME);
     assert_eq!(package["owners"], json!(["alice"]));
@@ -127,7 +127,7 @@ async fn a_crate_has_the_same_versions_as_a_package_and_in_the_index() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_yank_of_a_crate_with_a_message_changes_nothing() {
-    let (cluster, alice) = start("crate_yank_with_message").await;
+    let (cluster, alice) = start().await;
     let before = cluster.admin().sequence().await;
     for yanked in [true, false] {
         let settings = json!({"yanked": yanked, "message": "leaks sockets"});
@@ -142,7 +142,7 @@ async fn a_yank_of_a_crate_with_a_message_changes_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_crate_has_the_same_owners_and_history_as_a_package() {
-    let (cluster, alice) = start("crate_history_as_package").await;
+    let (cluster, alice) = start().await;
     cluster.admin().publisher("bob").await;
     let owners = about("/owners", "");
     for (method, expected) in [
@@ -178,7 +178,7 @@ async fn a_crate_has_the_same_owners_and_history_as_a_package() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_list_of_packages_has_crates_only_on_request() {
-    let (cluster, alice) = start("crates_in_package_list").await;
+    let (cluster, alice) = start().await;
     let published = publish(&cluster.admin(), "npm", "anvil").await;
     assert!(published.status < 300, "{}", published.text());
     for (query, expected) in [

@@ -26,7 +26,7 @@ async fn open(visitor: &Visitor, id: &str, tab: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn dependencies_and_dependents_of_packages_stay_hidden() {
     let setup = serving_all_formats(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("package_dependencies").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let [alice, bob] = [
         publisher(&admin, "alice").await,
@@ -75,7 +75,7 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
 async fn public_dependencies_link_to_the_mirror() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("public_dependencies").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let bob = publisher(&admin, "bob").await;
     let needs =
@@ -142,7 +142,7 @@ async fn pages_say_who_uses_old_versions(
 #[tokio::test(flavor = "multi_thread")]
 async fn files_can_be_downloaded_on_pages() {
     let setup = serving_all_formats(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("package_files").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let first = NpmPackage::new("@acme/ui", "1.0.0").field("dependencies", json!({"old": "1"}));
     let second = NpmPackage::new("@acme/ui", "1.1.0").field("engines", json!({"node": ">=20"}));

@@ -14,11 +14,11 @@ struct Registry {
 
 impl Registry {
     /// Returns `None` if Ruby is not installed.
-    async fn start(test: &str, read_access: &str) -> Option<Registry> {
+    async fn start(read_access: &str) -> Option<Registry> {
         let setup = Setup::nodes(1)
             .set("packages.formats", vec!["gem"])
             .set("registry.read_access", read_access);
-        let cluster = setup.start(test).await;
+        let cluster = setup.start().await;
         let network = ClientNetwork::new(&cluster.scratch, "Ruby gems", &["gem", "bundle"]).await?;
         let admin = cluster.admin();
         admin.publisher("alice").await;
@@ -60,7 +60,7 @@ impl Registry {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bundler_and_gem_install_from_here() {
-    let Some(registry) = Registry::start("gems", "public").await else {
+    let Some(registry) = Registry::start("public").await else {
         return;
     };
     let alice = registry.user("alice");
@@ -121,7 +121,7 @@ async fn bundler_and_gem_install_from_here() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pushes_of_gems_are_refused_with_a_reason() {
-    let Some(registry) = Registry::start("refused_gems", "public").await else {
+    let Some(registry) = Registry::start("public").await else {
         return;
     };
     let alice = registry.user("alice");
@@ -223,7 +223,7 @@ async fn gem_changes_owners_and_keeps_the_token(registry: &Registry, alice: &Pac
 
 #[tokio::test(flavor = "multi_thread")]
 async fn gems_can_need_a_token_and_be_yanked() {
-    let Some(registry) = Registry::start("closed_gems", "authenticated").await else {
+    let Some(registry) = Registry::start("authenticated").await else {
         return;
     };
     let alice = registry.user("alice");

@@ -26,7 +26,7 @@ struct Registry {
 
 impl Registry {
     /// Returns `None` if a program is not installed.
-    async fn start(test: &str, read_access: &str) -> Option<Registry> {
+    async fn start(read_access: &str) -> Option<Registry> {
         let authority = Authority::new("tests");
         let setup = Setup::nodes(1)
             .set("packages.formats", vec!["go"])
@@ -37,7 +37,7 @@ impl Registry {
             files.trust(&[&authority]);
             cluster.nodes[0].secure(&files, &authority.pem);
         };
-        let cluster = setup.start_with(test, prepare).await;
+        let cluster = setup.start_with(prepare).await;
         let programs = ["go", "git", "curl"];
         let network = ClientNetwork::new(&cluster.scratch, "Go modules", &programs).await?;
         let admin = cluster.admin();
@@ -99,7 +99,7 @@ sed -i 's/1.21/1.24/' go.mod; git commit -qam two; git tag v1.1.0
 
 #[tokio::test(flavor = "multi_thread")]
 async fn go_sums_match_the_git_repository() {
-    let Some(registry) = Registry::start("go_sums", "public").await else {
+    let Some(registry) = Registry::start("public").await else {
         return;
     };
     let alice = registry.user("alice").await;
@@ -149,7 +149,7 @@ async fn go_sums_match_the_git_repository() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn go_sends_tokens_in_every_way_that_people_use() {
-    let Some(registry) = Registry::start("go_tokens", "authenticated").await else {
+    let Some(registry) = Registry::start("authenticated").await else {
         return;
     };
     let Registry { host, token, .. } = &registry;
@@ -199,7 +199,7 @@ async fn go_sends_tokens_in_every_way_that_people_use() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn yanked_go_versions_are_only_for_builds_that_name_them() {
-    let Some(registry) = Registry::start("go_yanks", "public").await else {
+    let Some(registry) = Registry::start("public").await else {
         return;
     };
     let module = "example.com/acme/kit";
@@ -318,7 +318,7 @@ async fn branches_and_commits_are_found(registry: &Registry, alice: &PackageUser
 #[tokio::test(flavor = "multi_thread")]
 async fn invalid_go_modules_are_refused_on_one_node() {
     let setup = Setup::nodes(1).set("packages.formats", vec!["go"]);
-    let cluster = setup.start("invalid_go_modules").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let put = async |path: &str, body: &'static [u8]| {
         let path = format!("/go/{path}");
@@ -365,7 +365,7 @@ async fn two_go_modules_never_wait_for_each_others_space() {
     let cluster = Setup::nodes(1)
         .set("packages.formats", vec!["go", "maven"])
         .set("packages.file_bytes_max", 1_i64 << 31)
-        .start("go_upload_space")
+        .start()
         .await;
     let admin = cluster.admin();
     // Others have almost all of the 2 GiB for uploads. An account gets at most as much as it leaves.

@@ -4,7 +4,6 @@ mod real_clients;
 mod recorded;
 
 use std::fs;
-use std::time::Duration;
 
 use cratekeeper_tests::{
     Answer, Client, Cluster, MavenRepository, NO_TOKEN, PUBLISHER_SCOPES, Scratch, Setup, Visitor,
@@ -65,7 +64,7 @@ async fn versions(client: &Client) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn identical_deployments_can_be_repeated() {
-    let cluster = serving_maven(1).start("maven_repeated").await;
+    let cluster = serving_maven(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     for (version, requests) in [("1.10", MAVEN_3), ("1.9", MAVEN_4), ("2.0-rc1", GRADLE)] {
         let first = Deployment::release(version);
@@ -93,7 +92,7 @@ async fn identical_deployments_can_be_repeated() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn builds_of_a_snapshot_replace_each_other() {
-    let cluster = serving_maven(1).start("maven_snapshots").await;
+    let cluster = serving_maven(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     let version = "1.1-SNAPSHOT";
     let build = |build: &str| Deployment {
@@ -170,7 +169,7 @@ async fn builds_of_a_snapshot_replace_each_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_retried_upload_does_not_mix_two_deployments() {
-    let cluster = serving_maven(1).start("maven_retried").await;
+    let cluster = serving_maven(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     let pom = Deployment::release("1-SNAPSHOT").pom();
     for (ending, content) in [
@@ -191,7 +190,7 @@ async fn a_retried_upload_does_not_mix_two_deployments() {
 /// The repository that pages name for releases has no snapshots.
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_recommend_a_version_that_their_repository_has() {
-    let cluster = serving_maven(1).start("maven_recommended").await;
+    let cluster = serving_maven(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     let visitor = Visitor::new(&cluster.public_url);
     for (published, recommended, repository) in [
@@ -210,7 +209,7 @@ async fn pages_recommend_a_version_that_their_repository_has() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn names_with_digits_have_files_and_folders() {
-    let cluster = serving_maven(1).start("maven_digits").await;
+    let cluster = serving_maven(1).start().await;
     let admin = cluster.admin();
     let folder = "/maven/com/acme/b2b/sbt-kit_2.12_1.0";
     let pom = "<project><artifactId>sbt-kit</artifactId></project>";
@@ -259,7 +258,7 @@ async fn each_repository_has_its_versions(alice: &Client, snapshot: &str, file: 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hashes_belong_to_what_they_describe() {
-    let cluster = serving_maven(1).start("maven_hashes").await;
+    let cluster = serving_maven(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     let release = Deployment::release("1.0");
     release.send(&alice, GRADLE).await;
@@ -310,7 +309,7 @@ async fn hashes_belong_to_what_they_describe() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_plugins_signatures_and_hashes_can_be_deployed() {
-    let cluster = serving_maven(1).start("maven_copies").await;
+    let cluster = serving_maven(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     for (version, agent) in [("1.0", "Apache-Maven/3.8.7"), ("1.1", "Gradle/8.5")] {
         let mark = "<!-- do_not_remove: published-with-gradle-metadata --></project>";
@@ -409,7 +408,7 @@ async fn a_version_can_lack_a_main_file(cluster: &Cluster, alice: &Client) {
 /// With a public repository in the configuration, builds need only this one.
 #[tokio::test(flavor = "multi_thread")]
 async fn private_artifacts_never_come_from_the_public_repository() {
-    let files = Scratch::new("maven_public_files");
+    let files = Scratch::new();
     let write = |path: &str| {
         let path = files.path().join(path);
         fs::create_dir_all(path.parent().expect("a folder")).expect("a writable directory");
@@ -436,7 +435,7 @@ async fn private_artifacts_never_come_from_the_public_repository() {
     let setup = serving_maven(1)
         .set("registry.read_access", "authenticated")
         .set("packages.maven_fallback", public.url());
-    let cluster = setup.start("maven_fallback").await;
+    let cluster = setup.start().await;
     let alice = publisher(&cluster, "alice").await;
     Deployment::release("1.0").send(&alice, MAVEN_3).await;
     hide_names(&cluster).await;
@@ -514,7 +513,7 @@ async fn give_names_back(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_without_a_token_are_asked_for_one() {
     let setup = serving_maven(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("maven_without_token").await;
+    let cluster = setup.start().await;
     let alice = publisher(&cluster, "alice").await;
     let bob = publisher(&cluster, "bob").await;
     Deployment::release("1.0").send(&alice, MAVEN_3).await;
@@ -541,7 +540,7 @@ async fn clients_without_a_token_are_asked_for_one() {
 /// Builds with a fixed version are Maven's lock files.
 #[tokio::test(flavor = "multi_thread")]
 async fn lock_files_survive_a_yank() {
-    let cluster = serving_maven(1).start("maven_yanked").await;
+    let cluster = serving_maven(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     for version in ["1.0", "1.1"] {
         Deployment::release(version).send(&alice, MAVEN_3).await;
@@ -560,7 +559,7 @@ async fn lock_files_survive_a_yank() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_publishes_lose_no_version() {
-    let mut cluster = serving_maven(3).start("maven_concurrent").await;
+    let mut cluster = serving_maven(3).quick_elections().start().await;
     let alice = publisher(&cluster, "alice").await;
     let clients: Vec<Client> = cluster
         .nodes
@@ -585,7 +584,7 @@ async fn concurrent_publishes_lose_no_version() {
     });
     let leader = cluster.leader().await;
     let killing = async {
-        wait_for("some versions", Duration::from_secs(60), async || {
+        wait_for("some versions", async || {
             let known = versions(&clients[(leader + 1) % 3]).await;
             (known.len() > 5).then_some(())
         })

@@ -3,7 +3,7 @@
 mod commands;
 mod real_clients;
 mod upgrades;
-pub(super) mod versions;
+pub(crate) mod versions;
 
 use cratekeeper_tests::history::{Final, History, Promises, witness};
 use cratekeeper_tests::{
@@ -93,7 +93,7 @@ async fn assert_explained(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn other_spellings_belong_to_the_same_owners() {
-    let cluster = serving_all_formats(1).start("spellings_of_names").await;
+    let cluster = serving_all_formats(1).start().await;
     claims_ignore_spelling(&cluster).await;
     assert_explained(&cluster).await;
 }
@@ -129,7 +129,7 @@ pub(crate) async fn claims_ignore_spelling(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 async fn only_names_that_are_not_ours_lead_to_the_public_index() {
     let public = PypiUpstream::start_with(PypiFeatures::NONE).await;
-    let cluster = with_public_index(1, &public).start("removed_names").await;
+    let cluster = with_public_index(1, &public).start().await;
     removals_do_not_redirect_clients(&cluster).await;
 }
 
@@ -139,7 +139,7 @@ async fn hidden_names_in_a_namespace_are_only_taken() {
     let setup = serving_all_formats(1)
         .set("packages.pypi_fallback", public.simple())
         .set("registry.read_access", "authenticated");
-    let cluster = setup.start("hidden_names").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let bob = publisher(&admin, "bob").await;
     for (hidden, other) in [
@@ -196,7 +196,7 @@ pub(crate) async fn removals_do_not_redirect_clients(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn modules_below_a_module_belong_to_its_owners() {
-    let cluster = serving_all_formats(1).start("modules_below").await;
+    let cluster = serving_all_formats(1).start().await;
     only_owners_create_modules_below(&cluster).await;
 }
 
@@ -229,7 +229,7 @@ pub(crate) async fn only_owners_create_modules_below(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn go_is_not_sent_elsewhere_for_a_removed_version() {
-    let cluster = serving_all_formats(1).start("removed_modules").await;
+    let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
     let module = "go:example.net/uuid";
     published(&admin, module, "1.0.0").await;
@@ -252,7 +252,7 @@ async fn go_is_not_sent_elsewhere_for_a_removed_version() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_claim_counts_for_the_next_publish() {
-    let mut cluster = serving_all_formats(3).start("claims").await;
+    let mut cluster = serving_all_formats(3).quick_elections().start().await;
     let alice = publisher(&cluster.admin(), "alice").await;
     let bob = publisher(&cluster.admin(), "bob").await;
     team_of_alice(&cluster, "shop").await;
@@ -290,7 +290,7 @@ async fn a_claim_counts_for_the_next_publish() {
 #[tokio::test(flavor = "multi_thread")]
 async fn pipelines_publish_what_their_prefix_matches() {
     let gitlab = IdentityProvider::start().await;
-    let cluster = trusting(&gitlab).start("pipelines_with_prefixes").await;
+    let cluster = trusting(&gitlab).start().await;
     let admin = cluster.admin();
     let alice = publisher(&admin, "alice").await;
     for id in in_each_format("known") {
@@ -324,7 +324,7 @@ async fn pipelines_publish_what_their_prefix_matches() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_token_publishes_below_a_module_that_requires_pipelines() {
     let gitlab = IdentityProvider::start().await;
-    let cluster = trusting(&gitlab).start("pipelines_below_modules").await;
+    let cluster = trusting(&gitlab).start().await;
     let alice = publisher(&cluster.admin(), "alice").await;
     let (web, auth) = ("go:example.com/acme/web", "go:example.com/acme/web/auth");
     published(&alice, web, "1.0.0").await;
@@ -342,7 +342,7 @@ async fn no_token_publishes_below_a_module_that_requires_pipelines() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_namespace_gives_jobs_no_other_names() {
     let gitlab = IdentityProvider::start().await;
-    let cluster = trusting(&gitlab).start("patterns_of_jobs").await;
+    let cluster = trusting(&gitlab).start().await;
     jobs_create_only_what_their_patterns_match(&cluster, &gitlab).await;
 }
 

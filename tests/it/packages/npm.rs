@@ -77,7 +77,7 @@ fn user(network: &ClientNetwork, cluster: &Cluster, client: &Client, name: &str)
 async fn the_npm_guide_leads_to_one_url() {
     let public = NpmUpstream::start().await;
     public.add(&is_odd());
-    let cluster = mirroring_npm(1, &public).start("npm_one_url").await;
+    let cluster = mirroring_npm(1, &public).start().await;
     let network = ClientNetwork::new(&cluster.scratch, "npm with one URL", &["npm"]).await;
     let Some(network) = network else { return };
     let token = publisher(&cluster, "alice").await;
@@ -98,7 +98,7 @@ fn is_odd() -> NpmPackage {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_clients_publish_and_install() {
-    let cluster = serving_npm(1).start("npm_clients").await;
+    let cluster = serving_npm(1).start().await;
     let network = ClientNetwork::new(&cluster.scratch, "npm", &["npm"]).await;
     let Some(network) = network else { return };
     let public = NpmUpstream::start().await;
@@ -175,7 +175,7 @@ async fn npm_clients_publish_and_install() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lock_files_survive_a_yank() {
-    let cluster = serving_npm(1).start("npm_lock_files").await;
+    let cluster = serving_npm(1).start().await;
     let network = ClientNetwork::new(&cluster.scratch, "npm, lock files", &["npm"]).await;
     let Some(network) = network else { return };
     let network = network.with(&cluster.public_url);
@@ -208,7 +208,7 @@ async fn lock_files_survive_a_yank() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn outdated_documents_yank_nothing() {
-    let cluster = serving_npm(3).start("npm_outdated").await;
+    let cluster = serving_npm(3).start().await;
     outdated_documents_change_nothing(&cluster).await;
 }
 
@@ -278,7 +278,7 @@ pub(crate) async fn outdated_documents_change_nothing(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 async fn one_request_can_yank_more_versions_than_one_command() {
     const UI: &str = "/npm/@acme%2fui";
-    let cluster = serving_npm(1).start("npm_many_versions").await;
+    let cluster = serving_npm(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     let versions = 0..=MARKS_PER_REQUEST_MAX;
     let publishes = versions.map(async |patch| {

@@ -4,12 +4,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
-use cratekeeper_tests::{Client, Cluster, Package, wait_until, zip};
+use cratekeeper_tests::{Client, Cluster, Package, Scratch, wait_until, zip};
 use reqwest::Method;
 use serde_json::json;
 
@@ -65,7 +64,7 @@ pub(crate) fn store_of(cluster: &Cluster) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn publishing_again_repairs_missing_and_corrupt_files() {
-    let mut cluster = serving_everything().start("repaired_files").await;
+    let mut cluster = serving_everything().start().await;
     let (admin, store) = (cluster.admin(), store_of(&cluster));
     publish_everything(&admin).await;
     let (objects, sequence) = (objects_in(&store), admin.sequence().await);
@@ -97,14 +96,14 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
 #[tokio::test(flavor = "multi_thread")]
 async fn files_by_checksum_are_served_after_the_level_rises() {
     let setup = serving_everything().set("cluster.feature_level_max", 12);
-    let mut cluster = setup.start("files_by_checksum").await;
+    let mut cluster = setup.start().await;
     let (admin, store) = (cluster.admin(), store_of(&cluster));
     publish_everything(&admin).await;
     let before = downloads(&admin, &[]).await;
     cluster.nodes[0].stop().await;
     cluster.nodes[0].unset("cluster.feature_level_max");
     cluster.nodes[0].start_and_wait().await;
-    wait_until("the level rises", Duration::from_secs(30), async || {
+    wait_until("the level rises", async || {
         admin.cluster().await["feature_level"].as_u64() > Some(12)
     })
     .await;
@@ -166,7 +165,7 @@ async fn assert_retracted(admin: &Client) {
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_backups_find_all_files() {
     let setup = serving_everything().set("images.restorable_days", 1);
-    let Some(mut registry) = Registry::start(setup, "restored_files").await else {
+    let Some(mut registry) = Registry::start(setup, Scratch::new()).await else {
         return;
     };
     let (admin, store) = (registry.admin.clone(), registry.store());

@@ -4,10 +4,9 @@ use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Cluster, Outcome, Setup, cratekeeper, previous_release, wait_until};
+use cratekeeper_tests::{Cluster, Outcome, Setup, cratekeeper, older_release, wait_until};
 use reqwest::Method;
 use serde_json::{Value, json};
 use time::{Date, OffsetDateTime};
@@ -34,20 +33,20 @@ struct Registry {
 
 impl Registry {
     /// Returns `None` without libfaketime.
-    async fn start(nodes: usize, test: &str) -> Option<Registry> {
-        Registry::start_with(Setup::nodes(nodes), None, test).await
+    async fn start(nodes: usize) -> Option<Registry> {
+        Registry::start_with(Setup::nodes(nodes), None).await
     }
 
-    /// Also returns `None` without the previous release.
-    async fn of_previous_release(nodes: usize, test: &str) -> Option<Registry> {
-        Registry::start_with(Setup::nodes(nodes), Some(previous_release()?), test).await
+    /// Also returns `None` without that release.
+    async fn of_release_0_3_0(nodes: usize) -> Option<Registry> {
+        Registry::start_with(Setup::nodes(nodes), Some(&older_release("0.3.0")?)).await
     }
 
-    async fn start_with(nodes: Setup, binary: Option<&Path>, test: &str) -> Option<Registry> {
+    async fn start_with(nodes: Setup, binary: Option<&Path>) -> Option<Registry> {
         let formats = [&FORMATS[..], &["image"]].concat();
         let setup = nodes.set("packages.formats", formats);
         let mut clocks = Vec::new();
-        let starting = setup.start_with(test, |cluster| {
+        let starting = setup.start_with(|cluster| {
             for node in &mut cluster.nodes {
                 clocks.extend(FakeClock::of(node, &cluster.scratch));
                 node.use_binary(binary);
@@ -108,7 +107,7 @@ impl Registry {
     async fn wait_for_records(&self) {
         for place in 0..self.cluster.nodes.len() {
             let what = format!("node {place} knows all downloads");
-            wait_until(&what, Duration::from_secs(90), async || {
+            wait_until(&what, async || {
                 self.package(place, IMAGE).await["downloads"]["complete_since"].is_string()
             })
             .await;
@@ -197,7 +196,7 @@ fn address(format: &str, version: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_spares_final_and_used_versions() {
-    let Some(mut registry) = Registry::start(1, "pruned_versions").await else {
+    let Some(mut registry) = Registry::start(1).await else {
         return;
     };
     let admin = registry.cluster.admin();
@@ -255,7 +254,7 @@ async fn prune_spares_final_and_used_versions() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
-    let Some(mut registry) = Registry::start(1, "checked_versions").await else {
+    let Some(mut registry) = Registry::start(1).await else {
         return;
     };
     let admin = registry.cluster.admin();
@@ -310,7 +309,7 @@ async fn prune_spares_what_clients_only_check_and_the_last_usable_version() {
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_trusts_only_the_days_after_an_upgrade() {
     let setup = Setup::nodes(1).set("cluster.feature_level_max", 12);
-    let Some(mut registry) = Registry::start_with(setup, None, "pruned_after_upgrade").await else {
+    let Some(mut registry) = Registry::start_with(setup, None).await else {
         return;
     };
     let (admin, kit) = (registry.cluster.admin(), id("maven", "kit"));
@@ -321,7 +320,7 @@ async fn prune_trusts_only_the_days_after_an_upgrade() {
 
     registry.cluster.nodes[0].unset("cluster.feature_level_max");
     registry.days_later("").await;
-    wait_until("the level rises", Duration::from_secs(90), async || {
+    wait_until("the level rises", async || {
         admin.cluster().await["feature_level"].as_u64() >= Some(13)
     })
     .await;
@@ -341,7 +340,7 @@ async fn prune_trusts_only_the_days_after_an_upgrade() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_administrators_prune_versions_that_have_not_changed() {
-    let Some(registry) = Registry::start(1, "who_prunes").await else {
+    let Some(registry) = Registry::start(1).await else {
         return;
     };
     let (admin, kit) = (registry.cluster.admin(), id("maven", "kit"));
@@ -367,7 +366,7 @@ async fn only_administrators_prune_versions_that_have_not_changed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_spares_what_another_node_has_just_served() {
-    let Some(mut registry) = Registry::start(3, "pulled_elsewhere").await else {
+    let Some(mut registry) = Registry::start(3).await else {
         return;
     };
     let (admin, kit) = (registry.cluster.admin(), id("gem", "kit"));
@@ -389,7 +388,7 @@ async fn prune_spares_what_another_node_has_just_served() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn prune_removes_nothing_unpulled_while_a_node_is_down() {
-    let Some(mut registry) = Registry::start(3, "pruned_without_a_node").await else {
+    let Some(mut registry) = Registry::start(3).await else {
         return;
     };
     registry.days_later("").await;
@@ -407,8 +406,8 @@ async fn prune_removes_nothing_unpulled_while_a_node_is_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn prune_names_a_node_of_the_previous_release() {
-    let Some(mut registry) = Registry::of_previous_release(3, "pruned_during_upgrade").await else {
+async fn prune_names_a_node_of_release_0_3_0() {
+    let Some(mut registry) = Registry::of_release_0_3_0(3).await else {
         return;
     };
     for node in &mut registry.cluster.nodes[..2] {
@@ -423,7 +422,7 @@ async fn prune_names_a_node_of_the_previous_release() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn of_an_older_registry_only_images_are_pruned() {
-    let Some(mut registry) = Registry::of_previous_release(1, "pruned_old_registry").await else {
+    let Some(mut registry) = Registry::of_release_0_3_0(1).await else {
         return;
     };
     let (admin, kit) = (registry.cluster.admin(), id("gem", "kit"));
@@ -439,11 +438,9 @@ async fn of_an_older_registry_only_images_are_pruned() {
     assert_eq!(registry.versions(&kit).await, ["1.0.rc1"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_busy_day_loses_no_pull_and_does_not_stop_prune() {
-    let Some(mut registry) = Registry::start(1, "busy_day").await else {
-        return;
-    };
+/// Returns a registry that has pruned its images after a day with 60,000 pulled manifests.
+async fn pruned_after_a_busy_day() -> Option<Registry> {
+    let mut registry = Registry::start(1).await?;
     let mut lines = format!(
         "\nanvils 1.0.0=1/0\n{IMAGE} {}=7/0",
         small_image(10).digest()
@@ -454,17 +451,31 @@ async fn a_busy_day_loses_no_pull_and_does_not_stop_prune() {
     }
     registry.days_later(&lines).await;
     registry.prune(OLD_IMAGES).await;
-    assert_eq!(registry.tags().await, ["v1"]);
+    Some(registry)
+}
 
-    // The node has written this record again. The previous release reads a part of it, and knows that the rest is missing.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_busy_day_loses_no_pull_and_does_not_stop_prune() {
+    if let Some(registry) = pruned_after_a_busy_day().await {
+        assert_eq!(registry.tags().await, ["v1"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn release_0_3_0_knows_that_a_busy_day_is_incomplete() {
+    let Some(registry) = pruned_after_a_busy_day().await else {
+        return;
+    };
+
+    // The node has written this record again. Release 0.3.0 reads a part of it, and knows that the rest is missing.
     let record = fs::read(registry.record_of(LATER.date())).expect("the record");
-    let Some(mut older) = Registry::of_previous_release(1, "busy_day_before").await else {
+    let Some(mut older) = Registry::of_release_0_3_0(1).await else {
         return;
     };
     older.pass_days("");
     fs::write(older.record_of(LATER.date()), record).expect("it is writable");
     older.start_again().await;
-    wait_until("it reads the record", Duration::from_secs(90), async || {
+    wait_until("it reads the record", async || {
         older.package(0, IMAGE).await["downloads"]["days"][0]["downloads"] == 7
     })
     .await;

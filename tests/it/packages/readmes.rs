@@ -19,7 +19,7 @@ async fn remove(cluster: &Cluster, id: &str, version: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_packages_show_their_readme() {
-    let cluster = serving_all_formats(1).start("package_readmes").await;
+    let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
     let readme = "# Buttons\n\n![Logo](img/logo.png) <script>alert(1)</script> [api](docs/API.md)";
     let ui = NpmPackage::new("@acme/ui", "1.0.0")

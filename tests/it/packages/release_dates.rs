@@ -13,7 +13,7 @@ const MANIFESTS: &str = "application/vnd.docker.distribution.manifest.v2+json,ap
 async fn programs_find_release_dates_on_one_node() {
     let formats: Vec<&str> = FORMATS.into_iter().chain(["image"]).collect();
     let setup = serving_all_formats(1).set("packages.formats", formats);
-    let cluster = setup.start("release_dates").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     for format in FORMATS {
         let published = publish(&admin, format, "kit").await;

@@ -1,11 +1,10 @@
 //! Nodes find packages in rows. That costs the same for every package, and also works with the data of a release without these rows.
 
 use std::path::Path;
-use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Answer, Client, Cluster, Node, NpmPackage, Setup, Wheel, previous_release, wait_until, zip,
+    Answer, Client, Cluster, Node, NpmPackage, Setup, Wheel, older_release, wait_until, zip,
 };
 use reqwest::Method;
 
@@ -127,7 +126,7 @@ async fn measure(cluster: &Cluster, name: &str, mut minor: usize) -> [Work; 3] {
 async fn publishes_delay_no_download() {
     // Enough for the account and the installation, but not for the packages.
     let setup = serving_all_formats(1).set("node.folded_crates_max", 4);
-    let cluster = setup.start("publishes_delay_no_download").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     for (name, versions) in [("small", 2), ("large", VERSIONS)] {
         create(&admin, name).await;
@@ -153,17 +152,17 @@ async fn restart(node: &mut Node, binary: Option<&Path>) {
 
 async fn wait_for_rows(node: &Node, times: usize) {
     let has_caught_up = async || node.said().matches(CAUGHT_UP).count() == times;
-    wait_until("rows are added", Duration::from_secs(30), has_caught_up).await;
+    wait_until("rows are added", has_caught_up).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_and_rollbacks_keep_all_packages() {
-    let Some(previous) = previous_release() else {
+    let Some(previous) = older_release("0.3.0") else {
         return;
     };
-    let old = before_a_rollback().binary(previous);
+    let old = before_a_rollback().binary(&previous);
     let setup = old.set("packages.formats", FORMATS.to_vec());
-    let mut cluster = setup.start("upgrades_keep_packages").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     create(&admin, "kit").await;
     let node = &mut cluster.nodes[0];
@@ -179,7 +178,7 @@ async fn upgrades_and_rollbacks_keep_all_packages() {
         add_version(&admin, "kit", 2 * upgrade).await;
         node.stop().await;
         verified(node, "after an upgrade").await;
-        node.use_binary(Some(previous));
+        node.use_binary(Some(&previous));
         node.start_and_wait().await;
     }
     add_version(&admin, "kit", 9).await;
@@ -190,13 +189,13 @@ async fn upgrades_and_rollbacks_keep_all_packages() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_decided_from_incomplete_rows() {
     let setup = before_a_rollback().faulty();
-    let mut cluster = setup.start("incomplete_rows").await;
+    let mut cluster = setup.start().await;
     files_keep_their_content_after_a_rollback(&mut cluster).await;
 }
 
 /// Release 0.3.0 stores a file, and the next upgrade does not get to add its row.
 pub(crate) async fn files_keep_their_content_after_a_rollback(cluster: &mut Cluster) {
-    let Some(previous) = previous_release() else {
+    let Some(previous) = older_release("0.3.0") else {
         return;
     };
     let admin = cluster.admin();
@@ -205,7 +204,7 @@ pub(crate) async fn files_keep_their_content_after_a_rollback(cluster: &mut Clus
     restart(node, None).await;
     let path = "/maven/com/acme/kit/1.0/kit-1.0.txt";
     assert_stored(&publish(&admin, "maven", "kit").await);
-    restart(node, Some(previous)).await;
+    restart(node, Some(&previous)).await;
     assert_stored(&put(&admin, path, "first").await);
     node.stop().await;
     node.use_binary(None);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
@@ -15,11 +14,10 @@ use super::all_formats::{FORMATS, id, paths, publish, serving_all_formats};
 use crate::documentation::{documentation, store};
 use crate::images::passing_time::{DAY, HOUR, Registry};
 
-const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 const DOCS_PAGE: &str = "/docs/anvils/1.0.0/anvils/news.html";
 
 /// Returns `None` without libfaketime.
-async fn start(setup: Setup, scratch: impl Into<Scratch>) -> Option<Registry> {
+async fn start(setup: Setup, scratch: Scratch) -> Option<Registry> {
     let registry = Registry::start(setup, scratch).await;
     if registry.is_none() {
         let reason = "skipped: libfaketime is not installed: run scripts/setup";
@@ -115,14 +113,14 @@ pub(crate) async fn only_unused_files_are_deleted(registry: &Registry) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unused_files_leave_a_directory_after_restorable_days() {
-    if let Some(registry) = start(serving_all_formats(1), "unused_files").await {
+    if let Some(registry) = start(serving_all_formats(1), Scratch::new()).await {
         only_unused_files_are_deleted(&registry).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unused_files_leave_a_bucket_after_restorable_days() {
-    let scratch = Scratch::new("unused_files_on_s3");
+    let scratch = Scratch::new();
     let s3 = S3Server::accepting_any_time(&scratch).await;
     let setup = serving_all_formats(1).store(s3.store());
     if let Some(registry) = start(setup, scratch).await {
@@ -133,7 +131,7 @@ async fn unused_files_leave_a_bucket_after_restorable_days() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_publish_during_the_sweep_loses_nothing() {
     let setup = serving_all_formats(1).set("images.restorable_days", 0);
-    let Some(registry) = start(setup, "publish_during_sweep").await else {
+    let Some(registry) = start(setup, Scratch::new()).await else {
         return;
     };
     let admin = &registry.admin;
@@ -196,10 +194,7 @@ pub(crate) async fn a_late_event_counts(registry: &Registry) {
     let node = &cluster.nodes[slow];
     node.hold_up("forward-before-call=1*pause").await;
     let sweep = async {
-        wait_until("the file is stored", WAIT_TIMEOUT, async || {
-            registry.objects() != before
-        })
-        .await;
+        wait_until("the file is stored", async || registry.objects() != before).await;
         registry.sweep_without(slow, 51 * HOUR).await;
         node.disarm().await;
     };
@@ -215,7 +210,7 @@ pub(crate) async fn a_late_event_counts(registry: &Registry) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_is_named_between_two_sweeps_stays_restorable() {
-    if let Some(registry) = start(restorable_for_a_day().faulty(), "late_event").await {
+    if let Some(registry) = start(restorable_for_a_day().faulty(), Scratch::new()).await {
         a_late_event_counts(&registry).await;
     }
 }

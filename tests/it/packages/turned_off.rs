@@ -34,7 +34,7 @@ const COMMANDS: [(&str, &str, &str); 5] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_show_how_to_turn_on_their_format() {
-    let cluster = Setup::nodes(1).start("turned_off").await;
+    let cluster = Setup::nodes(1).start().await;
     let maven = "PUT /maven/com/acme/kit/1.0/kit-1.0.pom HTTP/1.1\r\nhost: x\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
     let refused = raw_exchange(cluster.nodes[0].http, maven.as_bytes()).await;
     // Maven and twine show only this line.

@@ -14,7 +14,7 @@ use crate::mirror::{mirroring, set_rules, tarball_path};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_update_shows_what_it_changes() {
-    let cluster = Setup::nodes(1).start("changes_of_a_crate").await;
+    let cluster = Setup::nodes(1).start().await;
     let alice = cluster.admin().publisher("alice").await;
     publish_versions(&cluster, &alice).await;
 
@@ -151,9 +151,7 @@ async fn an_update_of_a_mirrored_crate_can_be_read_before_it_is_used() {
         let source = format!("pub const VERSION: &str = \"{version}\";\n");
         upstream.add(&Package::new("rockets", version).source(&source));
     }
-    let cluster = mirroring(1, &upstream)
-        .start("changes_of_a_mirrored_crate")
-        .await;
+    let cluster = mirroring(1, &upstream).start().await;
     let client = cluster.admin();
     let used = client.get(&tarball_path("rockets", "1.0.0")).await;
     used.expect_ok("a mirrored crate");

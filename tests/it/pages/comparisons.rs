@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Client, Cluster, NpmPackage, Tar, Visitor, Wheel, gzip, upload_form, wait_until, within, zip,
+    Client, Cluster, NpmPackage, Tar, Visitor, Wheel, gzip, upload_form, wait_until_within, within,
+    zip,
 };
 use reqwest::Method;
 use serde_json::json;
@@ -25,7 +26,7 @@ const UI: &str = "/packages/npm:@acme/ui";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_formats_show_their_changes_and_files() {
-    let cluster = serving_all_formats(1).start("comparisons").await;
+    let cluster = serving_all_formats(1).start().await;
     let (admin, visitor) = (cluster.admin(), Visitor::new(&cluster.public_url));
     for (format, id, start) in PACKAGES {
         // The order of publication does not matter.
@@ -206,7 +207,7 @@ async fn odd_packages_have_safe_and_small_pages(admin: &Client, visitor: &Visito
         admin.publish_npm(&package).await.expect_ok("a package");
     }
     let is_announced = async || visitor.get("/").await.text().contains("Adds Toast");
-    wait_until(
+    wait_until_within(
         "the start page has the news",
         within(Duration::from_secs(10)),
         is_announced,

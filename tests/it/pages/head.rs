@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::images::small_image;
 use crate::packages::all_formats::{FORMATS, publish};
 use crate::packages::serving_everything;
-use crate::public::{WITHIN, mirroring_npm};
+use crate::public::mirroring_npm;
 
 /// The first page of each package, and the name of its format.
 const PACKAGES: [(&str, &str); 7] = [
@@ -25,7 +25,7 @@ const PACKAGES: [(&str, &str); 7] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_formats_have_one_head_and_overview_on_one_node() {
-    let cluster = serving_everything().start("heads").await;
+    let cluster = serving_everything().start().await;
     let admin = cluster.admin();
     for version in ["1.0.0", "1.1.0"] {
         let published = admin.publish(&Package::new("kit", version)).await;
@@ -93,7 +93,7 @@ async fn an_npm_page_shows_latest_and_its_malware_on_one_node() {
     let (upstream, osv) = (NpmUpstream::start().await, OsvDatabase::start().await);
     osv.add(OsvReport::malware("MAL-2026-1", "colors", &["1.0.1"]));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let cluster = setup.start("npm_head").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     for (version, tag, colors) in [("2.0.0", "latest", "1.0.1"), ("1.0.1", "old", "1.0.0")] {
         let package = NpmPackage::new("@acme/ui", version);
@@ -108,7 +108,7 @@ async fn an_npm_page_shows_latest_and_its_malware_on_one_node() {
         let path = format!("/packages/npm:@acme/ui{query}");
         anyone.get(&path).await.expect_ok(&path).text()
     };
-    let page = wait_for("the page names the malware", WITHIN, async || {
+    let page = wait_for("the page names the malware", async || {
         Some(open("").await).filter(|page| page.contains("MAL-2026-1"))
     })
     .await;
@@ -123,7 +123,7 @@ async fn an_npm_page_shows_latest_and_its_malware_on_one_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_opens_with_the_highest_release_on_one_node() {
-    let cluster = serving_everything().start("highest_release").await;
+    let cluster = serving_everything().start().await;
     for version in ["2.0", "3.0rc1", "1.1"] {
         let wheel = Wheel::new("acme-kit", version);
         let published = cluster.admin().publish_wheel(&wheel).await;

@@ -25,7 +25,7 @@ const PAGE: &str = "<!doctype html><title>safe</title><script>document.title = '
 
 #[tokio::test(flavor = "multi_thread")]
 async fn crate_content_never_runs_scripts() {
-    let cluster = Setup::nodes(1).start("hostile_content").await;
+    let cluster = Setup::nodes(1).start().await;
     let mallory = cluster.admin().publisher("mallory").await;
     // Each on its own, because some of them swallow what follows.
     let readmes = SCRIPTS.iter().chain([&IMAGE, &PAGE]);

@@ -13,7 +13,7 @@ async fn an_invitation_works_once_and_only_in_a_browser() {
     let setup = Setup::nodes(1)
         .set("packages.formats", vec!["npm"])
         .set("registry.read_access", "authenticated");
-    let cluster = setup.start("invitations").await;
+    let cluster = setup.start().await;
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let team = admin.submit("/admin/teams", &[("name", "smiths")]).await;
     assert_eq!(team.status, 303, "{}", team.text());

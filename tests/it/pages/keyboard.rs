@@ -1,7 +1,5 @@
 //! Every task works with the keyboard alone, on a narrow screen and without JavaScript.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Browser, Client, Cluster, ENTER, Package, Setup, Visitor, wait_until};
 use serde_json::json;
 
@@ -11,7 +9,7 @@ use super::invitations::invite;
 async fn every_task_works_without_javascript() {
     let issuer = toml::toml! { url = "https://gitlab.example.com" };
     let setup = Setup::nodes(1).set("issuer.gitlab", issuer);
-    let cluster = setup.start("pages_without_javascript").await;
+    let cluster = setup.start().await;
     let alice = cluster.admin().publisher("alice").await;
     cluster.admin().publisher("bob").await;
     let published = alice.publish(&Package::new("anvils", "1.0.0")).await;
@@ -96,7 +94,7 @@ async fn create_and_revoke_a_token(browser: &Browser, alice: &Client) {
         .wait_text("The token “my computer” is revoked.")
         .await;
     let what = "the token is revoked";
-    wait_until(what, Duration::from_secs(20), async || !works().await).await;
+    wait_until(what, async || !works().await).await;
 }
 
 async fn change_owners(browser: &Browser, alice: &Client) {

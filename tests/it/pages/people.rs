@@ -1,7 +1,5 @@
 //! What team leads and people on call do: invite a colleague, let CI publish, check the cluster, and read the history.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{
     Client, IdentityProvider, NO_TOKEN, Package, Scratch, Setup, Visitor, wait_until,
 };
@@ -17,7 +15,7 @@ const SETTINGS: &str = "/crates/anvils/settings";
 async fn a_team_lead_invites_and_lets_ci_publish_on_one_node() {
     let gitlab = IdentityProvider::start().await;
     let setup = Setup::nodes(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let cluster = setup.start("team_lead").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let mona = admin.publisher("mona").await;
     let published = mona.publish(&Package::new("anvils", "1.0.0")).await;
@@ -219,15 +217,19 @@ async fn long_lists_stay_small(admin: &Client, chief: &Visitor) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_header_follows_the_state_of_the_cluster() {
-    let scratch = Scratch::new("state_in_the_header");
+    let scratch = Scratch::new();
     let backups = scratch.path().join("backups");
     let setup = Setup::nodes(3).set("backup.to", backups.to_str().expect("UTF-8"));
-    let mut cluster = setup.set("backup.every", "1s").start_in(scratch).await;
+    let mut cluster = setup
+        .set("backup.every", "1s")
+        .quick_elections()
+        .start_in(scratch)
+        .await;
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let wait_for = async |words: &str| {
         let state = format!("Cluster: </span>{words}<");
         let is_shown = async || admin.get("/").await.text().contains(&state);
-        wait_until(words, Duration::from_secs(40), is_shown).await;
+        wait_until(words, is_shown).await;
     };
     wait_for("Healthy").await;
     let anyone = admin.with_token(NO_TOKEN);

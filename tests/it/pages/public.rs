@@ -12,7 +12,7 @@ use toml::Value;
 
 use super::PAGE_BYTES_MAX;
 use crate::mirror::{ago, apply, file_path, set_rules, tarball_path};
-use crate::public::{self, WITHIN, mirroring_npm, recorded};
+use crate::public::{self, mirroring_npm, recorded};
 
 const CRATE: &str = "/upstream/crates-io/paint";
 const PACKAGE: &str = "/upstream/npm/@shiny/paint";
@@ -43,7 +43,7 @@ async fn pages_say_why_a_mirrored_version_cannot_be_used() {
     let setup = mirroring_npm(1, &npm)
         .set("upstream.crates-io", crates.settings())
         .set("policy.osv", osv.url());
-    let cluster = setup.start_with("mirrored_pages", report_malware).await;
+    let cluster = setup.start_with(report_malware).await;
     let alice = download_malware(&cluster).await;
     let stranger = Visitor::new(&cluster.public_url);
     let admin = stranger.with_token(&cluster.admin_token);
@@ -71,7 +71,7 @@ async fn the_page_of_a_crate_that_cannot_be_downloaded_says_so() {
         crates.add(&Package::new("paint", version));
     }
     let setup = Setup::nodes(1).set("upstream.crates-io", crates.settings());
-    let mut cluster = setup.start("mirrored_obstacles").await;
+    let mut cluster = setup.start().await;
     let stored = tarball_path("paint", "1.0.0");
     cluster.admin().get(&stored).await.expect_ok(&stored);
     let visitor = Visitor::new(&cluster.public_url);
@@ -188,7 +188,7 @@ async fn only_some_see_who_has_it(page: &str, admin: &Visitor, others: [&Visitor
     let name = "href=\"/users/alice\">alice</a></th>";
     for query in ["", "?tab=users", "?tab=users&version=1.0.1"] {
         let address = format!("{page}{query}");
-        wait_until(&address, WITHIN, async || {
+        wait_until(&address, async || {
             shows(admin, &address, &[]).await.contains(name)
         })
         .await;

@@ -25,7 +25,7 @@ async fn pages_explain_public_python_packages() {
     osv.add(OsvReport::malware("MAL-1", "anvil-tools", &["1.1"]).python());
     osv.add(OsvReport::vulnerability("GHSA-1", "leaky", "2.1.0", "HIGH").python());
     let setup = mirroring_python(1, &upstream).set("policy.osv", osv.url());
-    let cluster = setup.start("public_python_pages").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     set_rules(&admin, json!([])).await;
     use_file(&cluster, &wheel("1.1")).await;

@@ -22,7 +22,7 @@ async fn a_recall_is_answered_withdrawn_and_undone_on_pages() {
     services
         .osv
         .add(OsvReport::malware("MAL-2", "cached", &["1.0.0"]));
-    let cluster = services.setup(1).start("recall_pages").await;
+    let cluster = services.setup(1).start().await;
     let company = Company::with(cluster, services).await;
     let (cluster, admin) = (&company.cluster, company.cluster.admin());
     let owner = build_with_malware(&company).await;

@@ -17,7 +17,7 @@ const RIGHTS: [&str; 4] = ["read", "publish", "yank", "change the settings of"];
 #[tokio::test(flavor = "multi_thread")]
 async fn admin_pages_explain_each_right() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let cluster = setup.start("admin_pages_explain_each_right").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let mut clients = Vec::new();
     for (login, role) in ACCOUNTS {

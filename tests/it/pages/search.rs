@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::mirror::{set_rules, tarball_path};
 use crate::packages::all_formats::publish;
-use crate::public::{WITHIN, list, mirroring_npm, use_version};
+use crate::public::{list, mirroring_npm, use_version};
 
 async fn search(visitor: &Visitor, query: &str) -> String {
     let path = format!("/search?q={query}");
@@ -25,7 +25,7 @@ async fn a_search_finds_people_and_public_packages_on_one_node() {
     osv.add(OsvReport::malware("MAL-2026-2", "@acme/ui", &[]));
     osv.add(OsvReport::malware("MAL-2026-3", "paint", &["1.0.1"]));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let cluster = setup.start("search_page").await;
+    let cluster = setup.start().await;
     let own = NpmPackage::new("@acme/ui", "1.0.0");
     let published = cluster.admin().publish_npm(&own).await;
     published.expect_ok("a package");
@@ -70,9 +70,9 @@ async fn a_search_offers_only_right_commands_on_one_node() {
     let setup = Setup::nodes(1)
         .set("packages.formats", vec!["npm", "maven"])
         .set("upstream.crates-io", upstream.settings());
-    let cluster = setup.start_with("search_commands", report_crates).await;
+    let cluster = setup.start_with(report_crates).await;
     let (admin, anyone) = (cluster.admin(), Visitor::new(&cluster.public_url));
-    wait_until("unused malware is marked", WITHIN, async || {
+    wait_until("unused malware is marked", async || {
         search(&anyone, "A_Worm").await.contains("badge bad")
     })
     .await;
@@ -84,7 +84,7 @@ async fn a_search_offers_only_right_commands_on_one_node() {
     does_not_recommend_malware(&search(&anyone, "paint").await);
 
     publish_unusual_packages(&cluster).await;
-    wait_until("a program is installed", WITHIN, async || {
+    wait_until("a program is installed", async || {
         let page = search(&anyone, "hammer").await;
         assert!(!page.contains("cargo add"), "{page}");
         page.contains("cargo install --registry")
@@ -147,7 +147,7 @@ async fn public_packages_are_found(cluster: &Cluster, upstream: &NpmUpstream, an
     ] {
         assert!(used.contains(part), "{part} in {used}");
     }
-    wait_until("malware is marked", WITHIN, async || {
+    wait_until("malware is marked", async || {
         search(anyone, "worm").await.contains("badge bad")
     })
     .await;

@@ -15,7 +15,7 @@ async fn the_steps_fit_the_visitor() {
         .set("sign_in.publisher_groups", vec!["developers"])
         .set("packages.formats", vec!["npm"])
         .set("registry.read_access", "authenticated");
-    let cluster = setup.start("steps_of_the_setup").await;
+    let cluster = setup.start().await;
     let anyone = Visitor::new(&cluster.public_url);
     a_token_fits_before_there_is_a_namespace(&cluster, &anyone).await;
     publish_one_hidden_package_and_another(&cluster).await;

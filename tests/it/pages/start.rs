@@ -2,14 +2,14 @@
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, PUBLISHER_SCOPES,
-    Package, Visitor, wait_for,
+    BEFORE_FALLBACK, Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport,
+    PUBLISHER_SCOPES, Package, Visitor, wait_for_within,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::{CARD, links_after};
-use crate::public::{WITHIN, mirroring_npm, recorded, set_rules, tarball_path};
+use crate::public::{mirroring_npm, recorded, set_rules, tarball_path};
 
 const RECALL: &str = "/recall?version=npm/colors@1.0.1";
 
@@ -21,10 +21,14 @@ pub(super) async fn page_with(
     texts: &[&str],
 ) -> String {
     let visitor = Visitor::new(&cluster.public_url).with_token(token);
-    wait_for(&format!("{path} shows {texts:?}"), WITHIN, async || {
-        let page = visitor.get(path).await.expect_ok(path).text();
-        texts.iter().all(|it| page.contains(it)).then_some(page)
-    })
+    wait_for_within(
+        &format!("{path} shows {texts:?}"),
+        BEFORE_FALLBACK,
+        async || {
+            let page = visitor.get(path).await.expect_ok(path).text();
+            texts.iter().all(|it| page.contains(it)).then_some(page)
+        },
+    )
     .await
 }
 
@@ -51,7 +55,7 @@ async fn the_start_page_knows_its_visitor_on_one_node() {
     let setup = mirroring_npm(1, &upstream)
         .set("policy.osv", osv.url())
         .set("registry.read_access", "authenticated");
-    let cluster = setup.start("start_page").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let bob = admin.publisher("bob").await;

@@ -8,7 +8,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use super::sign_in;
-use crate::public::{WITHIN, mirroring_npm, recorded, set_rules, tarball_path};
+use crate::public::{mirroring_npm, recorded, set_rules, tarball_path};
 
 const CLICKS_MAX: usize = 2;
 /// The tour checks the colors of both themes at each width.
@@ -60,7 +60,7 @@ async fn everyday_jobs_take_at_most_two_clicks() {
             toml::toml! { url = "https://gitlab.example.com" },
         );
     osv.add(OsvReport::malware("MAL-2026-1", "some-package", &[]));
-    let cluster = setup.start("stories").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let (ana, hana) = (
         colleague(&admin, "ana").await,
@@ -89,7 +89,7 @@ async fn play(browser: &Browser, cluster: &Cluster, story: &Story, width: u64) {
     assert!(clicks.len() <= CLICKS_MAX);
     // Some lists, and the state of the cluster, are read in the background.
     let what = format!("the start page leads to `{job}` at {width} pixels");
-    wait_until(&what, WITHIN, async || {
+    wait_until(&what, async || {
         browser.open(&cluster.public_url).await;
         browser.can_click(clicks[0]).await
     })

@@ -182,7 +182,7 @@ async fn visit_all() -> Vec<Seen> {
         .set("issuer.gitlab", issuer)
         .set("webhook.chat", chat.chat_settings())
         .set("packages.formats", [&["image"], &FORMATS[..]].concat());
-    let cluster = setup.start("tour_of_the_pages").await;
+    let cluster = setup.start().await;
     let mut tour = Tour {
         browser: Browser::start(&cluster.scratch).await,
         visitor: Visitor::new(&cluster.public_url),
@@ -380,7 +380,7 @@ impl Tour {
             .set("registry.read_access", "authenticated")
             .set("sign_in.issuer", "https://login.example.com")
             .set("sign_in.client_id", "cratekeeper");
-        let cluster = setup.start("tour_of_a_closed_registry").await;
+        let cluster = setup.start().await;
         self.url = cluster.public_url.clone();
         self.visitor = Visitor::new(&self.url);
         self.visit("sign-in-provider", "/login/token").await;

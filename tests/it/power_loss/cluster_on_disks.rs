@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
-    Cluster, PoweredDisk, Setup, Tear, Torn, UnsyncedTails, figure, wait_until,
+    Cluster, PoweredDisk, Setup, Tear, Torn, UnsyncedTails, figure, wait_until_within,
 };
 use fastrand::Rng;
 use serde_json::Value;
@@ -48,10 +48,11 @@ pub(crate) struct OnDisks {
 
 impl OnDisks {
     /// Starts three nodes and waits until they are ready.
-    pub(crate) async fn start(setup: Setup, test: &str) -> OnDisks {
+    pub(crate) async fn start(setup: Setup) -> OnDisks {
         let mut disks = Vec::new();
         let cluster = setup
-            .start_with(test, |cluster| disks = put_on_disks(cluster))
+            .quick_elections()
+            .start_with(|cluster| disks = put_on_disks(cluster))
             .await;
         OnDisks {
             cluster,
@@ -61,9 +62,11 @@ impl OnDisks {
     }
 
     /// Configures the nodes without starting them.
-    pub(crate) async fn lay_out(setup: Setup, test: &str) -> OnDisks {
+    pub(crate) async fn lay_out(setup: Setup) -> OnDisks {
         let mut disks = Vec::new();
-        let cluster = setup.prepare(test, |cluster| disks = put_on_disks(cluster));
+        let cluster = setup
+            .quick_elections()
+            .prepare(|cluster| disks = put_on_disks(cluster));
         OnDisks {
             cluster,
             disks,
@@ -72,14 +75,14 @@ impl OnDisks {
     }
 
     /// Starts one node that also keeps its tarballs on its disk.
-    pub(crate) async fn start_with_tarballs(setup: Setup, test: &str) -> OnDisks {
+    pub(crate) async fn start_with_tarballs(setup: Setup) -> OnDisks {
         let mut disks = Vec::new();
         let prepared = |cluster: &mut Cluster| {
             disks = put_on_disks(cluster);
             let tarballs = disks[0].path().join("tarballs").display().to_string();
             cluster.nodes[0].set("tarballs.directory", tarballs);
         };
-        let cluster = setup.start_with(test, prepared).await;
+        let cluster = setup.quick_elections().start_with(prepared).await;
         OnDisks {
             cluster,
             disks,
@@ -147,7 +150,7 @@ impl OnDisks {
             let node = &mut self.cluster.nodes[*node];
             let what = format!("{} is ready after a power cut", node.name);
             let left = READY_WITHIN.saturating_sub(began.elapsed());
-            wait_until(&what, left, async || {
+            wait_until_within(&what, left, async || {
                 let ended = node.exited();
                 assert!(ended.is_none(), "{} ended: {ended:?}", node.name);
                 node.ready().await
@@ -200,7 +203,7 @@ impl OnDisks {
 
     /// Makes snapshots until the leader's log no longer reaches back to `index`.
     pub(crate) async fn purge_beyond(&self, index: u64) {
-        wait_until("the log is purged", MOMENT_WITHIN, async || {
+        wait_until_within("the log is purged", MOMENT_WITHIN, async || {
             let client = self.cluster.admin_at(self.cluster.leader().await);
             client.post("/api/v1/cluster/snapshot", &Value::Null).await;
             let state = client.cluster().await;

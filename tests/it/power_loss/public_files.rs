@@ -26,7 +26,7 @@ async fn recorded_public_files_survive_a_power_cut() {
         upstream.files.write_file(&file, bytes.clone());
     }
     let setup = mirroring_maven(1, &upstream);
-    let mut on = OnDisks::start_with_tarballs(setup, "power_cut_public").await;
+    let mut on = OnDisks::start_with_tarballs(setup).await;
     let admin = on.cluster.admin();
     let download = async || {
         for (ending, bytes) in &jars {

@@ -36,7 +36,7 @@ async fn audits_send_no_private_name() {
         upstream.add(&NpmPackage::new("left-pad", version));
     }
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let cluster = setup.start("audits").await;
+    let cluster = setup.start().await;
     let Some(office) = Office::open(&cluster, "audits").await else {
         return;
     };
@@ -65,7 +65,7 @@ async fn npm_audit_fix_installs_the_fix() {
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     upstream.add(&NpmPackage::new("left-pad", "1.0.1"));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let cluster = setup.start("audit_fix").await;
+    let cluster = setup.start().await;
     let Some(office) = Office::open(&cluster, "npm audit fix").await else {
         return;
     };
@@ -85,7 +85,7 @@ async fn npm_audit_fix_installs_the_fix() {
 async fn without_advisories_audits_fail_and_installs_stay_quiet() {
     let upstream = NpmUpstream::start().await;
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
-    let cluster = mirroring_npm(1, &upstream).start("without_osv").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let Some(office) = Office::open(&cluster, "audits without advisories").await else {
         return;
     };
@@ -110,7 +110,7 @@ async fn without_advisories_audits_fail_and_installs_stay_quiet() {
 async fn only_readers_get_audits_of_lists_and_trees() {
     let (upstream, osv) = (NpmUpstream::start().await, database().await);
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let cluster = setup.start("audit_routes").await;
+    let cluster = setup.start().await;
     let (admin, stranger) = (cluster.admin(), cluster.nodes[0].client("wrong"));
     let list = json!({"left-pad": ["1.0.1"], "@acme/secret": ["1.0.0"], "@ACME/secret": ["1.0.0"]});
     assert_eq!(stranger.post(BULK, &list).await.status, 401);

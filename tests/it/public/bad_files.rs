@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use cratekeeper_tests::{Cluster, NpmPackage, NpmUpstream, Reply, UpstreamFault, wait_until};
 use reqwest::Method;
 
-use super::{WITHIN, checked_list, list, mirroring_npm, recorded, tarball_path, use_version};
+use super::{checked_list, list, mirroring_npm, recorded, tarball_path, use_version};
 
 /// The answer for a file of this size begins before it is verified.
 const LARGE_BYTES: usize = 3 << 19;
@@ -26,14 +26,14 @@ async fn wrong_and_incomplete_npm_files_never_arrive() {
         let dist = document["versions"]["1.0.0"]["dist"].as_object_mut();
         dist.expect("an object").remove("integrity");
     });
-    let cluster = mirroring_npm(1, &upstream).start("public_bad_files").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
 
     for fault in [UpstreamFault::WrongFiles, UpstreamFault::IncompleteFiles] {
         upstream.fail(fault);
         for package in &packages {
             let (path, before) = (tarball_path(package), upstream.tarball_requests());
-            wait_until(&format!("{path} is fetched"), WITHIN, async || {
+            wait_until(&format!("{path} is fetched"), async || {
                 // A broken connection is a correct answer, too.
                 if let Ok(answer) = client.try_send(Method::GET, &path, None, &[]).await {
                     let status = answer.status;
@@ -51,7 +51,7 @@ async fn wrong_and_incomplete_npm_files_never_arrive() {
 
     upstream.recover();
     for (package, tarball) in packages.iter().zip(&tarballs) {
-        wait_until("the right file arrives", WITHIN, async || {
+        wait_until("the right file arrives", async || {
             client.get(&tarball_path(package)).await.body == tarball
         })
         .await;
@@ -65,7 +65,7 @@ async fn a_changed_npm_file_needs_an_administrator() {
     let upstream = NpmUpstream::start().await;
     let package = NpmPackage::new("left-pad", "1.0.0");
     let original = upstream.add(&package);
-    let mut cluster = mirroring_npm(1, &upstream).start("public_changed").await;
+    let mut cluster = mirroring_npm(1, &upstream).start().await;
     let (client, path) = (cluster.admin(), tarball_path(&package));
     use_version(&cluster, &package).await;
     let before = list(&client, "left-pad").await;
@@ -98,7 +98,7 @@ async fn a_changed_npm_file_needs_an_administrator() {
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_files_on_private_addresses_are_not_fetched() {
     let (upstream, internal) = (NpmUpstream::start().await, NpmUpstream::start().await);
-    let cluster = mirroring_npm(1, &upstream).start("public_addresses").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let [named, redirected] = ["named", "redirected"].map(|name| NpmPackage::new(name, "1.0.0"));
     for package in [&named, &redirected] {
         upstream.add(package);

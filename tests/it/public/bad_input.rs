@@ -35,7 +35,7 @@ async fn invalid_npm_paths_never_reach_the_upstream() {
     for name in ["left-pad", "frame", "@types/node"] {
         upstream.add(&NpmPackage::new(name, "1.0.0"));
     }
-    let cluster = mirroring_npm(1, &upstream).start("public_bad_input").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let too_long = "a".repeat(300);
     let names = INVALID_NAMES.into_iter().chain([too_long.as_str()]);
     let about_names = names.flat_map(|name| {
@@ -66,7 +66,7 @@ async fn invalid_npm_paths_never_reach_the_upstream() {
 async fn requests_for_all_npm_names_get_only_ours() {
     let upstream = NpmUpstream::start().await;
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
-    let cluster = mirroring_npm(1, &upstream).start("public_all_names").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     let own = NpmPackage::new("@acme/pad", "1.0.0");
     client.publish_npm(&own).await.expect_ok("an own package");

@@ -9,8 +9,8 @@ use serde_json::json;
 use tokio::sync::Notify;
 
 use super::{
-    Clocks, DAY, HOUR, MINUTE, WITHIN, checked_list, get_again, list, list_path, list_with,
-    mirroring_npm, tarball_path, use_version, versions,
+    Clocks, DAY, HOUR, MINUTE, checked_list, get_again, list, list_path, list_with, mirroring_npm,
+    tarball_path, use_version, versions,
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -24,7 +24,7 @@ async fn unusable_answers_leave_the_last_document() {
         UpstreamFault::Endless,
     ];
     let upstream = NpmUpstream::start().await;
-    let mut cluster = mirroring_npm(1, &upstream).start("public_unusable").await;
+    let mut cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     for fault in faults {
         let name = format!("{fault:?}").to_lowercase();
@@ -39,7 +39,7 @@ async fn unusable_answers_leave_the_last_document() {
             "{name}"
         );
         if !matches!(fault, UpstreamFault::Silent | UpstreamFault::Forgetful) {
-            wait_until(&format!("the log names {name}"), WITHIN, async || {
+            wait_until(&format!("the log names {name}"), async || {
                 let log = cluster.nodes[0].said();
                 let mut warnings = log.lines().filter(|line| line.contains("WARN"));
                 warnings.any(|line| line.contains(&format!("npm/{name}")))
@@ -59,14 +59,12 @@ async fn unusable_answers_leave_the_last_document() {
 async fn a_first_request_outlasts_a_short_outage() {
     let upstream = NpmUpstream::start().await;
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
-    let cluster = mirroring_npm(1, &upstream)
-        .start("public_short_outage")
-        .await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     upstream.fail(UpstreamFault::Throttling { seconds: 2 });
     let recovering = async {
         let has_failed = async || upstream.document_requests("left-pad") > 0;
-        wait_until("a request fails", WITHIN, has_failed).await;
+        wait_until("a request fails", has_failed).await;
         upstream.recover();
     };
     let clients = join_all((0..20).map(|_| list(&client, "left-pad")));
@@ -84,12 +82,12 @@ async fn a_first_request_outlasts_a_short_outage() {
 async fn a_first_request_outlasts_a_429_without_a_pause() {
     let upstream = NpmUpstream::start().await;
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
-    let cluster = mirroring_npm(1, &upstream).start("public_no_pause").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     upstream.fail(UpstreamFault::Throttling { seconds: 0 });
     let recovering = async {
         let has_failed = async || upstream.document_requests("left-pad") > 0;
-        wait_until("a request fails", WITHIN, has_failed).await;
+        wait_until("a request fails", has_failed).await;
         upstream.recover();
     };
     let (listed, ()) = tokio::join!(list(&client, "left-pad"), recovering);
@@ -99,7 +97,7 @@ async fn a_first_request_outlasts_a_429_without_a_pause() {
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_wait_for_a_document_that_is_arriving() {
     let upstream = NpmUpstream::start().await;
-    let mut cluster = mirroring_npm(1, &upstream).start("public_arriving").await;
+    let mut cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     for name in ["large", "silent"] {
         upstream.add(&NpmPackage::new(name, "1.0.0"));
@@ -115,7 +113,7 @@ async fn clients_wait_for_a_document_that_is_arriving() {
     upstream.reply_with_document("silent", Reply::silence());
     let delaying = async {
         let is_asked = async || upstream.document_requests("large") > 1;
-        wait_until("the check begins", WITHIN, is_asked).await;
+        wait_until("the check begins", is_asked).await;
         // This takes as long as clients wait for an upstream that sends nothing.
         assert_eq!(versions(&list(&client, "silent").await), ["1.0.0"]);
         arrival.notify_one();
@@ -129,7 +127,7 @@ async fn a_throttling_npm_upstream_gets_no_request() {
     let upstream = NpmUpstream::start().await;
     let package = NpmPackage::new("left-pad", "1.0.0");
     upstream.add(&package);
-    let cluster = mirroring_npm(1, &upstream).start("public_throttling").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     let last = list(&client, "left-pad").await;
     upstream.fail(UpstreamFault::Throttling { seconds: 3600 });
@@ -151,7 +149,7 @@ async fn an_upstream_that_always_returns_304_hides_no_version() {
     let upstream = NpmUpstream::start().await;
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     let setup = mirroring_npm(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup, "public_always_304").await else {
+    let Some((cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let client = cluster.admin();
@@ -162,7 +160,7 @@ async fn an_upstream_that_always_returns_304_hides_no_version() {
     let tarball = upstream.add(&locked);
     let checked = checked_list(&client, &upstream, "left-pad").await;
     assert_eq!(versions(&checked), ["1.0.0"], "the mirror sends no ETag");
-    wait_until("the version of a lock file is found", WITHIN, async || {
+    wait_until("the version of a lock file is found", async || {
         client.get(&tarball_path(&locked)).await.body == tarball
     })
     .await;
@@ -179,7 +177,7 @@ async fn a_removed_npm_version_is_refused_after_15_minutes() {
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     upstream.add(&removed);
     let setup = mirroring_npm(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup, "public_removal").await else {
+    let Some((cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let client = cluster.admin();
@@ -211,7 +209,7 @@ async fn an_answer_to_another_node_delays_a_removal() {
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     upstream.add(&doubted);
     let setup = mirroring_npm(3, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup, "public_disputed").await else {
+    let Some((cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let (first, second) = (cluster.admin_at(0), cluster.admin_at(1));
@@ -235,7 +233,7 @@ async fn assert_still_available(client: &Client, upstream: &NpmUpstream, package
 #[tokio::test(flavor = "multi_thread")]
 async fn json_that_is_no_document_of_the_package_is_ignored() {
     let upstream = NpmUpstream::start().await;
-    let cluster = mirroring_npm(1, &upstream).start("public_other_json").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     upstream.add(&NpmPackage::new("another", "9.0.0"));
     let answers = [

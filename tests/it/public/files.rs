@@ -15,8 +15,7 @@ use serde_json::{Value, json};
 use tokio::sync::Notify;
 
 use super::{
-    WITHIN, checked_list, list, list_path, mirroring_npm, recorded, set_rules, tarball_path,
-    use_version,
+    checked_list, list, list_path, mirroring_npm, recorded, set_rules, tarball_path, use_version,
 };
 
 const USED: &str = "public_file_used";
@@ -58,7 +57,7 @@ async fn the_upstream_sees_one_request_for_a_public_file() {
     let tarball = upstream.add(&package);
     let release = Arc::new(Notify::new());
     upstream.reply_with_tarball(&package, Reply::body(tarball.clone()).after(&release));
-    let cluster = mirroring_npm(1, &upstream).start("public_one_fetch").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let (client, path) = (cluster.admin(), tarball_path(&package));
 
     let head = client.send(Method::HEAD, &path, None).await;
@@ -67,10 +66,10 @@ async fn the_upstream_sees_one_request_for_a_public_file() {
     let downloads = join_all((0..8).map(|_| assert_arrives(&client, &package)));
     tokio::join!(downloads, async {
         let is_asked = async || upstream.tarball_requests() > 0;
-        wait_until("the upstream is asked", WITHIN, is_asked).await;
+        wait_until("the upstream is asked", is_asked).await;
         release.notify_one();
     });
-    wait_until("the use is recorded", WITHIN, async || {
+    wait_until("the use is recorded", async || {
         assert_arrives(&client, &package).await;
         let history = client.history().await;
         history.iter().any(|event| event["type"] == USED)
@@ -94,7 +93,7 @@ async fn the_upstream_sees_one_request_for_a_public_file() {
 async fn public_files_wait_for_a_leader_without_their_clients() {
     let (upstream, package) = (NpmUpstream::start().await, pad());
     upstream.add(&package);
-    let mut cluster = mirroring_npm(3, &upstream).start("public_no_leader").await;
+    let mut cluster = mirroring_npm(3, &upstream).quick_elections().start().await;
     let client = cluster.admin_at(0);
     list(&client, &package.name).await;
     cluster.wait_converged().await;
@@ -102,7 +101,7 @@ async fn public_files_wait_for_a_leader_without_their_clients() {
         node.kill();
     }
     let waiting = "cratekeeper_upstream_uses_waiting";
-    wait_until("the file waits for a leader", WITHIN, async || {
+    wait_until("the file waits for a leader", async || {
         client.get(&tarball_path(&package)).await;
         cluster.nodes[0].metric(waiting).await == Some(1.0)
     })
@@ -126,7 +125,7 @@ async fn a_full_npm_mirror_records_files_without_storing_them() {
     let mut settings = upstream.settings();
     settings.insert("stored_bytes_max".to_owned(), bytes_max.into());
     let setup = mirroring_npm(1, &upstream).set("upstream.npm", settings);
-    let cluster = setup.start("public_full").await;
+    let cluster = setup.start().await;
     let client = cluster.admin();
     use_version(&cluster, &first).await;
     use_version(&cluster, &second).await;
@@ -139,7 +138,7 @@ async fn a_full_npm_mirror_records_files_without_storing_them() {
     assert_eq!(stored, Some(bytes as f64));
     // The first use has fixed the content, also without a copy.
     upstream.add(&second.clone().file("steal.js", "tokens"));
-    wait_until("the other content is refused", WITHIN, async || {
+    wait_until("the other content is refused", async || {
         let answer = client.get(&tarball_path(&second)).await;
         assert!(answer.status == 502 || answer.body == second.tarball());
         answer.status == 502
@@ -150,7 +149,7 @@ async fn a_full_npm_mirror_records_files_without_storing_them() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_upstream_repairs_lost_and_corrupt_public_objects() {
     let (upstream, small, large) = (NpmUpstream::start().await, pad(), large());
-    let cluster = mirroring_npm(1, &upstream).start("public_repairs").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     for package in [&small, &large] {
         let tarball = upstream.add(package);
@@ -160,12 +159,12 @@ async fn the_upstream_repairs_lost_and_corrupt_public_objects() {
 
         fs::remove_file(&file).expect("the store is writable");
         assert_arrives(&client, package).await;
-        wait_until("the lost object is back", WITHIN, is_repaired).await;
+        wait_until("the lost object is back", is_repaired).await;
 
         fs::write(&file, vec![0; tarball.len()]).expect("the store is writable");
         let (path, requests) = (tarball_path(package), upstream.tarball_requests());
         // At first, the client can still follow the fetch of the last repair.
-        wait_until("the corrupt object is noticed", WITHIN, async || {
+        wait_until("the corrupt object is noticed", async || {
             match client.try_send(Method::GET, &path, None, &[]).await {
                 Ok(answer) => assert!(answer.body == tarball, "{path} has other bytes"),
                 Err(_) => assert_eq!(package.name, large.name, "a small download broke off"),
@@ -174,13 +173,13 @@ async fn the_upstream_repairs_lost_and_corrupt_public_objects() {
         })
         .await;
         assert_arrives(&client, package).await;
-        wait_until("the corrupt object is replaced", WITHIN, is_repaired).await;
+        wait_until("the corrupt object is replaced", is_repaired).await;
         assert_eq!(client.sequence().await, sequence, "repairs need no event");
     }
 
     fs::remove_file(object(&cluster, &small)).expect("the store is writable");
     upstream.reply_with_tarball(&small, Reply::status(404));
-    wait_until("a file in use is never \"not found\"", WITHIN, async || {
+    wait_until("a file in use is never \"not found\"", async || {
         client.get(&tarball_path(&small)).await.status == 502
     })
     .await;
@@ -192,7 +191,7 @@ async fn public_files_arrive_while_the_store_is_down() {
     let newer = NpmPackage::new("left-pad", "1.1.0");
     upstream.add(&package);
     upstream.add(&newer);
-    let starting = mirroring_npm(1, &upstream).start_with("public_no_store", |cluster| {
+    let starting = mirroring_npm(1, &upstream).start_with(|cluster| {
         let volume = cluster.scratch.path().join("volume");
         fs::create_dir_all(store(cluster)).expect("the directory is writable");
         fs::rename(store(cluster), &volume).expect("the directory is writable");
@@ -206,7 +205,7 @@ async fn public_files_arrive_while_the_store_is_down() {
     mount(&cluster, "no-directory");
     use_version(&cluster, &newer).await;
     mount(&cluster, "volume");
-    wait_until("the file gets an object", WITHIN, async || {
+    wait_until("the file gets an object", async || {
         assert_arrives(&client, &newer).await;
         let history = client.history().await;
         history.iter().any(|it| it["type"] == "public_file_stored")
@@ -232,7 +231,7 @@ async fn public_files_arrive_while_the_store_is_down() {
 async fn no_list_begins_again_in_an_empty_mount_point() {
     let (upstream, package) = (NpmUpstream::start().await, pad());
     upstream.add(&package);
-    let starting = mirroring_npm(1, &upstream).start_with("public_unmounted", |cluster| {
+    let starting = mirroring_npm(1, &upstream).start_with(|cluster| {
         let volume = cluster.scratch.path().join("volume");
         fs::create_dir_all(store(cluster)).expect("the directory is writable");
         fs::rename(store(cluster), &volume).expect("the directory is writable");
@@ -259,7 +258,7 @@ async fn a_download_checks_a_document_without_parsing_it() {
     let upstream = NpmUpstream::start().await;
     let package = NpmPackage::new("react", "1.0.0");
     upstream.add(&package);
-    let mut cluster = mirroring_npm(1, &upstream).start("public_unparsed").await;
+    let mut cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     use_version(&cluster, &package).await;
     let path = store(&cluster).join("public/documents/npm/27/react");
@@ -273,7 +272,7 @@ async fn a_download_checks_a_document_without_parsing_it() {
     let before = upstream.requests().len();
     assert_arrives(&client, &package).await;
     let is_asked = async || upstream.requests().len() > before;
-    wait_until("the document is checked", WITHIN, is_asked).await;
+    wait_until("the document is checked", is_asked).await;
     let check = upstream.requests().remove(before);
     assert!(check.headers.contains_key("if-none-match"));
 
@@ -282,7 +281,7 @@ async fn a_download_checks_a_document_without_parsing_it() {
     upstream.add(&NpmPackage::new("react", "1.1.0"));
     cluster.nodes[0].start_and_wait().await;
     assert_arrives(&client, &package).await;
-    wait_until("the answer is merged", WITHIN, async || record() != sound).await;
+    wait_until("the answer is merged", async || record() != sound).await;
     assert_eq!(upstream.requests().len(), before + 2);
 }
 
@@ -292,7 +291,7 @@ async fn rules_decide_about_a_stored_file_after_its_list_is_lost() {
     let package = pad().field("scripts", json!({"install": "node build.js"}));
     let unpublished = NpmPackage::new("unpublished", "1.0.0");
     let bytes = upstream.add(&package).len() + upstream.add(&unpublished).len();
-    let mut cluster = mirroring_npm(1, &upstream).start("public_lost_list").await;
+    let mut cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     use_version(&cluster, &package).await;
     use_version(&cluster, &unpublished).await;
@@ -311,7 +310,7 @@ async fn rules_decide_about_a_stored_file_after_its_list_is_lost() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bucket_keeps_public_lists_and_files() {
-    let (upstream, scratch) = (NpmUpstream::start().await, Scratch::new("public_bucket"));
+    let (upstream, scratch) = (NpmUpstream::start().await, Scratch::new());
     let s3 = S3Server::start(&scratch).await;
     let setup = mirroring_npm(1, &upstream).store(s3.store());
     let mut cluster = setup.start_in(scratch).await;
@@ -344,7 +343,7 @@ async fn an_offline_npm_mirror_has_what_was_used_until_it_stopped() {
     let unused = NpmPackage::new("left-pad", "1.1.0");
     upstream.add(&package);
     upstream.add(&unused);
-    let mut cluster = mirroring_npm(1, &upstream).start("public_offline").await;
+    let mut cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     assert_arrives(&client, &package).await;
     let node = &mut cluster.nodes[0];
@@ -377,7 +376,7 @@ async fn only_the_public_file_that_was_checked_is_accepted() {
     let upstream = NpmUpstream::start().await;
     let package = NpmPackage::new("@wide/unused", "1.0.0");
     upstream.add(&package);
-    let cluster = mirroring_npm(1, &upstream).start("public_accept").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
     list(&admin, &package.name).await;
     let changed = package.clone().file("more.js", "42");
@@ -413,9 +412,7 @@ async fn only_the_public_file_that_was_checked_is_accepted() {
 async fn a_public_file_that_changes_during_its_check_is_not_accepted() {
     let (upstream, package) = (NpmUpstream::start().await, pad());
     upstream.add(&package);
-    let cluster = mirroring_npm(1, &upstream)
-        .start("public_accept_race")
-        .await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
     let before = list(&admin, &package.name).await;
     let checked = upstream.add(&pad().file("fix.js", "42"));
@@ -426,7 +423,7 @@ async fn a_public_file_that_changes_during_its_check_is_not_accepted() {
     let path = "/api/v1/upstreams/npm/crates/left-pad/1.0.0/checksum";
     let (answer, ()) = tokio::join!(admin.put_json(path, &body), async {
         let is_asked = async || upstream.tarball_requests() > 0;
-        wait_until("the file is being checked", WITHIN, is_asked).await;
+        wait_until("the file is being checked", is_asked).await;
         upstream.add(&pad().file("steal.js", "tokens"));
         checked_list(&admin, &upstream, &package.name).await;
         release.notify_one();
@@ -444,7 +441,7 @@ async fn keys_and_attestations_are_those_of_the_upstream() {
     upstream.add(&pad());
     let attestations = upstream.attest(&attested);
     let setup = mirroring_npm(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("public_attestations").await;
+    let cluster = setup.start().await;
     let client = cluster.admin();
 
     // The paths of this package begin like those of attestations.

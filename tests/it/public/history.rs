@@ -9,7 +9,7 @@ use cratekeeper_tests::{
 };
 use time::{Date, Duration, OffsetDateTime, Time};
 
-use super::{DAY, HOUR, WITHIN, mirroring_npm, tarball_path};
+use super::{DAY, HOUR, mirroring_npm, tarball_path};
 use crate::backups::run;
 use crate::hostile_input::files_below;
 use crate::images::passing_time::Registry;
@@ -42,7 +42,7 @@ async fn stored_names(admin: &Client) -> BTreeSet<String> {
 async fn download(admin: &Client, package: &NpmPackage) {
     let answer = admin.get(&tarball_path(package)).await;
     assert_eq!(answer.expect_ok(&package.name).body, package.tarball());
-    wait_until("the file is stored", WITHIN, async || {
+    wait_until("the file is stored", async || {
         stored_names(admin).await.contains(&package.name)
     })
     .await;
@@ -79,7 +79,7 @@ pub(crate) async fn clean_after(registry: &Registry, seconds: i64) {
     };
     let before = cleanings();
     registry.jump(seconds);
-    wait_until("a cleaning", WITHIN, async || before < cleanings()).await;
+    wait_until("a cleaning", async || before < cleanings()).await;
 }
 
 /// Does nothing without libfaketime.
@@ -151,7 +151,7 @@ pub(crate) async fn only_replaceable_unused_files_are_cleaned(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cleaning_deletes_nothing_in_use() {
-    only_replaceable_unused_files_are_cleaned(Scratch::new("public_cleaning"), |setup| setup).await;
+    only_replaceable_unused_files_are_cleaned(Scratch::new(), |setup| setup).await;
 }
 
 /// Returns the file with the object of a package in a store.
@@ -171,7 +171,7 @@ async fn copy_in(store: &Path, admin: &Client, package: &NpmPackage) -> PathBuf 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restored_registry_serves_the_public_files_that_it_served() {
     let upstream = NpmUpstream::start().await;
-    let mut cluster = mirroring_npm(1, &upstream).start("public_backup").await;
+    let mut cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
     let [kept, lost] = use_packages(&admin, &upstream, ["kept", "lost"]).await;
     let store = cluster.scratch.path().join("tarballs");
@@ -193,7 +193,7 @@ async fn a_restored_registry_serves_the_public_files_that_it_served() {
     cluster.nodes[0].start_and_wait().await;
     download(&admin, &kept).await;
     upstream.recover();
-    wait_until("the lost file is fetched again", WITHIN, async || {
+    wait_until("the lost file is fetched again", async || {
         admin.get(&tarball_path(&lost)).await.body == lost.tarball()
     })
     .await;

@@ -19,15 +19,13 @@ const EXPECTED: [(&str, &str); 7] = [
     ("left-pad", "1.1.0"),
     ("old-kit", "0.1.0"),
 ];
-/// Only a client that hangs needs longer to request its first file.
-const FIRST_FILE_WITHIN: Duration = Duration::from_secs(120);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_clients_install_public_packages() {
     let upstream = NpmUpstream::start().await;
     add_packages(&upstream);
     let setup = mirroring_npm(3, &upstream).set("registry.read_access", "authenticated");
-    let mut cluster = setup.balanced().start("public_installs").await;
+    let mut cluster = setup.balanced().quick_elections().start().await;
     let Some(office) = Office::open(&cluster, "public packages").await else {
         return;
     };
@@ -47,7 +45,7 @@ async fn npm_clients_install_public_packages() {
     };
     let killing = async {
         let has_begun = async || upstream.tarball_requests() > 0;
-        wait_until("a client needs a file", FIRST_FILE_WITHIN, has_begun).await;
+        wait_until("a client needs a file", has_begun).await;
         cluster.nodes[leader].kill();
     };
     tokio::join!(installing, killing);

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::{
-    Clocks, MINUTE, WITHIN, checked_list, get_again, list, list_path, list_with, mirroring_npm,
-    recorded, set_rules, tarball_path, versions,
+    Clocks, MINUTE, checked_list, get_again, list, list_path, list_with, mirroring_npm, recorded,
+    set_rules, tarball_path, versions,
 };
 
 const PAD: &str = "left-pad";
@@ -35,7 +35,7 @@ async fn upstream_with(versions: &[&str]) -> NpmUpstream {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_public_list_is_the_same_in_each_encoding() {
     let upstream = upstream_with(&["1.0.0"]).await;
-    let cluster = mirroring_npm(1, &upstream).start("public_encodings").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let (client, path) = (cluster.admin(), list_path(PAD));
     let plain = client.get(&path).await.expect_ok("a list");
     assert_eq!(plain.header("content-encoding"), None);
@@ -65,7 +65,7 @@ async fn a_public_list_is_the_same_in_each_encoding() {
 #[tokio::test(flavor = "multi_thread")]
 async fn single_versions_and_tags_obey_the_rules() {
     let upstream = upstream_with(&["1.0.0", "1.1.0"]).await;
-    let cluster = mirroring_npm(1, &upstream).start("public_versions").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let client = cluster.admin();
     let json = async |path: &str| client.get(path).await.expect_ok(path).json();
     let (latest, tags) = ("/npm/left-pad/latest", "/npm/-/package/left-pad/dist-tags");
@@ -93,7 +93,7 @@ async fn single_versions_and_tags_obey_the_rules() {
 async fn a_hidden_package_looks_like_one_that_the_upstream_lacks() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(1, &upstream).set("registry.read_access", "authenticated");
-    let mut cluster = setup.start("public_hidden").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     for name in ["secret", "@secret/kit"] {
         let own = NpmPackage::new(name, "1.0.0");
@@ -140,7 +140,7 @@ async fn a_hidden_package_looks_like_one_that_the_upstream_lacks() {
 async fn a_token_for_some_packages_gets_no_public_ones() {
     let upstream = upstream_with(&["1.0.0"]).await;
     let setup = mirroring_npm(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("public_tokens").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let paths = [list_path(PAD), tarball_path(&NpmPackage::new(PAD, "1.0.0"))];
@@ -160,7 +160,7 @@ async fn a_token_for_some_packages_gets_no_public_ones() {
 async fn an_upgraded_registry_says_what_public_packages_need() {
     let upstream = upstream_with(&["1.0.0"]).await;
     let setup = Setup::nodes(1).set("cluster.feature_level_max", 11);
-    let mut cluster = setup.start("public_upgraded").await;
+    let mut cluster = setup.start().await;
     cluster.nodes[0].stop().await;
     cluster.nodes[0].set("packages.formats", vec!["npm"]);
     cluster.nodes[0].set("upstream.npm", upstream.settings());
@@ -176,7 +176,7 @@ async fn an_upgraded_registry_says_what_public_packages_need() {
     cluster.nodes[0].unset("cluster.feature_level_max");
     cluster.nodes[0].start_and_wait().await;
     let asks_for_namespaces = async || is_refused("cratekeeper namespace require").await;
-    wait_until("the level rises", WITHIN, asks_for_namespaces).await;
+    wait_until("the level rises", asks_for_namespaces).await;
     assert!(upstream.requests().is_empty());
     cluster.command(&["namespace", "require"]).await;
     assert_eq!(versions(&list(&admin, PAD).await), ["1.0.0"]);
@@ -185,7 +185,7 @@ async fn an_upgraded_registry_says_what_public_packages_need() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_merges_into_the_record_of_another() {
     let upstream = upstream_with(&["1.0.0"]).await;
-    let cluster = mirroring_npm(3, &upstream).start("public_merges").await;
+    let cluster = mirroring_npm(3, &upstream).start().await;
     let (first, second) = (cluster.admin_at(0), cluster.admin_at(1));
     tokio::join!(list(&first, PAD), list(&second, PAD));
     let only_seen_once = NpmPackage::new(PAD, "1.1.0");
@@ -209,7 +209,7 @@ fn record_of(cluster: &Cluster, name: &str) -> PathBuf {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restored_or_corrupt_record_does_not_stop_clients() {
     let upstream = upstream_with(&["1.0.0"]).await;
-    let mut cluster = mirroring_npm(1, &upstream).start("public_records").await;
+    let mut cluster = mirroring_npm(1, &upstream).start().await;
     let (client, record) = (cluster.admin(), record_of(&cluster, PAD));
     list(&client, PAD).await;
     let older = std::fs::read(&record).expect("there is a record");
@@ -235,7 +235,7 @@ async fn a_restored_or_corrupt_record_does_not_stop_clients() {
 async fn a_removed_npm_version_returns_after_15_minutes() {
     let upstream = upstream_with(&["1.0.0", "1.1.0"]).await;
     let setup = mirroring_npm(1, &upstream);
-    let Some((mut cluster, clocks)) = Clocks::start(setup, "public_return").await else {
+    let Some((mut cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let (client, version) = (cluster.admin(), NpmPackage::new(PAD, "1.1.0"));
@@ -261,7 +261,7 @@ async fn an_upstream_that_loses_its_packages_removes_none() {
     let upstream = NpmUpstream::start().await;
     let names: Vec<String> = (0..25).map(|number| format!("part-{number}")).collect();
     let setup = mirroring_npm(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup, "public_brake").await else {
+    let Some((cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let client = cluster.admin();

@@ -21,7 +21,7 @@ async fn notes(cluster: &Cluster, arguments: &[&str]) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn usual_mistakes_with_public_packages_get_advice() {
     let upstream = NpmUpstream::start().await;
-    let cluster = mirroring_npm(1, &upstream).start("public_mistakes").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let refused = async |arguments: &[&str], advice: &str| {
         let error = cluster.refused_command(arguments).await;
         assert!(error.contains(advice), "{arguments:?}: {error}");

@@ -5,8 +5,7 @@ use serde_json::json;
 
 use super::clients::{Office, installed, write_app};
 use super::{
-    WITHIN, apply, get_again, list, list_path, mirroring_npm, nodes, tarball_path, use_version,
-    versions,
+    apply, get_again, list, list_path, mirroring_npm, nodes, tarball_path, use_version, versions,
 };
 use crate::images::token_for;
 
@@ -17,7 +16,7 @@ async fn no_publisher_takes_a_public_name() {
         upstream.add(&NpmPackage::new(name, "1.0.0"));
     }
     let setup = mirroring_npm(3, &upstream).balanced();
-    let mut cluster = setup.start("public_names_of_npm").await;
+    let mut cluster = setup.quick_elections().start().await;
     let admin = cluster.admin();
     admin.publisher("mallory").await;
     let mallory = token_for(&admin, "mallory", &["npm:*"]).await;
@@ -66,7 +65,7 @@ async fn neither_a_team_nor_a_fork_opens_a_public_scope() {
     let upstream = NpmUpstream::start().await;
     let used = NpmPackage::new("@babel/core", "1.0.0");
     upstream.add(&used);
-    let cluster = mirroring_npm(1, &upstream).start("public_scopes").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["npm:*"]).await;
@@ -99,7 +98,7 @@ async fn neither_a_team_nor_a_fork_opens_a_public_scope() {
 async fn no_list_mixes_two_owners() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(3, &upstream).balanced().faulty();
-    let mut cluster = setup.start("public_owners").await;
+    let mut cluster = setup.quick_elections().start().await;
     a_node_that_lags_sends_no_private_name(&cluster, &upstream).await;
     let follower = (cluster.leader().await + 1) % 3;
     cluster.nodes[follower].kill();
@@ -129,7 +128,7 @@ pub(crate) async fn a_lonely_node_sends_no_new_name(cluster: &mut Cluster, upstr
         }
     }
     // At first, the node refuses all requests, because it looks for the others.
-    wait_until("the node answers alone", WITHIN, async || {
+    wait_until("the node answers alone", async || {
         let refused = lonely.get(&list_path("secret-elsewhere")).await;
         assert!(
             !upstream.has_seen("secret"),
@@ -139,7 +138,7 @@ pub(crate) async fn a_lonely_node_sends_no_new_name(cluster: &mut Cluster, upstr
         refused.text().contains("whether the name is private")
     })
     .await;
-    wait_until("the node returns what it has", WITHIN, async || {
+    wait_until("the node returns what it has", async || {
         lonely.get(&list_path("known")).await.status == 200
     })
     .await;

@@ -14,7 +14,7 @@ use crate::wounds::file_never_goes_back;
 async fn no_client_gets_an_older_list() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(3, &upstream).faulty();
-    let mut cluster = setup.start("public_older_lists").await;
+    let mut cluster = setup.quick_elections().start().await;
     older_answers_drop_no_version(&cluster, &upstream).await;
     lists_never_lose_a_rule(&cluster, &upstream).await;
 
@@ -41,9 +41,7 @@ async fn no_client_gets_an_older_list() {
 #[tokio::test(flavor = "multi_thread")]
 async fn new_clients_get_the_newest_list_in_an_outage() {
     let upstream = NpmUpstream::start().await;
-    let cluster = mirroring_npm(3, &upstream)
-        .start("public_shared_lists")
-        .await;
+    let cluster = mirroring_npm(3, &upstream).start().await;
     let (first, other) = (cluster.admin_at(0), cluster.admin_at(1));
     let old = NpmPackage::new("frame", "1.0.0");
     upstream.add(&old);

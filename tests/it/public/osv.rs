@@ -7,7 +7,7 @@ use cratekeeper_tests::{
     Client, Cluster, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, wait_until,
 };
 
-use super::{WITHIN, mirroring_npm, nodes, tarball_path};
+use super::{mirroring_npm, nodes, tarball_path};
 
 /// Returns the archive of a database as it is now.
 fn archive(cluster: &Cluster, osv: &OsvDatabase) -> Vec<u8> {
@@ -17,7 +17,7 @@ fn archive(cluster: &Cluster, osv: &OsvDatabase) -> Vec<u8> {
 
 async fn becomes(client: &Client, package: &NpmPackage, status: u16) {
     let what = format!("{} gets {status}", package.name);
-    wait_until(&what, WITHIN, async || {
+    wait_until(&what, async || {
         client.get(&tarball_path(package)).await.status == status
     })
     .await;
@@ -38,11 +38,11 @@ async fn only_a_withdrawal_makes_malware_available_again() {
     let report = OsvReport::malware("MAL-2026-1", "bad", &["1.0.0"]);
     osv.add(report.clone());
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
-    let mut cluster = setup.start("osv_withdrawal").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     assert_eq!(admin.get(&tarball_path(&bad)).await.status, 403);
     // The node uses the list before it has recorded that the archive was read.
-    wait_until("the reading is recorded", WITHIN, async || {
+    wait_until("the reading is recorded", async || {
         let read = cluster.nodes[0].metric("cratekeeper_osv_read_timestamp_seconds");
         read.await > Some(0.0)
     })
@@ -71,7 +71,7 @@ async fn a_node_records_its_copy_again_for_a_store_that_lost_it() {
     let bad = NpmPackage::new("bad", "1.0.0");
     upstream.add(&bad);
     osv.add(OsvReport::malware("MAL-2026-1", "bad", &[]));
-    let starting = mirroring_npm(1, &upstream).start_with("osv_lost_record", |cluster| {
+    let starting = mirroring_npm(1, &upstream).start_with(|cluster| {
         let directory = osv.copy_to(&cluster.scratch.path().join("osv"));
         cluster.nodes[0].set("policy.osv", directory);
     });
@@ -80,7 +80,7 @@ async fn a_node_records_its_copy_again_for_a_store_that_lost_it() {
     assert_eq!(admin.get(&tarball_path(&bad)).await.status, 403);
     let records = cluster.scratch.path().join("tarballs/public");
     let has_status = async || records.join("advisories.json").exists();
-    wait_until("the node has its copy", WITHIN, has_status).await;
+    wait_until("the node has its copy", has_status).await;
 
     cluster.nodes[0].kill();
     let complete = archive(&cluster, &osv);
@@ -90,7 +90,7 @@ async fn a_node_records_its_copy_again_for_a_store_that_lost_it() {
     fs::remove_file(records.join("advisories.json")).expect("it exists");
     cluster.nodes[0].start_and_wait().await;
     assert_eq!(admin.get(&tarball_path(&bad)).await.status, 403);
-    wait_until("the list is recorded again", WITHIN, has_status).await;
+    wait_until("the list is recorded again", has_status).await;
     let list = fs::read(records.join("advisories")).expect("a record");
     assert!(list.starts_with(b"cratekeeper advisories"));
 }
@@ -102,9 +102,9 @@ async fn no_node_of_a_new_registry_serves_malware() {
     upstream.add(&bad);
     osv.add(OsvReport::malware("MAL-2026-1", "bad", &[]));
     let setup = mirroring_npm(3, &upstream).set("policy.osv", osv.url());
-    let cluster = setup.start("osv_first_start").await;
+    let cluster = setup.start().await;
     for node in nodes(&cluster) {
-        wait_until("the node refuses it", WITHIN, async || {
+        wait_until("the node refuses it", async || {
             let status = node.get(&tarball_path(&bad)).await.status;
             assert_ne!(status, 200);
             status == 403

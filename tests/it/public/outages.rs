@@ -4,13 +4,13 @@ use cratekeeper_tests::{NpmPackage, NpmUpstream, UpstreamFault, wait_until};
 use serde_json::json;
 
 use super::clients::{NPM, Office, PNPM, YARN_4, installed, write_app};
-use super::{WITHIN, list, list_path, mirroring_npm, nodes, use_version, versions};
+use super::{list, list_path, mirroring_npm, nodes, use_version, versions};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn builds_continue_without_the_upstream() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(3, &upstream).balanced();
-    let mut cluster = setup.start("public_outages").await;
+    let mut cluster = setup.quick_elections().start().await;
     let Some(office) = Office::open(&cluster, "builds without the upstream").await else {
         return;
     };
@@ -37,7 +37,7 @@ async fn builds_continue_without_the_upstream() {
         let listed = list(&cluster.admin_at(place), "frame").await;
         assert_eq!(versions(&listed), ["2.0.0"], "{fault:?}");
         let has_failed = async || upstream.document_requests("frame") > asked;
-        wait_until("the node meets the fault", WITHIN, has_failed).await;
+        wait_until("the node meets the fault", has_failed).await;
 
         let user = office.user(program.name, &cluster.admin_token);
         write_app(&user, &json!({"frame": "^2", "left-pad": "^1"}));

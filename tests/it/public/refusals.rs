@@ -16,7 +16,7 @@ const BANNED: &str = r#"{ name = "no padding", deny = { package = "npm:left-pad"
 async fn refusals_name_their_rule() {
     let upstream = NpmUpstream::start().await;
     let setup = mirroring_npm(3, &upstream).balanced();
-    let mut cluster = setup.start("public_refusals").await;
+    let mut cluster = setup.start().await;
     let Some(office) = Office::open(&cluster, "refused public packages").await else {
         return;
     };

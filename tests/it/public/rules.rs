@@ -9,14 +9,14 @@ use cratekeeper_tests::{
 use serde_json::{Value, json};
 
 use super::{
-    Clocks, MINUTE, WITHIN, ago, apply, checked_list, list, mirroring_npm, recorded, set_rules,
+    Clocks, MINUTE, ago, apply, checked_list, list, mirroring_npm, recorded, set_rules,
     tarball_path, use_version, versions,
 };
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_in_a_refusal_allows_exactly_its_version() {
     let upstream = NpmUpstream::start().await;
-    let cluster = mirroring_npm(1, &upstream).start("public_exceptions").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = cluster.admin();
     for (name, version) in [("@types/node", "2.0.0"), ("JSONStream", "2.0.0beta")] {
         let (young, other) = (
@@ -72,9 +72,7 @@ async fn the_command_in_a_refusal_allows_exactly_its_version() {
 #[tokio::test(flavor = "multi_thread")]
 async fn explanations_send_and_reveal_no_private_name() {
     let upstream = NpmUpstream::start().await;
-    let cluster = mirroring_npm(1, &upstream)
-        .start("public_explanations")
-        .await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let private = cluster
         .refused_command(&["policy", "explain", "npm/@acme/secret@1.0.0"])
         .await;
@@ -102,7 +100,7 @@ async fn refused_versions_in_use_are_reported_with_their_users() {
     }
     let receiver = WebhookReceiver::start().await;
     let setup = mirroring_npm(1, &upstream).set("webhook.security", receiver.settings());
-    let Some((cluster, clocks)) = Clocks::start(setup, "public_refused_in_use").await else {
+    let Some((cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let admin = cluster.admin();
@@ -137,7 +135,7 @@ async fn refused_versions_in_use_are_reported_with_their_users() {
     upstream.remove(&plain);
     checked_list(&admin, &upstream, "plain").await;
     clocks.jump(16 * MINUTE);
-    let messages = wait_for("both refusals are reported", WITHIN, async || {
+    let messages = wait_for("both refusals are reported", async || {
         checked_list(&admin, &upstream, "plain").await;
         Some(receiver.accepted()).filter(|all| all.len() > 1)
     })
@@ -170,7 +168,7 @@ async fn new_malware_in_use_is_reported_once_by_any_leader() {
     let setup = mirroring_npm(3, &upstream)
         .set("policy.osv", osv.url())
         .set("webhook.security", receiver.settings());
-    let mut cluster = setup.start("public_reports").await;
+    let mut cluster = setup.quick_elections().start().await;
     for name in ["worm-a", "worm-b", "flawed", "later"] {
         let package = NpmPackage::new(name, "1.0.0");
         upstream.add(&package);
@@ -188,7 +186,7 @@ async fn new_malware_in_use_is_reported_once_by_any_leader() {
         let leader = cluster.leader().await;
         reports.into_iter().for_each(|report| osv.add(report));
         cluster.nodes[leader].kill();
-        let message = wait_for("the malware is reported", WITHIN, async || {
+        let message = wait_for("the malware is reported", async || {
             let mut messages = receiver.accepted().into_iter();
             messages.find(|it| it["data"]["refused"][0]["name"] == names[0])
         })
@@ -207,9 +205,7 @@ async fn new_malware_in_use_is_reported_once_by_any_leader() {
 #[tokio::test(flavor = "multi_thread")]
 async fn administrators_learn_that_npm_has_no_protection_from_malware() {
     let upstream = NpmUpstream::start().await;
-    let cluster = mirroring_npm(1, &upstream)
-        .start("public_unprotected")
-        .await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let gap = "rule refuses malware from the upstream";
     let file = cluster.scratch.path().join("policy.toml");

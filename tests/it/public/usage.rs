@@ -4,12 +4,12 @@ use std::fs;
 use std::time::Duration;
 
 use cratekeeper_tests::{
-    Client, Cluster, IdentityProvider, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, Package,
-    Upstream, Visitor, wait_until,
+    BEFORE_FALLBACK, Client, Cluster, IdentityProvider, NO_TOKEN, NpmPackage, NpmUpstream,
+    OsvDatabase, Package, Upstream, Visitor, wait_until_within,
 };
 use serde_json::{Value, json};
 
-use super::{WITHIN, ago, mirroring_npm, recorded, tarball_path, use_version};
+use super::{ago, mirroring_npm, recorded, tarball_path, use_version};
 use crate::images::{small_image, token_for};
 use crate::trusted_jobs::{gitlab_job, trust};
 
@@ -46,7 +46,7 @@ pub(crate) fn stored_lines(cluster: &Cluster) -> Vec<String> {
 
 /// Waits until a node has written a record, which it does after its start.
 async fn wait_for_record(admin: &Client) {
-    wait_until("the first record", WITHIN, async || {
+    wait_until_within("the first record", BEFORE_FALLBACK, async || {
         !users(admin, "any", "1.0.0").await["recorded_since"].is_null()
     })
     .await;
@@ -96,7 +96,7 @@ async fn jobs_count_for_their_projects_through_all_nodes() {
     let setup = mirroring_npm(3, &upstream)
         .set("policy.osv", osv.url())
         .set("issuer.gitlab", gitlab.issuer_settings());
-    let mut cluster = setup.start("public_users").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     admin.publisher("alice").await;
     let alice = token_for(&admin, "alice", &["npm:*"]).await;
@@ -159,7 +159,7 @@ async fn downloads_of_all_kinds_are_recorded_but_people_only_if_allowed() {
         .set("packages.formats", vec!["npm", "image"])
         .set("registry.read_access", "authenticated")
         .set("registry.record_people", false);
-    let mut cluster = setup.start("public_people").await;
+    let mut cluster = setup.start().await;
     let (admin, image) = (cluster.admin(), small_image(1));
     admin.publish_npm(&own).await.expect_ok("a package");
     let krate = Package::new("anvils", "1.0.0");
@@ -208,7 +208,7 @@ async fn the_page_of_a_public_package_says_whether_builds_can_use_it() {
     let young = NpmPackage::new("@types/diff", "2.0.0");
     upstream.add_published(&young, &ago(Duration::from_secs(60)));
     upstream.add(&NpmPackage::new("index", "1.0.0"));
-    let cluster = mirroring_npm(1, &upstream).start("public_page").await;
+    let cluster = mirroring_npm(1, &upstream).start().await;
     let visitor = Visitor::new(&cluster.public_url);
     let admin = visitor.with_token(&cluster.admin_token);
     let shows = async |visitor: &Visitor, path: &str, parts: &[&str]| {

@@ -1,9 +1,9 @@
 //! The age of a version comes from its place in the checksum database, which neither its author nor a proxy can choose.
 
-use cratekeeper_tests::{Cluster, GoUpstream, wait_until};
+use cratekeeper_tests::{BEFORE_FALLBACK, Cluster, GoUpstream, wait_until_within};
 
 use super::{Office, mirroring_go};
-use crate::public::{Clocks, HOUR, WITHIN};
+use crate::public::{Clocks, HOUR};
 
 const KIT: &str = "example.net/kit";
 const COMMIT: &str = "v0.0.0-20200101000000-abcdef123456";
@@ -34,7 +34,7 @@ pub(crate) async fn forged_numbers_are_refused(cluster: &Cluster, upstream: &GoU
 async fn forged_dates_make_no_module_older() {
     let upstream = GoUpstream::start().await;
     upstream.publish(KIT, "v1.0.0", &[]);
-    let starting = Clocks::start(mirroring_go(1, &upstream), "go_ages");
+    let starting = Clocks::start(mirroring_go(1, &upstream));
     let Some((mut cluster, clocks)) = starting.await else {
         return;
     };
@@ -70,7 +70,7 @@ async fn forged_dates_make_no_module_older() {
     let before = sizes();
     cluster.nodes[0].kill();
     cluster.nodes[0].start_and_wait().await;
-    wait_until("the leader notes the size", WITHIN, async || {
+    wait_until_within("the leader notes the size", BEFORE_FALLBACK, async || {
         let latest = admin.get("/go/sumdb/sum.example.net/latest").await;
         let current = upstream.files.read("/sumdb/sum.example.net/latest");
         sizes() > before && current.is_some_and(|it| it == latest.text())

@@ -14,11 +14,11 @@ const RECORD: &str = "/api/v1/upstreams/go/bundle/record";
 #[tokio::test(flavor = "multi_thread")]
 async fn excerpts_of_the_checksum_database_fit_in_any_order() {
     let upstream = GoUpstream::start().await;
-    let open = mirroring_go(1, &upstream).start("go_excerpts_open").await;
+    let open = mirroring_go(1, &upstream).start().await;
     let mut offline = upstream.settings();
     offline.insert("offline".to_owned(), true.into());
     let setup = mirroring_go(1, &upstream).set("upstream.go", offline);
-    let closed = setup.start("go_excerpts_closed").await;
+    let closed = setup.start().await;
     let (exporter, importer) = (open.admin(), closed.admin());
     let rules = json!([{"name": "removed", "deny": {"removed_upstream": true}}]);
     set_rules(&exporter, rules).await;

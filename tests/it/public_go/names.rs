@@ -19,7 +19,7 @@ async fn publish(admin: &Client, module: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cached_go_name_becomes_private_immediately() {
     let upstream = GoUpstream::start().await;
-    let cluster = mirroring_go(1, &upstream).start("go_cached_names").await;
+    let cluster = mirroring_go(1, &upstream).start().await;
     cached_names_become_private(&cluster, &upstream).await;
 }
 
@@ -59,7 +59,7 @@ async fn no_private_go_path_reaches_the_upstream() {
     let upstream = GoUpstream::start().await;
     upstream.publish("example.net/pad", "v1.0.0", &[]);
     upstream.publish("example.com/acme/kit", "v1.9.0", &[]);
-    let cluster = mirroring_go(1, &upstream).start("go_names").await;
+    let cluster = mirroring_go(1, &upstream).start().await;
     let admin = cluster.admin();
     // No namespace contains the second one.
     let ours = ["example.com/acme/kit", "example.org/secret/tool"];

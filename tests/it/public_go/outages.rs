@@ -32,7 +32,7 @@ async fn with_two_versions() -> GoUpstream {
 #[tokio::test(flavor = "multi_thread")]
 async fn paths_above_a_module_delay_no_build_in_an_outage() {
     let upstream = with_two_versions().await;
-    let mut cluster = mirroring_go(1, &upstream).start("go_parents").await;
+    let mut cluster = mirroring_go(1, &upstream).start().await;
     let admin = cluster.admin();
     let refused = ["/example.net/@v/list", "/example.net/shop/@v/v1.0.0.info"];
     for path in refused {
@@ -58,7 +58,7 @@ async fn paths_above_a_module_delay_no_build_in_an_outage() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_branch_follows_a_slow_upstream_and_outlasts_it() {
     let upstream = with_two_versions().await;
-    let cluster = mirroring_go(1, &upstream).start("go_branches").await;
+    let cluster = mirroring_go(1, &upstream).start().await;
     let admin = cluster.admin();
     // Missing branches must not take the places of real ones.
     for number in 0..200 {
@@ -85,7 +85,7 @@ async fn a_branch_follows_a_slow_upstream_and_outlasts_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn all_nodes_know_the_last_commit_of_a_branch() {
     let upstream = with_two_versions().await;
-    let cluster = mirroring_go(3, &upstream).start("go_shared_branches").await;
+    let cluster = mirroring_go(3, &upstream).start().await;
     let path = format!("/go{MAIN}");
     let main = async |node| {
         let answer = cluster.admin_at(node).get(&path).await;
@@ -106,7 +106,7 @@ async fn all_nodes_know_the_last_commit_of_a_branch() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_branch_in_memory_outlasts_the_store() {
-    let scratch = Scratch::new("go_without_store");
+    let scratch = Scratch::new();
     let s3 = S3Server::start(&scratch).await;
     let faulty = FaultyStore::in_front_of(&s3.endpoint(), Ipv4Addr::LOCALHOST).await;
     let store = Store::S3 {

@@ -18,7 +18,7 @@ async fn a_proxy_cannot_change_a_go_module() {
     let files = &upstream.files;
     files.remove("/sumdb/sum.example.net/supported");
     let setup = mirroring_go(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("go_verification").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let rules = json!([{"name": "removed", "deny": {"removed_upstream": true}}]);
     set_rules(&admin, rules).await;

@@ -9,11 +9,10 @@ use reqwest::Method;
 
 use super::{mirroring_images, wait_recorded};
 use crate::images::small_image;
-use crate::public::WITHIN;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_upstreams_of_images_never_look_like_missing_ones() {
-    let (upstream, scratch) = (ImageUpstream::start().await, Scratch::new("bad_hub"));
+    let (upstream, scratch) = (ImageUpstream::start().await, Scratch::new());
     upstream.require_login("alice", "secret");
     let password = scratch.path().join("password");
     fs::write(&password, "alice:wrong").expect("the test's directory is writable");
@@ -50,7 +49,7 @@ async fn wrong_layers_never_arrive(cluster: &Cluster, upstream: &ImageUpstream) 
         for digest in content.blobs[1..].iter().map(|blob| digest_of(blob)) {
             let path = image.path(&format!("blobs/{digest}"));
             let before = upstream.blob_requests(&digest);
-            wait_until(&format!("{path} is fetched"), WITHIN, async || {
+            wait_until(&format!("{path} is fetched"), async || {
                 // A broken connection is a correct answer, too.
                 if let Ok(answer) = client.try_send(Method::GET, &path, None, &[]).await {
                     let status = answer.status;
@@ -63,7 +62,7 @@ async fn wrong_layers_never_arrive(cluster: &Cluster, upstream: &ImageUpstream) 
     }
     upstream.recover();
     let is_right = async || image.compare("1", &content).await.is_ok();
-    wait_until("the right layers arrive", WITHIN, is_right).await;
+    wait_until("the right layers arrive", is_right).await;
     wait_recorded(cluster, &[&content]).await;
     content
 }

@@ -15,7 +15,6 @@ use super::{mirroring_images, wait_recorded};
 use crate::images::daemons::{Run, start_containerd};
 use crate::images::programs::{PROGRAMS, User, succeeded};
 use crate::images::real_clients::host;
-use crate::public::WITHIN;
 
 /// A program that pulls from one registry, each time into an empty directory.
 pub(super) struct Puller<'a> {
@@ -81,7 +80,7 @@ async fn clients_pull_ten_kinds_of_public_images() {
     let upstream = ImageUpstream::start().await;
     let (samples, public_host) = (upstream.add_samples(), upstream.host());
     let setup = mirroring_images(3, &upstream).balanced();
-    let mut cluster = setup.start("public_images").await;
+    let mut cluster = setup.quick_elections().start().await;
     let own_host = host(&cluster).to_owned();
     let (Some(direct), Some(skopeo), Some(crane)) = (
         Puller::new("skopeo", &cluster, &public_host),
@@ -108,7 +107,7 @@ async fn clients_pull_ten_kinds_of_public_images() {
     };
     let killing = async {
         let has_begun = async || upstream.pulls() > pulls;
-        wait_until("a client needs a manifest", WITHIN, has_begun).await;
+        wait_until("a client needs a manifest", has_begun).await;
         cluster.nodes[leader].kill();
     };
     tokio::join!(pulling, killing);
@@ -132,7 +131,7 @@ async fn clients_pull_ten_kinds_of_public_images() {
         node.wait_ready().await;
     }
     let is_back = async || cluster.admin().get("/v2/").await.status == 200;
-    wait_until("the balancer finds a node", WITHIN, is_back).await;
+    wait_until("the balancer finds a node", is_back).await;
     for sample in &samples {
         let name = format!("hub/{}", sample.reference());
         skopeo.assert_pulls(&name, &sample.content).await;

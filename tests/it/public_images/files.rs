@@ -14,7 +14,7 @@ use super::{mirroring_images, wait_recorded};
 use crate::hostile_input::files_below;
 use crate::images::passing_time::Registry;
 use crate::public::history::{clean_after, record_quiet_day};
-use crate::public::{DAY, HOUR, WITHIN};
+use crate::public::{DAY, HOUR};
 
 const UNUSED_DAYS: i64 = 5;
 
@@ -34,7 +34,7 @@ async fn a_public_image_in_use_keeps_all_its_layers() {
     let mut settings = upstream.settings();
     settings.insert("unused_days".to_owned(), UNUSED_DAYS.into());
     let setup = mirroring_images(1, &upstream).set("upstream.hub", settings);
-    let Some(mut registry) = Registry::start(setup, Scratch::new("public_layers")).await else {
+    let Some(mut registry) = Registry::start(setup, Scratch::new()).await else {
         let reason = "skipped: libfaketime is not installed: run scripts/setup";
         return figure("cleaning of public images", reason);
     };
@@ -76,7 +76,7 @@ async fn a_lost_layer_is_repaired(registry: &Registry, content: &ImageContent) {
     fs::remove_file(object).expect("the store is writable");
     let image = registry.admin.image("hub/library/web");
     image.assert_has("1", content).await;
-    wait_until("the object is back", WITHIN, async || is_base(object)).await;
+    wait_until("the object is back", async || is_base(object)).await;
 }
 
 /// Returns how far the clock is ahead afterwards.
@@ -109,7 +109,7 @@ async fn only_unshared_files_are_cleaned(registry: &Registry, unused: &ImageCont
 async fn a_pull_stores_cleaned_files_again(registry: &Registry, cleaned: &ImageContent) {
     let image = registry.admin.image("hub/library/web");
     image.assert_has("0", cleaned).await;
-    wait_until("three cleaned files are stored again", WITHIN, async || {
+    wait_until("three cleaned files are stored again", async || {
         let mut events = registry.admin.history().await;
         events.retain(|event| event["type"] == "public_file_stored");
         events.len() == 6
@@ -125,7 +125,7 @@ async fn wait_for_check(cluster: &mut Cluster, upstream: &ImageUpstream) {
     );
     cluster.nodes[0].kill();
     cluster.nodes[0].start_and_wait().await;
-    wait_until("the node checks the tag", WITHIN, async || {
+    wait_until("the node checks the tag", async || {
         image.head("manifests/1").await;
         upstream.tag_checks() > before
     })
@@ -135,7 +135,7 @@ async fn wait_for_check(cluster: &mut Cluster, upstream: &ImageUpstream) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_layer_without_space_for_a_file_is_relayed() {
     let upstream = ImageUpstream::start().await;
-    let cluster = mirroring_images(1, &upstream).start("relayed").await;
+    let cluster = mirroring_images(1, &upstream).start().await;
     let (client, image) = (cluster.admin(), cluster.admin().image("hub/library/web"));
     let layer: Vec<u8> = (0..3 << 20).map(|it: u32| it.to_le_bytes()[1]).collect();
     let content = ImageContent::with(vec!["{}".into(), layer.clone().into()]);
@@ -167,7 +167,7 @@ async fn skipped_layers_are_stored_within_the_limit() {
     let mut settings = upstream.settings();
     settings.insert("stored_bytes_max".to_owned(), 100_000.into());
     let setup = mirroring_images(1, &upstream).set("upstream.hub", settings);
-    let cluster = setup.start("skipped_layers").await;
+    let cluster = setup.start().await;
     let image = cluster.admin().image("hub/library/web");
     let large = vec![7; 200_000].into();
     let blobs = vec!["{}".into(), large, "base".into(), "top".into()];
@@ -182,7 +182,7 @@ async fn skipped_layers_are_stored_within_the_limit() {
         image.get(&path).await.expect_ok(&path);
     }
     let is_fetched = async || requests() == [1, 0, 1, 1];
-    wait_until("the skipped layer is fetched", 3 * WITHIN, is_fetched).await;
+    wait_until("the skipped layer is fetched", is_fetched).await;
     image.assert_has("1", &content).await;
     wait_recorded(&cluster, &[&content]).await;
     image.assert_has("1", &content).await;
@@ -208,6 +208,6 @@ async fn occupy_the_space(cluster: &Cluster, upstream: &ImageUpstream) {
     });
     tokio::select! {
         answer = image.get(&path) => panic!("{}", answer.text()),
-        () = wait_until("the node asks for the layer", WITHIN, is_asked) => {}
+        () = wait_until("the node asks for the layer", is_asked) => {}
     }
 }

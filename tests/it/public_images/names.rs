@@ -12,7 +12,7 @@ use crate::images::small_image;
 async fn own_and_public_images_never_replace_each_other() {
     let upstream = ImageUpstream::start().await;
     let setup = mirroring_images(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("image_names").await;
+    let cluster = setup.start().await;
     containerd_gets_the_image_of_the_host_that_it_names(&cluster, &upstream).await;
     short_names_lead_to_the_library(&cluster, &upstream).await;
     no_one_changes_public_names(&cluster, &upstream).await;

@@ -15,7 +15,7 @@ use crate::public::{nodes, set_rules};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn any_node_continues_the_pull_of_a_public_image() {
-    let (upstream, scratch) = (ImageUpstream::start().await, Scratch::new("public_nodes"));
+    let (upstream, scratch) = (ImageUpstream::start().await, Scratch::new());
     let s3 = S3Server::start(&scratch).await;
     let setup = mirroring_images(3, &upstream).store(s3.store());
     let closed = setup.set("registry.read_access", "authenticated");

@@ -13,7 +13,7 @@ const CLIENTS: usize = 8;
 #[tokio::test(flavor = "multi_thread")]
 async fn one_pull_is_one_request() {
     let upstream = ImageUpstream::start().await;
-    let cluster = mirroring_images(1, &upstream).start("one_pull").await;
+    let cluster = mirroring_images(1, &upstream).start().await;
     clients_share_requests(&cluster, &upstream).await;
 
     let Some(skopeo) = Puller::new("skopeo", &cluster, host(&cluster)) else {

@@ -5,13 +5,13 @@ use serde_json::json;
 
 use super::{mirroring_images, wait_recorded};
 use crate::images::{small_image, small_index};
-use crate::public::{Clocks, DAY, HOUR, WITHIN, set_rules};
+use crate::public::{Clocks, DAY, HOUR, set_rules};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tags_keep_their_allowed_manifest() {
     let upstream = ImageUpstream::start().await;
     let setup = mirroring_images(1, &upstream);
-    let Some((mut cluster, clocks)) = Clocks::start(setup, "public_tags").await else {
+    let Some((mut cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let [old, new] = a_young_manifest_waits(&mut cluster, &upstream).await;
@@ -44,7 +44,7 @@ pub(crate) async fn a_young_manifest_waits(
     // A node checks a tag every five minutes, and after its start.
     cluster.nodes[0].kill();
     cluster.nodes[0].start_and_wait().await;
-    wait_until("the node checks the tag", WITHIN, async || {
+    wait_until("the node checks the tag", async || {
         image.head("manifests/1").await;
         upstream.tag_checks() > 1
     })
@@ -57,7 +57,7 @@ pub(crate) async fn a_young_manifest_waits(
 }
 
 async fn wait_for_tag(image: &Image, content: &ImageContent) {
-    wait_until("the tag moves", WITHIN, async || {
+    wait_until("the tag moves", async || {
         let answer = image.head("manifests/1").await;
         answer.header("docker-content-digest") == Some(&content.digest())
     })

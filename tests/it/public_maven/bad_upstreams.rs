@@ -11,7 +11,7 @@ use time::{Duration, OffsetDateTime, Time};
 use super::{get, listed, mirroring_maven, path};
 use crate::images::passing_time::Registry;
 use crate::public::history::{clean_after, record_quiet_day};
-use crate::public::{Clocks, WITHIN, nodes, recorded, set_rules};
+use crate::public::{Clocks, nodes, recorded, set_rules};
 
 /// None of them changes a list. The last one pauses all requests.
 const FAULTS: [UpstreamFault; 6] = [
@@ -26,7 +26,7 @@ const FAULTS: [UpstreamFault; 6] = [
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bad_maven_upstream_changes_nothing_that_clients_have() {
     let upstream = MavenUpstream::start().await;
-    let starting = Clocks::start(mirroring_maven(1, &upstream), "maven_bad_upstream");
+    let starting = Clocks::start(mirroring_maven(1, &upstream));
     let Some((cluster, clocks)) = starting.await else {
         return;
     };
@@ -136,7 +136,7 @@ async fn nodes_share_probes_and_each_name_has_one_repository() {
     let mut settings = android.settings();
     settings.insert("packages".to_owned(), vec!["androidx.*"].into());
     let setup = mirroring_maven(3, &central).set("upstream.android", settings);
-    let cluster = setup.start("maven_two_upstreams").await;
+    let cluster = setup.start().await;
     let clients = nodes(&cluster);
     let artifacts = Vec::from_iter((0..12).map(|it| format!("androidx.core:core:1.{it}")));
     for artifact in &artifacts {
@@ -217,7 +217,7 @@ async fn cleaning_keeps_the_jar_that_the_upstream_has_replaced() {
     let mut settings = upstream.settings();
     settings.insert("unused_days".to_owned(), 2.into());
     let setup = mirroring_maven(1, &upstream).set("upstream.maven", settings);
-    let Some(registry) = Registry::start(setup, Scratch::new("maven_cleaning")).await else {
+    let Some(registry) = Registry::start(setup, Scratch::new()).await else {
         let reason = "skipped: libfaketime is not installed: run scripts/setup";
         return figure("cleaning of Maven files", reason);
     };
@@ -260,7 +260,7 @@ async fn check_list(client: &Client, upstream: &MavenUpstream, name: &str) {
     let before = requests();
     let known = client.get(&address).await.expect_ok(name);
     let headers = [("if-none-match", known.header("etag").expect("an ETag"))];
-    wait_until(&format!("a check of {name}"), WITHIN, async || {
+    wait_until(&format!("a check of {name}"), async || {
         let answer = client.try_send(Method::GET, &address, None, &headers).await;
         assert!(answer.is_ok_and(|it| it.status < 400), "{name}");
         requests() > before

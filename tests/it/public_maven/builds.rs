@@ -1,7 +1,5 @@
 //! Real Maven gets its plugins, public artifacts and those of the company from one URL.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{
     ClientNetwork, Cluster, MavenUpstream, PackageUser, UpstreamFault, wait_until,
 };
@@ -10,8 +8,6 @@ use time::OffsetDateTime;
 use super::{deploy, listed, mirroring_maven};
 use crate::public::recorded;
 
-/// Only a client that hangs needs longer to request its first file.
-const FIRST_FILE_WITHIN: Duration = Duration::from_secs(120);
 const YOUNG: &str = "org.example:lib:1.2";
 /// The JARs that the app needs, directly or not.
 const EXPECTED: &str = "Base-2.0.jar\nkit-1.0.jar\nlib-1.1.jar\n";
@@ -20,23 +16,23 @@ const EXPECTED: &str = "Base-2.0.jar\nkit-1.0.jar\nlib-1.1.jar\n";
 async fn maven_builds_through_three_nodes_and_without_the_upstream() {
     // The first goal needs the list of a group, and the newest version of its plugin.
     let goals = "help:evaluate -Dexpression=project.version compile";
-    builds("mvn", goals, "maven_builds").await;
+    builds("mvn", goals).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn deployments_of_maven_4_work_next_to_a_mirror() {
-    let Some(cluster) = builds("mvn4", "deploy", "maven_4_builds").await else {
+    let Some(cluster) = builds("mvn4", "deploy").await else {
         return;
     };
     let versions = listed(&cluster.admin(), "com/acme/app", "version").await;
     assert_eq!(versions, ["1.0-SNAPSHOT"]);
 }
 
-async fn builds(program: &str, goals: &str, test: &str) -> Option<Cluster> {
+async fn builds(program: &str, goals: &str) -> Option<Cluster> {
     let upstream = MavenUpstream::start().await;
     add_artifacts(&upstream);
     let setup = mirroring_maven(3, &upstream).set("registry.read_access", "authenticated");
-    let mut cluster = setup.balanced().start(test).await;
+    let mut cluster = setup.balanced().quick_elections().start().await;
     let isolated = ClientNetwork::new(&cluster.scratch, "Maven", &[program, "javac"]).await?;
     let network = isolated.with(&cluster.public_url);
     let admin = cluster.admin();
@@ -56,7 +52,7 @@ async fn builds(program: &str, goals: &str, test: &str) -> Option<Cluster> {
     let leader = cluster.leader().await;
     let killing = async {
         let has_begun = async || upstream.files.has_seen(".jar");
-        wait_until("Maven needs a JAR", FIRST_FILE_WITHIN, has_begun).await;
+        wait_until("Maven needs a JAR", has_begun).await;
         cluster.nodes[leader].kill();
     };
     tokio::join!(build(&alice), killing);

@@ -5,13 +5,16 @@ use std::sync::Arc;
 
 use cratekeeper_formats::maven::hash;
 use cratekeeper_formats::public::Algorithm;
-use cratekeeper_tests::{Client, Cluster, MavenUpstream, Reply, UpstreamFault, wait_until};
+use cratekeeper_tests::{
+    BEFORE_FALLBACK, Client, Cluster, MavenUpstream, Reply, UpstreamFault, wait_until,
+    wait_until_within,
+};
 use reqwest::Method;
 use tokio::sync::Notify;
 
 use super::{get, listed, mirroring_maven, path};
 use crate::packages::{objects_in, store_of};
-use crate::public::{WITHIN, recorded};
+use crate::public::recorded;
 
 const FOLDER: &str = "org/example/Lib";
 const LIB: &str = "org.example:Lib:1.0";
@@ -24,7 +27,7 @@ const ENDINGS: [&str; 5] = [".pom", ".jar", "-jre.jar", ".module", ".jar.asc"];
 async fn maven_files_are_verified_and_outlast_the_upstream() {
     let upstream = MavenUpstream::start().await;
     add_files(&upstream);
-    let mut cluster = mirroring_maven(1, &upstream).start("maven_files").await;
+    let mut cluster = mirroring_maven(1, &upstream).start().await;
     let admin = cluster.admin();
     for fault in [UpstreamFault::LoginPage, UpstreamFault::WrongFiles] {
         upstream.files.fail(fault);
@@ -46,13 +49,13 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
     upstream.publish("org.example:Lib:1.1", &[]);
     restart(&mut cluster).await;
     let is_complete = async || listed(&admin, FOLDER, "release").await == ["1.1"];
-    wait_until("the list has the new version", WITHIN, is_complete).await;
+    wait_until("the list has the new version", is_complete).await;
     upstream.files.fail(UpstreamFault::Down);
     restart(&mut cluster).await;
     build(&admin, &upstream).await;
     assert_eq!(listed(&admin, FOLDER, "release").await, ["1.0-jre"]);
     upstream.files.recover();
-    wait_until("the list is complete again", WITHIN, is_complete).await;
+    wait_until_within("the list is complete again", BEFORE_FALLBACK, is_complete).await;
 
     restart(&mut cluster).await;
     Box::pin(one_failure_shortens_no_list(&admin, &upstream)).await;
@@ -65,7 +68,7 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
         upstream.files.fail(fault);
         restart(&mut cluster).await;
         let is_short = async || listed(&admin, FOLDER, "release").await == ["1.0-jre"];
-        wait_until(&format!("{fault:?} is an outage"), WITHIN, is_short).await;
+        wait_until(&format!("{fault:?} is an outage"), is_short).await;
     }
 }
 
@@ -73,7 +76,7 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
 async fn prefetch_repairs_lost_files_that_builds_get_from_memory() {
     let upstream = MavenUpstream::start().await;
     upstream.publish(LIB, &[]);
-    let mut cluster = mirroring_maven(1, &upstream).start("maven_memory").await;
+    let mut cluster = mirroring_maven(1, &upstream).start().await;
     let jars = [
         ("-small.jar", vec![1; 3_000]),
         ("-large.jar", vec![2; 600_000]),
@@ -109,7 +112,7 @@ async fn prefetch_repairs_lost_files_that_builds_get_from_memory() {
         .command(&["upstream", "prefetch", &lock.to_string_lossy()])
         .await;
     let are_back = async || objects_in(&store).is_superset(&objects);
-    wait_until("the lost objects are back", WITHIN, are_back).await;
+    wait_until("the lost objects are back", are_back).await;
 }
 
 /// The node has not checked the list since its start.
@@ -119,7 +122,7 @@ async fn one_failure_shortens_no_list(client: &Client, upstream: &MavenUpstream)
     let (before, ready) = (requests(), Arc::new(Notify::new()));
     files.reply(&list, Reply::status(503).after(&ready));
     let recovering = async {
-        wait_until("a check of the list", WITHIN, async || requests() > before).await;
+        wait_until("a check of the list", async || requests() > before).await;
         files.recover();
         ready.notify_one();
     };

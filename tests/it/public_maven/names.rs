@@ -8,7 +8,7 @@ use super::{deploy, get, listed, mirroring_maven};
 async fn no_private_maven_name_reaches_the_upstream() {
     let upstream = MavenUpstream::start().await;
     let setup = mirroring_maven(1, &upstream).set("packages.maven_fallback", upstream.files.url());
-    let cluster = setup.start("maven_owners").await;
+    let cluster = setup.start().await;
     own_groups_stay_here(&cluster, &upstream).await;
 
     let admin = cluster.admin();

@@ -13,7 +13,7 @@ const FOLDER: &str = "org/example/lib";
 #[tokio::test(flavor = "multi_thread")]
 async fn young_versions_need_an_earlier_use() {
     let upstream = MavenUpstream::start().await;
-    let cluster = mirroring_maven(1, &upstream).start("maven_young").await;
+    let cluster = mirroring_maven(1, &upstream).start().await;
     Box::pin(young_versions_are_refused(&cluster, &upstream)).await;
 }
 

@@ -12,7 +12,7 @@ use super::{
     checked_list, file_path, get_list, list, list_with, mirroring_python, use_file, versions,
     yanked,
 };
-use crate::public::{Clocks, DAY, HOUR, MINUTE, WITHIN};
+use crate::public::{Clocks, DAY, HOUR, MINUTE};
 
 const JSON: &str = "application/vnd.pypi.simple.v1+json";
 
@@ -21,7 +21,7 @@ const JSON: &str = "application/vnd.pypi.simple.v1+json";
 async fn unusable_answers_leave_the_last_list() {
     let upstream = PypiUpstream::start().await;
     let setup = mirroring_python(1, &upstream);
-    let mut cluster = setup.start("python_unusable").await;
+    let mut cluster = setup.start().await;
     let client = cluster.admin();
     upstream.add(&Wheel::new("another", "9.0"));
     let another = upstream.document("another").to_string();
@@ -50,7 +50,7 @@ async fn unusable_answers_leave_the_last_list() {
     });
     join_all(checks).await;
     for (name, _) in &answers[2..] {
-        wait_until(&format!("the log names {name}"), WITHIN, async || {
+        wait_until(&format!("the log names {name}"), async || {
             let log = cluster.nodes[0].said();
             let mut warnings = log.lines().filter(|line| line.contains("WARN"));
             warnings.any(|line| line.contains(&format!("pypi/{name}")))
@@ -72,7 +72,7 @@ async fn unusable_answers_leave_the_last_list() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_first_list_outlasts_a_login_page_and_a_pause() {
     let upstream = PypiUpstream::start_with(PypiFeatures::NONE).await;
-    let cluster = mirroring_python(1, &upstream).start("python_first").await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let client = cluster.admin();
     let faults = [
         ("left-pad", UpstreamFault::LoginPage),
@@ -83,7 +83,7 @@ async fn a_first_list_outlasts_a_login_page_and_a_pause() {
         upstream.fail(fault);
         let recovering = async {
             let has_failed = async || upstream.document_requests(name) > 0;
-            wait_until("a request fails", WITHIN, has_failed).await;
+            wait_until("a request fails", has_failed).await;
             upstream.recover();
         };
         let (answer, ()) = tokio::join!(get_list(&client, name), recovering);
@@ -97,7 +97,7 @@ async fn a_first_list_outlasts_a_login_page_and_a_pause() {
 async fn outdated_answers_hide_nothing_and_removals_take_15_minutes() {
     let upstream = PypiUpstream::start().await;
     let setup = mirroring_python(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup, "python_outdated").await else {
+    let Some((cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let client = cluster.admin();
@@ -113,7 +113,7 @@ async fn outdated_answers_hide_nothing_and_removals_take_15_minutes() {
     assert_eq!(yanked(&checked, &removed), None);
     client.get(&path).await.expect_ok("a missing version");
     clocks.jump(16 * MINUTE);
-    wait_until("the version is refused", WITHIN, async || {
+    wait_until("the version is refused", async || {
         let checked = checked_list(&client, &upstream, "left-pad").await;
         yanked(&checked, &removed).is_some()
     })
@@ -130,7 +130,7 @@ async fn outdated_answers_hide_nothing_and_removals_take_15_minutes() {
 async fn an_upstream_that_loses_files_of_many_packages_removes_none() {
     let upstream = PypiUpstream::start().await;
     let setup = mirroring_python(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup, "python_lost_files").await else {
+    let Some((cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let client = cluster.admin();
@@ -162,7 +162,7 @@ async fn an_upstream_that_loses_files_of_many_packages_removes_none() {
     count_listed().await;
     assert_eq!(count_listed().await, lost.len());
     clocks.jump(32 * MINUTE);
-    wait_until("one file is left out", WITHIN, async || {
+    wait_until("one file is left out", async || {
         count_listed().await == lost.len() - 1
     })
     .await;
@@ -175,7 +175,7 @@ async fn an_upstream_that_loses_files_of_many_packages_removes_none() {
 async fn a_quarantined_package_is_refused_immediately() {
     let upstream = PypiUpstream::start().await;
     let setup = mirroring_python(1, &upstream);
-    let cluster = setup.start("python_quarantine").await;
+    let cluster = setup.start().await;
     let (client, wheel) = (cluster.admin(), Wheel::new("left-pad", "1.0"));
     upstream.add(&wheel);
     use_file(&cluster, &wheel).await;
@@ -206,7 +206,7 @@ async fn a_constant_304_hides_no_version(
     let locked = Wheel::new("frame", "1.1");
     let bytes = upstream.add(&locked);
     let path = format!("/pypi/files/frame/{}", locked.file_name());
-    wait_until("the file of a lock file is found", WITHIN, async || {
+    wait_until("the file of a lock file is found", async || {
         client.get(&path).await.body == bytes
     })
     .await;

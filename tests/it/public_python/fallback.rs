@@ -13,7 +13,7 @@ async fn without_a_mirror_clients_use_the_fallback() {
     let public = PypiUpstream::start().await;
     public.add(&Wheel::new("left-pad", "1.0"));
     let setup = serving_python(1).set(FALLBACK, public.simple());
-    let cluster = setup.start("python_fallback").await;
+    let cluster = setup.start().await;
     let Some(office) = Office::open(&cluster, &[UV]).await else {
         return;
     };
@@ -33,7 +33,7 @@ async fn with_a_mirror_the_fallback_has_no_effect() {
         fallback.add(&Wheel::new(name, "2.0"));
     }
     let setup = mirroring_python(1, &upstream).set(FALLBACK, fallback.simple());
-    let cluster = setup.start("python_unused_fallback").await;
+    let cluster = setup.start().await;
     let client = cluster.admin();
     let listed = get_list(&client, "left-pad").await.expect_ok("a list");
     assert_eq!(listed.json()["versions"][0], "1.0");

@@ -14,7 +14,7 @@ use super::{checked_list, entry, list, mirroring_python, use_file};
 use crate::images::passing_time::Registry;
 use crate::public::bad_files::{copies, store};
 use crate::public::history::{clean_after, record_quiet_day};
-use crate::public::{WITHIN, set_rules};
+use crate::public::set_rules;
 
 const WINDOWS: &str = "cp312-cp312-win_amd64";
 const STORED_BYTES: &str = "cratekeeper_upstream_stored_bytes{upstream=\"pypi\"}";
@@ -73,7 +73,7 @@ async fn assert_parts_arrive(client: &Client, file: &PythonFile) {
 async fn clients_can_read_parts_of_new_and_stored_wheels() {
     let (upstream, wheel) = (PypiUpstream::start().await, large("wide"));
     upstream.add(&wheel);
-    let cluster = mirroring_python(1, &upstream).start("python_parts").await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let client = cluster.admin();
 
     let head = client.send(Method::HEAD, &path(&wheel), None).await;
@@ -93,7 +93,7 @@ async fn clients_can_read_parts_of_new_and_stored_wheels() {
     assert!(!wrong.is_ok_and(|answer| answer.status != 502));
     upstream.recover();
     let before = upstream.file_requests();
-    wait_until("the failed fetch has ended", WITHIN, async || {
+    wait_until("the failed fetch has ended", async || {
         let answer = client.try_send(Method::GET, &address, None, &first).await;
         answer.is_ok_and(|it| it.status == 206)
     })
@@ -108,7 +108,7 @@ async fn clients_can_read_parts_of_new_and_stored_wheels() {
     };
     fs::remove_file(object).expect("the store is writable");
     assert_parts_arrive(&client, &wheel).await;
-    wait_until("the object is back", WITHIN, async || object.exists()).await;
+    wait_until("the object is back", async || object.exists()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -117,7 +117,7 @@ async fn each_file_of_a_version_is_stored_and_accepted_on_its_own() {
     let wheel = Wheel::new("tool", "1.0");
     let files = release(&wheel);
     let bytes: usize = files.iter().map(|file| upstream.add(file).len()).sum();
-    let cluster = mirroring_python(1, &upstream).start("python_accept").await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let admin = cluster.admin();
     for file in &files {
         use_file(&cluster, file).await;
@@ -162,7 +162,7 @@ async fn cleaning_keeps_the_wheel_that_the_upstream_has_deleted() {
     let setup = mirroring_python(1, &upstream)
         .set("upstream.pypi", settings)
         .set("images.restorable_days", 0);
-    let Some(registry) = Registry::start(setup, Scratch::new("python_cleaning")).await else {
+    let Some(registry) = Registry::start(setup, Scratch::new()).await else {
         let reason = "skipped: libfaketime is not installed: run scripts/setup";
         return figure("cleaning of Python files", reason);
     };
@@ -205,10 +205,7 @@ async fn the_host_of_the_files_never_gets_the_token() {
         second_host: false,
         ..PypiFeatures::ALL
     };
-    let (upstream, scratch) = (
-        PypiUpstream::start_with(features).await,
-        Scratch::new("python_token"),
-    );
+    let (upstream, scratch) = (PypiUpstream::start_with(features).await, Scratch::new());
     let wheel = PythonFile::from(&Wheel::new("tool", "1.0"));
     upstream.add(&wheel);
     // As its own proxy, the upstream also gets the requests for this host.
@@ -253,9 +250,7 @@ async fn the_first_download_reveals_the_license_before_it_arrives() {
     for file in [&free, &free_source, &strict, &strict_source] {
         upstream.add(file);
     }
-    let cluster = mirroring_python(1, &upstream)
-        .start("python_licenses")
-        .await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let admin = cluster.admin();
     let deny = json!({"package": "pypi:*", "license_outside": ["MIT"]});
     set_rules(&admin, json!([{"name": "licenses", "deny": deny}])).await;

@@ -18,21 +18,19 @@ const EXPECTED: [&str; 6] = [
     "only_source-3.0",
     "zope_speed-1.0+cpu",
 ];
-/// Only a client that hangs needs longer to request its first file.
-const FIRST_FILE_WITHIN: Duration = Duration::from_secs(120);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn python_clients_install_public_packages() {
-    clients_install_public_packages(&PROGRAMS, "python_installs").await;
+    clients_install_public_packages(&PROGRAMS).await;
 }
 
-pub(super) async fn clients_install_public_packages(programs: &[Program], test: &str) {
+pub(super) async fn clients_install_public_packages(programs: &[Program]) {
     let upstream = PypiUpstream::start().await;
     add_packages(&upstream);
     let young = Wheel::new("left-pad", "1.4");
     upstream.add_published(&young, &ago(Duration::from_secs(60)));
     let setup = mirroring_python(3, &upstream).set("registry.read_access", "authenticated");
-    let mut cluster = setup.balanced().start(test).await;
+    let mut cluster = setup.balanced().quick_elections().start().await;
     let Some(office) = Office::open(&cluster, programs).await else {
         return;
     };
@@ -53,7 +51,7 @@ pub(super) async fn clients_install_public_packages(programs: &[Program], test: 
     };
     let killing = async {
         let has_begun = async || upstream.file_requests() > 0;
-        wait_until("a client needs a file", FIRST_FILE_WITHIN, has_begun).await;
+        wait_until("a client needs a file", has_begun).await;
         cluster.nodes[leader].kill();
     };
     tokio::join!(installing, killing);
@@ -77,7 +75,7 @@ pub(super) async fn clients_install_public_packages(programs: &[Program], test: 
 async fn the_simplest_index_works_as_an_upstream() {
     let upstream = PypiUpstream::start_with(PypiFeatures::NONE).await;
     add_packages(&upstream);
-    let cluster = mirroring_python(1, &upstream).start("python_html").await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let Some(office) = Office::open(&cluster, &[UV]).await else {
         return;
     };

@@ -11,7 +11,7 @@ const EXPECTED: [&str; 3] = ["frame-2.0", "left_pad-1.0", "old_kit-0.1"];
 #[tokio::test(flavor = "multi_thread")]
 async fn uv_locks_change_only_urls() {
     let programs = [UV, PIP, POETRY];
-    let Some(moving) = Moving::start(&programs, "python_locks").await else {
+    let Some(moving) = Moving::start(&programs).await else {
         return;
     };
     let user = moving.office.user_without_index(UV.name);
@@ -35,10 +35,10 @@ pub(super) struct Moving {
 }
 
 impl Moving {
-    pub(super) async fn start(programs: &[Program], test: &str) -> Option<Moving> {
+    pub(super) async fn start(programs: &[Program]) -> Option<Moving> {
         let upstream = PypiUpstream::start().await;
         add_packages(&upstream);
-        let mut cluster = mirroring_python(3, &upstream).balanced().start(test).await;
+        let mut cluster = mirroring_python(3, &upstream).balanced().start().await;
         let earlier = Office::open(&cluster, programs).await?.with(&upstream);
         for program in programs {
             let user = earlier.user_of(&upstream.simple(), program.name, &["frame"]);

@@ -45,9 +45,7 @@ async fn metadata_is_verified_and_outlasts_the_upstream() {
     upstream.reply_with_file(&broken, Reply::body(sound.bytes.clone()));
     let source = Wheel::new("sound", "1.0").source_archive();
     upstream.add(&source);
-    let mut cluster = mirroring_python(1, &upstream)
-        .start("python_metadata")
-        .await;
+    let mut cluster = mirroring_python(1, &upstream).start().await;
     let client = cluster.admin();
 
     assert_has_metadata(&client, sound).await;
@@ -83,9 +81,7 @@ async fn metadata_comes_from_parts_of_the_wheel_if_the_upstream_has_none() {
     for file in [&wide, &whole, &stored, &replaced] {
         upstream.add(file);
     }
-    let cluster = mirroring_python(1, &upstream)
-        .start("python_extracted")
-        .await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let client = cluster.admin();
 
     assert_eq!(
@@ -134,9 +130,7 @@ async fn after_the_first_use_all_nodes_return_verified_metadata() {
     upstream.edit_file(&wide, |entry| entry["size"] = Value::Null);
     let sha512 = hex::encode(Sha512::digest(&old.bytes));
     upstream.edit_file(&old, |entry| entry["hashes"] = json!({"sha512": sha512}));
-    let cluster = mirroring_python(3, &upstream)
-        .start("python_verified")
-        .await;
+    let cluster = mirroring_python(3, &upstream).start().await;
 
     // The node cannot notice that these parts are those of another wheel.
     list(&cluster.admin_at(0), "wide").await;
@@ -213,6 +207,6 @@ pub(crate) async fn only_bytes_of_a_wheel_count(cluster: &mut Cluster, upstream:
 #[tokio::test(flavor = "multi_thread")]
 async fn a_look_is_no_download_but_a_part_and_a_304_are() {
     let upstream = PypiUpstream::start().await;
-    let mut cluster = mirroring_python(1, &upstream).start("python_looks").await;
+    let mut cluster = mirroring_python(1, &upstream).start().await;
     only_bytes_of_a_wheel_count(&mut cluster, &upstream).await;
 }

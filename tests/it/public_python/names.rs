@@ -5,13 +5,12 @@ use cratekeeper_tests::{Client, Cluster, PypiUpstream, PythonFile, Wheel, wait_u
 use super::files::{get_with, path};
 use super::{get_again, get_list, list, list_path, mirroring_python, use_file, versions};
 use crate::images::token_for;
-use crate::public::WITHIN;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_python_list_mixes_two_owners() {
     let upstream = PypiUpstream::start().await;
     let setup = mirroring_python(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("python_owners").await;
+    let cluster = setup.start().await;
     cluster.admin().publisher("mallory").await;
     let mallory = token_for(&cluster.admin(), "mallory", &["pypi:*"]).await;
     private_names_stay_here(&cluster, &upstream, &mallory).await;
@@ -108,7 +107,7 @@ async fn public_python_lists_need_level_15_and_then_have_two_forms() {
     let upstream = PypiUpstream::start().await;
     upstream.add(&Wheel::new("tool", "1.0"));
     let setup = mirroring_python(1, &upstream).set("cluster.feature_level_max", 14);
-    let mut cluster = setup.start("python_forms").await;
+    let mut cluster = setup.start().await;
     let client = cluster.admin();
     let early = get_list(&client, "tool").await;
     assert_eq!(early.status, 503);
@@ -124,7 +123,7 @@ async fn public_python_lists_need_level_15_and_then_have_two_forms() {
     node.unset("cluster.feature_level_max");
     node.start_and_wait().await;
     let is_enabled = async || get_list(&client, "tool").await.status == 200;
-    wait_until("the level has risen", WITHIN, is_enabled).await;
+    wait_until("the level has risen", is_enabled).await;
 
     let json = get_list(&client, "tool").await;
     assert_eq!(get_again(&client, &json, "tool").await.status, 304);

@@ -7,19 +7,19 @@ use super::refusals::Company;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pdm_and_pipenv_install_public_packages() {
-    clients_install_public_packages(&OTHER_PROGRAMS, "pdm_installs").await;
+    clients_install_public_packages(&OTHER_PROGRAMS).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pdm_and_pipenv_keep_their_lock_files() {
-    if let Some(moving) = Moving::start(&OTHER_PROGRAMS, "pdm_locks").await {
+    if let Some(moving) = Moving::start(&OTHER_PROGRAMS).await {
         moving.follow_the_guide(&OTHER_PROGRAMS).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pdm_and_pipenv_print_the_rule() {
-    let Some(company) = Company::start(&OTHER_PROGRAMS, "pdm_refusals").await else {
+    let Some(company) = Company::start(&OTHER_PROGRAMS).await else {
         return;
     };
     company.hide_a_version_in_use(&OTHER_PROGRAMS).await;

@@ -4,13 +4,13 @@ use cratekeeper_tests::{PypiUpstream, UpstreamFault, Wheel, wait_until};
 
 use super::clients::{Office, PIP, POETRY, PROGRAMS, UV, installed};
 use super::{get_list, list, mirroring_python, use_file, versions};
-use crate::public::{WITHIN, nodes};
+use crate::public::nodes;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn python_builds_continue_without_the_upstream() {
     let upstream = PypiUpstream::start().await;
     let setup = mirroring_python(3, &upstream).balanced();
-    let mut cluster = setup.start("python_outages").await;
+    let mut cluster = setup.quick_elections().start().await;
     let Some(office) = Office::open(&cluster, &PROGRAMS).await else {
         return;
     };
@@ -38,7 +38,7 @@ async fn python_builds_continue_without_the_upstream() {
         let listed = list(&cluster.admin_at(place), "frame").await;
         assert_eq!(versions(&listed), ["2.0"], "{fault:?}");
         let has_failed = async || upstream.document_requests("frame") > asked;
-        wait_until("the node meets the fault", WITHIN, has_failed).await;
+        wait_until("the node meets the fault", has_failed).await;
 
         let user = office.user(program.name, &["frame"]);
         user.ok(&program.resolve()).await;

@@ -16,7 +16,7 @@ const TWO_DAYS: Duration = Duration::from_secs(2 * 24 * 3600);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hidden_versions_in_use_look_yanked() {
-    let Some(company) = Company::start(&PROGRAMS, "python_refusals").await else {
+    let Some(company) = Company::start(&PROGRAMS).await else {
         return;
     };
     company.hide_a_version_in_use(&PROGRAMS).await;
@@ -33,12 +33,12 @@ pub(super) struct Company {
 
 impl Company {
     /// Starts three nodes, and kills one after each client has locked and installed `left-pad` 1.1.
-    pub(super) async fn start(programs: &[Program], test: &str) -> Option<Company> {
+    pub(super) async fn start(programs: &[Program]) -> Option<Company> {
         let upstream = PypiUpstream::start().await;
         upstream.add(&Wheel::new("left-pad", "1.0"));
         upstream.add_published(&in_use(), &ago(TWO_DAYS));
         upstream.add_published(&unused(), &ago(Duration::from_secs(60)));
-        let mut cluster = mirroring_python(3, &upstream).balanced().start(test).await;
+        let mut cluster = mirroring_python(3, &upstream).balanced().start().await;
         let office = Office::open(&cluster, programs).await?;
         for program in programs {
             let user = office.user(program.name, &["left-pad"]);

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::clients::{Office, PIP, UV};
 use super::{checked_list, list, mirroring_python, use_file, yanked};
-use crate::public::{WITHIN, ago, apply, set_rules};
+use crate::public::{ago, apply, set_rules};
 
 pub(super) fn path(file: impl Into<PythonFile>) -> String {
     let file: PythonFile = file.into();
@@ -65,9 +65,7 @@ pub(crate) async fn late_wheel_is_refused(cluster: &Cluster, upstream: &PypiUpst
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wheel_that_is_added_to_a_version_in_use_has_its_own_age() {
     let upstream = PypiUpstream::start().await;
-    let cluster = mirroring_python(1, &upstream)
-        .start("python_late_wheel")
-        .await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let late = late_wheel_is_refused(&cluster, &upstream).await;
     if let Some(office) = Office::open(&cluster, &[UV, PIP]).await {
         for program in [UV, PIP] {
@@ -93,9 +91,7 @@ async fn rules_and_commands_accept_every_spelling_of_python() {
     for wheel in &wheels {
         upstream.add(wheel);
     }
-    let cluster = mirroring_python(1, &upstream)
-        .start("python_spellings")
-        .await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
     assert_eq!(status(&alice, &wheels[1]).await, 200);
@@ -147,9 +143,7 @@ async fn each_condition_matches_its_python_versions() {
     for wheel in [&unsigned, &fresh] {
         upstream.add_published(wheel, &ago(Duration::from_secs(3600)));
     }
-    let cluster = mirroring_python(1, &upstream)
-        .start("python_conditions")
-        .await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let admin = cluster.admin();
     let rules = json!([
         {"name": "scripts", "deny": {"install_scripts": true}},
@@ -189,7 +183,7 @@ async fn nothing_about_python_is_recorded_before_its_feature_level() {
     let wheel = Wheel::new("tool", "1.0");
     upstream.add(&wheel);
     let setup = mirroring_python(1, &upstream).set("cluster.feature_level_max", 14);
-    let mut cluster = setup.start("python_before_its_level").await;
+    let mut cluster = setup.start().await;
     let admin = cluster.admin();
     let reason = "public Python packages need feature level 15";
     let early = admin.get(&path(&wheel)).await;
@@ -203,7 +197,7 @@ async fn nothing_about_python_is_recorded_before_its_feature_level() {
     node.kill();
     node.unset("cluster.feature_level_max");
     node.start_and_wait().await;
-    wait_until("the mirror works", WITHIN, async || {
+    wait_until("the mirror works", async || {
         status(&admin, &wheel).await == 200
     })
     .await;

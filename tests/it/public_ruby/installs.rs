@@ -1,14 +1,10 @@
 //! Clients get the same gems through the registry as from the public source, and get them again without it.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Gem, GemUpstream, PackageUser, UpstreamFault, wait_until};
 
 use super::{Office, installed, mirroring_gems, publish};
 use crate::public::recorded;
 
-/// Only a client that hangs needs longer to request its first file.
-const FIRST_FILE_WITHIN: Duration = Duration::from_secs(120);
 const GEM_INSTALL: &str =
     "gem install --no-document --clear-sources frame native http-2 fast.json tool modern --source";
 const WITH_MIRROR: &str = "bundle config set --global mirror.$PUBLIC $URL";
@@ -19,7 +15,7 @@ async fn ruby_clients_install_public_gems() {
     let needed = upstream.add_samples();
     upstream.add(&Gem::new("acme_kit", "99"));
     let setup = mirroring_gems(3, &upstream).balanced();
-    let mut cluster = setup.start("ruby_installs").await;
+    let mut cluster = setup.quick_elections().start().await;
     let Some(office) = Office::open(&cluster, &upstream).await else {
         return;
     };
@@ -37,7 +33,7 @@ async fn ruby_clients_install_public_gems() {
     let install = format!("{WITH_MIRROR}; bundle install");
     let killing = async {
         let has_begun = async || files() > before;
-        wait_until("Bundler needs a file", FIRST_FILE_WITHIN, has_begun).await;
+        wait_until("Bundler needs a file", has_begun).await;
         cluster.nodes[leader].kill();
     };
     tokio::join!(mirrored.ok(&install), killing);

@@ -1,20 +1,21 @@
 //! The list of all gems is the same on all nodes, only grows, and exists without the upstream.
 
 use cratekeeper_tests::{
-    Answer, Client, Cluster, Gem, GemUpstream, Setup, UpstreamFault, wait_for,
+    Answer, BEFORE_FALLBACK, Client, Cluster, Gem, GemUpstream, Setup, UpstreamFault,
+    wait_for_within,
 };
 use reqwest::Method;
 use serde_json::json;
 
 use super::{Office, download, installed, mirroring_gems, publish, versions};
-use crate::public::{WITHIN, nodes, recorded, set_rules};
+use crate::public::{nodes, recorded, set_rules};
 
 const PATH: &str = "/gems/versions";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_of_gems_only_grow() {
     Box::pin(new_names_are_appended(async |setup: Setup| {
-        setup.start("ruby_lists").await
+        setup.start().await
     }))
     .await;
 }
@@ -64,7 +65,7 @@ async fn grown(cluster: &Cluster, known: Option<&Answer>, name: &str) -> Answer 
     // The leader has new names before it has announced them to the others.
     let follower = cluster.admin_at((cluster.leader().await + 1) % 3);
     let what = format!("the list has {name}");
-    let list = wait_for(&what, WITHIN, async || {
+    let list = wait_for_within(&what, BEFORE_FALLBACK, async || {
         let list = follower.get(PATH).await.expect_ok(PATH);
         let has_name = list.text().contains(&format!("\n{name} "));
         has_name.then_some(list)
@@ -104,7 +105,7 @@ async fn bundler_needs_no_list_of_the_upstream_for_gems_in_use() {
     upstream.add(&used);
     upstream.add(&unused);
     upstream.remove("/versions");
-    let mut cluster = mirroring_gems(1, &upstream).start("ruby_offline").await;
+    let mut cluster = mirroring_gems(1, &upstream).start().await;
     let Some(office) = Office::open(&cluster, &upstream).await else {
         return;
     };

@@ -13,7 +13,7 @@ async fn no_list_of_gems_mixes_two_owners() {
     upstream.add(&higher);
     upstream.add(&public);
     let setup = mirroring_gems(1, &upstream).set("registry.read_access", "authenticated");
-    let cluster = setup.start("ruby_owners").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     files_reveal_no_private_name(&cluster, &upstream).await;
     publish(&admin, &Gem::new("acme_kit", "1.0")).await;

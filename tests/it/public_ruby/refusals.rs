@@ -6,7 +6,7 @@ use cratekeeper_tests::{Client, Gem, GemUpstream, wait_until};
 use serde_json::json;
 
 use super::{Office, download, installed, mirroring_gems, versions};
-use crate::public::{Clocks, MINUTE, WITHIN, ago, recorded, set_rules};
+use crate::public::{Clocks, MINUTE, ago, recorded, set_rules};
 
 const GEMFILE: &str = "source ENV['URL']\ngem 'left_pad'\n";
 
@@ -26,7 +26,7 @@ async fn refused_gems_are_missing_or_name_their_rule() {
     for gem in [&old, &used, &young, &strict, &built] {
         upstream.add(gem);
     }
-    let cluster = mirroring_gems(1, &upstream).start("ruby_refusals").await;
+    let cluster = mirroring_gems(1, &upstream).start().await;
     let Some(office) = Office::open(&cluster, &upstream).await else {
         return;
     };
@@ -35,7 +35,7 @@ async fn refused_gems_are_missing_or_name_their_rule() {
     assert_eq!(installed(&user).await, ["left_pad-1.1"]);
     // Bundler needs it as soon as the version is old enough, and the upstream can be down then.
     let is_recorded = async || upstream.has_seen("info/helper");
-    wait_until("the node reads what 1.2 needs", WITHIN, is_recorded).await;
+    wait_until("the node reads what 1.2 needs", is_recorded).await;
     let refused = download(&admin, &young).await;
     assert_eq!(refused.status, 403);
     assert!(
@@ -73,14 +73,14 @@ async fn a_yanked_platform_is_refused_after_15_minutes() {
     upstream.add(&plain);
     upstream.add(&java);
     let setup = mirroring_gems(1, &upstream);
-    let Some((cluster, clocks)) = Clocks::start(setup, "ruby_yanks").await else {
+    let Some((cluster, clocks)) = Clocks::start(setup).await else {
         return;
     };
     let admin = cluster.admin();
     download(&admin, &java).await.expect_ok("a gem");
     upstream.yank(&java);
     let mut minutes = 0;
-    wait_until("the version is missing", WITHIN, async || {
+    wait_until("the version is missing", async || {
         let asked = upstream.count(|path| path == "/info/native");
         revalidate(&admin, "native").await;
         if asked < upstream.count(|path| path == "/info/native") {

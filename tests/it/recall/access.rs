@@ -30,7 +30,7 @@ fn assert_lacks(answer: &Value, words: &[&str]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn recalls_respect_reading_limits() {
     let services = Services::start().await;
-    let company = Company::with(services.setup(1).start("recall_access").await, services).await;
+    let company = Company::with(services.setup(1).start().await, services).await;
     let admin = company.cluster.admin();
     let publishing = ["read", "publish-new", "publish-update"];
     let of_images = json!({"name": "images", "scopes": publishing, "crates": ["image:*"]});

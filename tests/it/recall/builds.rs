@@ -92,9 +92,9 @@ fn days_of(answer: &Value) -> [&Value; 2] {
 async fn a_recall_finds_releases_of_jobs_with_warm_caches() {
     let (services, crates) = (Services::start().await, Upstream::start().await);
     crates.add(&Package::new("harmful", "1.0.0"));
-    let setup = services.setup(3).balanced();
+    let setup = services.setup(3).balanced().quick_elections();
     let mirroring = setup.set("upstream.crates-io", crates.settings());
-    let started = Calendar::start(mirroring, services, "recall_warm").await;
+    let started = Calendar::start(mirroring, services).await;
     let Some((mut company, calendar)) = started else {
         return;
     };
@@ -146,7 +146,7 @@ async fn a_recall_finds_releases_of_jobs_with_warm_caches() {
 async fn an_audit_shows_what_a_cache_hides() {
     let services = Services::start().await;
     let setup = services.setup(3).balanced();
-    let Some((company, _calendar)) = Calendar::start(setup, services, "recall_audit").await else {
+    let Some((company, _calendar)) = Calendar::start(setup, services).await else {
         return;
     };
     let Some(office) = Office::open_with(&company.cluster, "recall", &["npm"]).await else {
@@ -218,7 +218,7 @@ async fn maven_releases_of_jobs_with_warm_caches_are_found() {
     let plugins = MavenRepository::start(&[installed_plugins()]).await;
     let setup = services.setup(3).balanced();
     let with_plugins = setup.set("packages.maven_fallback", plugins.url());
-    let started = Calendar::start(with_plugins, services, "recall_maven").await;
+    let started = Calendar::start(with_plugins, services).await;
     let Some((mut company, calendar)) = started else {
         return;
     };

@@ -1,10 +1,10 @@
 //! Lets days pass in a company. Each begins at noon, so that no test sees a real midnight.
 
-use cratekeeper_tests::{Setup, wait_until};
+use cratekeeper_tests::{BEFORE_FALLBACK, Setup, wait_until_within};
 use time::{Date, Duration, OffsetDateTime};
 
 use super::{Company, Services};
-use crate::public::{Clocks, DAY, HOUR, WITHIN, nodes};
+use crate::public::{Clocks, DAY, HOUR, nodes};
 
 pub(crate) struct Calendar {
     clocks: Clocks,
@@ -15,14 +15,10 @@ pub(crate) struct Calendar {
 
 impl Calendar {
     /// Starts a company on the day 0. Returns `None` if clocks cannot jump on this machine.
-    pub(crate) async fn start(
-        setup: Setup,
-        services: Services,
-        test: &str,
-    ) -> Option<(Company, Calendar)> {
+    pub(crate) async fn start(setup: Setup, services: Services) -> Option<(Company, Calendar)> {
         let now = OffsetDateTime::now_utc();
         let ahead = (12 * HOUR - now.unix_timestamp()).rem_euclid(DAY);
-        let (cluster, clocks) = Clocks::start_ahead(setup, ahead, test).await?;
+        let (cluster, clocks) = Clocks::start_ahead(setup, ahead).await?;
         let calendar = Calendar {
             clocks,
             ahead,
@@ -55,9 +51,11 @@ pub(crate) async fn wait_for_record(company: &Company, project: &str, version: &
     let (name, number) = rest.split_once('@').expect("it has a version");
     let path = format!("/api/v1/upstreams/{upstream}/crates/{name}/{number}/users");
     for node in nodes(&company.cluster) {
-        wait_until(&format!("{project} is recorded"), WITHIN, async || {
-            node.get(&path).await.text().contains(project)
-        })
+        wait_until_within(
+            &format!("{project} is recorded"),
+            BEFORE_FALLBACK,
+            async || node.get(&path).await.text().contains(project),
+        )
         .await;
     }
 }

@@ -13,9 +13,9 @@ use crate::images::small_image;
 const DEBUG: &str = "npm/debug@4.4.2";
 
 /// `gitlab:shop/api` has the bad version and two releases, and `gitlab:shop/batch` has a release without any known download.
-async fn company(test: &str) -> Company {
+async fn company() -> Company {
     let services = Services::start().await;
-    let company = Company::with(services.setup(1).start(test).await, services).await;
+    let company = Company::with(services.setup(1).start().await, services).await;
     let (api, batch) = (
         company.job("gitlab:shop/api"),
         company.job("gitlab:shop/batch"),
@@ -66,7 +66,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_output_ends_with_a_command_that_works() {
-    let company = company("recall_command").await;
+    let company = company().await;
     let cluster = &company.cluster;
     let list = cluster.scratch.path().join("it's $HOME.txt");
     fs::write(&list, DEBUG).expect("a list");
@@ -129,7 +129,7 @@ async fn each_output_ends_with_a_command_that_works() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_are_read_as_people_save_them() {
-    let company = company("recall_lists").await;
+    let company = company().await;
     let cluster = &company.cluster;
     let save =
         |bytes: &[u8]| fs::write(cluster.scratch.path().join("list"), bytes).expect("a list");

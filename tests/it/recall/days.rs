@@ -10,7 +10,7 @@ use crate::images::small_image;
 #[tokio::test(flavor = "multi_thread")]
 async fn an_update_ends_the_suspicion() {
     let services = Services::start().await;
-    let started = Calendar::start(services.setup(3), services, "recall_update").await;
+    let started = Calendar::start(services.setup(3), services).await;
     let Some((company, calendar)) = started else {
         return;
     };
@@ -43,7 +43,7 @@ async fn an_update_ends_the_suspicion() {
 async fn a_recall_never_claims_that_no_one_is_affected() {
     let services = Services::start().await;
     let open = services.setup(3).set("registry.read_access", "public");
-    let Some((company, calendar)) = Calendar::start(open, services, "recall_unknown").await else {
+    let Some((company, calendar)) = Calendar::start(open, services).await else {
         return;
     };
     let (debug, other) = (

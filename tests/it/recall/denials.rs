@@ -14,7 +14,7 @@ async fn a_denial_outlasts_new_policies_and_general_exceptions() {
     let setup = services
         .setup(3)
         .set("upstream.crates-io", crates.settings());
-    let company = Company::with(setup.start("recall_denial").await, services).await;
+    let company = Company::with(setup.start().await, services).await;
     let (cluster, admin) = (&company.cluster, company.cluster.admin());
     let name = "@a-scope-with-a-long-name/and-a-package-with-a-long-name";
     let [bad, good] = ["4.4.2", "4.4.1"].map(|version| company.public(name, version));
@@ -67,7 +67,7 @@ async fn a_denial_has_an_effect_in_any_spelling_or_fails() {
     for wheel in &wheels {
         upstream.add(wheel);
     }
-    let cluster = mirroring_python(1, &upstream).start("python_denial").await;
+    let cluster = mirroring_python(1, &upstream).start().await;
     let admin = cluster.admin();
     list(&admin, "my-tool").await;
     let statuses = async || {

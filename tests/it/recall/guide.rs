@@ -17,7 +17,7 @@ fn steps() -> [String; 5] {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_ten_minutes_work_as_written() {
     let services = Services::start().await;
-    let started = Calendar::start(services.setup(1), services, "recall_guide").await;
+    let started = Calendar::start(services.setup(1), services).await;
     let Some((company, _calendar)) = started else {
         return;
     };

@@ -13,7 +13,7 @@ use crate::public::clients::{Office, write_app};
 async fn images_on_affected_images_are_found() {
     let services = Services::start().await;
     let setup = services.setup(3).balanced();
-    let Some((company, _calendar)) = Calendar::start(setup, services, "recall_bases").await else {
+    let Some((company, _calendar)) = Calendar::start(setup, services).await else {
         return;
     };
     let Some(office) = Office::open_with(&company.cluster, "recall", &["npm", "buildah"]).await
@@ -59,7 +59,7 @@ pub(super) fn on_top_of(base: &ImageContent, seed: u64, layers: usize) -> ImageC
 #[tokio::test(flavor = "multi_thread")]
 async fn old_layers_are_never_suspicious() {
     let services = Services::start().await;
-    let started = Calendar::start(services.setup(3), services, "recall_layers").await;
+    let started = Calendar::start(services.setup(3), services).await;
     let Some((company, calendar)) = started else {
         return;
     };

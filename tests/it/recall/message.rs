@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::{Company, Services};
 use crate::images::small_image;
-use crate::public::{WITHIN, recorded, set_rules, tarball_path};
+use crate::public::{recorded, set_rules, tarball_path};
 
 /// A worm has infected this many versions of this many packages.
 const WORM: [usize; 2] = [25, 40];
@@ -35,7 +35,7 @@ async fn hide(company: &Company, image: &str) {
 
 /// Waits for an accepted message with this text.
 async fn message(receiver: &WebhookReceiver, text: &str) -> Value {
-    wait_for(&format!("a message about {text}"), WITHIN, async || {
+    wait_for(&format!("a message about {text}"), async || {
         let mut all = receiver.accepted().into_iter();
         all.find(|message| message.to_string().contains(text))
     })
@@ -75,7 +75,7 @@ async fn a_refusal_names_the_projects_and_releases_that_a_receiver_may_see() {
     let [all, chat, some, team, late] = &receivers[..] else {
         panic!("there are five receivers");
     };
-    let company = Company::with(setup.start("recall_message").await, services).await;
+    let company = Company::with(setup.start().await, services).await;
     let (job, debug) = (
         company.job("gitlab:shop/api"),
         company.public("debug", "4.4.2"),
@@ -124,7 +124,7 @@ async fn a_refusal_names_the_projects_and_releases_that_a_receiver_may_see() {
         0
     );
 
-    wait_for("an attempt", WITHIN, async || late.messages().pop()).await;
+    wait_for("an attempt", async || late.messages().pop()).await;
     hide(&company, "shop/later").await;
     late.reply(None);
     assert_eq!(releases(&message(late, "debug").await), ["image:shop/api"]);

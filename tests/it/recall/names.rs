@@ -17,7 +17,7 @@ async fn python_versions_and_crates_are_found_in_any_spelling() {
     let crates = Upstream::start().await;
     let setup = (services.setup(1).set("upstream.pypi", pypi.settings()))
         .set("upstream.crates-io", crates.settings());
-    let company = Company::with(setup.start("recall_spellings").await, services).await;
+    let company = Company::with(setup.start().await, services).await;
     let (admin, job) = (company.cluster.admin(), |name: &str| {
         company.job(&format!("gitlab:shop/{name}"))
     });
@@ -62,7 +62,7 @@ async fn python_versions_and_crates_are_found_in_any_spelling() {
 #[tokio::test(flavor = "multi_thread")]
 async fn other_names_of_a_version_cause_a_warning() {
     let services = Services::start().await;
-    let cluster = services.setup(1).start("recall_names").await;
+    let cluster = services.setup(1).start().await;
     let mut company = Company::with(cluster, services).await;
     let (admin, job) = (company.cluster.admin(), company.job("gitlab:shop/api"));
     let (first, image) = (small_image(1), job.image("shop/base"));

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::calendar::Calendar;
 use super::{Company, Services};
-use crate::public::{DAY, HOUR, WITHIN, nodes, recorded, set_rules, tarball_path};
+use crate::public::{DAY, HOUR, nodes, recorded, set_rules, tarball_path};
 pub(crate) use output::later_advisories_stop_nothing;
 
 const PROJECTS: [&str; 3] = ["gitlab:shop/api", "gitlab:shop/web", "github:shop/jobs"];
@@ -97,14 +97,14 @@ impl Planned {
 }
 
 impl World {
-    async fn start(nodes: usize, has_new_rules: bool, test: &str) -> Option<World> {
+    async fn start(nodes: usize, has_new_rules: bool) -> Option<World> {
         let services = Services::start().await;
         let (crates, pypi) = (Upstream::start().await, PypiUpstream::start().await);
         let setup = services
             .setup(nodes)
             .set("upstream.crates-io", crates.settings())
             .set("upstream.pypi", pypi.settings());
-        let (company, calendar) = Calendar::start(setup, services, test).await?;
+        let (company, calendar) = Calendar::start(setup, services).await?;
         set_rules(&company.cluster.admin(), rules(has_new_rules)).await;
         Some(World {
             company,
@@ -126,7 +126,7 @@ impl World {
         }
         self.calendar.go_to(&self.company, day);
         let (admin, mut attempts) = (self.company.cluster.admin(), 0..);
-        wait_until("events have the new time", WITHIN, async || {
+        wait_until("events have the new time", async || {
             let login = format!("day-{day}-{}", attempts.next().unwrap_or_default());
             admin
                 .create_account(&login, "reader")
@@ -141,7 +141,7 @@ impl World {
         })
         .await;
         for attack in attacks {
-            wait_until("the malware is refused", WITHIN, async || {
+            wait_until("the malware is refused", async || {
                 admin.get(&attack.path()).await.text().contains("MAL-2026-")
             })
             .await;
@@ -176,7 +176,7 @@ impl World {
     /// Waits until the history has this many first uses, and these reports.
     async fn wait_for_history(&self, uses: usize, reports: usize) {
         let admin = self.company.cluster.admin();
-        wait_until("the uses are recorded", WITHIN, async || {
+        wait_until("the uses are recorded", async || {
             let mut events = admin.history().await;
             events.retain(|it| it["type"] == "version_used" || it["type"] == "public_file_used");
             events.len() >= uses
@@ -273,10 +273,7 @@ fn projects(rule: &Value) -> BTreeSet<String> {
 async fn a_replay_equals_what_the_rule_would_have_done() {
     let mut random = fastrand::Rng::with_seed(seed("replay"));
     let plan = plan(&mut random);
-    let starting = tokio::join!(
-        World::start(3, false, "replay"),
-        World::start(1, true, "replay_strict")
-    );
+    let starting = tokio::join!(World::start(3, false), World::start(1, true));
     let (Some(real), Some(strict)) = starting else {
         return;
     };
@@ -306,15 +303,11 @@ async fn a_replay_equals_what_the_rule_would_have_done() {
     let path = format!("/api/v1/policy/replay?since={}", real.calendar.date(0));
     let expected = ["part-", "banned-"].map(|prefix| experience.projects(prefix));
     for node in nodes(&real.company.cluster) {
-        let past = wait_for(
-            &format!("the projects are {expected:?}"),
-            WITHIN,
-            async || {
-                let answer = node.post(&path, &json!({"rule": rules(true)})).await;
-                let past = answer.expect_ok(&path).json()["past"].take();
-                ([0, 1].map(|rule| projects(&past["rules"][rule])) == expected).then_some(past)
-            },
-        )
+        let past = wait_for(&format!("the projects are {expected:?}"), async || {
+            let answer = node.post(&path, &json!({"rule": rules(true)})).await;
+            let past = answer.expect_ok(&path).json()["past"].take();
+            ([0, 1].map(|rule| projects(&past["rules"][rule])) == expected).then_some(past)
+        })
         .await;
         experience.assert_equals(&past, &plan);
     }

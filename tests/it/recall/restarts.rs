@@ -1,20 +1,20 @@
 //! A node that stops loses no download. One that crashes does, however soon it returns.
 
-use cratekeeper_tests::{wait_for, wait_until};
+use cratekeeper_tests::{BEFORE_FALLBACK, wait_for_within, wait_until, wait_until_within};
 use serde_json::json;
 use time::OffsetDateTime;
 
 use super::calendar::Calendar;
 use super::{Services, listed, recall, warnings};
 use crate::images::small_image;
-use crate::public::{WITHIN, tarball_path};
+use crate::public::tarball_path;
 
 const DEBUG: &str = "npm/debug@4.4.2";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_crash_causes_a_warning_and_a_stop_does_not() {
     let services = Services::start().await;
-    let started = Calendar::start(services.setup(1), services, "recall_restarts").await;
+    let started = Calendar::start(services.setup(1), services).await;
     let Some((mut company, calendar)) = started else {
         return;
     };
@@ -28,7 +28,7 @@ async fn a_crash_causes_a_warning_and_a_stop_does_not() {
     company.cluster.nodes[0].stop().await;
     calendar.go_to(&company, 1);
     company.cluster.nodes[0].start_and_wait().await;
-    wait_until("the pause is recorded", WITHIN, async || {
+    wait_until_within("the pause is recorded", BEFORE_FALLBACK, async || {
         recall(&admin, DEBUG).await["warnings"] == json!([])
     })
     .await;
@@ -40,9 +40,9 @@ async fn a_crash_causes_a_warning_and_a_stop_does_not() {
     // The records count in seconds.
     let killed = OffsetDateTime::now_utc();
     let has_passed = async || (OffsetDateTime::now_utc() - killed).whole_seconds() > 0;
-    wait_until("the next second", WITHIN, has_passed).await;
+    wait_until("the next second", has_passed).await;
     company.cluster.nodes[0].start_and_wait().await;
-    let answer = wait_for("a warning about the crash", WITHIN, async || {
+    let answer = wait_for_within("a warning about the crash", BEFORE_FALLBACK, async || {
         let answer = recall(&admin, DEBUG).await;
         warnings(&answer, "node")
             .contains("crashed")

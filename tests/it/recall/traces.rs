@@ -9,7 +9,6 @@ use time::{Duration, OffsetDateTime};
 use super::images::on_top_of;
 use super::{Company, Services, listed, recall, warnings};
 use crate::images::small_image;
-use crate::public::WITHIN;
 
 const DEBUG: &str = "npm/debug@4.4.2";
 
@@ -97,7 +96,7 @@ async fn all_kinds_of_questions_are_answered(company: &Company) {
     assert_eq!(listed(&of_worm, "releases").len(), 3);
 
     let since = (OffsetDateTime::now_utc().date() - Duration::days(2)).to_string();
-    let of_malware = wait_for("the node knows the malware", WITHIN, async || {
+    let of_malware = wait_for("the node knows the malware", async || {
         let answer = ask(&admin, json!({"malware_since": since})).await;
         (answer["version"] == "npm/evil@1.0.0").then_some(answer)
     });
@@ -112,7 +111,7 @@ async fn a_recall_names_what_it_knows_and_what_it_lacks() {
     let services = Services::start().await;
     let report = OsvReport::malware("MAL-2026-1", "evil", &[]);
     services.osv.add(report);
-    let cluster = services.setup(3).start("recall_traces").await;
+    let cluster = services.setup(3).quick_elections().start().await;
     let mut company = Company::with(cluster, services).await;
     releases_are_traced(&company).await;
     mistakes_are_named(&company.cluster.admin()).await;

@@ -117,7 +117,7 @@ async fn changes(admin: &Client, after: u64) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupted_withdrawal_continues() {
-    let mut cluster = serving_all(3).faulty().start("recall_interrupted").await;
+    let mut cluster = serving_all(3).faulty().quick_elections().start().await;
     let admin = cluster.admin();
     publish(&admin, &["1.0.0", "1.1.0"]).await;
     admin.image("shop/api").push("1", &small_image(1)).await;
@@ -171,7 +171,7 @@ async fn an_interrupted_withdrawal_continues() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_undo_restores_only_what_its_withdrawal_has_changed() {
-    let cluster = serving_all(1).start("recall_undo").await;
+    let cluster = serving_all(1).start().await;
     others_keep_their_yanks(&cluster).await;
     let admin = cluster.admin();
     let path = format!("/api/v1/package/version?id={UI}&version=1.0.0");
@@ -236,7 +236,7 @@ pub(crate) async fn others_keep_their_yanks(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_blocked_image_can_be_neither_pulled_nor_pushed() {
     let setup = serving_images(3).set("registry.read_access", "authenticated");
-    let cluster = setup.start("recall_blocked").await;
+    let cluster = setup.start().await;
     let (admin, index) = (cluster.admin_at(1), small_index(1));
     let (image, digest) = (admin.image("shop/api"), index.digest());
     blocks_cover_platforms(&cluster).await;
@@ -338,7 +338,7 @@ async fn skopeo_prints_the_reason(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 async fn at_level_14_releases_are_yanked_but_not_blocked() {
     let setup = serving_all(1).set("cluster.feature_level_max", 14);
-    let cluster = setup.start("recall_level_14").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     publish(&admin, &["1.0.0"]).await;
     admin.image("shop/api").push("1", &small_image(1)).await;

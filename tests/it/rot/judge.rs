@@ -1,13 +1,8 @@
 //! A node with corrupt files must either report the corruption and stop, or answer exactly like the other nodes.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Client, Cluster, Node, wait_for};
 use reqwest::Method;
 use serde_json::Value;
-
-/// By this time a started node has either stopped or read all its data.
-const VERDICT_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Messages of a node that stops. They must also contain the solution.
 const REFUSALS: [&str; 3] = [
@@ -38,7 +33,7 @@ pub(crate) enum Verdict {
 /// Watches a node that has just started. `said_before` is the length of its earlier output.
 pub(crate) async fn judge(node: &mut Node, said_before: usize) -> Verdict {
     let what = format!("{} is whole, or says what is damaged", node.name);
-    wait_for(&what, VERDICT_TIMEOUT, async || {
+    wait_for(&what, async || {
         if node.exited().is_some() {
             return Some(Verdict::Stopped(refusal(&node.said()[said_before..])));
         }

@@ -68,7 +68,7 @@ async fn delivered(cluster: &Cluster, package: &Package) -> bool {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_corrupt_tarball_on_disk_is_never_delivered() {
     let mut dice = Rng::with_seed(seed("rot of tarballs on disk"));
-    let cluster = Setup::nodes(1).start("rot_tarballs_disk").await;
+    let cluster = Setup::nodes(1).start().await;
     let packages = packages(16, &mut dice);
     publish_all(&cluster, &packages).await;
     let mut tally = Tally::default();
@@ -98,7 +98,7 @@ async fn a_corrupt_tarball_on_disk_is_never_delivered() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_corrupt_tarball_in_s3_is_never_delivered() {
     let mut dice = Rng::with_seed(seed("rot of tarballs in S3"));
-    let scratch = Scratch::new("rot_tarballs_s3");
+    let scratch = Scratch::new();
     let (s3, store) = s3_store(&scratch).await;
     let cluster = Setup::nodes(1).store(store).start_in(scratch).await;
     let packages = packages(8, &mut dice);
@@ -127,7 +127,7 @@ async fn a_corrupt_tarball_in_s3_is_never_delivered() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_corrupt_backup_never_passes_verification() {
     let mut dice = Rng::with_seed(seed("rot of backups"));
-    let cluster = Setup::nodes(1).start("rot_backups").await;
+    let cluster = Setup::nodes(1).start().await;
     publish_all(&cluster, &packages(12, &mut dice)).await;
     let place = cluster.scratch.path().join("backup");
     let made = run(&cluster, &["backup", "create", "--to", text(&place)]).await;

@@ -98,7 +98,7 @@ async fn pass(
 /// Starts three nodes. All traffic to the last one passes through the flipper.
 async fn start(test: &str) -> (Rotting, Flipper) {
     let dice = Rng::with_seed(seed(test));
-    let mut cluster = setup().prepare(test, |_| {});
+    let mut cluster = setup().quick_elections().prepare(|_| {});
     let flipper = Flipper::before(cluster.nodes[2].peer).await;
     cluster.nodes[2].set("peer.advertise", flipper.address.to_string());
     cluster.nodes[0].start_and_wait().await;
@@ -207,7 +207,7 @@ async fn newest_log(cluster: &Cluster) -> u64 {
 
 /// Creates snapshots until the leader's log no longer reaches back to `index`, the last entry of the node.
 async fn purge_beyond(cluster: &Cluster, index: u64) {
-    wait_until("the log is purged", Duration::from_secs(60), async || {
+    wait_until("the log is purged", async || {
         cluster.command(&["cluster", "snapshot"]).await;
         let leader = cluster.leader().await;
         let state: Value = cluster.admin_at(leader).cluster().await;

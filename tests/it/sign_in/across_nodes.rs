@@ -10,7 +10,7 @@ async fn sign_in_works_across_nodes() {
     let provider = IdentityProvider::start().await;
     provider.set_person(&json!({"sub": "1", "preferred_username": "Alice@example.com"}));
     let setup = signing_in(3, &provider).balanced();
-    let mut cluster = setup.start("sign_in_across_nodes").await;
+    let mut cluster = setup.quick_elections().start().await;
     let device = Visitor::new(&cluster.public_url);
 
     let first = (cluster.leader().await + 1) % 3;

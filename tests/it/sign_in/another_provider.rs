@@ -17,7 +17,7 @@ async fn people_sign_in_with_the_provider_of_others() {
         .in_networks(bridge)
         .set("sign_in.issuer", ExampleProvider::ISSUER)
         .set("sign_in.client_id", client);
-    let starting = setup.start_with(name, |cluster| {
+    let starting = setup.start_with(|cluster| {
         let file = cluster.scratch.path().join("client-secret");
         fs::write(&file, secret).expect("the test's directory is writable");
         let file = file.display().to_string();

@@ -10,7 +10,7 @@ use super::{assert_refused, assert_signed_in, signing_in};
 async fn forged_sign_in_links_are_rejected() {
     let provider = IdentityProvider::start().await;
     provider.set_person(&json!({"sub": "2", "preferred_username": "bob"}));
-    let cluster = signing_in(1, &provider).start("forged_links").await;
+    let cluster = signing_in(1, &provider).start().await;
     let url = &cluster.public_url;
     let start = "/login?to=/me";
     // Bob sends Alice the link with which the provider has led him back.

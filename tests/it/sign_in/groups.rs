@@ -15,7 +15,7 @@ async fn groups_update_roles_and_teams() {
         .balanced()
         .set("sign_in.admin_groups", vec!["platform-admins"])
         .set("sign_in.publisher_groups", vec!["rust-dev"]);
-    let cluster = setup.start("groups_of_people").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let create = ["team", "create", "platform", "--group", "rust-dev"];
     cluster.command(&create).await;

@@ -35,7 +35,7 @@ async fn invalid_id_tokens_are_rejected() {
         json!({"sub": "1", "preferred_username": "alice", "hd": "example.com", "groups": []});
     provider.set_person(&person);
     let setup = signing_in(1, &provider).set("sign_in.required_claims", vec!["hd=example.com"]);
-    let cluster = setup.start("invalid_id_tokens").await;
+    let cluster = setup.start().await;
     let (url, sequence) = (&cluster.public_url, cluster.admin().sequence().await);
     for (forge, cause) in FORGERIES {
         provider.forge(forge);

@@ -12,7 +12,7 @@ const LINKED: &str = "the login `bob` is already taken; choose another one, or a
 #[tokio::test(flavor = "multi_thread")]
 async fn logins_never_link_accounts() {
     let provider = IdentityProvider::start().await;
-    let cluster = signing_in(1, &provider).start("taken_logins").await;
+    let cluster = signing_in(1, &provider).start().await;
     let (url, admin) = (&cluster.public_url, cluster.admin());
     let [bob, dan] = [admin.publisher("bob").await, admin.publisher("dan").await];
 
@@ -72,7 +72,7 @@ pub(crate) async fn expiring_tokens_link_nothing(cluster: &Cluster, provider: &I
 async fn newcomers_choose_their_login() {
     let provider = IdentityProvider::start().await;
     provider.set_person(&json!({"sub": "1", "preferred_username": "alice"}));
-    let cluster = signing_in(1, &provider).start("chosen_logins").await;
+    let cluster = signing_in(1, &provider).start().await;
     let url = &cluster.public_url;
     let device = Visitor::new(url);
     let form = [("login", "not a login"), ("next", "/me")];

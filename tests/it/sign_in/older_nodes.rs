@@ -1,7 +1,5 @@
 //! A cluster that contains nodes of an older release. Those would stop at the events of sign-ins and teams.
 
-use std::time::Duration;
-
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_tests::{IdentityProvider, Visitor, wait_until};
 use serde_json::json;
@@ -13,7 +11,7 @@ async fn older_nodes_reject_level_4() {
     let provider = IdentityProvider::start().await;
     provider.set_person(&json!({"sub": "1", "preferred_username": "alice"}));
     let setup = signing_in(1, &provider).set("cluster.feature_level_max", 3);
-    let mut cluster = setup.start("sign_in_before_its_level").await;
+    let mut cluster = setup.start().await;
     let reason = "this needs feature level 4, and the cluster is at level 3; upgrade all nodes, and remove `cluster.feature_level_max`";
     let refused = cluster
         .refused_command(&["team", "create", "platform"])
@@ -26,7 +24,7 @@ async fn older_nodes_reject_level_4() {
     node.kill();
     node.unset("cluster.feature_level_max");
     node.start_and_wait().await;
-    wait_until("the level rises", Duration::from_secs(20), async || {
+    wait_until("the level rises", async || {
         cluster.admin().cluster().await["feature_level"] == NEWEST_LEVEL
     })
     .await;

@@ -1,7 +1,6 @@
 //! The provider is unavailable, or changes its keys.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use cratekeeper_tests::{Client, IdentityProvider, NO_TOKEN, Package, Reply, Visitor, wait_until};
 use futures::StreamExt;
@@ -18,7 +17,7 @@ async fn provider_outages_are_harmless() {
     let provider = IdentityProvider::start().await;
     provider.set_person(&json!({"sub": "1", "preferred_username": "alice"}));
     provider.reply("/", Reply::status(503));
-    let cluster = signing_in(2, &provider).start("provider_outages").await;
+    let cluster = signing_in(2, &provider).start().await;
     let bob = cluster.admin().publisher("bob").await;
     let published = bob.publish(&Package::new("anvils", "1.0.0")).await;
     published.expect_ok("a publish during the outage");
@@ -34,8 +33,7 @@ async fn provider_outages_are_harmless() {
     assert!(refused.text().contains(token_form), "{}", refused.text());
 
     provider.recover();
-    let within = Duration::from_secs(20);
-    wait_until("people can sign in again", within, async || {
+    wait_until("people can sign in again", async || {
         device.get(start).await.status == 302
     })
     .await;

@@ -11,7 +11,7 @@ const COOKIE: &str = "cratekeeper-session";
 #[tokio::test(flavor = "multi_thread")]
 async fn sign_out_ends_sessions_on_all_nodes() {
     let provider = IdentityProvider::start().await;
-    let mut cluster = signing_in(3, &provider).start("sign_out").await;
+    let mut cluster = signing_in(3, &provider).start().await;
     sessions_end_on_all_nodes(&cluster, &provider).await;
     only_logout_tokens_end_sessions(&cluster, &provider).await;
     another_sign_in_ends_the_session(&cluster).await;

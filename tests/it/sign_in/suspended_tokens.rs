@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Client, IdentityProvider, Visitor, figure, wait_until, within};
+use cratekeeper_tests::{Client, IdentityProvider, Visitor, figure, wait_until_within, within};
 use serde_json::json;
 
 use super::{SESSION_TIMEOUT, assert_signed_in, signing_in};
@@ -21,7 +21,7 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
     let setup = signing_in(3, &provider).set("registry.read_access", "authenticated");
     let mut clocks = Vec::new();
     let cluster = setup
-        .start_with(name, |cluster| {
+        .start_with(|cluster| {
             for node in &mut cluster.nodes {
                 clocks.extend(FakeClock::of(node, &cluster.scratch));
             }
@@ -77,7 +77,7 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
 
     // The leader dates events by the clocks that the other nodes have last reported.
     let reactivated = cluster.admin_at(0).with_token(&alice);
-    wait_until(
+    wait_until_within(
         "a sign-in on the new day",
         within(REPORT_TIMEOUT),
         async || {
@@ -87,7 +87,7 @@ async fn tokens_are_suspended_on_all_nodes_until_the_next_sign_in() {
     )
     .await;
     for client in clients(&alice) {
-        wait_until(
+        wait_until_within(
             "the token works again",
             within(SESSION_TIMEOUT),
             async || client.get(PATH).await.status == 200,

@@ -11,7 +11,7 @@ const CLIENTS: usize = 4;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn teams_own_crates_through_cargo() {
-    let cluster = Setup::nodes(1).faulty().start("teams_and_cargo").await;
+    let cluster = Setup::nodes(1).faulty().start().await;
     let admin = cluster.admin();
     let cargo = |who: &str, client: &Client| {
         Cargo::new(&cluster.scratch, who, &cluster.index(), client.token())

@@ -20,7 +20,7 @@ async fn no_alert_fires_for_an_idle_node() {
         "cluster.feature_level_max",
         i64::from(Feature::IMAGES.level) - 1,
     );
-    let cluster = setup.start("idle_node").await;
+    let cluster = setup.start().await;
     let node = &cluster.nodes[0];
     let (before, now) = (
         samples(&node.metrics().await),

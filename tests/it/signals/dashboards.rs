@@ -214,7 +214,7 @@ fn check_as_rules(expressions: &[String]) {
         })
         .collect();
     let group = serde_json::json!({ "groups": [{ "name": "dashboards", "rules": rules }] });
-    let scratch = Scratch::new("dashboards");
+    let scratch = Scratch::new();
     // JSON is valid YAML.
     fs::write(scratch.path().join("rules.yaml"), group.to_string()).expect("writable");
     promtool(&["check", "rules", "rules.yaml"], scratch.path(), "");

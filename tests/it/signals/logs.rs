@@ -1,13 +1,11 @@
 //! One log line per request, with the data that operators need and without secrets. Cargo shows the ID of the request.
 
-use std::time::Duration;
-
 use cratekeeper_tests::{Cluster, Node, Package, Setup, wait_for, wait_until};
 use serde_json::Value;
 
 /// Waits for the log line of a request and returns it.
 async fn line_about(node: &Node, request: &str) -> Value {
-    wait_for("the request's line", Duration::from_secs(10), async || {
+    wait_for("the request's line", async || {
         let said = node.said();
         let mut lines = said
             .lines()
@@ -17,13 +15,13 @@ async fn line_about(node: &Node, request: &str) -> Value {
     .await
 }
 
-async fn one_node(test: &str) -> Cluster {
-    Setup::nodes(1).set("log.format", "json").start(test).await
+async fn one_node() -> Cluster {
+    Setup::nodes(1).set("log.format", "json").start().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_request_is_logged_with_its_id_on_one_node() {
-    let cluster = one_node("log_lines").await;
+    let cluster = one_node().await;
     let admin = cluster.admin();
     let package = Package::new("logged", "1.0.0");
     let frame = package.frame();
@@ -59,7 +57,7 @@ async fn every_request_is_logged_with_its_id_on_one_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_faults_show_cargo_their_request_id_on_one_node() {
-    let cluster = one_node("request_ids").await;
+    let cluster = one_node().await;
     let admin = cluster.admin();
     let missing = admin.download("nothing", "1.0.0").await;
     assert_eq!(missing.status, 404);
@@ -83,7 +81,7 @@ async fn only_faults_show_cargo_their_request_id_on_one_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_level_changes_without_a_restart_on_one_node() {
-    let mut cluster = one_node("log_level").await;
+    let mut cluster = one_node().await;
     for (level, shown) in [("warning", false), ("info", true)] {
         cluster.nodes[0].set("log.level", level);
         cluster.nodes[0].write_config();
@@ -91,7 +89,7 @@ async fn the_log_level_changes_without_a_restart_on_one_node() {
         let count_reloads = |said: &str| said.matches("log level reloaded").count();
         let before = count_reloads(&node.said());
         node.process().signal("HUP");
-        wait_until("the new level", Duration::from_secs(10), async || {
+        wait_until("the new level", async || {
             count_reloads(&node.said()) > before
         })
         .await;

@@ -1,7 +1,6 @@
 //! A cluster that has done some work exports the metrics in the catalogue, and no others.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
@@ -66,7 +65,7 @@ async fn a_busy_cluster_exports_exactly_the_documented_metrics() {
     let mut cluster = Setup::nodes(3)
         .set("cluster.snapshot_entries", 30)
         .set("cluster.keep_entries", 5)
-        .start("metrics")
+        .start()
         .await;
     work(&mut cluster).await;
 
@@ -198,7 +197,7 @@ async fn lose_and_regain_a_follower(cluster: &mut Cluster) {
     let workload = Workload::start(&publisher, 2);
     workload.progress(40).await;
     workload.finish().await;
-    wait_until("the log is purged", Duration::from_secs(60), async || {
+    wait_until("the log is purged", async || {
         let leader = cluster.admin_at(cluster.leader().await);
         let empty = serde_json::json!({});
         leader.post("/api/v1/cluster/snapshot", &empty).await;
@@ -212,7 +211,7 @@ async fn lose_and_regain_a_follower(cluster: &mut Cluster) {
 /// Waits until the leader has heard from both followers, and search has indexed everything.
 async fn settled(cluster: &Cluster) {
     let leader = cluster.leader().await;
-    wait_until("all is settled", Duration::from_secs(30), async || {
+    wait_until("all is settled", async || {
         let text = cluster.nodes[leader].metrics().await;
         let scrape = parse(&text);
         let value = |name: &str| {

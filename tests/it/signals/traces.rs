@@ -11,8 +11,8 @@ const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 const CALLER: &str = "00f067aa0ba902b7";
 
 /// Starts three nodes. `tell` returns the protocol and endpoint of the exporter for each.
-async fn traced(test: &str, tell: impl Fn(usize) -> (&'static str, String)) -> Cluster {
-    let mut cluster = Setup::nodes(3).set("log.format", "json").start(test).await;
+async fn traced(tell: impl Fn(usize) -> (&'static str, String)) -> Cluster {
+    let mut cluster = Setup::nodes(3).set("log.format", "json").start().await;
     for (place, node) in cluster.nodes.iter_mut().enumerate() {
         let (protocol, endpoint) = tell(place);
         node.env("OTEL_EXPORTER_OTLP_ENDPOINT", &endpoint);
@@ -37,7 +37,7 @@ fn find<'t>(spans: &'t [ReceivedSpan], node: &str, name: &str) -> Option<&'t Rec
 #[tokio::test(flavor = "multi_thread")]
 async fn one_trace_covers_the_follower_and_the_leader() {
     let collector = Collector::start().await;
-    let cluster = traced("traces", |place| match place {
+    let cluster = traced(|place| match place {
         0 => ("grpc", format!("http://{}", collector.grpc)),
         _ => ("http/protobuf", format!("http://{}", collector.http)),
     })
@@ -64,7 +64,7 @@ async fn one_trace_covers_the_follower_and_the_leader() {
         (leader, "propose"),
         (follower, "wait until applied here"),
     ];
-    let spans = wait_for("the whole trace", Duration::from_secs(20), async || {
+    let spans = wait_for("the whole trace", async || {
         let spans = collector.spans_of(TRACE);
         let there = |(node, name): &(&cratekeeper_tests::Node, &str)| {
             find(&spans, &node.name, name).is_some()
@@ -83,23 +83,19 @@ async fn one_trace_covers_the_follower_and_the_leader() {
     figure("spans of a forwarded publish", spans.len());
 
     let id = answer.header("x-request-id").expect("an id").to_owned();
-    wait_for(
-        "the line with the trace",
-        Duration::from_secs(10),
-        async || {
-            let said = follower.said();
-            let mut lines = said.lines().filter(|line| line.contains("\"answered\""));
-            let line = lines.find(|line| line.contains(&id))?;
-            line.contains(TRACE).then_some(())
-        },
-    )
+    wait_for("the line with the trace", async || {
+        let said = follower.said();
+        let mut lines = said.lines().filter(|line| line.contains("\"answered\""));
+        let line = lines.find(|line| line.contains(&id))?;
+        line.contains(TRACE).then_some(())
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_succeed_without_a_trace_collector() {
     let unreachable = format!("http://127.0.0.1:{}", free_port());
-    let mut cluster = traced("no_collector", |place| {
+    let mut cluster = traced(|place| {
         let protocol = if place == 0 { "grpc" } else { "http/protobuf" };
         (protocol, unreachable.clone())
     })
@@ -115,7 +111,7 @@ async fn requests_succeed_without_a_trace_collector() {
         begin.elapsed().as_millis(),
     );
     for node in &cluster.nodes {
-        wait_for("a word about it", Duration::from_secs(20), async || {
+        wait_for("a word about it", async || {
             let said = node.said();
             said.contains("traces cannot be exported").then_some(())
         })

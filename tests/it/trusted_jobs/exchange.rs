@@ -17,7 +17,7 @@ async fn the_exchange_fits_the_official_action() {
     let github = IdentityProvider::start().await;
     // Nodes of release 0.3 know only tokens that begin a session.
     let setup = accepting(1, "github", &github).set("cluster.feature_level_max", 11);
-    let mut cluster = setup.not_started("official_action");
+    let mut cluster = setup.not_started();
     // Only a reverse proxy, which this test leaves out, would need the path.
     let registry = format!("{}/rust/crates", cluster.public_url);
     cluster.nodes[0].set("http.public_url", format!("{registry}/"));
@@ -72,9 +72,7 @@ async fn the_exchange_fits_the_official_action() {
 #[tokio::test(flavor = "multi_thread")]
 async fn exchanged_tokens_work_on_all_nodes_without_an_event() {
     let github = IdentityProvider::start().await;
-    let cluster = closed_with_github(3, &github)
-        .start("exchanged_tokens")
-        .await;
+    let cluster = closed_with_github(3, &github).start().await;
     reading_jobs_add_no_event(&cluster, &github).await;
 }
 
@@ -141,7 +139,7 @@ pub(crate) async fn reading_jobs_add_no_event(cluster: &Cluster, github: &Identi
 #[tokio::test(flavor = "multi_thread")]
 async fn the_next_owner_of_a_name_cannot_read() {
     let github = IdentityProvider::start().await;
-    let cluster = accepting(1, "github", &github).start("next_owner").await;
+    let cluster = accepting(1, "github", &github).start().await;
     let admin = cluster.admin();
     let builds = json!({"login": "builds", "issuer": "github", "scopes": ["read"],
         "claims": {"repository": "acme/*"}});
@@ -159,7 +157,7 @@ async fn the_next_owner_of_a_name_cannot_read() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_expired_token_of_gitlab_never_works_again() {
     let gitlab = IdentityProvider::start().await;
-    let cluster = accepting(1, "gitlab", &gitlab).start("expired_job").await;
+    let cluster = accepting(1, "gitlab", &gitlab).start().await;
     let admin = cluster.admin();
     let builds = json!({"login": "builds", "issuer": "gitlab", "scopes": ["read"],
         "claims": {"project_path": "acme/*"}});
@@ -182,7 +180,7 @@ async fn a_revoked_token_works_with_no_other_signature() {
     let github = IdentityProvider::start().await;
     // The same claims have many valid signatures for ES256.
     github.rotate_key();
-    let cluster = accepting(1, "github", &github).start("signatures").await;
+    let cluster = accepting(1, "github", &github).start().await;
     let admin = cluster.admin();
     let release =
         json!({"login": "release", "issuer": "github", "claims": {"repository": "acme/anvils"}});

@@ -12,7 +12,7 @@ const READS: usize = 1_000;
 async fn keyless_builds_write_no_events() {
     let gitlab = IdentityProvider::start().await;
     let setup = accepting(1, "gitlab", &gitlab).set("registry.read_access", "authenticated");
-    let cluster = setup.start("keyless_builds").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let names: Vec<String> = (0..CRATES).map(|number| format!("part-{number}")).collect();
     for name in &names {

@@ -10,7 +10,7 @@ use super::{accepting, assert_refused, gitlab_job, trust};
 async fn owners_gain_no_rights_from_pipelines() {
     let gitlab = IdentityProvider::start().await;
     let setup = accepting(1, "gitlab", &gitlab);
-    let cluster = setup.start("pipelines_of_owners").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
     let bob = admin.publisher("bob").await;
@@ -111,7 +111,7 @@ async fn a_new_scope_must_name_all_packages(alice: &Client, mut for_hammers: Val
 async fn pipelines_keep_the_login_from_an_older_release() {
     let gitlab = IdentityProvider::start().await;
     let setup = accepting(1, "gitlab", &gitlab);
-    let cluster = setup.start("older_pipelines").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let pipeline = |login: &str, krate: &str| {
         json!({"login": login, "issuer": "gitlab", "crates": [krate],

@@ -9,7 +9,7 @@ use super::{accepting, assert_refused, gitlab_job, publish_anvils, trust};
 async fn the_most_specific_pipeline_decides() {
     let gitlab = IdentityProvider::start().await;
     let setup = accepting(1, "gitlab", &gitlab);
-    let cluster = setup.start("specific_trusts").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let first = admin.publish(&Package::new("anvils", "1.0.0")).await;
     first.expect_ok("a crate");

@@ -10,7 +10,7 @@ use crate::access_matrix::requests_with_a_token;
 async fn a_job_that_may_only_read_changes_nothing() {
     let gitlab = IdentityProvider::start().await;
     let setup = accepting(1, "gitlab", &gitlab);
-    let cluster = setup.start("reading_jobs").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let alice = admin.publisher("alice").await;
     let published = alice.publish(&Package::new("alices", "1.0.0")).await;
@@ -53,7 +53,7 @@ async fn a_job_that_may_only_read_changes_nothing() {
 async fn a_pipeline_can_read_only_its_packages() {
     let gitlab = IdentityProvider::start().await;
     let setup = accepting(1, "gitlab", &gitlab).set("registry.read_access", "authenticated");
-    let cluster = setup.start("jobs_that_read_some").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     for name in ["anvils", "secrets"] {
         let published = admin.publish(&Package::new(name, "1.0.0")).await;

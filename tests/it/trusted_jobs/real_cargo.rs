@@ -18,7 +18,7 @@ async fn ci_tokens_publish_without_exchange() {
         .set("issuer.kubernetes", kubernetes.issuer_settings())
         .set("issuer.jenkins", jenkins.issuer_settings())
         .set("registry.read_access", "authenticated");
-    let cluster = setup.balanced().start("ci_tokens").await;
+    let cluster = setup.balanced().start().await;
     for name in ["anvils-core", "hammers", "tongs"] {
         let first = cluster.admin().publish(&Package::new(name, "0.1.0")).await;
         first.expect_ok(name);

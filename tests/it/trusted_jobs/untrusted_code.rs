@@ -14,7 +14,7 @@ async fn untrusted_code_cannot_publish() {
     );
     let setup =
         accepting(1, "github", &github).set("issuer.enterprise", enterprise.issuer_settings());
-    let cluster = setup.start("untrusted_code").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let first = admin.publish(&Package::new("anvils", "1.0.0")).await;
     first.expect_ok("a crate");

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Cluster, Package, Setup, wait_for, wait_until};
+use cratekeeper_tests::{Client, Cluster, Package, Setup, wait_for_within, wait_until_within};
 use futures::FutureExt;
 use futures::future::join_all;
 use reqwest::Method;
@@ -161,7 +161,7 @@ async fn ends_before_the_reply(stage: Stage) {
     workload.progress(10).await;
     let leader = cluster.leader().await;
     cluster.nodes[leader].abort_at("forward-before-reply").await;
-    wait_until("it replies", Duration::from_secs(60), async || {
+    wait_until_within("it replies", Duration::from_secs(60), async || {
         cluster.nodes[leader].exited().is_some()
     })
     .await;
@@ -188,7 +188,7 @@ async fn undone_before_the_reply(stage: Stage) {
     let yanked = async || undoing.index_lines("wavering").await[0]["yanked"] == json!(true);
     let yank = asked.delete("/api/v1/crates/wavering/1.0.0/yank");
     let undo = async {
-        wait_until("the yank", Duration::from_secs(10), async || yanked().await).await;
+        wait_until_within("the yank", Duration::from_secs(10), async || yanked().await).await;
         let path = "/api/v1/crates/wavering/1.0.0/unyank";
         let undone = undoing.send(Method::PUT, path, None).await;
         undone.expect_ok("its undoing");
@@ -288,7 +288,7 @@ async fn begin(cluster: &Cluster, place: usize, token: &str, body_bytes: usize) 
 
 /// Returns the new leader as reported by the other nodes, without contacting the paused node.
 async fn another_leader(cluster: &Cluster, stopped: usize) -> usize {
-    wait_for("another leader", Duration::from_secs(60), async || {
+    wait_for_within("another leader", Duration::from_secs(60), async || {
         for place in (0..3).filter(|place| *place != stopped) {
             let metric = cluster.nodes[place].metric("cratekeeper_raft_is_leader");
             if metric.await == Some(1.0) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use cratekeeper_tests::{Image, ImageContent, digest_of, wait_until};
+use cratekeeper_tests::{Image, ImageContent, digest_of, wait_until_within};
 use futures::FutureExt;
 use reqwest::Method;
 use serde_json::json;
@@ -47,7 +47,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     },
 ];
 
-const WAIT_TIMEOUT: Duration = Duration::from_secs(15);
+const STEP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Uploads only what the registry does not have yet, as Docker does.
 async fn push_like_docker(image: &Image, content: &ImageContent) {
@@ -166,7 +166,7 @@ async fn delayed_for_days(stage: Stage) {
     let node = &cluster.nodes[slow];
     node.hold_up("forward-before-call=1*sleep(8000)").await;
     let days = async {
-        wait_until("the layer is stored", WAIT_TIMEOUT, async || {
+        wait_until_within("the layer is stored", STEP_TIMEOUT, async || {
             registry.objects() != before
         })
         .await;
@@ -197,7 +197,7 @@ async fn sweeping_while_behind(stage: Stage) {
     image.push("1.0.0", &content).await;
     let transfer = json!({ "node": node });
     admin.post("/api/v1/cluster/leader", &transfer).await;
-    wait_until("the next leader", WAIT_TIMEOUT, async || {
+    wait_until_within("the next leader", STEP_TIMEOUT, async || {
         next.metric("cratekeeper_raft_is_leader").await == Some(1.0)
     })
     .await;

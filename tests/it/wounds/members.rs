@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, Package, Setup, wait_until};
+use cratekeeper_tests::{Cluster, Package, Setup, wait_until_within};
 use futures::FutureExt;
 use reqwest::Method;
 use serde_json::json;
@@ -166,7 +166,7 @@ async fn rotten_snapshot(stage: Stage) {
     let point = "receive-finished";
     cluster.nodes[away].abort_at(point).await;
     cluster.nodes[away].start();
-    wait_until("it comes in", Duration::from_secs(60), async || {
+    wait_until_within("it comes in", Duration::from_secs(60), async || {
         cluster.nodes[away].exited().is_some()
     })
     .await;
@@ -192,7 +192,7 @@ async fn outdated_snapshot(stage: Stage) {
     node.hold_up("snapshot-described=pause").await;
     let snapshots = node.directory.join("snapshots");
     let limit = Duration::from_secs(60);
-    wait_until("the build begins", limit, async || {
+    wait_until_within("the build begins", limit, async || {
         has_unfinished(&snapshots)
     })
     .await;
@@ -200,7 +200,7 @@ async fn outdated_snapshot(stage: Stage) {
     node.process().signal("STOP");
     workload.progress(40).await;
     workload.finish().await;
-    wait_until("the log is purged", limit, async || {
+    wait_until_within("the log is purged", limit, async || {
         let path = "/api/v1/cluster/snapshot";
         admin.send(Method::POST, path, None).await;
         admin.cluster().await["purged"].as_u64() > Some(seen)
@@ -208,13 +208,13 @@ async fn outdated_snapshot(stage: Stage) {
     .await;
     let newest = applied(&cluster, leader).await;
     node.process().signal("CONT");
-    wait_until("a newer snapshot arrives", limit, async || {
+    wait_until_within("a newer snapshot arrives", limit, async || {
         let shown = cluster.admin_at(slow).get("/api/v1/cluster").await;
         shown.status == 200 && Some(newest) <= shown.json()["applied"].as_u64()
     })
     .await;
     node.disarm().await;
-    wait_until("the build ends", limit, async || {
+    wait_until_within("the build ends", limit, async || {
         !has_unfinished(&snapshots)
     })
     .await;

@@ -18,6 +18,6 @@ pub(super) const DETECTORS: &[Detector] = &[Detector {
 async fn changes(stage: Stage) {
     let old = TokenServer::start(accepting_valid).await;
     let setup = with_old_tokens(&old).wounded(stage.wound);
-    let cluster = setup.start_with(stage.scratch, add_addresses).await;
+    let cluster = setup.start_in_with(stage.scratch, add_addresses).await;
     an_old_token_changes_nothing(&cluster).await;
 }

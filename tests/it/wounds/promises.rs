@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cratekeeper_tests::{Client, Cluster, NO_TOKEN, Package, Setup, wait_until};
+use cratekeeper_tests::{Client, Cluster, NO_TOKEN, Package, Setup, wait_until_within};
 use futures::FutureExt;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -85,7 +85,7 @@ async fn rights(stage: Stage) {
     let path = "/index/mi/ne/mine";
     brief.get(path).await.expect_ok("before it ends");
     let within = Duration::from_secs(10);
-    wait_until("an expired token is refused", within, async || {
+    wait_until_within("an expired token is refused", within, async || {
         brief.get(path).await.status == 401
     })
     .await;
@@ -97,7 +97,7 @@ async fn rights(stage: Stage) {
     let mutation = publish(&ann, "mine", "1.3.0").await;
     assert_eq!(mutation.status, 401, "a publish with a revoked token");
     let within = Duration::from_secs(1);
-    let refused = wait_until("a revoked token may not read", within, async || {
+    let refused = wait_until_within("a revoked token may not read", within, async || {
         ann.get(path).await.status == 401
     });
     refused.await;
@@ -176,9 +176,9 @@ async fn uploads(stage: Stage) {
         .expect("it reads");
     connection.write_all(half).await.expect("it reads");
     let within = Duration::from_secs(15);
-    wait_until("it is received", within, async || !files(&spool).is_empty()).await;
+    wait_until_within("it is received", within, async || !files(&spool).is_empty()).await;
     drop(connection);
-    let gone = wait_until("nothing is left behind", within, async || {
+    let gone = wait_until_within("nothing is left behind", within, async || {
         files(&spool).is_empty()
     });
     gone.await;

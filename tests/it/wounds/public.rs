@@ -107,9 +107,8 @@ async fn growing_list(stage: Stage) {
 }
 
 async fn closed_network(stage: Stage) {
-    let name = format!("outside_{}", stage.wound.unwrap_or("no_wound"));
     let start = async move |setup: Setup| stage.start(setup).await;
-    Box::pin(one_bundle_is_enough(&name, start)).await;
+    Box::pin(one_bundle_is_enough(start)).await;
 }
 
 async fn forged_go_record(stage: Stage) {
@@ -138,8 +137,7 @@ async fn plugin_in_own_group(stage: Stage) {
 
 async fn older_bundle(stage: Stage) {
     let upstream = NpmUpstream::start().await;
-    let name = format!("open_for_{}", stage.wound.unwrap_or("no_wound"));
-    let open = mirroring_npm(1, &upstream).start(&name).await;
+    let open = mirroring_npm(1, &upstream).start().await;
     let closed = stage.start(closed_npm(1, &upstream)).await;
     no_tag_moves_back(&open, &closed, &upstream).await;
 }

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2154,SC2086 # the variables come from lib.sh, and contain no spaces
 # What a company has before it installs the chart: DNS, an Ingress controller, cert-manager, volumes, buckets and a registry of images.
 # They run in the office, so that a lost machine takes only pods of the chart with it.
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2154,SC2086 # the variables come from lib.sh, and contain no spaces
 # The control plane of Kubernetes, with its default settings and the certificates that kubeadm creates.
 
 start_control_plane() {

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034 # the other scripts use these variables
 # Sourced by the scripts of the cluster: where things are, and how to start and wait for them.
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 tools="$CRATEKEEPER_TOOLS/kubernetes"

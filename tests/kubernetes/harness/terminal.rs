@@ -46,7 +46,7 @@ impl Terminal {
         let terminal = Terminal {
             namespace,
             bucket: format!("{namespace}-{:08x}", fastrand::u32(..)),
-            scratch: Scratch::new(&format!("kubernetes-{namespace}")),
+            scratch: Scratch::named(&format!("kubernetes-{namespace}")),
             opened: Instant::now(),
         };
         let setup = format!(

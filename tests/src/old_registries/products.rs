@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::client::{Client, NO_TOKEN};
 use crate::package_clients::places;
 use crate::process::Process;
-use crate::wait::wait_until;
+use crate::wait::wait_until_within;
 
 /// Not a secret: the server listens only on this machine, and runs only as long as a test.
 const PASSWORD: &str = "old-password";
@@ -138,7 +138,7 @@ impl Installation {
     async fn serve(&self, command: &str) -> Process {
         let mut process = self.start(command);
         let client = Client::new(&self.url, NO_TOKEN);
-        wait_until("the old registry answers", START_WITHIN, async || {
+        wait_until_within("the old registry answers", START_WITHIN, async || {
             assert_eq!(process.exited(), None, "`{command}` has ended");
             client.try_send(Method::GET, "/", None, &[]).await.is_ok()
         })

@@ -5,9 +5,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
-use crate::blocking::spawn_blocking;
 use crate::certificates::first_expiry_ms;
 use crate::disk_space::{Room, look};
 use crate::node::{JoinedNode, Node};

@@ -5,13 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use openraft::Instant as _;
 use openraft::type_config::alias::SerdeInstantOf;
 use rocksdb::properties as property;
 use rocksdb::{ColumnFamily, DB};
 
 use crate::api::MemberRole;
-use crate::blocking::spawn_blocking;
 use crate::node::{JoinedNode, Node};
 use crate::raft_types::TypeConfig;
 use crate::store::{Family, search};

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_faults::point;
 use tokio::time::sleep;
 
-use crate::blocking::spawn_blocking;
 use crate::node::Node;
 use crate::store::{
     Database, Generation, StorageError, catch_up_packages, catch_up_projects, catch_up_search,

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::UpstreamCrateId;
 use tokio::time::{Instant, sleep_until};
 
 use crate::api::{IndexFile, ReadError, UpstreamFile};
-use crate::blocking::spawn_blocking;
 use crate::contact::ANSWER_TIMEOUT;
 use crate::node::Node;
 use crate::peer::{CallError, Confirmation, NoQuorum, ReadIndex};

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use tokio::time::{Instant, timeout};
 
 use crate::api::{Check, NodeRole, Readiness};
-use crate::blocking::spawn_blocking;
 use crate::node::shared_store::StoreUse;
 use crate::node::{JoinedNode, Node};
 use crate::peer::Confirmation;

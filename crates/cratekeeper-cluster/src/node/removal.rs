@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use crate::api::{MembershipError, Request};
 use crate::node::{JoinedNode, Node};
 use crate::peer::CallError;
+use crate::running_time::timeout_while_running;
 
 /// How long a removal waits for signs of life from the remaining voters.
 const MAJORITY_TIMEOUT: Duration = Duration::from_secs(3);
@@ -117,6 +118,10 @@ impl Node {
             let voters = member.voters();
             let change = if voters.contains(&node) {
                 let rest = self.without(member, node, voters, deadline).await;
+                // Only a leader hears from the voters.
+                if rest.is_err() && !member.leads() {
+                    return Err(CallError::NotLeader(member.leader()));
+                }
                 let rest = rest.map_err(|refused| match unrecorded {
                     Some(_) => refused,
                     None => MembershipError::Unfinished,
@@ -213,18 +218,19 @@ impl Node {
         deadline: Instant,
     ) -> usize {
         let began = Instant::now();
-        let deadline = deadline.min(began + MAJORITY_TIMEOUT);
         let lives = |voter: &u64| {
             let heard = |node| member.peers.get(node).map(|peer| peer.heard);
             *voter == member.identity.node || heard(*voter).is_some_and(|heard| began < heard)
         };
-        loop {
-            let answering = voters.iter().filter(|voter| lives(voter)).count();
-            if answering > voters.len() / 2 || deadline <= Instant::now() {
-                return answering;
+        let answering = || voters.iter().filter(|voter| lives(voter)).count();
+
+        let majority = async {
+            while answering() <= voters.len() / 2 && Instant::now() < deadline {
+                sleep_until(Instant::now() + RETRY_INTERVAL).await;
             }
-            sleep_until(Instant::now() + RETRY_INTERVAL).await;
-        }
+        };
+        timeout_while_running(MAJORITY_TIMEOUT, majority).await;
+        answering()
     }
 }
 

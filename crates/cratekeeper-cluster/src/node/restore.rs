@@ -6,6 +6,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{
     Actor, Installation, InstallationEvent, NEWEST_LEVEL, RequestId, StreamId, StreamState,
     continue_restored_history, issue_after_restore,
@@ -131,7 +132,7 @@ pub(crate) async fn take_over(
         },
     };
     let (building, records) = (restore.clone(), (restore.records)());
-    let built = crate::blocking::spawn_blocking(move || {
+    let built = spawn_blocking(move || {
         let mut replay = replay(&path, &building, records)?;
         let node = continue_history(&mut replay, &building, &founder)?;
         Ok::<_, String>((replay, node))

@@ -5,10 +5,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use cratekeeper_base::spawn_blocking;
 use rocksdb::{DB, IteratorMode, ReadOptions};
 use tokio::time::sleep;
 
-use crate::blocking::spawn_blocking;
 use crate::node::Node;
 use crate::raft::log_rows;
 use crate::snapshot::same_inode;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use tokio::time::sleep;
 
-use crate::blocking::spawn_blocking;
 use crate::node::Node;
 use crate::store::StorageError;
 

@@ -7,6 +7,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{StreamId, UpstreamCrateId};
 use cratekeeper_faults::point;
 use cratekeeper_wire::pb::peer as pb;
@@ -17,7 +18,6 @@ use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 use prost::Message;
 
-use crate::blocking::spawn_blocking;
 use crate::raft_types::convert;
 use crate::raft_types::{
     Applied, Entry, LogId, Membership, SnapshotMeta, StoredMembership, TypeConfig,

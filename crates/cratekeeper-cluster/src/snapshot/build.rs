@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_faults::point;
 use cratekeeper_wire::pb::peer as pb;
 use openraft::storage::RaftSnapshotBuilder;
@@ -16,7 +17,6 @@ use rocksdb::checkpoint::Checkpoint;
 
 use super::manifest::{self, SnapshotDirectory};
 use super::shelf::{Snapshots, UNFINISHED, meta_of};
-use crate::blocking::spawn_blocking;
 use crate::raft_types::convert;
 use crate::raft_types::{SnapshotMeta, TypeConfig};
 use crate::snapshot::Snapshot;

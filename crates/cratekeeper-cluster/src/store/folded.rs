@@ -6,6 +6,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use cratekeeper_base::run_in_place;
 use cratekeeper_domain::{
     Event, Package, PublicPackage, Recorded, StreamId, StreamState, UpstreamCrateId, UpstreamEvent,
 };
@@ -17,7 +18,6 @@ use super::database::Database;
 use super::error::{StorageError, missing_event};
 use super::families::{Family, numbered};
 use super::values::number;
-use crate::blocking::run_in_place;
 
 /// Number of write counters. Streams that share a counter sometimes cause each other an extra read of the database.
 const COUNTERS: usize = 4096;

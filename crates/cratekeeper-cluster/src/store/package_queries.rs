@@ -2,6 +2,7 @@
 
 use std::collections::btree_map::Entry;
 
+use cratekeeper_base::run_in_place;
 use cratekeeper_domain::limits::DIST_TAGS_MAX;
 use cratekeeper_domain::{Package, PackageId, PackagePart, PackageVersion, version_numbers};
 use cratekeeper_wire::pb::state::{PackageReleaseRow, PackageRow};
@@ -16,7 +17,6 @@ use super::folded::Folded;
 use super::moment::Moment;
 use super::package_values::{corrupt, file_of, package_of, version_of};
 use super::values::decode;
-use crate::blocking::run_in_place;
 
 /// Returns the stream of a package with these parts. `None` if its rows lack events.
 pub(super) fn read(

@@ -2,6 +2,7 @@
 
 use anyhow::{Context, bail};
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_store::{Shelf, Stamp};
 use cratekeeper_wire::backup::{BrokenBackup, MANIFEST, Manifest, SegmentEntry, open_segment};
 use cratekeeper_wire::{chain_hash, leaf_hash};
@@ -78,7 +79,7 @@ impl Archive {
             return Ok(None);
         };
         let segment = segment.clone();
-        let opened = tokio::task::spawn_blocking(move || open_segment(&segment, &object.bytes));
+        let opened = spawn_blocking(move || open_segment(&segment, &object.bytes));
         Ok(Some(opened.await.context("open a segment")??))
     }
 

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::HistoryHead;
 use cratekeeper_store::{Shelf, ShelfError, Stamp};
 use cratekeeper_wire::CHAIN_START;
@@ -386,7 +387,7 @@ impl Backup<'_> {
     }
 
     async fn store(&mut self, segment: SegmentBuilder) -> anyhow::Result<()> {
-        let packed = tokio::task::spawn_blocking(move || segment.finish());
+        let packed = spawn_blocking(move || segment.finish());
         let (entry, file) = packed.await?.context("pack a segment")?;
         self.shelf
             .put(&entry.file, file.into())

@@ -117,6 +117,10 @@ fn pump(
     read: impl Fn(u64) -> anyhow::Result<Vec<Bytes>> + Send + 'static,
 ) -> Batches {
     let (sender, receiver) = mpsc::channel(BATCHES_WAITING);
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "it waits for the receiver, so it needs a thread even in a simulation"
+    )]
     tokio::task::spawn_blocking(move || {
         while after < until {
             let batch = read(after).and_then(|records| match records.len() {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use cratekeeper_api::CheckedTarballs;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Replay, ReplayError};
 use cratekeeper_store::{Shelf, Store};
 use cratekeeper_wire::backup::{BrokenBackup, Manifest};
@@ -51,13 +52,12 @@ pub(crate) async fn verify(
             removals.note(&records)?;
         }
         let mut folding = replay.take().context("the replay comes back each time")?;
-        let folded =
-            tokio::task::spawn_blocking(move || folding.extend(&records).map(|()| folding));
+        let folded = spawn_blocking(move || folding.extend(&records).map(|()| folding));
         replay = Some(folded.await?.map_err(convert_error)?);
         progress.store(segment.last, Ordering::Relaxed);
     }
     let mut replay = replay.context("the replay comes back each time")?;
-    let counting = tokio::task::spawn_blocking(move || replay.count_packages());
+    let counting = spawn_blocking(move || replay.count_packages());
     let other_packages = counting.await?.map_err(convert_error)?;
     let (mut in_store, mut in_backup) = (CheckedTarballs::default(), CheckedTarballs::default());
     if store.is_some() || packages.is_some() {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use cratekeeper_api::{CheckedTarballs, MissingTarball, PackagesAt};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_client::backup_api::BackupApi;
 use cratekeeper_cluster::StoppedNode;
 use cratekeeper_store::{Shelf, Store};
@@ -125,7 +126,7 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
         None => Source::Api(BackupApi::new(global.api()?)),
         Some(directory) => {
             let directory = directory.clone();
-            let opened = tokio::task::spawn_blocking(move || StoppedNode::open(&directory));
+            let opened = spawn_blocking(move || StoppedNode::open(&directory));
             let store = match &stores {
                 Some(stores) => Some(open_store(&stores.tarballs).await?),
                 None => None,

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, bail};
 use clap::Args;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Rebuilt;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::json;
@@ -26,7 +27,7 @@ pub(super) struct RebuildArguments {
 
 pub(super) async fn run(arguments: RebuildArguments, output: Output) -> anyhow::Result<()> {
     let verify = arguments.verify;
-    let rebuilt = tokio::task::spawn_blocking(move || rebuild(&arguments))
+    let rebuilt = spawn_blocking(move || rebuild(&arguments))
         .await
         .context("cannot replay the history")??;
     match output {

@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{PackageId, PublicId, UpstreamCrateId};
 use cratekeeper_store::{Shelf, ShelfError};
@@ -30,7 +31,6 @@ use tokio::time::sleep;
 
 use super::known::Nodes;
 use super::{ATTEMPTS_MAX, SHARE_INTERVAL, nodes};
-use crate::blocking::spawn_blocking;
 pub(crate) use downloader::Downloader;
 pub(crate) use entries::Evidence;
 use entries::{Entries, entry};

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, LastDownloads, ReadError, Unanswered};
 use cratekeeper_domain::PackageId;
 use futures::FutureExt;
@@ -14,7 +15,6 @@ use tokio::time::Instant;
 use super::Downloads;
 use super::known::Known;
 use super::record::Counts;
-use crate::blocking::spawn_blocking;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of questions that a node asks the others at the same time. More have to wait.

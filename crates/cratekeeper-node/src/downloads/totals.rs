@@ -14,6 +14,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Checksum, Format};
 use cratekeeper_store::{Shelf, ShelfError};
 use futures::future::try_join_all;
@@ -25,7 +26,6 @@ use super::record::{
     Count, Counts, INCOMPLETE, RECORD_BYTES_MAX, counts_in, find, for_each_package, pack,
     parse_day, text_of,
 };
-use crate::blocking::spawn_blocking;
 
 /// Number of objects. With 250,000 packages and 2 million versions, each has less than 2 MiB before its compression.
 const PARTS: u8 = 32;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
 use arc_swap::ArcSwap;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::certificates::{Contents, Pair, Port, follow, note_certificate};
 use rustls::crypto::CryptoProvider;
 use rustls::server::{ClientHello, ResolvesServerCert};
@@ -11,7 +12,6 @@ use rustls::sign::CertifiedKey;
 use tokio_rustls::TlsAcceptor;
 
 use super::TlsFiles;
-use crate::blocking::spawn_blocking;
 
 /// The certificate for new connections. Open connections keep the one that they started with.
 #[derive(Debug)]

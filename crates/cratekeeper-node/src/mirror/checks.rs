@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_domain::UpstreamCrateId;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
@@ -104,18 +105,24 @@ impl Checks {
     }
 
     /// Asks the upstream for a crate that is not recorded.
-    pub(crate) async fn first(&self, krate: &UpstreamCrateId) -> CheckResult {
-        if self.0.reader.upstream.is_offline() {
-            self.0.reader.refuse_private(krate, None)?;
-            let (what, upstream) = (krate.lower_name(), krate.upstream());
-            return Err(MirrorFailure::offline(FailureKind::Missing, what, upstream));
-        }
-        self.wait(krate, FRESH_FOR, FIRST_WAIT_MAX).await
+    pub(crate) fn first<'a>(&'a self, krate: &'a UpstreamCrateId) -> BoxFuture<'a, CheckResult> {
+        Box::pin(async move {
+            if self.0.reader.upstream.is_offline() {
+                self.0.reader.refuse_private(krate, None)?;
+                let (what, upstream) = (krate.lower_name(), krate.upstream());
+                return Err(MirrorFailure::offline(FailureKind::Missing, what, upstream));
+            }
+            self.wait(krate, FRESH_FOR, FIRST_WAIT_MAX).await
+        })
     }
 
     /// Checks a file that is recorded, unless that has happened within `fresh_for`.
-    pub(crate) async fn update(&self, krate: &UpstreamCrateId, fresh_for: Duration) -> CheckResult {
-        self.wait(krate, fresh_for, self.0.silence.patience()).await
+    pub(crate) fn update<'a>(
+        &'a self,
+        krate: &'a UpstreamCrateId,
+        fresh_for: Duration,
+    ) -> BoxFuture<'a, CheckResult> {
+        Box::pin(async move { self.wait(krate, fresh_for, self.0.silence.patience()).await })
     }
 
     /// Starts a check for which no client waits.

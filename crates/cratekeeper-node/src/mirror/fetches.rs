@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{
     Checksum, Rejection, UpstreamCrateId, UpstreamName, UsedVersion, Version,
@@ -23,7 +24,6 @@ use super::recent::Recent;
 use super::shared_tasks::SharedTasks;
 use super::stored_bytes::StoredBytes;
 use super::storing::{Storing, WaitingClient};
-use crate::blocking::spawn_blocking;
 use crate::causes::with_causes;
 use crate::spool::Spooled;
 

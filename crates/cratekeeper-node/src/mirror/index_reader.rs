@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, ExecuteError, Executed, ReadError, UpstreamFile};
 use cratekeeper_domain::{
     Actor, Event, PackedLines, RejectionKind, UpstreamCommand, UpstreamCrateId, UpstreamEvent,
@@ -19,7 +20,6 @@ use super::execute;
 use super::failure::MirrorFailure;
 use super::measures::{Anomaly, Measures, What};
 use super::open_retractions::{OpenRetractions, wall_clock_ms};
-use crate::blocking::spawn_blocking;
 use crate::causes::with_causes;
 
 const RECORD_TIMEOUT: Duration = Duration::from_secs(15);

@@ -15,6 +15,7 @@ use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Format, PublicAdvisory, PublicId};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::OsvSource;
+use futures::future::BoxFuture;
 use futures::future::{join, join_all};
 
 use super::failure::MirrorFailure;
@@ -82,11 +83,13 @@ impl Osv {
     }
 
     /// Waits until malware of this format can be recognized, but only in the first seconds after the start.
-    pub(crate) async fn ready(&self, format: Format) -> Result<(), MirrorFailure> {
-        match self.of(format) {
-            Some(ecosystem) => ecosystem.ready().await,
-            None => Ok(()),
-        }
+    pub(crate) fn ready(&self, format: Format) -> BoxFuture<'_, Result<(), MirrorFailure>> {
+        Box::pin(async move {
+            match self.of(format) {
+                Some(ecosystem) => ecosystem.ready().await,
+                None => Ok(()),
+            }
+        })
     }
 
     /// Keeps the lists current. Returns only if the node needs none.

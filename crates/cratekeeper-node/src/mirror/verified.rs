@@ -1,10 +1,10 @@
 //! Finds out which stored tarballs a mirror may deliver. The store also has the tarballs of private crates, and the index of an upstream can
 //! name any checksum. So a mirror delivers only what was verified for that version. The recorded license shows that.
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, ReadError};
 
 use super::fetches::{Fetches, MirroredTarball};
-use crate::blocking::spawn_blocking;
 
 impl Fetches {
     /// Returns whether a tarball in the store may be delivered as this version. If nothing shows that, this verifies the copy.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
     CanonicalName, Event, FaultyCrate, Policy, StreamId, UpstreamCrateId, Visibility,
@@ -13,7 +14,6 @@ use tokio::sync::Mutex;
 
 use super::{Examiner, mirrored_source, needed};
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 
 /// After more events, it is faster to examine all crates again.
 const FOLLOWED_MAX: u64 = 5_000;

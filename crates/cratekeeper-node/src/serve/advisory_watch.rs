@@ -4,13 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Request;
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
 use cratekeeper_domain::{Actor, PublicCommand};
 use tokio::time::{Instant, sleep};
 
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::causes::with_causes;
 use crate::timestamp::now_ms;
 

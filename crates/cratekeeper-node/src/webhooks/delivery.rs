@@ -8,6 +8,7 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Event, Format, PackageEvent, PackagePart, Recorded, StreamId};
@@ -23,7 +24,6 @@ use super::receiver::Answer;
 use super::retries::Retries;
 use super::{EventType, Message, Webhook};
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 
 /// How often a node checks whether it has become the leader.
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_secs(1);

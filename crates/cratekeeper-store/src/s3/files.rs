@@ -8,6 +8,7 @@ use aws_sdk_s3::error::SdkError;
 use aws_sdk_s3::operation::head_object::HeadObjectOutput;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::Checksum;
 use futures::TryStreamExt;
 use futures::stream::unfold;
@@ -107,11 +108,9 @@ fn is_same(found: &HeadObjectOutput, checksum: &Checksum, bytes: u64) -> bool {
 
 /// Verifies the bytes before an upload, because some servers ignore the checksum header.
 async fn verify(checksum: &Checksum, source: Source, bytes: u64) -> Stored<()> {
-    let hashed = crate::blocking::spawn_blocking(move || {
-        verified::copy(&mut source.open()?, &mut std::io::sink())
-    })
-    .await
-    .map_err(StoreError::unavailable)?;
+    let hashed = spawn_blocking(move || verified::copy(&mut source.open()?, &mut std::io::sink()))
+        .await
+        .map_err(StoreError::unavailable)?;
     if hashed.map_err(StoreError::unavailable)? != (*checksum, bytes) {
         return Err(StoreError::Corrupt((*checksum).into()));
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_domain::ContentDigest;
 use cratekeeper_domain::limits::IMAGE_MANIFEST_BYTES_MAX;
+use futures::future::BoxFuture;
 use reqwest::Method;
 use reqwest::header::LINK;
 use serde::Deserialize;
@@ -44,37 +45,41 @@ struct Referrers {
 
 impl Upstream {
     /// Returns all tags of a repository. They are not validated.
-    pub async fn tags(&self, repository: &str) -> Result<Vec<String>, Fault> {
-        let query = self.query(Method::GET, repository, "tags", "list")?;
-        let first = self.send_query(&self.shared.index_files, &query).await?;
-        let pages: Vec<Tags> = self.pages(query, first).await?;
-        let lists = pages.into_iter().filter_map(|page| page.tags);
-        let tags: Vec<String> = lists.flatten().collect();
-        if tags.len() > TAGS_MAX {
-            return Err(LIST.too_large());
-        }
-        Ok(tags)
+    pub fn tags<'a>(&'a self, repository: &'a str) -> BoxFuture<'a, Result<Vec<String>, Fault>> {
+        Box::pin(async move {
+            let query = self.query(Method::GET, repository, "tags", "list")?;
+            let first = self.send_query(&self.shared.index_files, &query).await?;
+            let pages: Vec<Tags> = self.pages(query, first).await?;
+            let lists = pages.into_iter().filter_map(|page| page.tags);
+            let tags: Vec<String> = lists.flatten().collect();
+            if tags.len() > TAGS_MAX {
+                return Err(LIST.too_large());
+            }
+            Ok(tags)
+        })
     }
 
     /// Returns an index of the manifests that refer to this one, or `None` if the upstream has no such lists.
-    pub async fn referrers(
-        &self,
-        repository: &str,
-        digest: &ContentDigest,
-    ) -> Result<Option<Bytes>, Fault> {
-        let query = self.query(Method::GET, repository, "referrers", &digest.to_string())?;
-        let first = self.send_query(&self.shared.index_files, &query).await?;
-        if matches!(first.response.status().as_u16(), 400 | 404..=406 | 501) {
-            return Ok(None);
-        }
-        let pages: Vec<Referrers> = self.pages(query, first).await?;
-        let lists = pages.into_iter().filter_map(|page| page.manifests);
-        let index = json!({
-            "schemaVersion": 2,
-            "mediaType": "application/vnd.oci.image.index.v1+json",
-            "manifests": lists.flatten().collect::<Vec<_>>(),
-        });
-        Ok(Some(index.to_string().into()))
+    pub fn referrers<'a>(
+        &'a self,
+        repository: &'a str,
+        digest: &'a ContentDigest,
+    ) -> BoxFuture<'a, Result<Option<Bytes>, Fault>> {
+        Box::pin(async move {
+            let query = self.query(Method::GET, repository, "referrers", &digest.to_string())?;
+            let first = self.send_query(&self.shared.index_files, &query).await?;
+            if matches!(first.response.status().as_u16(), 400 | 404..=406 | 501) {
+                return Ok(None);
+            }
+            let pages: Vec<Referrers> = self.pages(query, first).await?;
+            let lists = pages.into_iter().filter_map(|page| page.manifests);
+            let index = json!({
+                "schemaVersion": 2,
+                "mediaType": "application/vnd.oci.image.index.v1+json",
+                "manifests": lists.flatten().collect::<Vec<_>>(),
+            });
+            Ok(Some(index.to_string().into()))
+        })
     }
 
     async fn pages<P: DeserializeOwned>(

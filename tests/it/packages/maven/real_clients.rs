@@ -51,8 +51,8 @@ struct Registry {
 }
 
 impl Registry {
-    async fn start(test: &str, programs: &[&str]) -> Option<Registry> {
-        let files = Scratch::new(&format!("{test}_public"));
+    async fn start(programs: &[&str]) -> Option<Registry> {
+        let files = Scratch::new();
         let stranger = files.path().join("com/acme/kit/maven-metadata.xml");
         let folder = stranger.parent().expect("a folder");
         fs::create_dir_all(folder).expect("a writable directory");
@@ -67,7 +67,7 @@ impl Registry {
         let setup = serving_maven(1)
             .set("registry.read_access", "authenticated")
             .set("upstream.maven", upstream);
-        let cluster = setup.start(test).await;
+        let cluster = setup.start().await;
         let network = ClientNetwork::new(&cluster.scratch, "Maven and Gradle", programs).await?;
         cluster.admin().publisher("alice").await;
         Some(Registry {
@@ -135,7 +135,7 @@ impl Registry {
 #[tokio::test(flavor = "multi_thread")]
 async fn maven_publishes_and_resolves() {
     let programs = ["mvn", "mvn4", "javac"];
-    let Some(registry) = Registry::start("maven_clients", &programs).await else {
+    let Some(registry) = Registry::start(&programs).await else {
         return;
     };
     let (alice, bob) = (registry.user("alice"), registry.user("bob"));
@@ -190,7 +190,7 @@ async fn maven_publishes_and_resolves() {
 #[tokio::test(flavor = "multi_thread")]
 async fn gradle_publishes_and_resolves() {
     let programs = ["gradle", "mvn4", "javac"];
-    let Some(registry) = Registry::start("gradle_clients", &programs).await else {
+    let Some(registry) = Registry::start(&programs).await else {
         return;
     };
     let (alice, bob) = (registry.user("alice"), registry.user("bob"));

@@ -8,7 +8,7 @@ use crate::packages::all_formats::serving_all_formats;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dry_run_refuses_what_the_claim_would_refuse() {
-    let cluster = serving_all_formats(1).start("dry_claims").await;
+    let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
     let alice = publisher(&admin, "alice").await;
     team_of_alice(&cluster, "shop").await;
@@ -37,7 +37,7 @@ async fn a_dry_run_refuses_what_the_claim_would_refuse() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn private_names_are_namespaces_that_only_the_policy_releases() {
-    let cluster = serving_all_formats(1).start("private_namespaces").await;
+    let cluster = serving_all_formats(1).start().await;
     let alice = publisher(&cluster.admin(), "alice").await;
     refused(&alice, "gem:shop_cart", 403, "names that begin with `acme`").await;
     let shown = cluster.command(&["policy", "show"]).await;
@@ -63,7 +63,7 @@ async fn private_names_are_namespaces_that_only_the_policy_releases() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_scope_that_is_ours_only_because_of_a_package_is_a_problem() {
-    let cluster = serving_all_formats(1).start("unclaimed_scopes").await;
+    let cluster = serving_all_formats(1).start().await;
     let admin = cluster.admin();
     let bob = publisher(&admin, "bob").await;
     let visitor = Visitor::new(&cluster.public_url).with_token(admin.token());

@@ -59,8 +59,8 @@ struct Registries {
 
 impl Registries {
     /// Returns `None` if a client is not installed.
-    async fn start(test: &str) -> Option<Registries> {
-        let files = Scratch::new(&format!("{test}_public"));
+    async fn start() -> Option<Registries> {
+        let files = Scratch::new();
         let (path, parent) = pom("org.example:parent", VERSION, PUBLIC_CODE);
         let archive = module("example.org/uuid@v1.0.0/", "example.org/uuid", PUBLIC_CODE);
         let public: [(&str, &[u8]); 5] = [
@@ -87,7 +87,7 @@ impl Registries {
         let setup = serving_all_formats(1)
             .set("packages.pypi_fallback", python.simple())
             .set("packages.maven_fallback", maven.url());
-        let cluster = setup.start(test).await;
+        let cluster = setup.start().await;
         let programs = ["pip", "mvn", "go"];
         let network = ClientNetwork::new(&cluster.scratch, "public names", &programs).await?;
         let urls = [cluster.public_url.clone(), python.url(), maven.url()];
@@ -132,7 +132,7 @@ impl Registries {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn publishers_cannot_replace_public_packages() {
-    let Some(mut registries) = Registries::start("public_names").await else {
+    let Some(mut registries) = Registries::start().await else {
         return;
     };
     let bob = publisher(&registries.cluster.admin(), "bob").await;
@@ -144,7 +144,7 @@ async fn publishers_cannot_replace_public_packages() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn removed_names_stay_private_until_they_are_given_back() {
-    let Some(mut registries) = Registries::start("given_back").await else {
+    let Some(mut registries) = Registries::start().await else {
         return;
     };
     for wanted in &WANTED {

@@ -1,9 +1,7 @@
 //! Packages, owners, tokens and pipelines that release 0.3.0 has stored, before there were namespaces.
 
-use std::time::Duration;
-
 use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tests::{Cluster, IdentityProvider, Visitor, previous_release, wait_until};
+use cratekeeper_tests::{Cluster, IdentityProvider, Visitor, older_release, wait_until};
 
 use super::versions::{publish, published, refused};
 use super::{
@@ -13,9 +11,9 @@ use super::{
 use crate::rebuild::verified;
 
 /// Returns `None` if the release cannot be built.
-async fn without_namespaces(gitlab: &IdentityProvider, test: &str) -> Option<Cluster> {
-    let setup = trusting(gitlab).binary(previous_release()?);
-    Some(setup.start(test).await)
+async fn without_namespaces(gitlab: &IdentityProvider) -> Option<Cluster> {
+    let setup = trusting(gitlab).binary(&older_release("0.3.0")?);
+    Some(setup.start().await)
 }
 
 async fn upgrade(cluster: &mut Cluster) {
@@ -24,7 +22,7 @@ async fn upgrade(cluster: &mut Cluster) {
     cluster.nodes[0].use_binary(None);
     cluster.nodes[0].start_and_wait().await;
     let admin = cluster.admin();
-    wait_until("the level rises", Duration::from_secs(30), async || {
+    wait_until("the level rises", async || {
         admin.cluster().await["feature_level"] == NEWEST_LEVEL
     })
     .await;
@@ -33,7 +31,7 @@ async fn upgrade(cluster: &mut Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 async fn released_packages_keep_their_owners() {
     let gitlab = IdentityProvider::start().await;
-    let Some(mut cluster) = without_namespaces(&gitlab, "released_names").await else {
+    let Some(mut cluster) = without_namespaces(&gitlab).await else {
         return;
     };
     let admin = cluster.admin();
@@ -87,7 +85,7 @@ async fn released_packages_keep_their_owners() {
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
     let gitlab = IdentityProvider::start().await;
-    let Some(mut cluster) = without_namespaces(&gitlab, "required_names").await else {
+    let Some(mut cluster) = without_namespaces(&gitlab).await else {
         return;
     };
     let admin = cluster.admin();
@@ -147,7 +145,7 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_lets_no_job_create_packages_of_a_team() {
     let gitlab = IdentityProvider::start().await;
-    let Some(mut cluster) = without_namespaces(&gitlab, "released_pipelines").await else {
+    let Some(mut cluster) = without_namespaces(&gitlab).await else {
         return;
     };
     let admin = cluster.admin();

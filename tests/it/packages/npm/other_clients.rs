@@ -49,7 +49,7 @@ const PROGRAMS: [Program; 4] = [
 async fn all_package_managers_understand_each_other() {
     let gitlab = IdentityProvider::start().await;
     let setup = serving_npm(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let cluster = setup.start("npm_other_clients").await;
+    let cluster = setup.start().await;
     let names = PROGRAMS.map(|program| program.name);
     let network = ClientNetwork::new(&cluster.scratch, "pnpm and Yarn", &names).await;
     let Some(network) = network else { return };
@@ -125,7 +125,7 @@ async fn jobs_install_with_the_settings_of_the_npm_guide() {
 /// Reading needs a token, and all own versions are new. With an upstream, clients can reach only the registry.
 async fn install_with_settings(setup: Setup, public: &NpmUpstream, has_upstream: bool) {
     let closed = setup.set("registry.read_access", "authenticated");
-    let cluster = closed.start(&format!("npm_guide_{has_upstream}")).await;
+    let cluster = closed.start().await;
     let names = PROGRAMS.map(|program| program.name);
     let network = ClientNetwork::new(&cluster.scratch, "pnpm and Yarn in jobs", &names).await;
     let Some(network) = network else { return };

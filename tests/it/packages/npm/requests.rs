@@ -13,7 +13,7 @@ const OTHER_HOST: &str = "registry:8080";
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_for_npm_packages_get_exact_answers() {
     let setup = serving_npm(1).set("http.other_urls", vec![format!("http://{OTHER_HOST}")]);
-    let cluster = setup.start("npm_requests").await;
+    let cluster = setup.start().await;
     let alice = publisher(&cluster, "alice").await;
     for version in ["1.0.0", "1.1.0"] {
         let package = NpmPackage::new("@acme/ui", version);
@@ -37,7 +37,7 @@ async fn npm_names_without_a_scope_wait_for_older_nodes() {
     let setup = Setup::nodes(1).set("cluster.feature_level_max", 11);
     // With this setting for the whole cluster, its start would claim a namespace.
     let serve = |cluster: &mut Cluster| cluster.nodes[0].set("packages.formats", vec!["npm"]);
-    let cluster = setup.start_with("npm_older_nodes", serve).await;
+    let cluster = setup.start_with(serve).await;
     let admin = cluster.admin();
     let refused = admin
         .publish_npm(&NpmPackage::new("acme-ui", "1.0.0"))

@@ -21,7 +21,7 @@ async fn python_clients_upload_and_install() {
     let public = PypiUpstream::start_with(PypiFeatures::NONE).await;
     public.add(&Wheel::new("requests", "2.0"));
     let setup = with_public_index(3, &public).balanced();
-    let mut cluster = setup.start("python_clients").await;
+    let mut cluster = setup.quick_elections().start().await;
     let alice = publisher(&cluster, "alice").await;
     only_one_spelling_wins(&cluster, &alice).await;
     let network = ClientNetwork::new(&cluster.scratch, "Python clients", &CLIENTS).await;
@@ -73,7 +73,7 @@ async fn only_one_spelling_wins(cluster: &Cluster, alice: &Client) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lock_files_of_python_survive_a_yank() {
-    let cluster = serving_python(1).start("yanked_python").await;
+    let cluster = serving_python(1).start().await;
     let network = ClientNetwork::new(&cluster.scratch, "yanks of Python packages", &CLIENTS).await;
     let Some(network) = network else {
         return;
@@ -117,7 +117,7 @@ async fn private_names_win_over_public_ones() {
     }
     let setup = with_public_index(3, &public).faulty();
     let setup = setup.set("registry.read_access", "authenticated");
-    let mut cluster = setup.start("private_python_names").await;
+    let mut cluster = setup.start().await;
     let alice = publisher(&cluster, "alice").await;
     let kit = Wheel::new("acme-kit", "1.0").field("Requires-Dist", "public-lib>=2");
     alice.publish_wheel(&kit).await.expect_ok("a package");
@@ -212,7 +212,7 @@ pub(crate) async fn a_node_without_a_majority_does_not_redirect(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn poetry_and_maturin_upload_and_install() {
-    let cluster = serving_python(1).start("poetry_and_maturin").await;
+    let cluster = serving_python(1).start().await;
     let programs = ["uv", "poetry", "maturin"];
     let network = ClientNetwork::new(&cluster.scratch, "Poetry and maturin", &programs).await;
     let Some(network) = network else {

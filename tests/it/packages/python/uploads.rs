@@ -11,7 +11,7 @@ const JSON: &str = "application/vnd.pypi.simple.v1+json";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn uploads_of_python_packages_are_validated() {
-    let cluster = serving_python(1).start("python_uploads").await;
+    let cluster = serving_python(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     let kit = Wheel::new("Acme.Kit", "1.0").field("Requires-Python", ">=3.9");
     wheels_keep_their_name_and_content(&alice, &kit).await;
@@ -170,7 +170,7 @@ async fn get(client: &Client, path: &str, accept: &str) -> Value {
 /// twine shows only the reason phrase.
 #[tokio::test(flavor = "multi_thread")]
 async fn refusals_of_uploads_are_in_the_status_line() {
-    let cluster = serving_python(1).start("python_reasons").await;
+    let cluster = serving_python(1).start().await;
     let alice = publisher(&cluster, "alice").await;
     let head = format!(
         "POST /pypi/ HTTP/1.1\r\nhost: x\r\nauthorization: {}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n",
@@ -188,7 +188,7 @@ async fn refusals_of_uploads_are_in_the_status_line() {
 async fn jobs_exchange_their_identity_token_as_on_the_public_index() {
     let gitlab = IdentityProvider::start().await;
     let setup = serving_python(1).set("issuer.gitlab", gitlab.issuer_settings());
-    let cluster = setup.start("python_jobs").await;
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let kit = |version| Wheel::new("acme-kit", version);
     admin

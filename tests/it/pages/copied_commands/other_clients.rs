@@ -13,7 +13,7 @@ async fn a_newcomer_installs_and_publishes_without_cargo() {
     let setup = Setup::nodes(1)
         .set("packages.formats", vec!["npm", "pypi"])
         .set("registry.read_access", "authenticated");
-    let cluster = setup.start("copied_commands_of_other_clients").await;
+    let cluster = setup.start().await;
     let programs = ["npm", "pip", "uv"];
     let network = ClientNetwork::new(&cluster.scratch, "copied commands", &programs).await;
     let Some(network) = network.map(|it| it.with(&cluster.public_url)) else {

@@ -53,7 +53,7 @@ pub(crate) async fn later_advisories_stop_nothing(cluster: &mut Cluster, service
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dry_run_shows_attacks_costs_and_what_it_leaves_out() {
     let services = Services::start().await;
-    let cluster = services.setup(1).start("replay_output").await;
+    let cluster = services.setup(1).start().await;
     let mut company = Company::with(cluster, services).await;
     let unused = dry_run(&company.cluster, &["--since", "30d"]).await.stderr;
     assert!(

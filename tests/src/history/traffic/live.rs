@@ -14,7 +14,7 @@ use super::super::recorder::Recorder;
 use super::plan::{Plan, PlanSpec};
 use super::work::{BALANCER, prepare, work};
 use crate::cluster::Cluster;
-use crate::wait::wait_until;
+use crate::wait::wait_until_within;
 
 /// Time limit for the first operation. No single fault stops everything for so long.
 const PROGRESS_WITHIN: Duration = Duration::from_secs(60);
@@ -138,7 +138,7 @@ impl Traffic {
         let what = format!("{more} further operations");
         let seconds = (more / OPERATIONS_PER_SECOND_MIN) as u64;
         let within = PROGRESS_WITHIN + Duration::from_secs(seconds);
-        wait_until(&what, within, async || goal <= self.recorder.answered()).await;
+        wait_until_within(&what, within, async || goal <= self.recorder.answered()).await;
     }
 
     /// Records a fault that is injected now.

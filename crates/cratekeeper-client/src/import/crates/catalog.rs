@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::index_path;
 use cratekeeper_upstream::{Fault, IndexAnswer, Upstream};
 use futures::{StreamExt, stream};
@@ -59,7 +60,7 @@ pub(super) async fn read_catalog(
         (Some(_), Some(folder)) => read_clone(old, folder)?,
         (None, folder) => {
             let folder = folder.clone().unwrap_or_default();
-            let reading = tokio::task::spawn_blocking(move || find_tarballs(&folder));
+            let reading = spawn_blocking(move || find_tarballs(&folder));
             let (catalog, unread) = reading.await.context("cannot read the folder")??;
             Found { catalog, unread }
         }

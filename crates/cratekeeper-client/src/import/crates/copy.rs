@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use anyhow::Context;
 use bytes::Bytes;
 use cratekeeper_api::{Logins, OwnerList};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Rules, Version, validate_upload};
 use futures::{StreamExt, TryStreamExt, stream};
 use indicatif::ProgressBar;
@@ -371,7 +372,7 @@ async fn validate(
     rules: Rules,
 ) -> anyhow::Result<Option<String>> {
     let json = metadata.to_string();
-    let validating = tokio::task::spawn_blocking(move || {
+    let validating = spawn_blocking(move || {
         validate_upload(json.as_bytes(), &tarball[..], tarball.len() as u64, &rules)
     });
     Ok(validating.await?.err().map(|rejection| rejection.sentence))

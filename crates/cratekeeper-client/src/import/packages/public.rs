@@ -5,13 +5,13 @@ use std::fs::File;
 use std::io::Read;
 
 use anyhow::Context;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::PUBLIC_DOCUMENT_BYTES_MAX;
 use cratekeeper_domain::{Format, PackageId, PublicId, UpstreamName, shown};
 use cratekeeper_formats::go::public::hash_of;
 use cratekeeper_formats::public::{Algorithm, Integrity, PublicVersions, read_record};
 use flate2::read::GzDecoder;
 use reqwest::{Response, StatusCode};
-use tokio::task::spawn_blocking;
 
 use super::catalog::OldPackage;
 use crate::client::as_client::{ANYTHING, accepted, file_path, send};

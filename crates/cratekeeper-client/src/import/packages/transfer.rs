@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use cratekeeper_api::{FileOrigin, ImportedFile, VersionImport};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::PackageId;
 use cratekeeper_domain::limits::{IMPORT_BYTES_MAX, IMPORT_FILES_MAX};
 use cratekeeper_formats::import::{self, OldContent};
@@ -83,7 +84,7 @@ impl<'a> Transfer<'a> {
         let (package, version) = (self.id.clone(), self.version.version.clone());
         let (document, paths) = (self.version.document.clone(), self.paths());
         let files = Vec::from_iter(self.files.iter().map(Fetched::described));
-        let validating = tokio::task::spawn_blocking(move || {
+        let validating = spawn_blocking(move || {
             let opened = files.iter().zip(paths).map(|(file, path)| {
                 Ok(OldContent {
                     name: &file.name,

@@ -5,6 +5,7 @@ mod inbox;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use cratekeeper_base::{BlockingTask, spawn_blocking};
 use cratekeeper_faults::point;
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::pb::peer::snapshot_part::Part;
@@ -12,7 +13,6 @@ use cratekeeper_wire::pb::peer::snapshot_reply::Reply;
 use futures::{Stream, StreamExt};
 use prost::Message;
 use tokio::sync::{OwnedMutexGuard, mpsc};
-use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tonic::{Code, Status};
 
@@ -76,7 +76,7 @@ struct Reception<S> {
     /// Bytes of chunks received since Begin.
     stored: u64,
     /// Syncs of complete files, which run while other files arrive.
-    syncing: Vec<JoinHandle<Result<(), Refusal>>>,
+    syncing: Vec<BlockingTask<Result<(), Refusal>>>,
 }
 
 impl<S> Reception<S>
@@ -125,7 +125,7 @@ where
                     let (same, complete) = self.blocking(storing).await?;
                     inbox = same;
                     if let Some(file) = complete {
-                        let syncing = crate::blocking::spawn_blocking(move || file.sync());
+                        let syncing = spawn_blocking(move || file.sync());
                         self.syncing.push(syncing);
                     }
                     metrics::counter!("cratekeeper_snapshot_received_bytes_total").increment(bytes);
@@ -171,10 +171,13 @@ where
         &mut self,
         work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, Refusal> {
-        self.finish(crate::blocking::spawn_blocking(work)).await
+        self.finish(spawn_blocking(work)).await
     }
 
-    async fn finish<T>(&mut self, work: JoinHandle<Result<T, Refusal>>) -> Result<T, Refusal> {
+    async fn finish<T: 'static>(
+        &mut self,
+        work: BlockingTask<Result<T, Refusal>>,
+    ) -> Result<T, Refusal> {
         match self.while_working(work).await {
             Ok(done) => done,
             Err(join) => Err(Refusal::new(format!("cannot store the snapshot: {join}"))),

@@ -5,6 +5,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::time::Duration;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_wire::pb::peer as pb;
 use cratekeeper_wire::pb::peer::peer_client::PeerClient;
 use cratekeeper_wire::pb::peer::snapshot_part::Part;
@@ -271,7 +272,7 @@ where
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    match crate::blocking::spawn_blocking(work).await {
+    match spawn_blocking(work).await {
         Ok(done) => done,
         Err(join) => Err(io::Error::other(join)),
     }

@@ -6,6 +6,7 @@ use std::iter::successors;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{PublicId, UpstreamName, names_version};
 use cratekeeper_store::ShelfError;
 use futures::{StreamExt, stream};
@@ -18,7 +19,6 @@ use super::entries::{Entry, Evidence, subject};
 use super::header::{Header, Lack};
 use super::record::Reader;
 use super::{Downloadable, DownloadedBy, Downloader, RECORDED_DAYS, first_day, name_of};
-use crate::blocking::spawn_blocking;
 use crate::causes::with_causes;
 use crate::downloads::READS_MAX;
 use crate::downloads::known::CURRENT_FOR;

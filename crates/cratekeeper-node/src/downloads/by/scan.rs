@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, DownloadersOfNodes};
 use cratekeeper_store::Shelf;
 use futures::{FutureExt, StreamExt, stream};
@@ -21,7 +22,6 @@ use super::header::{Header, Lack};
 use super::queries::Coverage;
 use super::record::{COMPRESSION_LEVEL, Line, Reader, write_entry};
 use super::{Batch, DownloadedBy, RECORDED_DAYS, first_day, name_of};
-use crate::blocking::spawn_blocking;
 use crate::causes::with_causes;
 use crate::downloads::READS_MAX;
 

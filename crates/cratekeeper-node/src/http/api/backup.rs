@@ -9,6 +9,7 @@ use axum::extract::{Extension, Path, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use cratekeeper_api::{CheckedTarballs, Position, PositionAt};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Checksum, ObjectId};
 use cratekeeper_store::{ChunkStream, Store, StoreError};
@@ -123,9 +124,7 @@ fn stream_of(
                 return None;
             }
             let reading = cluster.clone();
-            let read = crate::blocking::spawn_blocking(move || {
-                reading.records(after, until, BACKUP_BATCH_BYTES)
-            });
+            let read = spawn_blocking(move || reading.records(after, until, BACKUP_BATCH_BYTES));
             let records = match read.await.ok()? {
                 Ok(records) => records,
                 Err(error) => {

@@ -13,6 +13,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{BundleContents, BundlePosition, ExportablePackage};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     Checksum, Feature, Format, PolicyCommand, PolicyEvent, PublicId, Rejection, RejectionKind,
@@ -23,7 +24,6 @@ use http::{HeaderMap, Uri};
 use serde::Deserialize;
 
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::request::body::read_up_to;
 use crate::http::request::confirmed::Confirmed;

@@ -9,6 +9,7 @@ use axum::extract::{Path, State};
 use cratekeeper_api::{
     self as api, AcceptedChecksum, Done, MirroredVersion, Upstream, UpstreamList,
 };
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::FirstUse;
 use cratekeeper_domain::{
     Checksum, CratePolicy, Format, PRIVATE_NAMES, Scope, UpstreamCommand, UpstreamCrateId,
@@ -18,7 +19,6 @@ use cratekeeper_upstream::Health;
 use http::HeaderMap;
 
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::api::public_checksum;
 use crate::http::api::public_version;
 use crate::http::api::refused_parts::refused_parts;

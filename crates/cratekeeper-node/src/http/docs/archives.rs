@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Checksum, StoredArchive};
 use cratekeeper_formats::docs::DocsArchive;
 use cratekeeper_store::StoreError;
@@ -12,7 +13,6 @@ use tokio::time::timeout;
 use tracing::Instrument;
 
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::limits::{DOCS_KEPT_BYTES_MAX, DOCS_READ_MAX, TARBALL_PAUSE_MAX};
 use crate::kept::Kept;

@@ -6,6 +6,7 @@ use std::iter;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::{Buf, Bytes};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Checksum, StoredArchive};
 use cratekeeper_formats::docs::STATIC_FILES;
 use cratekeeper_pages::image_type;
@@ -19,7 +20,6 @@ use http::{HeaderMap, HeaderValue};
 
 use super::bar::with_bar;
 use crate::app::ReadAccess;
-use crate::blocking::spawn_blocking;
 use crate::http::error::{ApiError, not_modified};
 use crate::http::response::caching::revalidated;
 use crate::http::response::compressed::accepts_gzip;

@@ -9,6 +9,7 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Checksum, Format, PackageId, PackagePart, PublishedFile};
 use cratekeeper_formats::image::range::Wanted;
 use cratekeeper_formats::package::Listed;
@@ -22,7 +23,6 @@ use tokio::sync::Semaphore;
 
 use super::request::PackageRequest;
 use crate::app::ReadAccess;
-use crate::blocking::spawn_blocking;
 use crate::http::error::{ApiError, not_modified};
 use crate::http::limits::{DOCUMENTS_KEPT_BYTES_MAX, DOCUMENTS_RENDERED_MAX};
 use crate::http::request::lookup::public_names::served;

@@ -8,6 +8,7 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Format, Package, PackageChange, PackageId, PackagePart};
 use cratekeeper_formats::go::path::{ModulePath, Part, parse};
 use cratekeeper_formats::go::{
@@ -22,7 +23,6 @@ use super::documents::{document, file, rendered, small_file};
 use super::request::PackageRequest;
 use super::{public, upload};
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::request::lookup::public_names::must_not_be_removed;
 use crate::http::request::lookup::{package_parts, visible};

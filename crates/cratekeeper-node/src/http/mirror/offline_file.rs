@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::UpstreamFile;
 use cratekeeper_domain::{Checksum, UpstreamCrateId, Version, yank_lines};
 use cratekeeper_store::{Store, StoreError};
 use cratekeeper_upstream::unpack_index_file;
 use futures::{StreamExt, TryStreamExt, stream};
 
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 
 /// Maximum number of tarballs that a request looks up at the same time.

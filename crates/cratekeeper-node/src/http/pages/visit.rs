@@ -8,6 +8,7 @@ use cratekeeper_domain::{Format, RequestId, Scope};
 use cratekeeper_pages::{
     ClusterState, Frame, ListedPackage, ProblemPage, RefusedForm, SignInPage, Visitor, explains,
 };
+use futures::future::BoxFuture;
 use http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ORIGIN, REFERER, REFERRER_POLICY, VARY,
 };
@@ -56,36 +57,38 @@ pub(crate) struct Visit {
 pub(crate) struct AnyVisit(pub(crate) Visit);
 
 impl Visit {
-    pub(super) async fn new(parts: &Parts, app: &Arc<App>) -> Visit {
-        let secret = cookies::secret(&parts.headers, &app.settings.public_url);
-        // An expired or revoked token means that the visitor is signed out, and so does a session that has ended.
-        let (caller, confirmed) = match secret {
-            Some(secret) => Caller::visiting(&secret, parts, app).await,
-            None => (None, true),
-        };
-        let caller = caller.filter(|caller| caller.authenticate().is_ok());
-        let path_and_query = parts.uri.path_and_query();
-        let id = parts.extensions.get::<RequestId>().copied();
-        let is_admin = caller.as_ref().is_some_and(administers);
-        let watch = parts.extensions.get::<Arc<ClusterWatch>>();
-        Visit {
-            app: Arc::clone(app),
-            cluster: watch
-                .filter(|_| is_admin)
-                .and_then(|watch| watch.state(app)),
-            caller,
-            confirmed,
-            lacks_groups: cookies::LACKS_GROUPS
-                .read(&parts.headers, &app.settings.public_url)
-                .is_some(),
-            public_formats: public_formats(app),
-            here: path_and_query.map_or_else(|| "/".to_owned(), ToString::to_string),
-            search: parameter(parts.uri.query(), "q").unwrap_or_default(),
-            done: done(parts, &app.settings.public_url).unwrap_or_default(),
-            request_id: hex::encode(id.unwrap_or_default().0),
-            now_ms: now_ms(),
-            similar: OnceLock::new(),
-        }
+    pub(super) fn new<'a>(parts: &'a Parts, app: &'a Arc<App>) -> BoxFuture<'a, Visit> {
+        Box::pin(async move {
+            let secret = cookies::secret(&parts.headers, &app.settings.public_url);
+            // An expired or revoked token means that the visitor is signed out, and so does a session that has ended.
+            let (caller, confirmed) = match secret {
+                Some(secret) => Caller::visiting(&secret, parts, app).await,
+                None => (None, true),
+            };
+            let caller = caller.filter(|caller| caller.authenticate().is_ok());
+            let path_and_query = parts.uri.path_and_query();
+            let id = parts.extensions.get::<RequestId>().copied();
+            let is_admin = caller.as_ref().is_some_and(administers);
+            let watch = parts.extensions.get::<Arc<ClusterWatch>>();
+            Visit {
+                app: Arc::clone(app),
+                cluster: watch
+                    .filter(|_| is_admin)
+                    .and_then(|watch| watch.state(app)),
+                caller,
+                confirmed,
+                lacks_groups: cookies::LACKS_GROUPS
+                    .read(&parts.headers, &app.settings.public_url)
+                    .is_some(),
+                public_formats: public_formats(app),
+                here: path_and_query.map_or_else(|| "/".to_owned(), ToString::to_string),
+                search: parameter(parts.uri.query(), "q").unwrap_or_default(),
+                done: done(parts, &app.settings.public_url).unwrap_or_default(),
+                request_id: hex::encode(id.unwrap_or_default().0),
+                now_ms: now_ms(),
+                similar: OnceLock::new(),
+            }
+        })
     }
 
     /// Lets the page about a missing package suggest these instead.

@@ -9,6 +9,7 @@ use cratekeeper_domain::{
     TokenId, TokenText, Visibility,
 };
 use cratekeeper_identity::VerifiedToken;
+use futures::future::BoxFuture;
 use http::HeaderValue;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
@@ -163,25 +164,40 @@ impl Caller {
     }
 
     /// Executes `command` for the caller, within the time that a client waits for an answer.
-    pub(crate) async fn execute(&self, command: impl Into<Command>) -> Result<Executed, ApiError> {
-        let request = self.request(command).await?;
-        self.execute_within(request).await
+    pub(crate) fn execute(
+        &self,
+        command: impl Into<Command>,
+    ) -> BoxFuture<'_, Result<Executed, ApiError>> {
+        let command = command.into();
+        Box::pin(async move {
+            let request = self.request(command).await?;
+            self.execute_within(request).await
+        })
     }
 
     /// Like [`Caller::execute`], for requests that need several commands. Only the first one can have the ID of the request.
-    pub(crate) async fn execute_another(
+    pub(crate) fn execute_another(
         &self,
         command: impl Into<Command>,
-    ) -> Result<Executed, ApiError> {
-        let request = Request::new(self.author().await?, command);
-        self.execute_within(request).await
+    ) -> BoxFuture<'_, Result<Executed, ApiError>> {
+        let command = command.into();
+        Box::pin(async move {
+            let request = Request::new(self.author().await?, command);
+            self.execute_within(request).await
+        })
     }
 
     /// Fails if the leader would reject `command`, so that nothing is received or stored for it. Otherwise, returns the expected events.
-    pub(crate) async fn foresee(&self, command: impl Into<Command>) -> Result<Foreseen, ApiError> {
-        let deadline = Instant::now() + self.app.settings.publish_deadline;
-        let request = self.request(command).await?;
-        Ok(self.app.cluster.foresee(&request, deadline).await?)
+    pub(crate) fn foresee(
+        &self,
+        command: impl Into<Command>,
+    ) -> BoxFuture<'_, Result<Foreseen, ApiError>> {
+        let command = command.into();
+        Box::pin(async move {
+            let deadline = Instant::now() + self.app.settings.publish_deadline;
+            let request = self.request(command).await?;
+            Ok(self.app.cluster.foresee(&request, deadline).await?)
+        })
     }
 
     async fn execute_within(&self, request: Request) -> Result<Executed, ApiError> {
@@ -200,13 +216,15 @@ impl Caller {
     }
 
     /// Returns the author of the caller's changes. The first change of a job begins its session.
-    pub(crate) async fn author(&self) -> Result<Actor, ApiError> {
-        let (Some(job), Credential::Job { trust, .. }) = (&self.job, &self.credential) else {
-            return Ok(self.actor());
-        };
-        // The leader does not check whether the identity token has expired.
-        self.authenticate()?;
-        job::author(&self.app, &self.account.login, trust, job).await
+    pub(crate) fn author(&self) -> BoxFuture<'_, Result<Actor, ApiError>> {
+        Box::pin(async move {
+            let (Some(job), Credential::Job { trust, .. }) = (&self.job, &self.credential) else {
+                return Ok(self.actor());
+            };
+            // The leader does not check whether the identity token has expired.
+            self.authenticate()?;
+            job::author(&self.app, &self.account.login, trust, job).await
+        })
     }
 
     /// Like [`Caller::author`], but never begins a session, because reads write nothing. For a job without one, this is only its account.
@@ -222,37 +240,47 @@ impl Caller {
         }
     }
 
-    pub(super) async fn identify(parts: &Parts, app: &Arc<App>) -> Result<Caller, ApiError> {
-        // Commands need no check here, because the leader validates the credential. All other calls do: see `confirmed.rs`. The check must come
-        // first, because the data about the credential may change during the wait.
-        if only_reads(&parts.method, &parts.uri)
-            && parts.headers.contains_key(AUTHORIZATION)
-            && !tokens_are_known(app).await
-        {
-            return Err(unconfirmed());
-        }
-        Caller::identify_here(parts, app).await
+    pub(super) fn identify<'a>(
+        parts: &'a Parts,
+        app: &'a Arc<App>,
+    ) -> BoxFuture<'a, Result<Caller, ApiError>> {
+        Box::pin(async move {
+            // Commands need no check here, because the leader validates the credential. All other calls do: see `confirmed.rs`. The check must come
+            // first, because the data about the credential may change during the wait.
+            if only_reads(&parts.method, &parts.uri)
+                && parts.headers.contains_key(AUTHORIZATION)
+                && !tokens_are_known(app).await
+            {
+                return Err(unconfirmed());
+            }
+            Caller::identify_here(parts, app).await
+        })
     }
 
     /// Identifies the caller with the data of this node, which may be outdated if the node has lost contact.
-    pub(super) async fn identify_here(parts: &Parts, app: &Arc<App>) -> Result<Caller, ApiError> {
-        let header = parts.headers.get(AUTHORIZATION).ok_or_else(|| {
-            unauthenticated(format!(
-                "this needs a token: see {}/me for how to get one, then run `cargo login --registry {}`",
-                app.settings.public_url, app.settings.registry_name
-            ))
-        })?;
-        let is_password = header.to_str().is_ok_and(is_password);
-        if is_password && !parts.method.is_safe() && is_from_page(&parts.headers) {
-            return Err(ApiError::forbidden(
-                "web pages cannot change anything with a password that the browser remembers; use a client such as cargo or npm, or the pages of the registry",
-            ));
-        }
-        let caller = Caller::presenting(header, parts, app).await?;
-        if is_signed_in(&caller.credential) {
-            return Err(secret_of_session());
-        }
-        Ok(caller)
+    pub(super) fn identify_here<'a>(
+        parts: &'a Parts,
+        app: &'a Arc<App>,
+    ) -> BoxFuture<'a, Result<Caller, ApiError>> {
+        Box::pin(async move {
+            let header = parts.headers.get(AUTHORIZATION).ok_or_else(|| {
+                unauthenticated(format!(
+                    "this needs a token: see {}/me for how to get one, then run `cargo login --registry {}`",
+                    app.settings.public_url, app.settings.registry_name
+                ))
+            })?;
+            let is_password = header.to_str().is_ok_and(is_password);
+            if is_password && !parts.method.is_safe() && is_from_page(&parts.headers) {
+                return Err(ApiError::forbidden(
+                    "web pages cannot change anything with a password that the browser remembers; use a client such as cargo or npm, or the pages of the registry",
+                ));
+            }
+            let caller = Caller::presenting(header, parts, app).await?;
+            if is_signed_in(&caller.credential) {
+                return Err(secret_of_session());
+            }
+            Ok(caller)
+        })
     }
 
     /// Identifies the visitor of a page by the secret in a cookie. The second value is false if this node may have missed that it was

@@ -1,8 +1,8 @@
 //! Runs work that reads many packages on another thread, so that it delays no other request.
 
+use cratekeeper_base::spawn_blocking;
 use tokio::sync::Semaphore;
 
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::limits::SEARCHES_MAX;
 

@@ -5,6 +5,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use cratekeeper_domain::{TokenHash, TokenText};
 use cratekeeper_identity::unverified_issuer;
+use futures::future::BoxFuture;
 use http::HeaderValue;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
@@ -44,40 +45,42 @@ pub(crate) fn refusal(app: &App, request: &Request) -> Option<ApiError> {
 }
 
 /// Counts a request to an old address. Returns `None` unless it has a credential of another registry, and fails if that cannot read as it wants to.
-pub(crate) async fn old_token(
-    app: &App,
-    address: &OldAddress,
-    parts: &Parts,
-) -> Result<Option<OldToken>, ApiError> {
-    let Some(credential) = parts.headers.get(AUTHORIZATION) else {
-        count(address, "none");
-        return Ok(None);
-    };
-    if is_ours(app, parts, credential) {
-        count(address, "current");
-        return Ok(None);
-    }
-    if let Some(log) = parts.extensions.get::<LoginForLog>() {
-        log.set(IN_THE_LOG);
-    }
-    let is_needed = !app.is_public()
-        && only_reads(&parts.method, &parts.uri)
-        && !parts.headers.contains_key(CHECK_HEADER);
-    let Some(tokens) = app.old_tokens.as_ref().filter(|_| is_needed) else {
-        count(address, "ignored");
-        return Ok(Some(OldToken::Ignored));
-    };
-    let client = parts.extensions.get::<ClientAddress>();
-    let verdict = tokens
-        .check(credential, client.map(|it| it.network()))
-        .await;
-    let label = match verdict {
-        Verdict::Accepted => "old",
-        Verdict::Refused | Verdict::Ended | Verdict::TooMany => "refused",
-        Verdict::Unknown => "unchecked",
-    };
-    count(address, label);
-    admit(app, verdict, &tokens.last_day).map(Some)
+pub(crate) fn old_token<'a>(
+    app: &'a App,
+    address: &'a OldAddress,
+    parts: &'a Parts,
+) -> BoxFuture<'a, Result<Option<OldToken>, ApiError>> {
+    Box::pin(async move {
+        let Some(credential) = parts.headers.get(AUTHORIZATION) else {
+            count(address, "none");
+            return Ok(None);
+        };
+        if is_ours(app, parts, credential) {
+            count(address, "current");
+            return Ok(None);
+        }
+        if let Some(log) = parts.extensions.get::<LoginForLog>() {
+            log.set(IN_THE_LOG);
+        }
+        let is_needed = !app.is_public()
+            && only_reads(&parts.method, &parts.uri)
+            && !parts.headers.contains_key(CHECK_HEADER);
+        let Some(tokens) = app.old_tokens.as_ref().filter(|_| is_needed) else {
+            count(address, "ignored");
+            return Ok(Some(OldToken::Ignored));
+        };
+        let client = parts.extensions.get::<ClientAddress>();
+        let verdict = tokens
+            .check(credential, client.map(|it| it.network()))
+            .await;
+        let label = match verdict {
+            Verdict::Accepted => "old",
+            Verdict::Refused | Verdict::Ended | Verdict::TooMany => "refused",
+            Verdict::Unknown => "unchecked",
+        };
+        count(address, label);
+        admit(app, verdict, &tokens.last_day).map(Some)
+    })
 }
 
 fn admit(app: &App, verdict: Verdict, last_day: &str) -> Result<OldToken, ApiError> {

@@ -5,13 +5,12 @@ use std::io::Write;
 use std::sync::OnceLock;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::IndexFile;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use http::HeaderMap;
 use http::header::ACCEPT_ENCODING;
-
-use crate::blocking::spawn_blocking;
 
 /// Less than this fits one packet anyway.
 pub(super) const BYTES_MIN: usize = 1024;

@@ -2,11 +2,11 @@
 
 use std::io;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::Rejection;
 
 use super::stopped;
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::request::body::Incoming;
 use crate::spool::{Reading, Spool, Spooled};

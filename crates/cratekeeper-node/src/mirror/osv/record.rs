@@ -1,11 +1,10 @@
 //! The two records about advisories: their list, and a status, which is small enough that all nodes can read it often.
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::PublicAdvisories;
 use cratekeeper_store::{Shelf, ShelfError, Stamp};
 use serde::{Deserialize, Serialize};
-
-use crate::blocking::spawn_blocking;
 
 const LIST: &str = "advisories";
 const STATUS: &str = "advisories.json";

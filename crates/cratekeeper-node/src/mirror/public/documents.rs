@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use cratekeeper_domain::{Format, PublicId, UpstreamName};
 use cratekeeper_formats::public::{Integrity, PublicVersions, list_path};
+use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -160,21 +161,25 @@ impl Documents {
     }
 
     /// Returns the document from memory or from the store.
-    pub(crate) async fn stored(
-        &self,
-        id: &PublicId,
-    ) -> Result<Option<Arc<Document>>, MirrorFailure> {
-        let known = self.known(id, 0).await?;
-        Ok(known.map(|record| Arc::clone(&record.document)))
+    pub(crate) fn stored<'a>(
+        &'a self,
+        id: &'a PublicId,
+    ) -> BoxFuture<'a, Result<Option<Arc<Document>>, MirrorFailure>> {
+        Box::pin(async move {
+            let known = self.known(id, 0).await?;
+            Ok(known.map(|record| Arc::clone(&record.document)))
+        })
     }
 
     /// Like [`Documents::stored`], with all changes of other nodes.
-    pub(crate) async fn reloaded(
-        &self,
-        id: &PublicId,
-    ) -> Result<Option<Arc<Document>>, MirrorFailure> {
-        let known = self.known(id, u64::MAX).await?;
-        Ok(known.map(|record| Arc::clone(&record.document)))
+    pub(crate) fn reloaded<'a>(
+        &'a self,
+        id: &'a PublicId,
+    ) -> BoxFuture<'a, Result<Option<Arc<Document>>, MirrorFailure>> {
+        Box::pin(async move {
+            let known = self.known(id, u64::MAX).await?;
+            Ok(known.map(|record| Arc::clone(&record.document)))
+        })
     }
 
     /// Like [`Documents::stored`], but reads the store again after `fresh_for`, or after an event of the package. Returns the copy in memory
@@ -196,38 +201,40 @@ impl Documents {
 
     /// Returns a document and where it comes from. `seen` is the revision that the client has. It gets no older one, unless the record was
     /// restored. If it has the newest, it looks for something newer, such as a version in its lock file.
-    pub(crate) async fn find(
-        &self,
-        id: &PublicId,
-        need: Need<'_>,
+    pub(crate) fn find<'a>(
+        &'a self,
+        id: &'a PublicId,
+        need: Need<'a>,
         seen: Option<u64>,
-    ) -> Result<(Arc<Document>, Origin), MirrorFailure> {
-        let found = self.known(id, seen.unwrap_or(0)).await?;
-        let known = match (found, need) {
-            (found, _) if id.format() == Format::Image => {
-                let record = found.ok_or_else(|| missing(id))?;
-                return Ok((Arc::clone(&record.document), Origin::Cache));
+    ) -> BoxFuture<'a, Result<(Arc<Document>, Origin), MirrorFailure>> {
+        Box::pin(async move {
+            let found = self.known(id, seen.unwrap_or(0)).await?;
+            let known = match (found, need) {
+                (found, _) if id.format() == Format::Image => {
+                    let record = found.ok_or_else(|| missing(id))?;
+                    return Ok((Arc::clone(&record.document), Origin::Cache));
+                }
+                (found, Need::File(file)) if is_probed(id.format()) => {
+                    return Box::pin(self.with_file(id, file, found)).await;
+                }
+                (None, _) => return Ok((self.first(id, Question::First).await?, Origin::Upstream)),
+                (Some(known), _) if !known.document.has_list => {
+                    return Box::pin(self.with_list(id, known)).await;
+                }
+                (Some(known), _) => known,
+            };
+            let document = Arc::clone(&known.document);
+            match need {
+                _ if need.is_missing_in(&document) => self.whole(id, need, document).await,
+                Need::File(_) => Ok((document, Origin::Cache)),
+                Need::Fresh | Need::Version(_) if seen < Some(document.revision) => {
+                    Ok(self.update(id, document, FRESH_FOR).await)
+                }
+                Need::Fresh | Need::Version(_) | Need::Newest => {
+                    Ok(self.update(id, document, UPDATE_FRESH_FOR).await)
+                }
             }
-            (found, Need::File(file)) if is_probed(id.format()) => {
-                return Box::pin(self.with_file(id, file, found)).await;
-            }
-            (None, _) => return Ok((self.first(id, Question::First).await?, Origin::Upstream)),
-            (Some(known), _) if !known.document.has_list => {
-                return Box::pin(self.with_list(id, known)).await;
-            }
-            (Some(known), _) => known,
-        };
-        let document = Arc::clone(&known.document);
-        match need {
-            _ if need.is_missing_in(&document) => self.whole(id, need, document).await,
-            Need::File(_) => Ok((document, Origin::Cache)),
-            Need::Fresh | Need::Version(_) if seen < Some(document.revision) => {
-                Ok(self.update(id, document, FRESH_FOR).await)
-            }
-            Need::Fresh | Need::Version(_) | Need::Newest => {
-                Ok(self.update(id, document, UPDATE_FRESH_FOR).await)
-            }
-        }
+        })
     }
 
     /// Returns the failure that a package would get if the upstream did not have it, also while the upstream is down. Does not send the name.
@@ -251,15 +258,17 @@ impl Documents {
     }
 
     /// Asks the upstream now, and fails without its answer.
-    pub(crate) async fn checked(
-        &self,
-        id: &PublicId,
-    ) -> Result<Arc<PublicVersions>, MirrorFailure> {
-        if id.format() == Format::Image {
-            return self.versions(id, Need::Newest).await;
-        }
-        let document = self.wait(id, Question::Whole, WAIT_MAX).await?;
-        Ok(Arc::clone(&document.versions))
+    pub(crate) fn checked<'a>(
+        &'a self,
+        id: &'a PublicId,
+    ) -> BoxFuture<'a, Result<Arc<PublicVersions>, MirrorFailure>> {
+        Box::pin(async move {
+            if id.format() == Format::Image {
+                return self.versions(id, Need::Newest).await;
+            }
+            let document = self.wait(id, Question::Whole, WAIT_MAX).await?;
+            Ok(Arc::clone(&document.versions))
+        })
     }
 
     /// Makes the changed file with this name the one that lists name. Call it before the history gets the event, with which other nodes notice it.
@@ -409,18 +418,23 @@ impl Documents {
     }
 
     /// Waits for a check of a known document. Returns `None` if two attempts fail, or if the upstream hangs.
-    pub(crate) async fn rechecked(&self, id: &PublicId) -> Option<Arc<Document>> {
-        let last = self.0.timed_out.lock().get(id).copied();
-        if last.is_some_and(|at| at.elapsed() < RECHECK_PAUSE) {
-            return None;
-        }
-        let attempt = || self.wait(id, Question::IfChanged, WAIT_MAX);
-        let again = |_| sleep(RECHECK_INTERVAL).then(|()| attempt());
-        let checked = timeout(RECHECK_WAIT_MAX, attempt().or_else(again)).await;
-        if checked.is_err() {
-            self.0.timed_out.lock().insert(id.clone(), Instant::now());
-        }
-        checked.ok()?.ok()
+    pub(crate) fn rechecked<'a>(
+        &'a self,
+        id: &'a PublicId,
+    ) -> BoxFuture<'a, Option<Arc<Document>>> {
+        Box::pin(async move {
+            let last = self.0.timed_out.lock().get(id).copied();
+            if last.is_some_and(|at| at.elapsed() < RECHECK_PAUSE) {
+                return None;
+            }
+            let attempt = || self.wait(id, Question::IfChanged, WAIT_MAX);
+            let again = |_| sleep(RECHECK_INTERVAL).then(|()| attempt());
+            let checked = timeout(RECHECK_WAIT_MAX, attempt().or_else(again)).await;
+            if checked.is_err() {
+                self.0.timed_out.lock().insert(id.clone(), Instant::now());
+            }
+            checked.ok()?.ok()
+        })
     }
 
     /// For an offline mirror, no check is ever due.

@@ -18,6 +18,7 @@ use cratekeeper_cluster::{Cluster, ExecuteError};
 use cratekeeper_domain::{FetchedFile, Format, PublicFile, PublicId, UpstreamName};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 
 use super::PublicMirror;
@@ -154,56 +155,60 @@ impl Files {
 
 impl PublicMirror {
     /// Returns the bytes of a file or of a part. The whole file is in use from then on. The caller has applied the rules to it.
-    pub(crate) async fn open(
-        self: &Arc<Self>,
-        id: &PublicId,
-        name: &str,
+    pub(crate) fn open<'a>(
+        self: &'a Arc<Self>,
+        id: &'a PublicId,
+        name: &'a str,
         part: Option<Range<u64>>,
-    ) -> Result<OpenFile, MirrorFailure> {
-        // A fetch makes its file known before it ends. In this order, no client misses both.
-        let running = self.files.running.get(&(id.clone(), name.to_owned()));
-        let follower = match running {
-            Some(growth) => Follower::new(growth),
-            None => {
-                let known = self.files.known(id, name)?;
-                let lack = match &known {
-                    Some(file) => match self.read_stored(id, file, part.clone()).await {
-                        Ok(open) => return Ok(open),
-                        Err(lack) => lack,
-                    },
-                    None => Lack::NoObject,
-                };
-                self.fetch(Wanted {
-                    id: id.clone(),
-                    name: name.to_owned(),
-                    known,
-                    lack,
-                })
-            }
-        };
-        let waiting = self.files.storing.client_waits();
-        let open = follower.read_part(part).await?;
-        drop(waiting);
-        self.measures.tarballs.count(Origin::Upstream);
-        Ok(open)
+    ) -> BoxFuture<'a, Result<OpenFile, MirrorFailure>> {
+        Box::pin(async move {
+            // A fetch makes its file known before it ends. In this order, no client misses both.
+            let running = self.files.running.get(&(id.clone(), name.to_owned()));
+            let follower = match running {
+                Some(growth) => Follower::new(growth),
+                None => {
+                    let known = self.files.known(id, name)?;
+                    let lack = match &known {
+                        Some(file) => match self.read_stored(id, file, part.clone()).await {
+                            Ok(open) => return Ok(open),
+                            Err(lack) => lack,
+                        },
+                        None => Lack::NoObject,
+                    };
+                    self.fetch(Wanted {
+                        id: id.clone(),
+                        name: name.to_owned(),
+                        known,
+                        lack,
+                    })
+                }
+            };
+            let waiting = self.files.storing.client_waits();
+            let open = follower.read_part(part).await?;
+            drop(waiting);
+            self.measures.tarballs.count(Origin::Upstream);
+            Ok(open)
+        })
     }
 
     /// Fetches a new file for a rule that needs its license, and returns what is then known. No client gets its bytes.
-    pub(crate) async fn examine(
-        self: &Arc<Self>,
-        id: &PublicId,
-        name: &str,
-    ) -> Result<FetchedFile, MirrorFailure> {
-        let follower = self.fetch(Wanted {
-            id: id.clone(),
-            name: name.to_owned(),
-            known: None,
-            lack: Lack::NoObject,
-        });
-        follower.finished().await?;
-        self.files
-            .known(id, name)?
-            .ok_or_else(MirrorFailure::interrupted)
+    pub(crate) fn examine<'a>(
+        self: &'a Arc<Self>,
+        id: &'a PublicId,
+        name: &'a str,
+    ) -> BoxFuture<'a, Result<FetchedFile, MirrorFailure>> {
+        Box::pin(async move {
+            let follower = self.fetch(Wanted {
+                id: id.clone(),
+                name: name.to_owned(),
+                known: None,
+                lack: Lack::NoObject,
+            });
+            follower.finished().await?;
+            self.files
+                .known(id, name)?
+                .ok_or_else(MirrorFailure::interrupted)
+        })
     }
 
     /// Starts a fetch, unless one is running, and follows it.

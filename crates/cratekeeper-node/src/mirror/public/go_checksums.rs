@@ -12,6 +12,7 @@ use cratekeeper_domain::{PublicId, UpstreamName};
 use cratekeeper_formats::go::public::{Excerpt, Head, Record, Tile};
 use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
+use futures::future::BoxFuture;
 
 use super::owner::confirm_public;
 use crate::mirror::failure::{FailureKind, MirrorFailure};
@@ -63,21 +64,23 @@ impl Checksums {
     }
 
     /// Returns `None` if the database lacks the version. The upstream never sees a private name.
-    pub(crate) async fn lookup(
-        &self,
-        id: &PublicId,
-        version: &str,
-    ) -> Result<Option<Proven>, MirrorFailure> {
-        let path = Record::path(id.name(), version);
-        if let Some(proven) = self.stored(&path).await? {
-            return Ok(Some(proven));
-        }
-        confirm_public(&self.cluster, id).await?;
-        if self.storage.head_with(1).await?.is_none() {
-            // The size in a lookup can come from an old cache. As the first one, it would make many old versions look new.
-            drop(Box::pin(self.refresh()).await);
-        }
-        Box::pin(self.add(&path, Source::Upstream)).await
+    pub(crate) fn lookup<'a>(
+        &'a self,
+        id: &'a PublicId,
+        version: &'a str,
+    ) -> BoxFuture<'a, Result<Option<Proven>, MirrorFailure>> {
+        Box::pin(async move {
+            let path = Record::path(id.name(), version);
+            if let Some(proven) = self.stored(&path).await? {
+                return Ok(Some(proven));
+            }
+            confirm_public(&self.cluster, id).await?;
+            if self.storage.head_with(1).await?.is_none() {
+                // The size in a lookup can come from an old cache. As the first one, it would make many old versions look new.
+                drop(Box::pin(self.refresh()).await);
+            }
+            Box::pin(self.add(&path, Source::Upstream)).await
+        })
     }
 
     /// Returns the newest size that the mirror has verified.

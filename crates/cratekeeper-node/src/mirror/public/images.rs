@@ -13,6 +13,7 @@ use bytes::Bytes;
 use cratekeeper_domain::{ContentDigest, PublicId, Rejection};
 use cratekeeper_formats::image::public::Image;
 use cratekeeper_formats::public::{PublicDocument, PublicVersions};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::PublicMirror;
@@ -69,19 +70,21 @@ impl Default for Images {
 
 impl PublicMirror {
     /// Returns the size of a blob that the rules allow. The upstream is asked only for what a manifest of the image names.
-    pub(crate) async fn allow_blob(
-        &self,
-        osv: &Osv,
-        id: &PublicId,
-        digest: &ContentDigest,
-    ) -> Result<u64, MirrorFailure> {
-        let name = digest.to_string();
-        let found = self.image_with(id, |it| it.blob_bytes(&name).is_some());
-        let unnamed = || MirrorFailure::unnamed_blob(&name, id);
-        let known = found.await?.ok_or_else(unnamed)?;
-        let (newest, _) = self.allowing(osv, id, known, &name, 1).await?;
-        let bytes = self.blob_bytes(id, &newest.image, &name)?;
-        bytes.ok_or_else(unnamed)
+    pub(crate) fn allow_blob<'a>(
+        &'a self,
+        osv: &'a Osv,
+        id: &'a PublicId,
+        digest: &'a ContentDigest,
+    ) -> BoxFuture<'a, Result<u64, MirrorFailure>> {
+        Box::pin(async move {
+            let name = digest.to_string();
+            let found = self.image_with(id, |it| it.blob_bytes(&name).is_some());
+            let unnamed = || MirrorFailure::unnamed_blob(&name, id);
+            let known = found.await?.ok_or_else(unnamed)?;
+            let (newest, _) = self.allowing(osv, id, known, &name, 1).await?;
+            let bytes = self.blob_bytes(id, &newest.image, &name)?;
+            bytes.ok_or_else(unnamed)
+        })
     }
 
     /// Returns `None` for a manifest. The verified size wins, so that a later manifest with a wrong one cannot break other versions.

@@ -1,9 +1,8 @@
 //! Runs work on whole documents. They are large, so it needs another thread, and only a few may be unpacked at the same time.
 
+use cratekeeper_base::spawn_blocking;
 use tokio::sync::Semaphore;
 use tokio::task::JoinError;
-
-use crate::blocking::spawn_blocking;
 
 /// Maximum number of documents that are unpacked at the same time. The largest need some hundred MiB.
 const UNPACKED_MAX: usize = 2;

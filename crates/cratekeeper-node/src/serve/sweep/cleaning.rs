@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, Request};
 use cratekeeper_domain::{Actor, ImageChange};
 use tokio::time::Instant;
@@ -20,9 +21,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn clean(cluster: &Cluster, now_ms: u64, timer: &mut Timer) -> anyhow::Result<()> {
     *timer = Timer::new(now_ms, CLEAN_INTERVAL_MS);
     let reading = cluster.clone();
-    let unused = crate::blocking::spawn_blocking(move || {
-        reading.unused_blobs(now_ms, BLOBS_PER_CLEANING_MAX)
-    });
+    let unused = spawn_blocking(move || reading.unused_blobs(now_ms, BLOBS_PER_CLEANING_MAX));
     let unused = unused.await??;
     let mut found = 0;
     for (image, blobs) in unused {
@@ -42,7 +41,7 @@ pub(super) async fn clean(cluster: &Cluster, now_ms: u64, timer: &mut Timer) -> 
         tracing::info!(blobs = found, "removed unused blobs of images");
     }
     let reading = cluster.clone();
-    let bytes = crate::blocking::spawn_blocking(move || reading.image_blob_bytes());
+    let bytes = spawn_blocking(move || reading.image_blob_bytes());
     report(bytes.await??);
     Ok(())
 }

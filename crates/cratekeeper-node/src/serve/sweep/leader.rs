@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, HistoryHead};
 use cratekeeper_domain::ObjectId;
 use cratekeeper_store::Store;
@@ -34,7 +35,7 @@ pub(super) async fn owned_history(cluster: &Cluster, store: &Store) -> anyhow::R
 pub(super) async fn named_objects(cluster: &Cluster) -> anyhow::Result<Vec<ObjectId>> {
     loop {
         let reading = cluster.clone();
-        let named = crate::blocking::spawn_blocking(move || reading.named_objects());
+        let named = spawn_blocking(move || reading.named_objects());
         if let Some(named) = named.await?? {
             return Ok(named);
         }

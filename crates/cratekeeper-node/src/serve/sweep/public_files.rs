@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Format, PublicFile, PublicId};
@@ -10,7 +11,6 @@ use tokio::time::{sleep, timeout};
 use super::leader::{owned_history, time_ms};
 use super::{CHECK_INTERVAL, Timer, leader_time_ms};
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::mirror::public::PublicMirror;
 
 const RETRY_INTERVAL_MS: u64 = 10 * 60 * 1000;

@@ -1,11 +1,11 @@
 //! Receives a file from this registry, and computes the hashes that others have named for it.
 
 use anyhow::{Context, ensure};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_formats::go::public::hash_of;
 use cratekeeper_formats::public::{Algorithm, Integrity};
 use reqwest::Response;
 use tokio::io::AsyncWriteExt;
-use tokio::task::spawn_blocking;
 
 use crate::client::in_time;
 

@@ -10,12 +10,12 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use bytes::Bytes;
 use cratekeeper_api::Done;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Checksum, PublicAdvisories, PublicId, Rejection, RejectionKind, shown};
 use http::{HeaderMap, Uri};
 
 use super::{UpstreamPath, binary, for_each_package, required, verified_body};
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::limits::BUNDLE_RECORD_BYTES_MAX;
 use crate::http::request::confirmed::Confirmed;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Extension, Request, State};
 use cratekeeper_api::{ImportedFile, VersionImport, VersionImported};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{
     Event, FileOrigin, Owner, PackageChange, PackageEvent, PackageFile, PackageId, Rejection,
     Upload,
@@ -18,7 +19,6 @@ use cratekeeper_formats::import::{OldContent, OldVersion, ValidatedUpload, valid
 use super::versions::asked_for;
 use super::{PackageParameter, VersionParameter};
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::Admin;

@@ -6,6 +6,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, post};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::AUDIT_BYTES_MAX;
 use cratekeeper_domain::{Format, Visibility};
 use cratekeeper_formats::npm;
@@ -16,7 +17,6 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::JSON_TYPE;
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::files::request::PackageRequest;
 use crate::http::limits::{AUDITS_BYTES_MAX, AUDITS_MAX};

@@ -3,6 +3,7 @@
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::{MARKS_PER_REQUEST_MAX, NPM_DOCUMENT_BYTES_MAX};
 use cratekeeper_domain::{
     Package, PackageChange, PackageId, Rejection, RejectionKind, Scope, VersionMark,
@@ -12,7 +13,6 @@ use cratekeeper_formats::npm::body::Body as PublishBody;
 use cratekeeper_formats::npm::request::{self, Change, Request};
 
 use super::done;
-use crate::blocking::spawn_blocking;
 use crate::http::error::{ApiError, NPM_NOTICE};
 use crate::http::files::request::PackageRequest;
 use crate::http::files::upload::{admit, publish, receive};

@@ -6,6 +6,7 @@ use std::mem::take;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::MANIFEST_BYTES_MAX;
 use cratekeeper_domain::{Format, decode_text};
 use cratekeeper_pages::{
@@ -21,7 +22,6 @@ use super::look_up;
 use super::news::WithNews;
 use super::text_diff::compare_lines;
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::limits::{
     COMPARED_FILE_BYTES_MAX, COMPARED_FILES_MAX, COMPARED_KEPT_BYTES_MAX, COMPARED_LINES_MAX,

@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_store::{ChunkStream, StoreError, StoredFile};
 use futures::StreamExt;
 use tokio::runtime::Handle;
@@ -10,7 +11,6 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::http::error::ApiError;
 use crate::http::limits::{TARBALL_PAUSE_MAX, TARBALLS_READ_MAX};
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Format, PublicId};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
@@ -11,7 +12,6 @@ use tokio::time::timeout;
 
 use super::public::{checked_mirror, is_malware};
 use crate::app::App;
-use crate::blocking::spawn_blocking;
 use crate::downloads::RECORDED_DAYS;
 use crate::mirror::Osv;
 use crate::mirror::public::PublicMirror;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Checksum, Format, PublicId};
 use tokio::time::{Instant, sleep};
 
 use super::checking::Question;
 use super::{Documents, WAIT_MAX};
-use crate::blocking::spawn_blocking;
 use crate::mirror::REPEAT_INTERVAL;
 use crate::mirror::checks::FRESH_FOR;
 use crate::mirror::public::probes::is_probed;

@@ -72,7 +72,7 @@ impl Checker {
         &self,
         id: &PublicId,
         question: Question,
-        announce: impl FnOnce(),
+        announce: impl FnOnce() + Send,
     ) -> Result<Arc<Document>, MirrorFailure> {
         let known = match question {
             Question::Nameless => return Err(self.ask_without_name(id).await),
@@ -203,7 +203,7 @@ impl Checker {
         id: &PublicId,
         name: &str,
         etag: Option<&str>,
-        announce: impl FnOnce(),
+        announce: impl FnOnce() + Send,
     ) -> Result<DocumentAnswer, MirrorFailure> {
         let asking = async {
             match list_path(id) {

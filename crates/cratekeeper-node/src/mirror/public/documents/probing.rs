@@ -7,6 +7,7 @@ use std::time::Duration;
 use cratekeeper_domain::{Format, PublicId, shown};
 use cratekeeper_formats::maven::public::pom_name;
 use cratekeeper_formats::public::{Inventory, PublicDocument, merge};
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -28,21 +29,23 @@ type Found = Result<(Arc<Document>, Origin), MirrorFailure>;
 
 impl Documents {
     /// Returns the content of the document about a package of Maven, Go or Ruby.
-    pub(crate) async fn inventory(
-        &self,
-        id: &PublicId,
-        need: Need<'_>,
-    ) -> Result<Inventory, MirrorFailure> {
-        let ((document, _), package) = (self.find(id, need, None).await?, id.clone());
-        let opening = heavy(move || {
-            document.open(&package, |content| match content {
-                PublicDocument::Inventory(_, inventory) => Some(inventory.clone()),
-                _ => None,
-            })
-        });
-        let opened = opening.await.map_err(|error| failed(id, &error))?;
-        let inventory = opened.map_err(|reason| failed(id, &reason))?;
-        inventory.ok_or_else(|| missing(id))
+    pub(crate) fn inventory<'a>(
+        &'a self,
+        id: &'a PublicId,
+        need: Need<'a>,
+    ) -> BoxFuture<'a, Result<Inventory, MirrorFailure>> {
+        Box::pin(async move {
+            let ((document, _), package) = (self.find(id, need, None).await?, id.clone());
+            let opening = heavy(move || {
+                document.open(&package, |content| match content {
+                    PublicDocument::Inventory(_, inventory) => Some(inventory.clone()),
+                    _ => None,
+                })
+            });
+            let opened = opening.await.map_err(|error| failed(id, &error))?;
+            let inventory = opened.map_err(|reason| failed(id, &reason))?;
+            inventory.ok_or_else(|| missing(id))
+        })
     }
 
     /// Asks the upstream now about a file that may be known, and fails without its answer.

@@ -3,6 +3,7 @@
 use std::io::Read;
 use std::sync::Arc;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{FetchedFile, Format, ObjectId, PublicId};
 use cratekeeper_formats::public::{Integrity, IntegrityCheck, ListedFile};
 use cratekeeper_formats::{go, maven, pypi};
@@ -11,7 +12,6 @@ use cratekeeper_upstream::{Fault, Transfer};
 
 use super::listing::Listing;
 use super::stored::Lack;
-use crate::blocking::spawn_blocking;
 use crate::causes::with_causes;
 use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::growing_file::GrowingFile;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::PublicId;
 use cratekeeper_formats::gem::public::examine;
 use cratekeeper_formats::public::PublicDocument;
 
-use crate::blocking::spawn_blocking;
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::public::PublicMirror;
 use crate::spool::Spooled;

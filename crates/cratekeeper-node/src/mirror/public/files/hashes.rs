@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Checksum, FetchedFile, PublicId};
 use cratekeeper_formats::public::Algorithm;
 use futures::TryStreamExt;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
-use crate::blocking::spawn_blocking;
 use crate::kept::Kept;
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::public::PublicMirror;
@@ -50,33 +51,35 @@ impl PublicMirror {
     }
 
     /// Reads a file, and returns its hash. The file is in use from then on. The caller has applied the rules to it.
-    pub(crate) async fn hash(
-        self: &Arc<Self>,
-        id: &PublicId,
-        name: &str,
+    pub(crate) fn hash<'a>(
+        self: &'a Arc<Self>,
+        id: &'a PublicId,
+        name: &'a str,
         algorithm: Algorithm,
-    ) -> Result<String, MirrorFailure> {
-        let before = self.files.known(id, name)?.map(|it| it.checksum);
-        let (_, mut chunks) = self.open(id, name, None).await?;
-        let mut hasher = algorithm.hasher();
-        while let Some(chunk) = chunks.try_next().await? {
-            if chunk.len() < THREAD_BYTES_MIN {
-                hasher.update(&chunk);
-                continue;
+    ) -> BoxFuture<'a, Result<String, MirrorFailure>> {
+        Box::pin(async move {
+            let before = self.files.known(id, name)?.map(|it| it.checksum);
+            let (_, mut chunks) = self.open(id, name, None).await?;
+            let mut hasher = algorithm.hasher();
+            while let Some(chunk) = chunks.try_next().await? {
+                if chunk.len() < THREAD_BYTES_MIN {
+                    hasher.update(&chunk);
+                    continue;
+                }
+                let hashing = spawn_blocking(move || {
+                    hasher.update(&chunk);
+                    hasher
+                });
+                hasher = hashing.await.map_err(|_| MirrorFailure::interrupted())?;
             }
-            let hashing = spawn_blocking(move || {
-                hasher.update(&chunk);
-                hasher
-            });
-            hasher = hashing.await.map_err(|_| MirrorFailure::interrupted())?;
-        }
-        let hash = hasher.finish();
-        // An administrator may have accepted another file in the meantime.
-        let after = self.files.known(id, name)?.map(|it| it.checksum);
-        if let Some(checksum) = before.filter(|_| before == after) {
-            let mut kept = self.files.hashes.0.lock();
-            kept.insert((checksum, algorithm), hash.clone(), hash.len());
-        }
-        Ok(hash)
+            let hash = hasher.finish();
+            // An administrator may have accepted another file in the meantime.
+            let after = self.files.known(id, name)?.map(|it| it.checksum);
+            if let Some(checksum) = before.filter(|_| before == after) {
+                let mut kept = self.files.hashes.0.lock();
+                kept.insert((checksum, algorithm), hash.clone(), hash.len());
+            }
+            Ok(hash)
+        })
     }
 }

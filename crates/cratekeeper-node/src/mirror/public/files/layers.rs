@@ -10,6 +10,7 @@ use std::time::Duration;
 use cratekeeper_domain::{ContentDigest, FetchedFile, PublicId};
 use cratekeeper_formats::public::Integrity;
 use cratekeeper_upstream::{Fault, Transfer};
+use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
@@ -58,16 +59,18 @@ fn no_space(id: &PublicId) -> MirrorFailure {
 
 impl PublicMirror {
     /// Like [`PublicMirror::open`], for a blob of any size.
-    pub(crate) async fn open_blob(
-        self: &Arc<Self>,
-        id: &PublicId,
-        name: &str,
+    pub(crate) fn open_blob<'a>(
+        self: &'a Arc<Self>,
+        id: &'a PublicId,
+        name: &'a str,
         part: Option<Range<u64>>,
-    ) -> Result<TarballBytes, MirrorFailure> {
-        if !self.upstream.is_offline() && !self.is_stored(id, name) {
-            self.complete_soon(id, name).await;
-        }
-        self.open_or_relay(id, name, part).await
+    ) -> BoxFuture<'a, Result<TarballBytes, MirrorFailure>> {
+        Box::pin(async move {
+            if !self.upstream.is_offline() && !self.is_stored(id, name) {
+                self.complete_soon(id, name).await;
+            }
+            self.open_or_relay(id, name, part).await
+        })
     }
 
     /// Fetches a manifest that this node only has in memory, as after a cleaning. Other nodes need it while the upstream is down.

@@ -13,6 +13,7 @@ use cratekeeper_formats::pypi::upload::METADATA_ENDING;
 use cratekeeper_formats::pypi::wheel::METADATA_BYTES_MAX;
 use cratekeeper_store::Store;
 use cratekeeper_upstream::Fault;
+use futures::future::BoxFuture;
 
 use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::measures::{Anomaly, What};
@@ -57,19 +58,25 @@ impl Wheel {
 
 impl PublicMirror {
     /// Returns the metadata of a wheel. The caller has applied the rules to it. The work continues if the client gives up.
-    pub(crate) async fn metadata(self: &Arc<Self>, id: &PublicId, name: &str) -> Found {
-        let wheel = self.wheel(id, name).await?;
-        let Metadata { records, running } = &self.files.metadata;
-        if let Some(metadata) = records.in_memory(wheel.key) {
-            return Ok(metadata);
-        }
-        let mirror = Arc::clone(self);
-        let reports = running.join(wheel.key, |reports| async move {
-            let found = Box::pin(mirror.recorded_metadata(&wheel)).await;
-            reports.send_replace(Some(found));
-        });
-        let found = last_report(reports).await;
-        found.unwrap_or_else(|| Err(MirrorFailure::interrupted()))
+    pub(crate) fn metadata<'a>(
+        self: &'a Arc<Self>,
+        id: &'a PublicId,
+        name: &'a str,
+    ) -> BoxFuture<'a, Found> {
+        Box::pin(async move {
+            let wheel = self.wheel(id, name).await?;
+            let Metadata { records, running } = &self.files.metadata;
+            if let Some(metadata) = records.in_memory(wheel.key) {
+                return Ok(metadata);
+            }
+            let mirror = Arc::clone(self);
+            let reports = running.join(wheel.key, |reports| async move {
+                let found = Box::pin(mirror.recorded_metadata(&wheel)).await;
+                reports.send_replace(Some(found));
+            });
+            let found = last_report(reports).await;
+            found.unwrap_or_else(|| Err(MirrorFailure::interrupted()))
+        })
     }
 
     async fn wheel(&self, id: &PublicId, name: &str) -> Result<Wheel, MirrorFailure> {

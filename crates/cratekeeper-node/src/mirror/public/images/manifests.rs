@@ -8,6 +8,7 @@ use cratekeeper_domain::{ContentDigest, PublicId, Tag};
 use cratekeeper_formats::image::path::Reference;
 use cratekeeper_formats::image::public::Manifest;
 use futures::TryStreamExt;
+use futures::future::BoxFuture;
 
 use super::KnownImage;
 use super::checks::Question;
@@ -32,33 +33,36 @@ pub(crate) struct PublicManifest {
 
 impl PublicMirror {
     /// Returns a manifest that the rules allow. Its version is in use from then on.
-    pub(crate) async fn manifest(
-        self: &Arc<Self>,
-        osv: &Osv,
-        id: &PublicId,
-        reference: &Reference,
-    ) -> Result<PublicManifest, MirrorFailure> {
-        let question = match reference {
-            Reference::Tag(tag) => Question::Tag(tag.clone()),
-            Reference::Digest(digest) => Question::Digest(*digest),
-        };
-        let (known, origin) = self.answering(id, &question).await?;
-        self.measures.index_files.count(origin);
-        match reference {
-            Reference::Tag(tag) => {
-                let rules = Rules::read(self, osv, id, &known)?;
-                self.tagged(id, &known, &rules, tag, origin).await
+    pub(crate) fn manifest<'a>(
+        self: &'a Arc<Self>,
+        osv: &'a Osv,
+        id: &'a PublicId,
+        reference: &'a Reference,
+    ) -> BoxFuture<'a, Result<PublicManifest, MirrorFailure>> {
+        Box::pin(async move {
+            let question = match reference {
+                Reference::Tag(tag) => Question::Tag(tag.clone()),
+                Reference::Digest(digest) => Question::Digest(*digest),
+            };
+            let (known, origin) = self.answering(id, &question).await?;
+            self.measures.index_files.count(origin);
+            match reference {
+                Reference::Tag(tag) => {
+                    let rules = Rules::read(self, osv, id, &known)?;
+                    self.tagged(id, &known, &rules, tag, origin).await
+                }
+                Reference::Digest(digest) => {
+                    let name = digest.to_string();
+                    let (newest, versions) =
+                        self.allowing(osv, id, known, &name, INDEXES_MAX).await?;
+                    let manifest = self.read_manifest(id, &newest, &name).await?;
+                    Ok(PublicManifest {
+                        versions,
+                        ..manifest
+                    })
+                }
             }
-            Reference::Digest(digest) => {
-                let name = digest.to_string();
-                let (newest, versions) = self.allowing(osv, id, known, &name, INDEXES_MAX).await?;
-                let manifest = self.read_manifest(id, &newest, &name).await?;
-                Ok(PublicManifest {
-                    versions,
-                    ..manifest
-                })
-            }
-        }
+        })
     }
 
     /// If the upstream cannot deliver the newest allowed manifest, the tag stays at one that clients can pull from here.

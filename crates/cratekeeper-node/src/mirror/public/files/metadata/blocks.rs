@@ -6,10 +6,9 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::Range;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_formats::pypi::wheel::metadata;
 use cratekeeper_upstream::Fault;
-
-use crate::blocking::spawn_blocking;
 
 /// Most wheels fit into one block, and most others need their last one.
 pub(super) const BLOCK_BYTES: u64 = 512 * 1024;

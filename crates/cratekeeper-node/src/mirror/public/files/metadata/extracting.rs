@@ -4,6 +4,7 @@ use std::future::ready;
 use std::ops::Range;
 
 use bytes::Bytes;
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::ObjectId;
 use cratekeeper_formats::pypi::wheel::metadata;
 use cratekeeper_upstream::{Fault, FilePart, Transfer};
@@ -12,7 +13,6 @@ use tokio::sync::{Semaphore, watch};
 
 use super::blocks::{BLOCK_BYTES, Blocks};
 use super::{Found, Wheel};
-use crate::blocking::spawn_blocking;
 use crate::causes::with_causes;
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::growing_file::GrowingFile;
