@@ -18,12 +18,6 @@ pub struct BlockingTask<T> {
     output: PhantomData<fn() -> T>,
 }
 
-impl<T> BlockingTask<T> {
-    pub fn is_finished(&self) -> bool {
-        self.task.is_finished()
-    }
-}
-
 impl<T: 'static> Future for BlockingTask<T> {
     type Output = Result<T, JoinError>;
 
@@ -109,7 +103,6 @@ mod tests {
         let (release, released) = mpsc::channel();
         let (report, reported) = tokio::sync::oneshot::channel();
         let task = spawn_blocking(move || report.send(released.recv()));
-        assert!(!task.is_finished());
 
         drop(task);
         release.send("done").expect("the work still waits");

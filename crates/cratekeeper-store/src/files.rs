@@ -145,19 +145,13 @@ impl Store {
     }
 
     /// Returns whether the file exists. Does not read its bytes; use `get` to verify them.
-    pub fn contains<'a>(
-        &'a self,
-        checksum: &'a Checksum,
-    ) -> BoxFuture<'a, Result<bool, StoreError>> {
-        Box::pin(async move { Ok(self.size(checksum).await?.is_some()) })
+    pub async fn contains(&self, checksum: &Checksum) -> Result<bool, StoreError> {
+        Ok(self.size(checksum).await?.is_some())
     }
 
     /// Returns the size of the file, or `None` if it does not exist. Does not read its bytes.
-    pub fn size<'a>(
-        &'a self,
-        checksum: &'a Checksum,
-    ) -> BoxFuture<'a, Result<Option<u64>, StoreError>> {
-        Box::pin(async move { Ok(self.sizes(vec![*checksum]).await?.pop().flatten()) })
+    pub async fn size(&self, checksum: &Checksum) -> Result<Option<u64>, StoreError> {
+        Ok(self.sizes(vec![*checksum]).await?.pop().flatten())
     }
 
     /// Like [`Store::size`], for several files. In a directory, this costs much less than a call for each of them.

@@ -129,7 +129,7 @@ impl Store {
         &'a self,
         uploads: &'a Path,
     ) -> BoxFuture<'a, Result<ObjectWriter, StoreError>> {
-        Box::pin(async move { self.copy_object(new_object_id(), uploads).await })
+        self.copy_object(new_object_id(), uploads)
     }
 
     /// Like [`Store::write_object`], for an object of another store, or one that this store has lost. Replaces what is left of it. The

@@ -67,7 +67,7 @@ impl Upstream {
         name: &'a str,
         etag: Option<&'a str>,
     ) -> BoxFuture<'a, Result<DocumentAnswer, Fault>> {
-        Box::pin(async move { self.announced_document(name, etag, || {}).await })
+        self.announced_document(name, etag, || {})
     }
 
     /// Like [`Upstream::document`], and calls `announce` when a document begins to arrive.
