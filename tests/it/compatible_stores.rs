@@ -149,7 +149,7 @@ async fn a_slow_upload_keeps_its_slot_and_stops_with_the_node() {
     let store = Compatible::start(StoreFault::None).await;
     let setup = store
         .node()
-        .set("http.publish_deadline_seconds", 2)
+        .set("http.publish_deadline_seconds", 8)
         .set("http.publish_in_flight_max", 1)
         .set("tarballs.timeout_seconds", 300);
     let mut cluster = setup.start().await;

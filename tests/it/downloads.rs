@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Cluster, Package, Setup, Visitor, wait_until, wait_until_within,
+    BEFORE_FALLBACK, Cluster, Package, Setup, Visitor, avoid_midnight, wait_until,
+    wait_until_within,
 };
 use serde_json::json;
 use time::{Date, OffsetDateTime};
@@ -16,6 +17,7 @@ const FETCHES: u64 = 3;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_total_of_downloads_survives_other_leaders_and_expired_records() {
+    avoid_midnight().await;
     let mut cluster = Setup::nodes(3).balanced().not_started();
     let records = cluster.scratch.path().join("tarballs/downloads");
     let long_ago = OffsetDateTime::now_utc().date() - time::Duration::days(20);
@@ -52,6 +54,7 @@ async fn the_total_of_downloads_survives_other_leaders_and_expired_records() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn owners_of_private_crates_see_who_downloads_an_old_version() {
+    avoid_midnight().await;
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
     let mut cluster = setup.start().await;
     let admin = cluster.admin();

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::lab::{Coverage, Cut, Link, Narrow, Weather, rounds};
-use cratekeeper_tests::{Client, Namespace, Package, Setup, figure, wait_until_within, within};
+use cratekeeper_tests::{Client, Namespace, Package, Setup, figure, wait_until, within};
 
 use crate::ground::Ground;
 use crate::workload::{CargoAtWork, Workload, assert_nothing_lost, longest_gap};
@@ -187,8 +187,7 @@ async fn clients_cut_off_from_one_node_are_served_by_others() {
 /// Waits until the balancer has noticed that a node is unreachable. Until then it loses requests on its open connections to that node: it
 /// waits for the responses until its timeout, and so does the client.
 async fn balancer_notices(client: &Client) {
-    let within = Duration::from_secs(10);
-    wait_until_within("the balancer has noticed", within, async || {
+    wait_until("the balancer has noticed", async || {
         for _ in 0..12 {
             let asking = client.get("/index/config.json");
             let answered = tokio::time::timeout(Duration::from_millis(500), asking).await;

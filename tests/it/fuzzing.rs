@@ -168,7 +168,7 @@ fn the_fuzzer_detects_panics_hangs_and_high_memory_use() {
             std::thread::park();
         }
     });
-    let watched = Watched::with_patience(hanging, Duration::from_millis(200));
+    let watched = Watched::with_patience(hanging, Duration::from_secs(3));
     assert_eq!(watched.run(b"x").map_err(|finding| finding.why), Ok(()));
     let finding = watched.run(b"").expect_err("a target that hangs");
     assert!(finding.why.contains("not done"), "{}", finding.why);

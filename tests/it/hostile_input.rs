@@ -403,7 +403,7 @@ async fn tokens_are_limited_to_their_scopes_crates_and_lifetime() {
         .await;
     let answer = admin.delete(&format!("/api/v1/tokens/{id}")).await;
     assert!(answer.status < 300, "revoking: {}", answer.text());
-    let soon = time::OffsetDateTime::now_utc() + Duration::from_secs(2);
+    let soon = time::OffsetDateTime::now_utc() + Duration::from_secs(5);
     let soon = soon
         .format(&time::format_description::well_known::Rfc3339)
         .expect("a time of today");

@@ -157,7 +157,7 @@ async fn uploading(cluster: &Cluster, publisher: &Client) {
 #[tokio::test(flavor = "multi_thread")]
 async fn cargo_succeeds_in_spite_of_a_rate_limit() {
     let cluster = Setup::nodes(1)
-        .set("http.rate_limit_per_second", 5)
+        .set("http.rate_limit_per_second", 3)
         .set("http.rate_limit_burst", 40)
         .start()
         .await;

@@ -10,9 +10,7 @@ use crate::access_matrix::requests_with_a_token;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_restarts_alone_accepts_no_tokens() {
-    let setup = Setup::nodes(3)
-        .set("registry.read_access", "authenticated")
-        .set("http.publish_deadline_seconds", 3);
+    let setup = Setup::nodes(3).set("registry.read_access", "authenticated");
     let mut cluster = setup.quick_elections().start().await;
     let admin = cluster.admin();
     let account = admin.create_account("alice", "publisher").await;
@@ -35,6 +33,7 @@ async fn a_node_that_restarts_alone_accepts_no_tokens() {
     }
     cluster.nodes[0].kill();
     cluster.nodes[1].kill();
+    cluster.nodes[2].set("http.publish_deadline_seconds", 3);
     cluster.nodes[2].start();
     cluster.nodes[2].wait_alive().await;
     let here = cluster.admin_at(2);

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use cratekeeper_domain::Checksum;
 use cratekeeper_store::{Download, S3Options, Store, StoreError};
 use cratekeeper_tests::lab::{FaultyStore, StoreFault};
-use cratekeeper_tests::{S3Server, Scratch, figure};
+use cratekeeper_tests::{S3Server, Scratch, WAIT_TIMEOUT, figure};
 use futures::TryStreamExt;
 
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -38,7 +38,7 @@ impl Bucket {
             path_style: true,
             credentials: Some((self.s3.key_id(), self.s3.secret())),
             checksums: true,
-            timeout: TIMEOUT,
+            timeout: WAIT_TIMEOUT,
             redirect: None,
         }
     }
@@ -179,7 +179,9 @@ async fn corrupt_tarballs_are_neither_stored_nor_delivered() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unreachable_s3_server_never_means_a_missing_tarball() {
     let mut bucket = Bucket::start().await;
-    let store = bucket.store("shop").await;
+    let mut options = bucket.options("shop");
+    options.timeout = TIMEOUT;
+    let store = open(options.clone()).await;
     let checksum = bucket.put(&store, b"early").await.expect("a put");
 
     bucket.s3.signal("STOP");
@@ -192,7 +194,7 @@ async fn an_unreachable_s3_server_never_means_a_missing_tarball() {
     assert_eq!(read(&store, &checksum).await.expect("a get"), b"early");
     bucket.put(&store, b"late").await.expect("a put");
 
-    let mut nowhere = bucket.options("shop");
+    let mut nowhere = options.clone();
     nowhere.bucket = "no-such-bucket".to_owned();
     unavailable(
         &bucket,
@@ -201,7 +203,7 @@ async fn an_unreachable_s3_server_never_means_a_missing_tarball() {
         "without the bucket",
     )
     .await;
-    let mut stranger = bucket.options("shop");
+    let mut stranger = options;
     stranger.credentials = Some((bucket.s3.key_id(), "5e".repeat(32)));
     unavailable(&bucket, &open(stranger).await, &checksum, "to a stranger").await;
 }

@@ -131,7 +131,8 @@ pub use upstream::{Upstream, UpstreamRequest};
 pub use upstream_behavior::UpstreamFault;
 pub use visitor::Visitor;
 pub use wait::{
-    BEFORE_FALLBACK, WAIT_TIMEOUT, wait_for, wait_for_within, wait_until, wait_until_within,
+    BEFORE_FALLBACK, WAIT_TIMEOUT, avoid_midnight, wait_for, wait_for_within, wait_until,
+    wait_until_within,
 };
 pub use webhook_receiver::{WebhookMessage, WebhookReceiver};
 pub use wheel::{Wheel, upload_form, zip};

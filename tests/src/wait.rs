@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use time::OffsetDateTime;
+
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 
 /// Time limit for whatever must happen eventually. Only a test that hangs reaches it, however busy the machine is.
@@ -39,4 +41,13 @@ pub async fn wait_for_within<T>(
 /// Like [`wait_until`], for a test that is about the time limit itself.
 pub async fn wait_until_within(what: &str, limit: Duration, mut holds: impl AsyncFnMut() -> bool) {
     wait_for_within(what, limit, async || holds().await.then_some(())).await;
+}
+
+/// Waits for the next day if this one ends soon, in UTC. A test that expects something to have happened "today" calls this first.
+pub async fn avoid_midnight() {
+    wait_until_within("a new day", 2 * WAIT_TIMEOUT, async || {
+        let now = OffsetDateTime::now_utc();
+        now.date() == (now + WAIT_TIMEOUT).date()
+    })
+    .await;
 }

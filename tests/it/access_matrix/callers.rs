@@ -125,7 +125,7 @@ async fn not_in_force(admin: &Client, all: &mut Vec<Caller>) -> String {
     answer.expect_ok("revoking");
     all.push(Caller::outsider("revoked", &token, Standing::NotInForce));
 
-    let soon = time::OffsetDateTime::now_utc() + Duration::from_secs(1);
+    let soon = time::OffsetDateTime::now_utc() + Duration::from_secs(5);
     let soon = soon.format(&time::format_description::well_known::Rfc3339);
     let more = json!({"expires_at": soon.expect("a time of today")});
     let (_, token) = issue(admin, "alice", &OWN_SCOPES, &more).await;

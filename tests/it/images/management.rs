@@ -4,7 +4,7 @@ use std::fs;
 
 use cratekeeper_tests::{
     BEFORE_FALLBACK, Client, Cluster, IdentityProvider, Image, ImageContent, Package, Setup,
-    wait_until_within,
+    avoid_midnight, wait_until_within,
 };
 use serde_json::{Value, json};
 
@@ -149,6 +149,7 @@ async fn pruning_spares_the_newest_tags() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pulls_are_counted_and_survive_a_restart() {
+    avoid_midnight().await;
     let gitlab = IdentityProvider::start().await;
     let setup = serving_images(1).set("issuer.gitlab", gitlab.issuer_settings());
     let (mut cluster, admin, image) = begin(setup).await;

@@ -1,6 +1,6 @@
 //! The page of an image, and how people find it.
 
-use cratekeeper_tests::{Image, ImageContent, Visitor};
+use cratekeeper_tests::{Image, ImageContent, Visitor, avoid_midnight};
 
 use super::{serving_images, small_image, token_for};
 
@@ -8,6 +8,7 @@ const PAGE: &str = "/packages/image:platform/api";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_page_of_an_image_shows_its_tags_on_one_node() {
+    avoid_midnight().await;
     let cluster = serving_images(1).start().await;
     let admin = cluster.admin();
     let (image, content) = (admin.image("platform/api"), small_image(1));

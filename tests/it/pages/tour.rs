@@ -424,16 +424,23 @@ impl Tour {
         errors.retain(|error| !error.starts_with(&own_status));
         let size = "return performance.getEntriesByType('navigation')[0].encodedBodySize";
         let bytes = browser.run(size).await.as_u64();
+
         let mut problems = Vec::new();
+        let mut node_time = Duration::MAX;
         for (theme, width) in CHECKED {
             self.show(theme, width, 900).await;
             let found = browser.run(&self.check).await;
             let found = found.as_array().expect("a list of problems");
             let texts = found.iter().filter_map(Value::as_str);
             problems.extend(texts.map(|problem| format!("{theme}, {width} pixels: {problem}")));
+
+            // With other work between them, one busy moment cannot delay all samples.
+            let began = Instant::now();
+            self.visitor.get(path).await;
+            node_time = node_time.min(began.elapsed());
         }
+
         self.take_pictures(name).await;
-        let node_time = self.measure(path).await;
         self.seen.push(Seen {
             name: name.to_owned(),
             path: path.to_owned(),
@@ -468,15 +475,5 @@ impl Tour {
             let file = directory.join(format!("{name}-{theme}-{width}.png"));
             fs::write(file, self.browser.picture().await).expect("it is writable");
         }
-    }
-
-    async fn measure(&self, path: &str) -> Duration {
-        let mut shortest = Duration::MAX;
-        for _ in 0..3 {
-            let began = Instant::now();
-            self.visitor.get(path).await;
-            shortest = shortest.min(began.elapsed());
-        }
-        shortest
     }
 }

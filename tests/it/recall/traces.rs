@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Client, ImageContent, OsvReport, wait_for};
+use cratekeeper_tests::{Client, ImageContent, OsvReport, avoid_midnight, wait_for};
 use serde_json::{Value, json};
 use time::{Duration, OffsetDateTime};
 
@@ -108,6 +108,7 @@ async fn all_kinds_of_questions_are_answered(company: &Company) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recall_names_what_it_knows_and_what_it_lacks() {
+    avoid_midnight().await;
     let services = Services::start().await;
     let report = OsvReport::malware("MAL-2026-1", "evil", &[]);
     services.osv.add(report);

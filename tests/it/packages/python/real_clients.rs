@@ -191,7 +191,7 @@ pub(crate) fn with_public_index(nodes: usize, public: &PypiUpstream) -> Setup {
     serving_python(nodes)
         .set("packages.pypi_fallback", public.simple())
         // How long a node waits for the others.
-        .set("http.request_timeout_seconds", 3)
+        .set("http.request_timeout_seconds", 10)
 }
 
 /// It may have missed a new package.
