@@ -189,7 +189,11 @@ fn join_manifests(sources: &Path, binary: &str) {
     // No one edits or debugs these crates, and they compile faster without the data for that.
     let profile = old["profile"]["dev"].as_table_mut().expect("a profile");
     profile.extend(["debug", "incremental"].map(|key| (key.to_owned(), false.into())));
+    // Optimizing the old crates would take longer than the few tests that run them.
+    let optimized = profile["package"].as_table_mut().expect("a table");
+    optimized.retain(|name, _| !name.starts_with("cratekeeper-"));
     write(&sources.join(root), &old);
+
     let old_crates = crates(sources);
     let new_crates = crates(&workspace());
     let new_crates = new_crates.iter().filter(|name| !old_crates.contains(name));
