@@ -1,6 +1,6 @@
 //! Audits with real clients. The registry answers them itself.
 
-use cratekeeper_tests::{NpmPackage, NpmUpstream, OsvDatabase, OsvReport, PackageUser};
+use cratekeeper_tests::{NpmPackage, NpmUpstream, OsvDatabase, OsvReport, PackageUser, test_name};
 use serde_json::{Value, json};
 
 use super::clients::{NPM, NPM_11, Office, PNPM, Program, YARN_4, installed, write_app};
@@ -96,7 +96,8 @@ async fn without_advisories_audits_fail_and_installs_stay_quiet() {
             "cd app && export npm_config_audit=true && {} 2>&1",
             program.resolve
         );
-        let output = user.ok(&install).await.stdout;
+        // pnpm prints a path that contains the name of this test.
+        let output = user.ok(&install).await.stdout.replace(&test_name(), "");
         assert!(
             !output.contains("audit") && !output.contains("vulnerab"),
             "{output}"
