@@ -175,7 +175,7 @@ async fn a_team_lead_sees_who_uses_an_old_version() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_badge_shows_the_current_version_on_one_node() {
+async fn a_badge_shows_the_current_version() {
     let setup = Setup::nodes(1).set("packages.formats", vec!["npm"]);
     let cluster = setup.start().await;
     let alice = cluster.admin().publisher("alice").await;

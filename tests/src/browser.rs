@@ -93,6 +93,10 @@ impl Browser {
     /// Opens a page, and waits until everything on it is loaded.
     pub async fn open(&self, url: &str) {
         self.post("/url", &json!({ "url": url })).await;
+
+        // For many network errors, chromedriver reports success, and only Chromium's error page names the cause.
+        let error = "return document.querySelector('.neterror .error-code')?.textContent";
+        assert_eq!(self.run(error).await, Value::Null, "cannot open {url}");
     }
 
     /// Presses keys one after the other, wherever the focus is.

@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The ports are below the range that the kernel uses for outgoing connections. Thus a node that was killed finds its own port free
 /// when it restarts. They are also below those that `cratekeeper dev` chooses, which could otherwise be the ports of a node that is
-/// just starting.
-const FIRST: u32 = 10_000;
-const COUNT: u32 = 10_000;
+/// just starting. They are above 10080, to which Chromium refuses to connect.
+const FIRST: u32 = 10_100;
+const COUNT: u32 = 9_900;
 
 /// A port on which no process listens. This process never returns the same port twice.
 pub fn free_port() -> u16 {

@@ -7,7 +7,9 @@ use cratekeeper_tests::{Outcome, workspace};
 
 use super::read;
 
-const GROUPS: [&str; 6] = ["main", "previous", "ordinary", "heavy", "timed", "long"];
+const GROUPS: [&str; 7] = [
+    "main", "previous", "ordinary", "browser", "heavy", "timed", "long",
+];
 
 /// Runs commands in the root of the workspace. `$1` is the program with the integration tests.
 fn bash(commands: &str) -> Outcome {
