@@ -117,15 +117,16 @@ impl Node {
             let seen = member.membership_id();
             let voters = member.voters();
             let change = if voters.contains(&node) {
-                let rest = self.without(member, node, voters, deadline).await;
-                // Only a leader hears from the voters.
-                if rest.is_err() && !member.leads() {
-                    return Err(CallError::NotLeader(member.leader()));
-                }
-                let rest = rest.map_err(|refused| match unrecorded {
-                    Some(_) => refused,
-                    None => MembershipError::Unfinished,
-                })?;
+                let rest = match self.without(member, node, voters, deadline).await {
+                    Ok(rest) => rest,
+                    // A leader completes a recorded removal later, so it is no longer refused.
+                    Err(_) if unrecorded.is_none() => {
+                        return Err(MembershipError::Unfinished.into());
+                    }
+                    // Only a leader hears from the voters.
+                    Err(_) if !member.leads() => return Err(CallError::NotLeader(member.leader())),
+                    Err(refused) => return Err(refused.into()),
+                };
                 if node == member.identity.node {
                     // The next leader removes this node: a leader that removes itself cannot complete the change.
                     let _ = self.hand_over_here(None, deadline).await?;
