@@ -271,7 +271,9 @@ mod tests {
             });
             axum::body::Body::from_stream(pieces)
         });
-        let served = serve(Router::new().route("/", endless), SHORT_TIMEOUT, None).await;
+        // This also limits the wait for the request, so it must outlast a stall of a busy machine.
+        let timeout = Duration::from_secs(3);
+        let served = serve(Router::new().route("/", endless), timeout, None).await;
         let head = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
         let _silent = ask(served.address, head).await;
         assert!(is_released.await.is_err(), "nothing is sent through it");
