@@ -56,7 +56,7 @@ impl Issuers {
         let mut issuers = self.by_name.iter();
         let found = issuers.find(|(_, issuer)| issuer.url() == url);
         let (name, issuer) = found.ok_or_else(|| unknown_issuer(&url))?;
-        let verified = Box::pin(issuer.verify(token, &self.audiences)).await;
+        let verified = issuer.verify(token, &self.audiences).await;
         let outcome = match &verified {
             Ok(_) => "accepted",
             Err(IdentityFault::Invalid(_)) => "invalid",

@@ -201,7 +201,7 @@ async fn upstreams(settings: &Settings, report: &mut Report) {
         if upstream.is_offline() {
             continue;
         }
-        let checked = Box::pin(upstream.check()).await;
+        let checked = upstream.check().await;
         let checked = checked.map_err(|fault| with_causes(&fault));
         report.add(&format!("upstream.{name}"), checked);
     }
@@ -239,7 +239,7 @@ async fn advisories(settings: &Settings, report: &mut Report) {
 
 async fn osv(settings: &Settings, report: &mut Report) {
     for source in &settings.osv {
-        let checked = Box::pin(source.check()).await;
+        let checked = source.check().await;
         report.add("policy.osv", checked.map_err(|fault| with_causes(&fault)));
     }
 }
@@ -251,11 +251,11 @@ async fn identities(settings: &Settings, report: &mut Report) {
         report.add("old_tokens.check_url", checked);
     }
     if let Some(sign_in) = &settings.sign_in {
-        let checked = Box::pin(sign_in.provider.check()).await;
+        let checked = sign_in.provider.check().await;
         report.add("sign_in", checked.map_err(|fault| fault.to_string()));
     }
     for (name, issuer) in &settings.issuers {
-        let checked = Box::pin(issuer.check()).await;
+        let checked = issuer.check().await;
         let checked = checked.map_err(|fault| fault.to_string());
         report.add(&format!("issuer.{name}"), checked);
     }

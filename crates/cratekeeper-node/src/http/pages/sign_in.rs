@@ -56,7 +56,7 @@ async fn leave(
     attempts: Attempts,
     next: &str,
 ) -> Result<Response, ApiError> {
-    let (url, pending) = Box::pin(sign_in.provider.begin()).await?;
+    let (url, pending) = sign_in.provider.begin().await?;
     let attempts = attempts.with(Attempt {
         pending,
         next: next.to_owned(),
@@ -146,7 +146,7 @@ pub(super) async fn end_session(visit: &Visit) -> Option<Option<u64>> {
 
 async fn show_signed_out(visit: &Visit, open_until_ms: Option<u64>) -> Result<Response, ApiError> {
     let at_provider = match &visit.app.sign_in {
-        Some(sign_in) => Box::pin(sign_in.provider.begin_sign_out()).await,
+        Some(sign_in) => sign_in.provider.begin_sign_out().await,
         None => None,
     };
     let page = SignedOutPage {

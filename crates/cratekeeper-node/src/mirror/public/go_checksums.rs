@@ -196,7 +196,7 @@ impl Checksums {
             let (kind, what) = (FailureKind::Missing, format!("this part of {DATABASE}"));
             return Err(MirrorFailure::offline_public(kind, &what, &self.name));
         }
-        let asking = Box::pin(self.upstream.checksums(path));
+        let asking = self.upstream.checksums(path);
         let answer = self.measures.request(What::Index, path, asking).await;
         answer.map_err(|fault| MirrorFailure::of_fault(&fault, DATABASE, &self.name))
     }

@@ -163,7 +163,7 @@ async fn resolved(
     if let Some(info) = infos.lock().get(&key) {
         return Ok(info);
     }
-    let inventory = Box::pin(mirror.documents.inventory(id, Need::File(&go_mod))).await?;
+    let inventory = mirror.documents.inventory(id, Need::File(&go_mod)).await?;
     let described = inventory.get(&key.1).filter(|it| !it.text.is_empty());
     let known = described.ok_or_else(|| MirrorFailure::missing(&go_mod, &mirror.name))?;
     let info = Bytes::from(known.text.clone());

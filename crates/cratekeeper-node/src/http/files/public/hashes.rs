@@ -36,7 +36,7 @@ pub(super) async fn checksum(
             if allowed.known.is_none() {
                 Box::pin(allow(&request.app, mirror, id, file, Purpose::Download)).await?;
             }
-            Box::pin(mirror.hash(id, file, algorithm)).await?
+            mirror.hash(id, file, algorithm).await?
         }
     };
     let document = Document {

@@ -142,7 +142,7 @@ pub(super) async fn answer(
     key.is_cut_off = is_maven && is_down(mirror);
     // Maven keeps a list for a day, so neither one failed request nor a slow answer may decide what it has.
     if is_maven && !key.is_cut_off && matches!(from, Origin::Stale) {
-        match Box::pin(mirror.documents.rechecked(id)).await {
+        match mirror.documents.rechecked(id).await {
             Some(checked) => (document, from) = (checked, Origin::Upstream),
             None => key.is_cut_off = true,
         }

@@ -103,7 +103,7 @@ async fn confirm(
     answer: Attempt,
 ) -> Result<Response, ApiError> {
     let sign_in = visit.app.sign_in.as_ref().ok_or_else(no_provider)?;
-    let (provider_url, pending) = Box::pin(sign_in.provider.begin()).await?;
+    let (provider_url, pending) = sign_in.provider.begin().await?;
     let page = ConfirmLoginPage {
         login,
         provider_url: &provider_url,

@@ -147,7 +147,7 @@ async fn begin(
     query: Option<&str>,
 ) -> Result<Begun, Refusal> {
     let code = code(query)?;
-    let person = Box::pin(sign_in.provider.finish(&attempt.pending, &code)).await?;
+    let person = sign_in.provider.finish(&attempt.pending, &code).await?;
     let identity = IdentityHash::of(&person.issuer, &person.subject);
     if !attempt.token.is_empty() && attempt.identity == identity.to_string() {
         let owner = Caller::with_token(app, &TokenText::parse(&attempt.token)?).await?;

@@ -157,7 +157,7 @@ impl PublicMirror {
             self.store_again(id, digest)?;
             return Ok(text);
         }
-        let (_, mut chunks) = Box::pin(self.open(id, digest, None)).await?;
+        let (_, mut chunks) = self.open(id, digest, None).await?;
         let mut whole = BytesMut::new();
         while let Some(chunk) = chunks.try_next().await? {
             whole.extend_from_slice(&chunk);

@@ -59,7 +59,7 @@ pub(super) async fn probe(
     if described != version {
         return Err(unusable(id, "it describes another version"));
     }
-    let found = Box::pin(checksums.lookup(id, version)).await?;
+    let found = checksums.lookup(id, version).await?;
     let proven = found.ok_or_else(|| unverifiable(id, version))?;
     let hashes = proven.0.hashes(module, version);
     let (go_mod, archive) = hashes.ok_or_else(|| unverifiable(id, version))?;
