@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use cratekeeper_tests::{Debian, Scratch, cratekeeper, figure, previous_release, workspace};
+use cratekeeper_tests::{Debian, Scratch, cratekeeper, figure, older_release, workspace};
 
 const CONFIGURATION: &str = "/etc/cratekeeper/cratekeeper.toml";
 const ADMIN: &str = "cratekeeper --token-file /var/lib/cratekeeper/admin-token";
@@ -15,12 +15,13 @@ async fn installing_upgrading_and_removing_the_package_keeps_all_data() {
         figure("the Debian package", format!("SKIPPED, {why}"));
         return;
     }
-    let Some(previous) = previous_release() else {
+    // `upgrade` needs a release that accepts a configuration which this one rejects.
+    let Some(previous) = older_release("0.3.0") else {
         return;
     };
     let scratch = Scratch::new();
     let debian = Debian::start(&scratch).await;
-    package(&debian, "previous", previous);
+    package(&debian, "previous", &previous);
     let checksums = package(&debian, "current", &cratekeeper());
     let again = package(&debian, "again", &cratekeeper());
     assert_eq!(checksums, again, "the same program gives the same files");

@@ -30,7 +30,7 @@ use std::time::{Duration, Instant};
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_faults::WOUNDS;
-use cratekeeper_tests::{Cluster, Scratch, Setup, figure, wounded_cratekeeper};
+use cratekeeper_tests::{Cluster, Scratch, Setup, figure, older_release, wounded_cratekeeper};
 use futures::StreamExt;
 use futures::future::LocalBoxFuture;
 
@@ -145,8 +145,10 @@ fn play(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_wound_is_caught() {
-    // This takes longer than a scenario may.
+    // These builds take longer than a scenario may.
     wounded_cratekeeper();
+    older_release("0.3.0");
+
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         if !EXPECTED.get() {

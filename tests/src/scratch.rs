@@ -18,27 +18,26 @@ pub struct Scratch {
 }
 
 impl Scratch {
-    /// Creates an empty directory with the name of the running test, on the same disk as the build. Further directories with this name get a
-    /// number, so no two tests share one.
+    /// Creates an empty directory with the name of the running test.
     #[expect(clippy::new_without_default, reason = "it changes the disk")]
     pub fn new() -> Scratch {
-        static USES: Mutex<BTreeMap<String, u32>> = Mutex::new(BTreeMap::new());
-        let name = test_name();
-        let number = *USES
-            .lock()
-            .entry(name.clone())
-            .and_modify(|uses| *uses += 1)
-            .or_insert(1);
-
-        match number {
-            1 => Scratch::named(&name),
-            _ => Scratch::named(&format!("{name}-{number}")),
-        }
+        Scratch::named(&test_name())
     }
 
-    /// Creates an empty directory for one of several scenarios of a test. The caller chooses a unique name.
+    /// Creates an empty directory on the same disk as the build. Further directories with this name get a number, so no two are the same.
     pub fn named(name: &str) -> Scratch {
-        let directory = target_profile_dir().join("it").join(name);
+        static USES: Mutex<BTreeMap<String, u32>> = Mutex::new(BTreeMap::new());
+        let number = *USES
+            .lock()
+            .entry(name.to_owned())
+            .and_modify(|uses| *uses += 1)
+            .or_insert(1);
+        let unique = match number {
+            1 => name.to_owned(),
+            _ => format!("{name}-{number}"),
+        };
+
+        let directory = target_profile_dir().join("it").join(unique);
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(directory.join("logs")).expect("the build directory is writable");
         Scratch {
