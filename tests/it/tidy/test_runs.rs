@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use cratekeeper_tests::{Outcome, workspace};
+use cratekeeper_tests::{Outcome, Scratch, test_name, workspace};
 
 use super::read;
 
@@ -76,4 +76,43 @@ fn a_failed_build_ends_the_run() {
 
     assert!(!run.success);
     assert!(!run.stdout.contains("reached"), "{}", run.stdout);
+}
+
+#[test]
+fn a_run_that_ends_early_never_reports_success() {
+    for end in ["false", "kill -HUP $$"] {
+        let run = bash(&format!(". scripts/test-report; begin_report; {end}"));
+
+        assert!(!run.success, "{end}");
+        assert!(run.stdout.contains("; 1 failed;"), "{end}: {}", run.stdout);
+    }
+}
+
+#[test]
+fn the_summary_names_skipped_tests() {
+    let run =
+        bash(". scripts/test-report; begin_report; part one echo 'figure: go: SKIPPED, no Go'");
+
+    let skipped = "== skipped\n  go: SKIPPED, no Go\n";
+    assert!(run.stdout.contains(skipped), "{}", run.stdout);
+}
+
+#[test]
+fn tests_that_words_choose_stay_in_their_groups() {
+    let listed = |group| bash(&format!("scripts/list-tests \"$1\" {group} faults_disk::")).stdout;
+    let (timed, heavy) = (listed("timed"), listed("heavy"));
+
+    assert_eq!(timed.lines().count(), 1, "{timed}");
+    assert!(timed.starts_with("faults_disk::one_slow_disk"), "{timed}");
+    assert!(heavy.starts_with("faults_disk::"), "{heavy}");
+    assert!(!heavy.contains(&timed), "{heavy}");
+}
+
+/// A scenario of a mutation test names its first directory like its thread, and may start a second cluster.
+#[test]
+fn a_new_directory_never_replaces_one_in_use() {
+    let first = Scratch::named(&test_name());
+    let second = Scratch::new();
+
+    assert_ne!(first.path(), second.path());
 }
