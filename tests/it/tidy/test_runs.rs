@@ -80,7 +80,7 @@ fn a_failed_build_ends_the_run() {
 
 #[test]
 fn a_run_that_ends_early_never_reports_success() {
-    for end in ["false", "kill -HUP $$"] {
+    for end in ["false", "kill -TERM $$"] {
         let run = bash(&format!(". scripts/test-report; begin_report; {end}"));
 
         assert!(!run.success, "{end}");
