@@ -23,9 +23,9 @@ ARG REVISION=
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/target \
     CRATEKEEPER_COMMIT="$REVISION" \
-    cargo build --release --locked --package cratekeeper-server --bin cratekeeper --target-dir /target \
+    cargo build --profile dist --locked --package cratekeeper-server --bin cratekeeper --target-dir /target \
     && mkdir /out \
-    && cp /target/release/cratekeeper LICENSE-APACHE LICENSE-MIT /out/
+    && cp /target/dist/cratekeeper LICENSE-APACHE LICENSE-MIT /out/
 
 FROM scratch AS prebuilt
 COPY cratekeeper LICENSE-APACHE LICENSE-MIT /out/

@@ -39,7 +39,7 @@ async fn the_images_can_be_built_and_pushed() {
 
 async fn build(terminal: &Terminal, program: &Path, version: &str) {
     let strip = format!(
-        "mkdir -p target/release && strip -o target/release/cratekeeper '{}'",
+        "mkdir -p target/dist && strip -o target/dist/cratekeeper '{}'",
         program.display()
     );
     terminal.run(&strip).await;
