@@ -1,5 +1,7 @@
 //! `upstream prefetch` with the lock files of all formats but crates: afterwards, builds need no upstream.
 
+mod ordinary_files;
+
 use cratekeeper_tests::{
     ClientNetwork, Gem, GemUpstream, GoUpstream, ImageUpstream, MavenUpstream, NpmPackage,
     NpmUpstream, PypiUpstream, Setup, UpstreamFault, Wheel, wait_until,

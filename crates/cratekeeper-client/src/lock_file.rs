@@ -1,5 +1,6 @@
 //! Reads the packages in a `Cargo.lock`.
 
+mod includes;
 mod place;
 
 use std::io::ErrorKind;
@@ -8,6 +9,7 @@ use std::path::Path;
 use anyhow::{Context, anyhow, ensure};
 use serde::Deserialize;
 
+pub(super) use self::includes::read_with_includes;
 pub(super) use self::place::lock_file_here;
 use crate::text_file::read_text;
 

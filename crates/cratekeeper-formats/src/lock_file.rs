@@ -10,10 +10,11 @@ mod ruby;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use cratekeeper_domain::{Format, Rejection, RejectionKind, shown};
+use url::Url;
 
 pub use self::pin::{Origin, Pin};
 
@@ -35,18 +36,23 @@ pub struct LockFile {
     pub from_elsewhere: BTreeSet<String>,
     /// The downloads of npm, Python, Go and Ruby, also those from a URL.
     pub pins: Vec<Pin>,
+    /// Paths of further files of the same kind, relative to this one.
+    pub includes: Vec<String>,
+    /// The URL of the index that the file names for a Python package, by its name and version.
+    pub indexes: BTreeMap<(String, String), Url>,
 }
 
 /// Reads the text of one kind of lock file.
 pub type Reader = fn(&str) -> Result<LockFile, Rejection>;
 
 /// Names of files, in which `*` stands for any text. The first one that fits counts.
-pub const KINDS: [(&str, Reader); 17] = [
+pub const KINDS: [(&str, Reader); 19] = [
     ("*package-lock*.json", npm::package_lock),
     ("npm-shrinkwrap.json", npm::package_lock),
     ("*pnpm-lock*.yaml", npm::pnpm),
     ("*yarn.lock", npm::yarn),
     ("*bun.lock", npm::bun),
+    ("*deno*.lock", npm::deno),
     ("*uv.lock", python::toml_lock),
     ("*poetry.lock", python::toml_lock),
     ("*pdm.lock", python::toml_lock),
@@ -54,6 +60,7 @@ pub const KINDS: [(&str, Reader); 17] = [
     ("*pipfile.lock", python::pipfile),
     ("*images*.txt", images::list),
     ("*.txt", python::requirements),
+    ("*requirements*.lock", python::requirements),
     ("go*.sum", go::sums),
     ("*gemfile*.lock", ruby::gemfile),
     ("gems.locked", ruby::gemfile),

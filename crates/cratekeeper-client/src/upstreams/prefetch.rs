@@ -12,7 +12,7 @@ use anyhow::{bail, ensure};
 use clap::Args;
 use cratekeeper_api::UpstreamList;
 use cratekeeper_domain::{CRATES_IO, mirror_at};
-use cratekeeper_formats::lock_file::Locked;
+use cratekeeper_formats::lock_file::LockFile;
 use futures::{StreamExt, stream};
 use serde_json::json;
 
@@ -35,7 +35,7 @@ pub(crate) struct PrefetchArguments {
     /// Only fetch the wheels and images for this system, such as `linux/amd64`. Can be repeated. Default: all.
     #[arg(long = "platform", value_name = "OS/ARCH", value_delimiter = ',')]
     platforms: Vec<Platform>,
-    /// Lock files of cargo, npm, pnpm, Yarn, Bun, uv, Poetry, PDM, pipenv or Bundler, `pylock.toml`, `requirements.txt`, `go.sum`, Gradle's
+    /// Lock files of cargo, npm, pnpm, Yarn, Bun, Deno, uv, Poetry, PDM, pipenv or Bundler, `pylock.toml`, `requirements.txt`, `go.sum`, Gradle's
     /// `verification-metadata.xml`, Maven's `checksums-central.sha256`, or `images.txt` with an image on each line.
     #[arg(value_name = "LOCK-FILE", required = true)]
     lock_files: Vec<PathBuf>,
@@ -53,7 +53,7 @@ struct Needed {
     mirrored: BTreeSet<MirroredVersion>,
     /// Other sources, such as Git repositories.
     other_sources: BTreeSet<String>,
-    public: BTreeSet<Locked>,
+    public: LockFile,
 }
 
 pub(super) async fn prefetch(
@@ -86,7 +86,7 @@ pub(super) async fn prefetch(
     }
     if let Some(name) = outcome.full_mirror {
         bail!(
-            "the mirror `{name}` had less free space than these packages need, so it may not have stored them. Raise `upstream.{name}.stored_bytes_max`, and run the command again"
+            "the mirror `{name}` had less free space than these packages need, so it may not have stored them. Raise `upstream.{name}.stored_bytes_max` or enlarge the volume, and run the command again"
         );
     }
     ensure!(
@@ -141,7 +141,10 @@ impl Needed {
         let mut needed = Needed::default();
         for path in lock_files {
             match public::read(path)? {
-                Some(file) => needed.public.extend(file.packages),
+                Some(file) => {
+                    needed.public.packages.extend(file.packages);
+                    needed.public.indexes.extend(file.indexes);
+                }
                 None => needed.add(read_as_cargo(path)?, mirrors),
             }
         }
@@ -150,7 +153,7 @@ impl Needed {
         }
         ensure!(
             !needed.mirrored.is_empty()
-                || !needed.public.is_empty()
+                || !needed.public.packages.is_empty()
                 || needed.other_sources.is_empty(),
             "no package in these lock files is mirrored{}",
             mirrors.advice()

@@ -1,4 +1,4 @@
-//! Reads the lock files of npm, pnpm, Yarn and Bun. Those in YAML are read line by line, because programs write them, and Yarn 1 writes no valid YAML.
+//! Reads the lock files of npm, pnpm, Yarn, Bun and Deno. Those in YAML are read line by line, because programs write them, and Yarn 1 writes no valid YAML.
 
 use std::collections::BTreeMap;
 
@@ -262,6 +262,39 @@ fn without_last_commas(text: &str) -> String {
         json.push_str(part);
     }
     json
+}
+
+pub(super) fn deno(text: &str) -> Result<LockFile, Rejection> {
+    let lock: Value = from_json(text)?;
+    let (npm, jsr) = match lock["version"].as_str() {
+        Some("2") => (&lock["npm"]["packages"], &Value::Null),
+        Some("3") => (&lock["packages"]["npm"], &lock["packages"]["jsr"]),
+        Some("4" | "5") => (&lock["npm"], &lock["jsr"]),
+        _ => return Err(invalid("expected the key `version` with 2, 3, 4 or 5")),
+    };
+
+    let mut file = LockFile::default();
+    for (id, fields) in npm.as_object().into_iter().flatten() {
+        let (name, with_peers) = split(id).unwrap_or((id, ""));
+        let version = with_peers.split('_').next().unwrap_or_default();
+        let text_of = |key: &str| fields[key].as_str().unwrap_or_default();
+        add_pin(
+            &mut file,
+            name,
+            version,
+            text_of("tarball"),
+            text_of("integrity"),
+        );
+        add(&mut file, name, version)?;
+    }
+
+    for (id, _) in jsr.as_object().into_iter().flatten() {
+        file.skip(&format!("jsr:{id}"));
+    }
+    if lock["remote"].as_object().is_some_and(|it| !it.is_empty()) {
+        file.skip("modules from URLs");
+    }
+    Ok(file)
 }
 
 /// Splits `@scope/name@version`.

@@ -13,6 +13,7 @@ use super::{LockFile, Origin, Pin, from_json, invalid};
 /// What each of them has in a package, or in its `source`, that is in the project's own directories.
 const LOCAL: [&str; 5] = ["editable", "virtual", "directory", "path", "file"];
 const ELSEWHERE: [&str; 4] = ["git", "url", "vcs", "archive"];
+const ARCHIVE_ENDINGS: [&str; 5] = [".whl", ".zip", ".tar.gz", ".tgz", ".tar.bz2"];
 
 /// Reads `uv.lock`, `poetry.lock`, `pdm.lock` and `pylock.toml`, which differ only in the names of their keys.
 pub(super) fn toml_lock(text: &str) -> Result<LockFile, Rejection> {
@@ -50,6 +51,10 @@ pub(super) fn toml_lock(text: &str) -> Result<LockFile, Rejection> {
             let mut pin = add(&mut file, name, version, names)?;
             let index = source.and_then(|it| text_in(it, "registry").or(text_in(it, "url")));
             pin.set_origin(Origin::Index, index.unwrap_or(text_of("index")));
+            if let Origin::Index(url) = &pin.origin {
+                let release = (pin.name.clone(), pin.version.clone());
+                file.indexes.insert(release, url.clone());
+            }
             let mut pins: Vec<Pin> = files(package).map(|it| pin_of(&pin, it)).collect();
             pins.extend(pins.is_empty().then_some(pin));
             file.pins.append(&mut pins);
@@ -136,8 +141,14 @@ pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
         "an exact version, such as `requests==2.32.5`. `uv pip compile` writes such a file";
     let (mut index, mut extra) = (String::new(), Vec::<String>::new());
     let mut lock = LockFile::of_lines(text, expected, |file, line| {
-        let content = line.split(" #").next()?;
-        let words: Vec<&str> = content.split([' ', '\t', '=']).collect();
+        let spaced = line.replace('\t', " ");
+        let content = spaced.split(" #").next()?.trim();
+        if let Some(path) = included(content) {
+            file.includes.push(path.to_owned());
+            return Some(());
+        }
+
+        let words = Vec::from_iter(content.split([' ', '=']).filter(|it| !it.is_empty()));
         match words[..] {
             ["-i" | "--index-url", url, ..] => url.clone_into(&mut index),
             ["--extra-index-url", url, ..] => extra.push(url.to_owned()),
@@ -164,23 +175,37 @@ pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
     Ok(lock)
 }
 
+/// Returns the path in a line such as `-r base.txt`.
+fn included(line: &str) -> Option<&str> {
+    let path = line
+        .strip_prefix("--requirement")
+        .or(line.strip_prefix("-r"))?;
+    Some(path.trim_matches([' ', '=', '"', '\'']))
+}
+
+/// Returns whether a requirement names a directory or an archive on the disk.
+fn is_local(requirement: &str) -> bool {
+    let path = requirement.split('[').next().unwrap_or_default();
+    let is_path = path.starts_with('.')
+        || requirement.contains(['/', '\\'])
+        || requirement.contains("file:")
+        || ARCHIVE_ENDINGS.iter().any(|ending| path.ends_with(ending));
+    is_path && !requirement.contains("://") && !requirement.contains("==")
+}
+
 /// Adds a pin without a version for what is no download, because the hashes of the next lines belong to it.
 fn add_requirement(file: &mut LockFile, content: &str) -> Option<()> {
-    let requirement = content.split(';').next()?.trim_matches([' ', '\t', '\\']);
+    let requirement = content.split(';').next()?.trim_matches([' ', '\\']);
     let is_option = requirement.starts_with('-');
     if let Some(("-e" | "--editable", place)) = requirement.split_once(' ')
         && let Some((scheme, _)) = place.split_once("://")
     {
         file.skip(place.split_once("#egg=").map_or(scheme, |it| it.1));
     }
-    // What another file requires would be missing.
-    let includes = ["-r", "--requirement"]
-        .iter()
-        .any(|it| requirement.starts_with(it));
-    if requirement.is_empty() || (is_option && !includes) {
+    if requirement.is_empty() || is_option {
         return Some(());
     }
-    let pin = if requirement.starts_with(['.', '/']) {
+    let pin = if is_local(requirement) {
         Pin::new(Format::Pypi, requirement, "")
     } else if let Some((before, _)) = requirement.split_once("://") {
         let name = requirement.split(['@', ':', ' ']).next()?;

@@ -125,11 +125,7 @@ fn errors_name_the_line_and_what_was_expected() {
             "line 2 is `b>=2`; expected an exact version",
         ),
         ("requirements.txt", "a==1.*\n", "line 1 is `a==1.*`"),
-        (
-            "requirements.txt",
-            "-r base.txt\n",
-            "line 1 is `-r base.txt`",
-        ),
+        ("deno.lock", "{}", "expected the key `version`"),
         (
             "go.sum",
             "a/../b v1 h1:a\n",

@@ -26,6 +26,11 @@ pub(super) struct Requests<'a> {
     pub(super) platforms: &'a [Platform],
 }
 
+/// The registry has answered the request for a file with 404, for this reason.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct MissingFile(String);
+
 /// An index, or the manifest of one platform.
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -62,9 +67,12 @@ impl Requests<'_> {
         let mut bytes = 0;
         for file in &files {
             let answer = send(self.api, &path_of(package, file), &[], ANYTHING).await?;
-            // Gradle requests each signature, and accepts that there is none.
-            if !(file.ends_with(SIGNATURE_ENDING) && answer.status() == StatusCode::NOT_FOUND) {
-                bytes += read_all(accepted(answer).await?).await?;
+            let is_missing = answer.status() == StatusCode::NOT_FOUND;
+            match accepted(answer).await {
+                // Gradle requests each signature, and accepts that there is none.
+                Err(_) if is_missing && file.ends_with(SIGNATURE_ENDING) => {}
+                Err(reason) if is_missing => return Err(MissingFile(reason.to_string()).into()),
+                other => bytes += read_all(other?).await?,
             }
         }
         // Bundler also needs the `info` of gems that only other versions depend on. This request makes the registry record them.
@@ -105,9 +113,19 @@ impl Requests<'_> {
             let url = answer.url().to_string();
             let list = in_time(answer.bytes()).await??;
             let versions = pypi::public::read(&package.name, &list, &url)?.versions();
-            let found = versions.find(Format::Pypi, &package.version);
-            let version = found.context("the upstream does not have it")?;
-            files.extend(version.files.iter().map(|file| file.name.clone()));
+
+            // pip also installs `2.0+cpu` for `==2.0`.
+            let local = format!("{}+", package.version);
+            let builds = versions
+                .versions
+                .iter()
+                .filter(|it| it.version.starts_with(&local));
+            let found = builds.chain(versions.find(Format::Pypi, &package.version));
+            files.extend(found.flat_map(|it| &it.files).map(|file| file.name.clone()));
+            ensure!(
+                !files.is_empty(),
+                "the upstream does not have it, or it is too young for up to one more hour"
+            );
         }
         files.retain(|file| self.selects(|platform| platform.installs(file)));
         Ok(files)

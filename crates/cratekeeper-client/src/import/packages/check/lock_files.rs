@@ -3,14 +3,14 @@
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use cratekeeper_domain::PackageId;
 use cratekeeper_formats::import;
 use cratekeeper_formats::lock_file::{self, Pin};
 
 use crate::import::packages::problem::{Kind, Problem};
+use crate::lock_file::read_with_includes;
 use crate::print::{counted, note};
-use crate::text_file::read_text;
 
 /// Maximum number of lock files that a problem names.
 const NAMED_MAX: usize = 5;
@@ -95,8 +95,7 @@ fn pins(path: &Path) -> anyhow::Result<Vec<Pin>> {
             "cannot check {shown}: expected a lock file such as `package-lock.json`, `pnpm-lock.yaml`, `yarn.lock`, `uv.lock`, `poetry.lock`, `requirements.txt`, `Gemfile.lock` or `go.sum`"
         )
     })?;
-    let text = read_text(path).map_err(|error| anyhow!("cannot read {shown}: {error}"))?;
-    let file = read(&text).with_context(|| format!("invalid lock file {shown}"))?;
+    let file = read_with_includes(path, read)?;
     if file.pins.is_empty() {
         note(format!(
             "{shown} names no downloads of npm, Python, Go or Ruby, so it is not checked"
