@@ -78,9 +78,10 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub younger_than: Option<String>,
-    /// If true: versions that the mirrored registry has removed.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub removed_upstream: bool,
+    /// Can only be true: versions that the mirrored registry has removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = bool, required = false)]
+    pub removed_upstream: Option<bool>,
     /// Versions with an advisory: `malicious`, `vulnerable`, `unsound`, `unmaintained`, `notice`, or the ID of one advisory.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
@@ -97,12 +98,14 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub new_package: Option<String>,
-    /// If true: versions that run scripts when they are installed.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub install_scripts: bool,
-    /// If true: versions without an attestation, if an earlier version has one.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub provenance_dropped: bool,
+    /// Can only be true: versions that run scripts when they are installed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = bool, required = false)]
+    pub install_scripts: Option<bool>,
+    /// Can only be true: versions without an attestation, if an earlier version has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = bool, required = false)]
+    pub provenance_dropped: Option<bool>,
     /// Versions with a vulnerability that is at least this severe: `low`, `moderate`, `high` or `critical`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]

@@ -52,7 +52,7 @@ fn conditions_to_api(rule: &Rule) -> Conditions {
             Condition::Crate(pattern) => conditions.krate = Some(pattern.to_string()),
             Condition::Version(needed) => conditions.version = Some(needed.to_string()),
             Condition::YoungerThan(age_ms) => conditions.younger_than = Some(age(*age_ms)),
-            Condition::RemovedUpstream => conditions.removed_upstream = true,
+            Condition::RemovedUpstream => conditions.removed_upstream = Some(true),
             Condition::Advisory(pattern) => conditions.advisory = Some(pattern.to_string()),
             Condition::LicenseOutside(allowed) => {
                 conditions.license_outside = Some(allowed.clone());
@@ -62,8 +62,8 @@ fn conditions_to_api(rule: &Rule) -> Conditions {
             Condition::PythonVersion(range) => conditions.version = Some(range.to_string()),
             Condition::VersionRange(range) => conditions.version = Some(range.to_string()),
             Condition::NewPackage(age_ms) => conditions.new_package = Some(age(*age_ms)),
-            Condition::InstallScripts => conditions.install_scripts = true,
-            Condition::ProvenanceDropped => conditions.provenance_dropped = true,
+            Condition::InstallScripts => conditions.install_scripts = Some(true),
+            Condition::ProvenanceDropped => conditions.provenance_dropped = Some(true),
             Condition::Severity(least) => conditions.severity = Some(least.as_str().to_owned()),
         }
     }
@@ -117,12 +117,16 @@ fn parse_conditions(conditions: &Conditions) -> Result<Vec<Condition>, Rejection
         parsed.push(Condition::Crate(Pattern::parse(pattern)?));
     }
     if let Some(requirement) = &conditions.version {
-        parsed.push(parse_version(requirement, conditions.package.as_deref())?);
+        let version = parse_version(requirement, conditions.package.as_deref())?;
+        if matches!(version, Condition::Version(_)) && conditions.krate.is_none() {
+            must_have_operator(requirement)?;
+        }
+        parsed.push(version);
     }
     if let Some(age) = &conditions.younger_than {
         parsed.push(Condition::YoungerThan(parse_age(age)?));
     }
-    if conditions.removed_upstream {
+    if is_set("removed_upstream", conditions.removed_upstream)? {
         parsed.push(Condition::RemovedUpstream);
     }
     if let Some(pattern) = &conditions.advisory {
@@ -137,16 +141,40 @@ fn parse_conditions(conditions: &Conditions) -> Result<Vec<Condition>, Rejection
     if let Some(age) = &conditions.new_package {
         parsed.push(Condition::NewPackage(parse_age(age)?));
     }
-    if conditions.install_scripts {
+    if is_set("install_scripts", conditions.install_scripts)? {
         parsed.push(Condition::InstallScripts);
     }
-    if conditions.provenance_dropped {
+    if is_set("provenance_dropped", conditions.provenance_dropped)? {
         parsed.push(Condition::ProvenanceDropped);
     }
     if let Some(least) = &conditions.severity {
         parsed.push(Condition::Severity(Severity::parse(least)?));
     }
     Ok(parsed)
+}
+
+/// No condition can be negated. Ignoring `false` would make a rule match more than it reads.
+fn is_set(condition: &str, value: Option<bool>) -> Result<bool, Rejection> {
+    if value == Some(false) {
+        return Err(invalid(format!(
+            "`{condition}` can only be `true`. Leave it out to match all versions, and refuse the unwanted ones in another rule with `{condition} = true`"
+        )));
+    }
+    Ok(value.is_some())
+}
+
+/// `1.2.3` is a range for users of cargo, and one version for all others. Stored rules are always shown with their operator.
+fn must_have_operator(requirement: &str) -> Result<(), Rejection> {
+    let is_bare = |comparison: &&str| {
+        let numbers = comparison.split(['-', '+']).next().unwrap_or_default();
+        numbers.contains('.') && numbers.chars().all(|it| it.is_ascii_digit() || it == '.')
+    };
+    match requirement.split(',').map(str::trim).find(is_bare) {
+        Some(bare) => Err(invalid(format!(
+            "ambiguous version `{bare}`: write `={bare}` for only this one, or `^{bare}` to include later compatible versions"
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Not all versions of public packages are semantic ones, but an exception must be able to name each of them. Python has its own syntax, and so
