@@ -13,6 +13,8 @@ use crate::state::mirror::upstream::{UpstreamCrate, UpstreamVersion};
 
 /// Maximum time until nodes have a change of OSV, and until the history has an advisory that was known before the first use of its version.
 const ADVISORY_LAG_MS: u64 = 10 * 60 * 1000;
+/// OSV exports its reports this often (`exporter.yaml` in google/osv.dev). No node can read a change before that.
+const EXPORT_INTERVAL_MS: u64 = 15 * 60 * 1000;
 
 /// Something that the registry has known for a period.
 pub(super) struct Known<T> {
@@ -224,7 +226,8 @@ impl PublicHistory {
     /// The history has only advisories about versions in use. For others, the time of their last change is the earliest that is certain.
     fn known_since_ms(&self, advisory: &PublicAdvisory, version: &str) -> Option<u64> {
         let changed_ms = advisory.changed_s.saturating_mul(1000);
-        let read_ms = changed_ms.saturating_add(ADVISORY_LAG_MS).min(self.now_ms);
+        let exported_ms = changed_ms.saturating_add(EXPORT_INTERVAL_MS);
+        let read_ms = exported_ms.saturating_add(ADVISORY_LAG_MS).min(self.now_ms);
         let since_ms = |version: &str, reported_ms: u64| {
             let used_ms = self.used.get(version).copied().unwrap_or_default();
             // An advisory that was known at the first download is recorded soon after it.
@@ -244,5 +247,29 @@ impl PublicHistory {
         advisory
             .is_fixed_by(version)
             .then_some(first_ms.unwrap_or(read_ms))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{AdvisoryKind, AffectedRange, Format};
+
+    #[test]
+    fn a_fix_is_known_only_after_the_next_export_was_read() {
+        let advisory = PublicAdvisory {
+            format: Format::Npm,
+            id: "GHSA-1".to_owned(),
+            changed_s: 0,
+            aliases: Vec::new(),
+            kind: AdvisoryKind::Vulnerable,
+            severity: None,
+            summary: String::new(),
+            weaknesses: Vec::new(),
+            ranges: vec![AffectedRange::parse_stored(Format::Npm, "!1.0.1").unwrap()],
+        };
+        let history = PublicHistory::new(BTreeMap::new(), u64::MAX);
+        let since_ms = history.known_since_ms(&advisory, "1.0.1");
+        assert_eq!(since_ms, Some(25 * 60 * 1000));
     }
 }
