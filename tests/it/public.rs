@@ -18,8 +18,11 @@ pub(crate) mod older_lists;
 mod osv;
 mod outages;
 mod refusals;
+mod releases;
 mod rules;
+mod spellings;
 pub(crate) mod usage;
+mod wrong_clocks;
 
 use cratekeeper_tests::lab::FakeClock;
 use cratekeeper_tests::{

@@ -13,7 +13,9 @@ mod names;
 mod other_clients;
 mod outages;
 mod refusals;
+mod releases;
 pub(crate) mod rules;
+mod several_upstreams;
 
 use cratekeeper_tests::{
     Answer, Client, Cluster, PypiUpstream, PythonFile, Setup, wait_for, wait_until,

@@ -15,7 +15,7 @@ use cratekeeper_wire::bundle::BundledTarball;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::print::{self, line, or_dash, table};
+use super::print::{self, line, note, or_dash, table};
 use super::{Global, Output};
 use crate::client::{Api, parse};
 use export::ExportArguments;
@@ -49,8 +49,8 @@ pub(super) enum UpstreamCommand {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct MirroredVersion {
     upstream: String,
-    krate: String,
-    version: String,
+    pub(super) krate: String,
+    pub(super) version: String,
 }
 
 impl MirroredVersion {
@@ -150,6 +150,17 @@ pub(super) async fn run(command: UpstreamCommand, global: &Global) -> anyhow::Re
 }
 
 fn list(list: UpstreamList) {
+    for name in list
+        .upstreams
+        .iter()
+        .filter(|it| it.full)
+        .map(|it| &it.name)
+    {
+        note(format!(
+            "warning: the mirror `{name}` is full, so it delivers new files without storing them. Enlarge the volume, or raise `upstream.{name}.stored_bytes_max`"
+        ));
+    }
+
     let has_only_crates = list.upstreams.iter().all(|it| it.format.is_none());
     let address = if has_only_crates {
         "INDEX FOR CARGO"

@@ -139,7 +139,7 @@ pub const SEARCH_WORD_CHARS_MAX: usize = NAME_CHARS_MAX;
 
 /// Names of upstreams are part of URLs and of stream names.
 pub const UPSTREAM_NAME_CHARS_MAX: usize = 64;
-/// Maximum size of an upstream's index file. Those of the public registry have a few MiB at most.
+/// Maximum size of an upstream's index file. The largest public one has 29 MiB. More needs a feature level, because older nodes could not unpack the event.
 pub const UPSTREAM_FILE_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Maximum size of index lines after compression. An event and the command that causes it must fit into one message between nodes.
 pub const UPSTREAM_PACKED_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -205,6 +205,8 @@ pub const RELEASE_LASTS_MS: u64 = 60 * 60 * 1000;
 pub const PROJECT_AGE_MS_MIN: u64 = 30 * DAY_MS;
 /// Maximum number of crates that are examined as parts of security fixes. The events of each are read for this.
 pub const FIX_CRATES_MAX: usize = 300;
+/// Maximum number of npm packages that are examined as parts of one release. The document of each is read for this.
+pub const RELEASE_PARTS_MAX: usize = 64;
 /// The RustSec database has about a thousand advisories.
 pub const ADVISORIES_MAX: usize = 50_000;
 pub const ADVISORY_ID_CHARS_MAX: usize = 64;

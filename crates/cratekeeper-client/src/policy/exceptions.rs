@@ -11,8 +11,10 @@ use cratekeeper_domain::{
     Version, is_same_version, names_version, split_at_colon,
 };
 
+use super::explain::advice;
 use super::{PATH, current};
 use crate::Output;
+use crate::client::as_client::{ANYTHING, send};
 use crate::client::{Api, parse};
 use crate::exception_command::exception_command;
 use crate::expiry::{self, Expiry};
@@ -249,6 +251,9 @@ pub(super) async fn allow(
         report_unknown_mirrors(&allowed, mirrors);
     }
     for mirrored in &allowed {
+        if mirrored.format(mirrors.as_ref()) == Some(Format::Npm) {
+            request_npm_version(&mirrored.text, api).await;
+        }
         report_other_rules(&mirrored.text, api).await;
     }
     if let Some(advice) = about_copies(arguments) {
@@ -319,17 +324,39 @@ pub(super) fn report_unknown_mirrors(allowed: &[Mirrored], list: &UpstreamList) 
     }
 }
 
+/// Lets the mirror learn what a version needs, in case no build has asked for it yet.
+async fn request_npm_version(mirrored: &str, api: &Api) {
+    let Ok(version) = mirrored.parse::<MirroredVersion>() else {
+        return;
+    };
+    let path = format!("npm/{}/{}", version.krate, version.version);
+    if version.get(api).await.is_err() && send(api, &path, &[], ANYTHING).await.is_err() {
+        note(format!(
+            "warning: cannot check whether rules refuse what {mirrored} needs"
+        ));
+    }
+}
+
 /// Reports if other rules still refuse a version, or one that it needs.
 pub(super) async fn report_other_rules(mirrored: &str, api: &Api) {
     let Ok(version) = mirrored.parse::<MirroredVersion>() else {
         return;
     };
     // The mirror may not know the version yet.
-    let Ok(recorded) = version.get(api).await else {
+    let answer = version.get(api).await;
+    let Ok(recorded) = answer.and_then(|it| parse::<cratekeeper_api::MirroredVersion>(&it)) else {
         return;
     };
-    let recorded = parse::<cratekeeper_api::MirroredVersion>(&recorded);
-    if recorded.is_ok_and(|it| !it.refused_by.is_empty() || !it.refused_parts.is_empty()) {
+
+    if recorded.in_use.is_some()
+        && recorded.refused_by.is_empty()
+        && !recorded.refused_parts.is_empty()
+        && let Some(command) = advice(&version, &recorded)
+    {
+        note(format!(
+            "warning: rules still refuse a part of the release {mirrored}, and clients silently leave out optional packages; {command}"
+        ));
+    } else if !recorded.refused_by.is_empty() || !recorded.refused_parts.is_empty() {
         note(format!(
             "other rules still refuse {mirrored}, or what it needs; run `cratekeeper policy explain {mirrored}`"
         ));
@@ -404,7 +431,7 @@ fn ends(exception: &Rule, mirrored: &str, rules: &[String]) -> bool {
         && (rules.is_empty() || names.any(|name| rules.contains(name)))
 }
 
-/// Names of Python, and versions of Python, Go and Ruby have several spellings. An exception or a denial must not survive because someone has chosen another one.
+/// Names of crates, npm and Python, and versions of Python, Go and Ruby have several spellings. An exception or a denial must not survive because someone has chosen another one.
 pub(super) fn is_about_spelling(exception: &Rule, mirrored: &str) -> bool {
     let (
         Some(allowed),
@@ -418,22 +445,25 @@ pub(super) fn is_about_spelling(exception: &Rule, mirrored: &str) -> bool {
     else {
         return false;
     };
-    let Some(names) = allowed
-        .package
-        .as_deref()
-        .and_then(|it| Pattern::parse(it).ok())
-    else {
+    let stored = allowed.package.as_ref().or(allowed.krate.as_ref());
+    let Some(names) = stored.and_then(|it| Pattern::parse(it).ok()) else {
         return false;
     };
+
     let format = names.format();
-    let meant = typed
-        .krate
-        .and_then(|name| Pattern::parse(&format!("{}:{name}", format.as_str())).ok());
-    let is_same_name = matches!(format, Format::Pypi | Format::Go | Format::Gem)
+    let text = typed.krate.map(|name| match format {
+        Format::Crate => name,
+        Format::Npm => format!("npm:{}", name.to_ascii_lowercase()),
+        _ => format!("{}:{name}", format.as_str()),
+    });
+    let meant = text.and_then(|it| Pattern::parse(&it).ok());
+    let is_same_name = !matches!(format, Format::Maven | Format::Image)
         && meant.is_some_and(|other| names.covers(&other) && other.covers(&names));
+
     let [version, wanted] = [&allowed.version, &typed.version]
         .map(|it| it.as_deref().map(|text| text.trim_start_matches('=')));
     let is_same = |one: &str, other: &str| match format {
+        Format::Crate | Format::Npm => one == other,
         Format::Go => names_version(format, one, other),
         _ => is_same_version(format, one, other),
     };

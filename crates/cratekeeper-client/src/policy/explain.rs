@@ -43,8 +43,12 @@ pub(super) fn explanation(
     let parts: Vec<String> = parts.collect();
     if !parts.is_empty() {
         let parts = parts.join(", ");
+        let effect = match recorded.in_use {
+            None => "new builds avoid it",
+            Some(_) => "builds fail or leave out optional packages",
+        };
         sentences.push(format!(
-            "new builds avoid it, because rules refuse what it needs: {parts}"
+            "{effect}, because rules refuse what it needs: {parts}"
         ));
     }
     if recorded.yanked {
@@ -101,7 +105,10 @@ fn about_file(file: &api::MirroredFile, version: &api::MirroredVersion) -> Optio
 }
 
 /// Returns how to allow exactly what is refused: a version, and those that it needs. `None` if builds can use it, or if it is malware.
-fn advice(mirrored: &MirroredVersion, recorded: &api::MirroredVersion) -> Option<String> {
+pub(super) fn advice(
+    mirrored: &MirroredVersion,
+    recorded: &api::MirroredVersion,
+) -> Option<String> {
     if recorded.malicious {
         return Some(format!(
             "an advisory calls it malware; `cratekeeper upstream users {mirrored}` shows who has it"

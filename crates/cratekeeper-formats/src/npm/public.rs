@@ -11,6 +11,7 @@ mod latest;
 mod manifest;
 mod merge;
 mod render;
+mod tags;
 #[cfg(test)]
 mod test_documents;
 

@@ -1,10 +1,12 @@
 //! What the rules mean for the versions and files in a list.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Standing {
     Free,
+    /// No rule refuses it, but other packages of its release can still be too young. Clients get this warning only if they would choose it otherwise.
+    Early(String),
     /// Clients prefer other versions, and print this warning. They can still download it.
     Deprecated(String),
     /// Clients cannot get it. They print this reason if nothing else fits.
@@ -17,6 +19,8 @@ pub struct Standings {
     pub versions: BTreeMap<String, Standing>,
     /// By name: files whose standing differs from that of their version, such as a new wheel of an old version.
     pub files: BTreeMap<String, Standing>,
+    /// Restricted versions of Python that are free within an hour, so that other packages of their release can be free already.
+    pub almost_free: BTreeSet<String>,
 }
 
 impl Standings {
@@ -38,7 +42,7 @@ impl FromIterator<(String, Standing)> for Standings {
     fn from_iter<I: IntoIterator<Item = (String, Standing)>>(versions: I) -> Standings {
         Standings {
             versions: versions.into_iter().collect(),
-            files: BTreeMap::new(),
+            ..Standings::default()
         }
     }
 }

@@ -30,8 +30,8 @@ pub struct PublicVersion {
     pub has_install_scripts: bool,
     /// Whether one of its files has one.
     pub has_attestation: bool,
-    /// Whether it depends on a package in its own version, as the parts of one release do.
-    pub needs_its_release: bool,
+    /// The npm packages that it needs in its own version, as the parts of one release do. Spaces separate them, which saves memory.
+    pub parts: String,
     /// The warning of its authors. For Python: they have yanked all its files, for this reason, which can be empty.
     pub deprecated: Option<String>,
     /// For npm exactly one. For Maven and Go, only those that clients have requested, so there can be none.
@@ -109,6 +109,7 @@ impl PublicVersion {
         let optional = self.license.iter().chain(&self.deprecated);
         let texts_bytes = optional.chain([&self.version]).map(|text| text_bytes(text));
         let files_bytes = self.files.iter().map(ListedFile::memory_bytes);
-        size_of::<PublicVersion>() + texts_bytes.chain(files_bytes).sum::<usize>()
+        let own_bytes = size_of::<PublicVersion>() + self.parts.len();
+        own_bytes + texts_bytes.chain(files_bytes).sum::<usize>()
     }
 }

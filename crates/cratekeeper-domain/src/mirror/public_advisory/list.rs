@@ -60,22 +60,29 @@ pub(super) struct Head<'a> {
 impl PublicAdvisories {
     /// Returns the advisories about a package. The format must be that of the list. Capital letters matter, except for Python and Go.
     pub fn about(&self, format: Format, name: &str) -> Vec<PublicAdvisory> {
-        let found = self.parse_lines(format, &listed_name(format, name));
+        let lines = self.with_prefix(format, &format!("{}\t", listed_name(format, name)));
+        let found = lines.into_iter().map(|(_, advisory)| advisory).collect();
         match format {
             Format::Pypi | Format::Go => twins::join(found),
             _ => found,
         }
     }
 
-    fn parse_lines(&self, format: Format, name: &str) -> Vec<PublicAdvisory> {
-        let blocks = &self.index.blocks;
-        let start = blocks.partition_point(|it| it.last.as_str() < name);
-        let (prefix, mut found) = (format!("{name}\t"), Vec::new());
+    /// Returns the advisories about all packages with this prefix, each with the name of its package.
+    pub fn with_prefix(&self, format: Format, prefix: &str) -> Vec<(String, PublicAdvisory)> {
+        let parse = |line: &str| {
+            let package = Head::parse(line)?.package;
+            Some((package.to_owned(), parse_line(format, line)?))
+        };
+        let (blocks, lowest) = (&self.index.blocks, prefix.trim_end_matches('\t'));
+        let start = blocks.partition_point(|it| it.last.as_str() < lowest);
+
+        let mut found = Vec::new();
         for block in &blocks[start..] {
             let text = self.text(block);
-            let lines = text.lines().filter(|line| line.starts_with(&prefix));
-            found.extend(lines.filter_map(|line| parse_line(format, line)));
-            if block.last != name {
+            let lines = text.lines().filter(|line| line.starts_with(prefix));
+            found.extend(lines.filter_map(parse));
+            if block.last != lowest && !block.last.starts_with(prefix) {
                 break;
             }
         }
@@ -157,11 +164,22 @@ impl AsRef<[u8]> for PublicAdvisories {
 pub struct AdvisoryTimes(Vec<(u64, u64)>);
 
 impl AdvisoryTimes {
+    /// Returns whether the list has any state of a report, even a withdrawn one.
+    pub fn contains(&self, id: &str) -> bool {
+        self.0.binary_search_by_key(&hash(id), |it| it.0).is_ok()
+    }
+
     /// Returns whether the list has neither this state of a report nor a later one.
     pub fn lacks(&self, report: &ChangedReport) -> bool {
         let id = hash(&report.id);
         let at = self.0.partition_point(|it| *it < (id, report.modified_s));
         self.0.get(at).is_none_or(|(known, _)| *known != id)
+    }
+
+    /// Returns whether the list has an earlier state of a report.
+    pub fn has_older(&self, report: &ChangedReport) -> bool {
+        let found = self.0.binary_search_by_key(&hash(&report.id), |it| it.0);
+        found.is_ok() && self.lacks(report)
     }
 }
 

@@ -8,29 +8,25 @@ use crate::mirror::rule::{Condition, Effect, Rule};
 use crate::name::Format;
 
 impl<'a> PublicPolicy<'a> {
+    /// Exempts versions that the security fixes of other packages need from rules about age.
+    #[must_use]
+    pub fn with_parts_of_fixes(mut self, versions: impl Iterator<Item = &'a str>) -> Self {
+        self.parts_of_fixes.extend(versions);
+        self
+    }
+
     /// Returns the rule for which other packages of a free version's release can still be too young, and the end of that. The parts of a release
-    /// appear in any order. A fix is never too young, but the parts that it needs are: `needs_its_release` says whether there are any.
-    /// Only npm needs this: the clients of Python go back to an older version if a part is missing.
+    /// appear in any order. Only npm needs this: the clients of Python go back to an older version if a part is missing.
     pub fn young_parts(
         &self,
         facts: &MirroredFacts<'_, str>,
-        needs_its_release: bool,
         now_ms: u64,
     ) -> Option<(&'a Rule, Option<u64>)> {
         let part = last_part(facts);
         if self.format != Format::Npm || !self.may_be_young(&part, now_ms) {
             return None;
         }
-        let mut about_part = PublicPolicy {
-            format: self.format,
-            rules: self.rules.clone(),
-            advisories: self.advisories.clone(),
-            parts_of_fixes: Vec::new(),
-        };
-        if needs_its_release {
-            about_part.advisories.clear();
-        }
-        let mut refusing = about_part.refusing(&part, now_ms).into_iter();
+        let mut refusing = self.refusing(&part, now_ms).into_iter();
         let rule = refusing.find(|rule| !rule.watch && rule.age_ms().is_some())?;
         Some((rule, rule.ends(&part).min()))
     }

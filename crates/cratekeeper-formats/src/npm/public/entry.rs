@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use cratekeeper_domain::limits::{
     FILE_NAME_CHARS_MAX, LICENSE_CHARS_MAX, PUBLIC_URL_BYTES_MAX, REASON_CHARS_MAX,
-    VERSION_CHARS_MAX,
+    RELEASE_PARTS_MAX, VERSION_CHARS_MAX,
 };
 use serde_json::value::RawValue;
 
@@ -49,7 +49,7 @@ impl<'a> Entry<'a> {
             license: license(&manifest),
             has_install_scripts: has_install_scripts(&manifest),
             has_attestation: !dist.object("attestations").is_empty(),
-            needs_its_release: needs_its_release(&manifest, version),
+            parts: parts(&manifest, version),
             deprecated: deprecated.map(|text| text.chars().take(REASON_CHARS_MAX).collect()),
             files: Vec::new(),
         };
@@ -89,18 +89,21 @@ fn has_install_scripts(manifest: &Fields<'_>) -> bool {
         || INSTALL_SCRIPTS.iter().any(runs)
 }
 
-fn needs_its_release(manifest: &Fields<'_>, version: &str) -> bool {
+fn parts(manifest: &Fields<'_>, version: &str) -> String {
     let is_own = |range: Cow<'_, str>| range.trim_start_matches(['^', '~', '=']) == version;
-    ["dependencies", "optionalDependencies"]
-        .into_iter()
-        .filter_map(|field| manifest.get(field))
-        // Most lists need not be split.
-        .filter(|json| json.contains(version))
-        .any(|json| {
-            Fields::of(json)
-                .iter()
-                .any(|(_, range)| text(range).is_some_and(is_own))
-        })
+    let lists = ["optionalDependencies", "dependencies"].map(|field| manifest.get(field));
+
+    let mut names = Vec::new();
+    // Most lists need not be split.
+    for json in lists.iter().flatten().filter(|it| it.contains(version)) {
+        for (name, range) in Fields::of(json).iter() {
+            let fits = names.len() < RELEASE_PARTS_MAX && !name.contains(char::is_whitespace);
+            if fits && text(range).is_some_and(is_own) && !names.contains(&name) {
+                names.push(name);
+            }
+        }
+    }
+    names.join(" ")
 }
 
 /// Also understands the old forms `{"type":"MIT"}` and `"licenses":[…]`, a list from which users may choose.
@@ -179,12 +182,12 @@ mod tests {
     #[test]
     fn a_dependency_with_the_same_number_belongs_to_the_release() {
         for (fields, expected) in [
-            (r#""dependencies":{"a":"2","b":"^1.0.0"}"#, true),
-            (r#""optionalDependencies":{"a":"1.0.0"}"#, true),
-            (r#""dependencies":{"a":"11.0.0","b":"1.0.0-rc"}"#, false),
-            (r#""devDependencies":{"a":"1.0.0"}"#, false),
+            (r#""dependencies":{"a":"2","b":"^1.0.0"}"#, "b"),
+            (r#""optionalDependencies":{"a":"1.0.0"}"#, "a"),
+            (r#""dependencies":{"a":"11.0.0","b":"1.0.0-rc"}"#, ""),
+            (r#""devDependencies":{"a":"1.0.0"}"#, ""),
         ] {
-            assert_eq!(facts(fields).needs_its_release, expected, "{fields}");
+            assert_eq!(facts(fields).parts, expected, "{fields}");
         }
     }
 

@@ -45,10 +45,12 @@ impl<'a> Manifests<'a> {
             Kind::Abbreviated => {}
         }
         match (standing, &entry.facts.deprecated) {
-            (Standing::Deprecated(ours), Some(theirs)) => {
+            (Standing::Early(ours) | Standing::Deprecated(ours), Some(theirs)) => {
                 to.text("deprecated", &format!("{theirs} ({ours})"));
             }
-            (Standing::Deprecated(ours), None) => to.text("deprecated", ours),
+            (Standing::Early(ours) | Standing::Deprecated(ours), None) => {
+                to.text("deprecated", ours)
+            }
             _ => to.fields(manifest.get("deprecated").map(|json| ("deprecated", json))),
         }
         let dist = manifest.object("dist");

@@ -1,13 +1,12 @@
 //! Renders the document of a public package for clients: with our URLs, and as the rules allow.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use super::document::PublicDocument;
 use super::entry::Entry;
 use super::kind::Kind;
-use super::latest::latest;
 use super::manifest::Manifests;
+use super::tags::tags;
 use crate::npm::object::Object;
 use crate::public::{Standing, Standings};
 
@@ -27,16 +26,25 @@ pub fn render(
         .versions
         .iter()
         .partition(|entry| standings.is_restricted(entry.version));
+    let tags = tags(document, standings, kind);
+    let latest = tags.get("latest").copied();
+    let needs_no_warning =
+        |version: &str| kind == Kind::Install && is_steered_by_tag(document, version, latest);
+
     let mut rendered = Object::new();
     rendered.text("name", document.name);
     rendered.object("dist-tags", |object| {
-        for (tag, version) in tags(document, standings, kind) {
+        for (tag, version) in tags {
             object.text(tag, version);
         }
     });
     rendered.object("versions", |versions| {
         for entry in listed {
-            let standing = standings.of(entry.version);
+            let standing = match standings.of(entry.version) {
+                // npm would copy the warning into its lock file.
+                Standing::Early(_) if needs_no_warning(entry.version) => &Standing::Free,
+                other => other,
+            };
             versions.object(entry.version, |to| manifests.write(to, entry, standing));
         }
     });
@@ -83,23 +91,13 @@ pub fn render_tags(document: &PublicDocument<'_>, standings: &Standings) -> Vec<
     rendered.finish()
 }
 
-fn tags<'d>(
-    document: &'d PublicDocument<'_>,
-    standings: &Standings,
-    kind: Kind,
-) -> BTreeMap<&'d str, &'d str> {
-    let upstreams = document
-        .tags
-        .iter()
-        .map(|(tag, version)| (*tag, &**version));
-    // For the tag of a restricted version, npm prints the rule. Yarn would crash.
-    let mut tags: BTreeMap<&str, &str> = upstreams
-        .filter(|(_, version)| kind == Kind::Install || !standings.is_restricted(version))
-        .collect();
-    let versions = document.versions.iter().map(|entry| entry.version);
-    let tagged = document.tags.get("latest").map(|version| &**version);
-    tags.extend(latest(versions, tagged, standings).map(|version| ("latest", version)));
-    tags
+/// Returns whether the tag `latest` alone keeps npm from choosing a version without need. npm prefers that tag for each range that contains it.
+fn is_steered_by_tag(document: &PublicDocument<'_>, version: &str, ours: Option<&str>) -> bool {
+    let number = |text: Option<&str>| semver::Version::parse(text?).ok();
+    let theirs = document.tags.get("latest").map(|it| &**it);
+    let mut entries = document.versions.iter();
+    (number(ours)..=number(theirs)).contains(&number(Some(version)))
+        && entries.any(|it| Some(it.version) == ours && it.facts.deprecated.is_none())
 }
 
 fn write_restrictions(to: &mut Object, name: &str, entries: &[&Entry<'_>], standings: &Standings) {

@@ -31,6 +31,8 @@ pub fn render(
     let is_listed = |file: &&File| is_allowed(file) || !usable.contains(&*file.version);
     let listed = project.files.iter().filter(is_listed);
     let files: Vec<_> = listed
+        // pip chooses a yanked version that another package pins, and fails. If it is missing, pip tries an older version of that package.
+        .filter(|file| !standings.almost_free.contains(&file.version))
         .map(|it| describe(it, standing(it), &folder))
         .collect();
     let has_sizes = files.iter().all(|file| file.size.is_some());
@@ -73,7 +75,9 @@ fn describe<'a>(file: &'a File, standing: &'a Standing, folder: &str) -> page::F
 fn yanked<'a>(by_authors: Option<&'a str>, standing: &'a Standing) -> Yanked<'a> {
     let ours = match standing {
         Standing::Free => return by_authors.map_or(Yanked::Is(false), Yanked::because),
-        Standing::Deprecated(reason) | Standing::Restricted(reason) => reason,
+        Standing::Early(reason) | Standing::Deprecated(reason) | Standing::Restricted(reason) => {
+            reason
+        }
     };
     match by_authors {
         None | Some("") => Yanked::because(ours),

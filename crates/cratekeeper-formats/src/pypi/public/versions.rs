@@ -43,7 +43,7 @@ fn version(number: &str, files: &[&File], is_quarantined: bool) -> PublicVersion
         license: None,
         has_install_scripts: !remaining().any(|file| file.is_wheel()),
         has_attestation: listed.iter().any(|file| file.has_attestation),
-        needs_its_release: false,
+        parts: String::new(),
         deprecated: reasons.and_then(|all| all.into_iter().max().cloned()),
         files: listed,
     }

@@ -1,20 +1,20 @@
 //! What `GET /api/v1/upstreams/{upstream}/crates/{name}/{version}` returns for a version of a public package.
 
-use cratekeeper_api::{MirroredFile, MirroredVersion};
+use cratekeeper_api::{MirroredFile, MirroredVersion, RefusedPart};
 use cratekeeper_domain::{Format, PublicId, Verdict};
 use cratekeeper_formats::public::ListedFile;
 
 use crate::app::App;
-use crate::http::api::upstreams::verdict_to_api;
+use crate::http::api::upstreams::{sees_logins, verdict_to_api};
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
 use crate::http::schema::MirroredVersionPath;
-use crate::http::time::{now_ms, rfc3339};
+use crate::http::time::rfc3339;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::owner::{is_public, must_be_enabled};
-use crate::mirror::public::verdicts::{Judged, PublicVerdicts};
+use crate::mirror::public::verdicts::{Judged, PublicVerdicts, Releases};
 
-/// Sends no request to the upstream. A private name gets the same answer as one that no client has asked for.
+/// Never sends the typed name to the upstream. A private name gets the same answer as one that no client has asked for.
 pub(super) async fn explain(
     app: &App,
     caller: Option<&Caller>,
@@ -28,10 +28,32 @@ pub(super) async fn explain(
     if !is_shown || !is_public(&app.cluster, id.package())? {
         return Err(not_recorded());
     }
+
     let versions = mirror.documents.recorded(&id).await?;
-    let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &id)?;
+    let mut verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &id)?;
+    let releases = Releases::new(mirror, &app.mirrors.osv);
+    if let Some(listed) = &versions {
+        verdicts.relations = releases.exemptions(&id, listed).await;
+    }
     let known = verdicts.known_version(versions.as_deref(), &path.version);
     let version = known.ok_or_else(not_recorded)?;
+    let now_ms = app.cluster.time_ms();
+    let judged = verdicts.judge(versions.as_deref(), version, now_ms);
+
+    let mut parts = Vec::new();
+    if let Some(listed) = &versions
+        && caller.is_some_and(sees_logins)
+        && !matches!(judged.verdict, Verdict::Denied { .. })
+    {
+        parts = releases.refused_parts(&id, listed, version).await;
+    }
+    let refused_parts = parts.into_iter().map(|(part, refusal)| RefusedPart {
+        name: part.name().to_owned(),
+        version: version.to_owned(),
+        refused_by: refusal.refused_by,
+        malicious: refusal.malicious,
+    });
+
     let mut recorded = verdicts.recorded.files.values();
     // The first file of an image is its manifest, whose name is the version.
     let manifest = verdicts.recorded.files.get(version);
@@ -39,7 +61,6 @@ pub(super) async fn explain(
     let listed = versions.as_ref().and_then(|it| it.get(version));
     let files = listed.map_or(&[][..], |it| &it.files);
     let changed = files.iter().find_map(|it| it.changed.as_ref());
-    let now_ms = now_ms();
     let is_python = id.format() == Format::Pypi;
     let names_files = matches!(id.format(), Format::Pypi | Format::Maven | Format::Go);
     let with_verdicts = files.iter().filter(|_| names_files).map(|file| {
@@ -48,7 +69,7 @@ pub(super) async fn explain(
             verdicts.judge_file(versions.as_deref(), version, &file.name, now_ms),
         )
     });
-    let judged = verdicts.judge(versions.as_deref(), version, now_ms);
+
     let (verdict, rule, until) = verdict_to_api(judged.verdict);
     Ok(MirroredVersion {
         name: id.name().to_owned(),
@@ -63,7 +84,7 @@ pub(super) async fn explain(
         until,
         refused_by: judged.refused_by,
         malicious: judged.malicious,
-        refused_parts: Vec::new(),
+        refused_parts: refused_parts.collect(),
         matching_rules: judged.matching_rules,
         advisories: judged.advisories,
         in_use: Some(judged.in_use),
@@ -73,11 +94,7 @@ pub(super) async fn explain(
 }
 
 fn file_to_api(file: &ListedFile, judged: Judged) -> MirroredFile {
-    let refused = match judged.verdict {
-        Verdict::Free => false,
-        Verdict::Hidden { .. } => !judged.in_use,
-        Verdict::Denied { .. } => true,
-    };
+    let refused = judged.is_refused();
     let (_, rule, until) = verdict_to_api(judged.verdict);
     MirroredFile {
         name: file.name.clone(),

@@ -16,7 +16,7 @@ use crate::http::request::look_through::look_through;
 use crate::http::request::lookup::public_packages::find_public;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
-use crate::mirror::public::verdicts::PublicVerdicts;
+use crate::mirror::public::verdicts::{PublicVerdicts, Releases};
 
 /// `asked` is a version or a tag. With `for_users`, a name that has become private since its use has a listing, too, without versions.
 /// Someone who claims the name of malware still has to find those who have it.
@@ -36,10 +36,15 @@ pub(super) async fn listing(
         _ => name,
     };
     let found = find_public(app, &visibility, format, requested).await?;
-    let private = ApiError::missing(format!(
-        "builds never get `{name}` from {}, because this name is private here, or invalid",
-        mirror.name
-    ));
+    let elsewhere = id
+        .as_ref()
+        .and_then(|it| app.mirrors.wrong_upstream(mirror, it.name()));
+    let private = ApiError::missing(elsewhere.unwrap_or_else(|| {
+        format!(
+            "builds never get `{name}` from {}, because this name is private here, or invalid",
+            mirror.name
+        )
+    }));
     // Another upstream of the format can serve this name.
     let is_public = found.is_some_and(|(serving, _)| serving.name == mirror.name);
     let Some(id) = id.filter(|id| is_public || for_users && visibility.shows_public(id.package()))
@@ -51,10 +56,13 @@ pub(super) async fn listing(
     } else {
         Arc::default()
     };
-    let (shared, now_ms) = (Arc::clone(app), visit.now_ms());
+    let releases = Releases::new(mirror, &app.mirrors.osv);
+    let relations = releases.relations(&id, &versions).await;
+    let (shared, now_ms) = (Arc::clone(app), visit.app.cluster.time_ms());
     let is_offline = mirror.upstream.is_offline();
     look_through(move || {
-        let verdicts = PublicVerdicts::read(&shared.cluster, &shared.mirrors.osv, &id)?;
+        let mut verdicts = PublicVerdicts::read(&shared.cluster, &shared.mirrors.osv, &id)?;
+        verdicts.relations = relations;
         if !is_public && verdicts.recorded.used_versions().is_empty() {
             return Err(private);
         }

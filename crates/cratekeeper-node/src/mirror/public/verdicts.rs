@@ -3,12 +3,14 @@
 
 mod judge;
 mod platforms;
+mod releases;
 mod texts;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::limits::RELEASE_SPREAD_MS;
 use cratekeeper_domain::{
     Effect, FetchedFile, Format, MirroredFacts, Policy, PublicAdvisory, PublicFile, PublicId,
     PublicPackage, ReportedVersion, Verdict, names_version,
@@ -21,6 +23,7 @@ use crate::mirror::Osv;
 use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::measures::Measures;
 use judge::Judge;
+pub(crate) use releases::{Relations, Releases};
 
 /// Number of refused versions for which a list has the exact command and time. Clients print all texts at once, so the lower versions share one.
 const EXACT_TEXTS_MAX: usize = 5;
@@ -30,6 +33,8 @@ pub(crate) struct PublicVerdicts {
     pub(crate) policy: Arc<Policy>,
     pub(crate) recorded: PublicPackage,
     pub(crate) advisories: Vec<PublicAdvisory>,
+    /// Empty unless the caller has asked [`Releases`].
+    pub(crate) relations: Relations,
 }
 
 /// The verdict on a version or a file, with its reasons.
@@ -47,6 +52,17 @@ pub(crate) struct Judged {
     pub(crate) malicious: bool,
     pub(crate) published_ms: Option<u64>,
     pub(crate) license: Option<String>,
+}
+
+impl Judged {
+    /// Returns whether no one can download it.
+    pub(crate) fn is_refused(&self) -> bool {
+        match self.verdict {
+            Verdict::Free => false,
+            Verdict::Hidden { .. } => !self.in_use,
+            Verdict::Denied { .. } => true,
+        }
+    }
 }
 
 impl PublicVerdicts {
@@ -72,7 +88,10 @@ impl PublicVerdicts {
     ) -> Result<PublicVerdicts, MirrorFailure> {
         let read = cluster.policy().and_then(|policy| {
             // Other files matter for wheels, for the platforms of a gem, and for rules such as `new_package`.
-            if !is_probed(id.format()) || policy.about_public(id, []).needs_document() {
+            if !is_probed(id.format())
+                || policy.about_public(id, []).needs_document()
+                || cluster.is_public_version_reported(id, &file.version)?
+            {
                 return PublicVerdicts::under(policy, cluster, osv, id);
             }
             let mut only = PublicVerdicts::with_only(policy, osv, id, Some(file.clone()), now_ms);
@@ -91,11 +110,13 @@ impl PublicVerdicts {
         osv: &Osv,
         id: &PublicId,
     ) -> Result<PublicVerdicts, ReadError> {
+        let recorded = cluster.public_package(id)?.package;
         Ok(PublicVerdicts {
             id: id.clone(),
+            advisories: osv.about_recorded(cluster, &policy, id, &recorded)?,
             policy,
-            recorded: cluster.public_package(id)?.package,
-            advisories: osv.about(id),
+            recorded,
+            relations: Relations::default(),
         })
     }
 
@@ -116,6 +137,7 @@ impl PublicVerdicts {
                 ..PublicPackage::default()
             },
             advisories: osv.about(id),
+            relations: Relations::default(),
         }
     }
 
@@ -156,9 +178,17 @@ impl PublicVerdicts {
         for listed in versions.versions.iter().rev() {
             let subject = judge.version(&listed.version, Some(listed));
             changes_ms.extend(judge.policy.next_list_change(&subject.facts, now_ms));
-            let standing = judge.standing(&subject, listed, restricted < EXACT_TEXTS_MAX);
+            let standing = judge.standing(&subject, restricted < EXACT_TEXTS_MAX);
             if matches!(standing, Standing::Restricted(_)) {
                 restricted += 1;
+                if self.id.format() == Format::Pypi {
+                    let soon_ms = now_ms + RELEASE_SPREAD_MS;
+                    if judge.policy.verdict(&subject.facts, soon_ms) == Verdict::Free {
+                        standings.almost_free.insert(listed.version.clone());
+                    }
+                    let later_ms = judge.policy.next_list_change(&subject.facts, soon_ms);
+                    changes_ms.extend(later_ms.map(|at| at - RELEASE_SPREAD_MS));
+                }
             } else {
                 for (name, file) in judge.different_files(&subject, listed) {
                     changes_ms.extend(judge.policy.next_list_change(&file.facts, now_ms));

@@ -9,11 +9,10 @@ use cratekeeper_formats::maven::public::pom_name;
 use cratekeeper_formats::public::{Integrity, PublicVersions};
 
 use crate::app::App;
-use crate::http::time::now_ms;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
 use crate::mirror::public::probes::is_probed;
-use crate::mirror::public::verdicts::PublicVerdicts;
+use crate::mirror::public::verdicts::{PublicVerdicts, Releases};
 use crate::mirror::{FailureKind, MirrorFailure};
 
 /// A file that the rules allow.
@@ -42,9 +41,13 @@ pub(super) async fn allow(
     file: &str,
     purpose: Purpose,
 ) -> Result<Allowed, MirrorFailure> {
-    match mirror.files.known(id, file)? {
+    let allowed = match mirror.files.known(id, file)? {
         Some(known) => allow_known(app, mirror, id, known).await,
         None => Box::pin(allow_new(app, mirror, id, file, purpose)).await,
+    };
+    match allowed {
+        Err(failure) => Err(Box::pin(mirror.documents.review_refusal(id, file, failure)).await),
+        allowed => allowed,
     }
 }
 
@@ -58,7 +61,7 @@ async fn allow_known(
     // This build uses what is recorded. Later ones notice if the upstream has removed the version.
     mirror.documents.check_soon(id);
     let (cluster, osv) = (&app.cluster, &app.mirrors.osv);
-    let mut verdicts = PublicVerdicts::read_for(cluster, osv, id, &known, now_ms())?;
+    let mut verdicts = PublicVerdicts::read_for(cluster, osv, id, &known, now_ms(mirror))?;
     let is_python = id.format() == Format::Pypi;
     note_license(mirror, id, &mut verdicts, &known)?;
     let versions = if verdicts.needs_versions(&known.version) {
@@ -70,7 +73,8 @@ async fn allow_known(
         None
     };
     let (document, version) = (versions.as_deref(), &known.version);
-    check(mirror, id, &mut verdicts, document, version, &known.name).await?;
+    let requested = (version.as_str(), known.name.as_str());
+    check(app, mirror, id, &mut verdicts, document, requested).await?;
     Ok(Allowed {
         name: known.name.clone(),
         version: known.version.clone(),
@@ -87,14 +91,14 @@ fn note_license(
     known: &FetchedFile,
 ) -> Result<(), MirrorFailure> {
     if matches!(id.format(), Format::Pypi | Format::Gem | Format::Maven) {
-        verdicts.note_file(known.clone(), now_ms());
+        verdicts.note_file(known.clone(), now_ms(mirror));
     }
     if id.format() == Format::Maven {
         let name = pom_name(id.name(), &known.version);
         if !verdicts.recorded.files.contains_key(&name)
             && let Some(pom) = mirror.files.known(id, &name)?
         {
-            verdicts.note_file(pom, now_ms());
+            verdicts.note_file(pom, now_ms(mirror));
         }
     }
     Ok(())
@@ -109,14 +113,14 @@ async fn versions_for_rules(
 ) -> Result<Option<Arc<PublicVersions>>, MirrorFailure> {
     let versions = any_versions(mirror, id, &known.name).await?;
     let (document, version) = (versions.as_deref(), &known.version);
-    if verdicts.needs_extensions(document, version, now_ms()) {
+    if verdicts.needs_extensions(document, version, now_ms(mirror)) {
         // The node that fetched the file has added them to the record.
         let newest = mirror.documents.reloaded(id).await?;
         return Ok(newest.map(|it| Arc::clone(&it.versions)).or(versions));
     }
     // The rule can be younger than the first use, or the record was lost.
-    if document.is_some_and(|it| may_be_new(id, &verdicts.policy, it)) {
-        let verdict = verdicts.judge(document, version, now_ms()).verdict;
+    if document.is_some_and(|it| may_be_new(mirror, id, &verdicts.policy, it)) {
+        let verdict = verdicts.judge(document, version, now_ms(mirror)).verdict;
         if matches!(verdict, Verdict::Denied { .. }) {
             mirror.documents.date_package(id).await?;
             return any_versions(mirror, id, &known.name).await;
@@ -154,19 +158,20 @@ async fn allow_new(
 ) -> Result<Allowed, MirrorFailure> {
     let mut versions = mirror.documents.versions(id, Need::File(name)).await?;
     let mut verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
-    if may_be_new(id, &verdicts.policy, &versions) {
+    if may_be_new(mirror, id, &verdicts.policy, &versions) {
         mirror.documents.date_package(id).await?;
         versions = mirror.documents.versions(id, Need::File(name)).await?;
     }
     let missing = || MirrorFailure::missing(&shown(name), &mirror.name);
     let (listed, file) = versions.by_file(name).ok_or_else(missing)?;
     let (version, document) = (&listed.version, Some(&*versions));
-    check(mirror, id, &mut verdicts, document, version, &file.name).await?;
+    let requested = (version.as_str(), file.name.as_str());
+    check(app, mirror, id, &mut verdicts, document, requested).await?;
     // Old lock files can have another name for the file.
     let known = mirror.files.known(id, &file.name)?;
     let needs_content = || {
-        verdicts.needs_license(document, version, now_ms())
-            || verdicts.needs_extensions(document, version, now_ms())
+        verdicts.needs_license(document, version, now_ms(mirror))
+            || verdicts.needs_extensions(document, version, now_ms(mirror))
     };
     if purpose == Purpose::Download && needs_content() {
         if id.format() == Format::Maven && !file.name.ends_with(".pom") {
@@ -208,9 +213,14 @@ async fn examine_pom(
 }
 
 /// Returns whether a rule needs the age of a package of Maven or Go, and no probed version shows that it is old enough.
-fn may_be_new(id: &PublicId, policy: &Policy, versions: &PublicVersions) -> bool {
+fn may_be_new(
+    mirror: &PublicMirror,
+    id: &PublicId,
+    policy: &Policy,
+    versions: &PublicVersions,
+) -> bool {
     let are_younger = |age_ms: u64| {
-        let since_ms = Some(now_ms().saturating_sub(age_ms));
+        let since_ms = Some(now_ms(mirror).saturating_sub(age_ms));
         let mut probed = versions.versions.iter().filter(|it| !it.files.is_empty());
         probed.all(|it| it.published_ms >= since_ms)
     };
@@ -219,23 +229,44 @@ fn may_be_new(id: &PublicId, policy: &Policy, versions: &PublicVersions) -> bool
         && conditions.any(|it| matches!(it, Condition::NewPackage(age_ms) if are_younger(*age_ms)))
 }
 
+/// The wrong clock of one node must not put a young version in use.
+fn now_ms(mirror: &PublicMirror) -> u64 {
+    mirror.prober.cluster.time_ms()
+}
+
 async fn check(
+    app: &App,
     mirror: &Arc<PublicMirror>,
     id: &PublicId,
     verdicts: &mut PublicVerdicts,
     versions: Option<&PublicVersions>,
-    version: &str,
-    file: &str,
+    (version, file): (&str, &str),
 ) -> Result<(), MirrorFailure> {
-    let mut checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms());
+    let mut checked =
+        verdicts.check_file(versions, version, file, &mirror.measures, now_ms(mirror));
+
+    // With a lock file, a client can request the part of a security fix before the fix.
+    if let Some(listed) = versions.filter(|_| checked.is_err() && id.format() == Format::Npm) {
+        let releases = Releases::new(mirror, &app.mirrors.osv);
+        verdicts.relations = releases.exemptions(id, listed).await;
+        checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms(mirror));
+        // Clients retry after a fault, but leave out an optional package after a refusal.
+        if let Some(failure) = verdicts.relations.failure.take()
+            && checked.is_err()
+        {
+            return Err(failure);
+        }
+    }
+
     // A JAR can have been stored without its POM before there was a rule about licenses.
     if checked.is_err()
         && id.format() == Format::Maven
-        && verdicts.lacks_only_license(versions, version, now_ms())
+        && verdicts.lacks_only_license(versions, version, now_ms(mirror))
         && let Some(pom) = Box::pin(examine_pom(mirror, id, version)).await?
     {
-        verdicts.note_file(pom, now_ms());
-        checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms());
+        verdicts.note_file(pom, now_ms(mirror));
+        checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms(mirror));
     }
+
     checked.inspect_err(|_| mirror.measures.refusals.deny.increment(1))
 }

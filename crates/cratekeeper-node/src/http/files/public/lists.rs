@@ -151,7 +151,7 @@ pub(super) async fn answer(
         return Err(MirrorFailure::missing(id.name(), id.upstream()).into());
     }
     let lists = &request.shared.public_lists;
-    let list = lists.current(&request.app, &key, &document).await?;
+    let list = lists.current(&request.app, mirror, &key, &document).await?;
     let tag = PublicTag {
         revision: document.revision,
         sequence: list.basis.sequence(),
@@ -181,7 +181,7 @@ pub(super) async fn unpacked_list(
     };
     let (document, _) = mirror.documents.find(id, Need::Fresh, None).await?;
     let lists = &request.shared.public_lists;
-    let list = lists.current(&request.app, &key, &document).await?;
+    let list = lists.current(&request.app, mirror, &key, &document).await?;
     let gzip = list.content.as_ref().map_err(Clone::clone)?.gzip.clone();
     let unpacking = heavy(move || unpacked(gzip).collect::<io::Result<Vec<_>>>());
     let pieces = unpacking.await.map_err(io::Error::from).and_then(|it| it);

@@ -70,9 +70,11 @@ impl<'a> Judge<'a> {
                 known.license = license;
             }
         }
+        let policy = verdicts.policy.about_public(id, &verdicts.advisories);
+        let exempt = verdicts.relations.parts_of_fixes.iter();
         Judge {
             verdicts,
-            policy: verdicts.policy.about_public(id, &verdicts.advisories),
+            policy: policy.with_parts_of_fixes(exempt.map(String::as_str)),
             versions,
             uses,
             platforms: Platforms::new(id.format(), versions, recorded),
@@ -220,27 +222,23 @@ impl<'a> Judge<'a> {
     }
 
     /// Returns how a list shows a version. Unless `is_exact`, a refusal has the text that all versions share.
-    pub(super) fn standing(
-        &self,
-        version: &Subject<'a>,
-        listed: &PublicVersion,
-        is_exact: bool,
-    ) -> Standing {
+    pub(super) fn standing(&self, version: &Subject<'a>, is_exact: bool) -> Standing {
         match self.refusal(version) {
             Some(refusal) if refusal.spares_file() => Standing::Deprecated(refusal.warning()),
             Some(refusal) if is_exact => Standing::Restricted(refusal.reason()),
             Some(refusal) => Standing::Restricted(refusal.shared_reason()),
-            None => {
-                match self
-                    .policy
-                    .young_parts(&version.facts, listed.needs_its_release, self.now_ms)
-                {
-                    Some((rule, until_ms)) => {
-                        Standing::Deprecated(texts::young_parts(&rule.name, until_ms))
-                    }
-                    None => Standing::Free,
-                }
-            }
+            None => self.standing_of_free(&version.facts),
+        }
+    }
+
+    fn standing_of_free(&self, facts: &MirroredFacts<'a, str>) -> Standing {
+        if let Some(names) = self.verdicts.relations.refused_parts.get(facts.version) {
+            let warning = texts::refused_parts(&self.verdicts.id, facts.version, names);
+            return Standing::Deprecated(warning);
+        }
+        match self.policy.young_parts(facts, self.now_ms) {
+            Some((rule, until_ms)) => Standing::Early(texts::young_parts(&rule.name, until_ms)),
+            None => Standing::Free,
         }
     }
 

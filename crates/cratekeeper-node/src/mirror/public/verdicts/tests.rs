@@ -38,6 +38,7 @@ impl Package {
                 policy: Arc::default(),
                 recorded: PublicPackage::default(),
                 advisories: Vec::new(),
+                relations: Relations::default(),
             },
             versions: PublicVersions {
                 created_ms: versions.iter().filter_map(|it| it.published_ms).min(),
@@ -139,7 +140,7 @@ fn a_young_version_is_deprecated_for_an_hour_before_it_is_free() {
         (Standing::Restricted(_), Some(22))
     ));
     let warning = r#"rule "a day old" can still hold back other packages of this release until 1970-04-11T23:00:00Z."#;
-    let deprecated = Standing::Deprecated(warning.to_owned());
+    let deprecated = Standing::Early(warning.to_owned());
     assert_eq!(package.standing("1.0.0", 22), (deprecated, Some(23)));
     assert_eq!(package.standing("1.0.0", 23), (Standing::Free, None));
     let judged = package
@@ -196,14 +197,6 @@ fn a_fix_is_never_too_young() {
     package.advise("A-1", Some(Severity::High), "!1.0.1");
     assert_eq!(package.refused(), ["1.0.2"]);
     assert_eq!(package.standing("1.0.1", 0).0, Standing::Free);
-    // Its parts are, so a build that chose it without need would fail.
-    package.versions.versions[1].needs_its_release = true;
-    assert_eq!(package.refused(), ["1.0.2"]);
-    assert!(matches!(
-        package.standing("1.0.1", 0).0,
-        Standing::Deprecated(_)
-    ));
-    assert_eq!(package.standing("1.0.1", 23).0, Standing::Free);
 }
 
 #[test]

@@ -99,6 +99,15 @@ pub(super) fn young_parts(rule: &str, until_ms: Option<u64>) -> String {
     )
 }
 
+/// Returns the text for a security fix that clients can only install in part, or not at all.
+pub(super) fn refused_parts(id: &PublicId, version: &str, names: &[String]) -> String {
+    format!(
+        "rules still refuse {}, which this version needs. See cratekeeper policy explain {id}@{}",
+        names.join(", "),
+        quoted(version)
+    )
+}
+
 fn until(until_ms: Option<u64>) -> String {
     until_ms.map_or_else(String::new, |at| format!(" until {}", rfc3339(at)))
 }

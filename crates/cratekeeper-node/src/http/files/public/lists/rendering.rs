@@ -1,6 +1,7 @@
 //! Renders the lists about public packages. Most changes of the policy, the advisories and the uses change no verdict, and then the bytes stay.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
@@ -14,14 +15,17 @@ use super::{Key, Lists, Subject};
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::response::compressed::{Encoding, compress};
-use crate::http::time::now_ms;
 use crate::mirror::MirrorFailure;
+use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Document;
+use crate::mirror::public::go_retractions::omit_retracted;
 use crate::mirror::public::offline;
-use crate::mirror::public::verdicts::PublicVerdicts;
+use crate::mirror::public::verdicts::{PublicVerdicts, Relations, Releases};
 use crate::mirror::public::work::heavy;
 
 const FAILED: &str = "cannot render the list of a public package";
+/// Verdicts that depend on the documents of other packages are computed again after this time.
+const VOLATILE_MS: u64 = 5_000;
 
 pub(super) struct List {
     /// The failure is about a version that is missing or refused.
@@ -30,8 +34,8 @@ pub(super) struct List {
     /// Its revision is not enough, because a restored record repeats it.
     document: Weak<Document>,
     standings_hash: u64,
-    /// When a version has become old enough, or a rule ends.
-    until_ms: Option<u64>,
+    /// It ends when a version is old enough, or with a rule. Its start matters after the correction of a clock that was ahead.
+    period_ms: Range<u64>,
 }
 
 #[derive(Clone)]
@@ -66,10 +70,8 @@ impl List {
         std::ptr::eq(self.document.as_ptr(), Arc::as_ptr(document))
     }
 
-    fn is_current(&self, document: &Arc<Document>, basis: Basis) -> bool {
-        self.is_about(document)
-            && self.basis.is_same(basis)
-            && self.until_ms.is_none_or(|until_ms| now_ms() < until_ms)
+    fn is_current(&self, document: &Arc<Document>, basis: Basis, now_ms: u64) -> bool {
+        self.is_about(document) && self.basis.is_same(basis) && self.period_ms.contains(&now_ms)
     }
 }
 
@@ -78,30 +80,48 @@ impl Lists {
     pub(super) async fn current(
         &self,
         app: &Arc<App>,
+        mirror: &PublicMirror,
         key: &Key,
         document: &Arc<Document>,
     ) -> Result<Arc<List>, ApiError> {
-        let basis = Basis::read(app, &key.id)?;
+        let (basis, now_ms) = (Basis::read(app, &key.id)?, app.cluster.time_ms());
         let known = self.0.lock().get(key);
-        if let Some(list) = known.filter(|list| list.is_current(document, basis)) {
+        if let Some(list) = known.filter(|list| list.is_current(document, basis, now_ms)) {
             return Ok(list);
         }
+
+        let releases = Releases::new(mirror, &app.mirrors.osv);
+        let relations = releases.relations(&key.id, &document.versions).await;
+
         let (lists, app) = (self.clone(), Arc::clone(app));
         let (key, document) = (key.clone(), Arc::clone(document));
-        let renewed = heavy(move || lists.renew(&app, key, &document)).await;
+        let renewed = heavy(move || lists.renew(&app, key, &document, basis, relations)).await;
         renewed.map_err(|fault| ApiError::broken(FAILED, fault))?
     }
 
     /// Blocks for a while.
-    fn renew(&self, app: &App, key: Key, document: &Arc<Document>) -> Result<Arc<List>, ApiError> {
-        let basis = Basis::read(app, &key.id)?;
+    fn renew(
+        &self,
+        app: &App,
+        key: Key,
+        document: &Arc<Document>,
+        basis: Basis,
+        relations: Relations,
+    ) -> Result<Arc<List>, ApiError> {
+        let now_ms = app.cluster.time_ms();
         let known = self.0.lock().get(&key);
         // Another request may have rendered it in the meantime.
-        if let Some(list) = known.as_ref().filter(|it| it.is_current(document, basis)) {
+        if let Some(list) = known
+            .as_ref()
+            .filter(|it| it.is_current(document, basis, now_ms))
+        {
             return Ok(Arc::clone(list));
         }
-        let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &key.id)?;
-        let (mut standings, until_ms) = verdicts.standings(&document.versions, now_ms());
+
+        let expiry_ms = relations.is_volatile.then_some(now_ms + VOLATILE_MS);
+        let mut verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &key.id)?;
+        verdicts.relations = relations;
+        let (mut standings, change_ms) = verdicts.standings(&document.versions, now_ms);
         let mirror = app.mirrors.public_named(key.id.upstream().as_str());
         let is_offline = mirror.is_some_and(|it| it.upstream.is_offline());
         if is_offline {
@@ -110,6 +130,8 @@ impl Lists {
         } else if key.is_cut_off {
             offline::restrict_unused(&mut standings, &document.versions, &verdicts.recorded);
         }
+
+        omit_retracted(&mut standings, &key.id, document, &verdicts, now_ms);
         let mut hasher = DefaultHasher::new();
         standings.hash(&mut hasher);
         let standings_hash = hasher.finish();
@@ -118,16 +140,18 @@ impl Lists {
             Some(same) => same.content.clone(),
             None => content(&key, document, &standings, is_offline)?,
         };
+
         let content_bytes = content
             .as_ref()
             .map_or_else(|it| it.message.len(), |it| it.gzip.len());
         let bytes = content_bytes + key.bytes();
+        let until_ms = change_ms.into_iter().chain(expiry_ms).min();
         let list = Arc::new(List {
             content,
             basis,
             document: Arc::downgrade(document),
             standings_hash,
-            until_ms,
+            period_ms: now_ms..until_ms.unwrap_or(u64::MAX),
         });
         self.0.lock().insert(key, Arc::clone(&list), bytes);
         Ok(list)
