@@ -4,8 +4,10 @@
 mod bad_upstreams;
 mod clients;
 mod files;
+pub(crate) mod moves;
 mod names;
 mod nodes;
+mod outages;
 pub(crate) mod requests;
 pub(crate) mod tags;
 

@@ -51,6 +51,7 @@ struct State {
     /// The number of `GET` requests for each blob, by digest.
     downloads: HashMap<String, usize>,
     has_leaked: bool,
+    answers_head_like_ecr: bool,
     behavior: Behavior,
 }
 
@@ -128,6 +129,11 @@ impl ImageUpstream {
         let mut state = self.state.lock();
         let found = state.repositories.get_mut(repository);
         found.expect("the image was added").tags.remove(tag);
+    }
+
+    /// Like ECR Public, answers `HEAD` with 401 for a blob, and without the digest for a manifest.
+    pub fn answer_head_like_ecr(&self) {
+        self.state.lock().answers_head_like_ecr = true;
     }
 
     /// Issues tokens only to this user.
@@ -274,6 +280,9 @@ impl State {
                 let manifest = repository.manifests.get(digest).cloned();
                 self.manifest(request, manifest)
             }
+            "blobs" if self.answers_head_like_ecr && request.method() == Method::HEAD => {
+                error(401, "DENIED")
+            }
             "blobs" if repository.blobs.iter().any(|digest| digest == last) => {
                 Reply::redirect(&format!("{}/data/{last}", self.blob_url)).with_status(307)
             }
@@ -297,6 +306,9 @@ impl State {
         } else {
             self.pulls += usize::from(is_pull);
             self.tag_checks += usize::from(!is_pull);
+            if self.answers_head_like_ecr && !is_pull {
+                return sized(&bytes).header("content-type", media_type);
+            }
             sized(&bytes)
                 .header("content-type", media_type)
                 .header("docker-content-digest", &digest_of(&bytes))

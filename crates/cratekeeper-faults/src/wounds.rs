@@ -268,6 +268,18 @@ pub const WOUNDS: &[Named] = &[
         sentence: "A wheel that is added to an old version counts as old.",
     },
     Named {
+        name: "short-list-removes-versions",
+        sentence: "A version of Maven or Go that a list omits counts as removed, although the upstream has its files.",
+    },
+    Named {
+        name: "takedown-is-no-removal",
+        sentence: "A Go module that the upstream refuses as malware stays available.",
+    },
+    Named {
+        name: "unlisted-module-is-never-checked",
+        sentence: "Downloads do not check a Go module whose list no client has requested.",
+    },
+    Named {
         name: "own-group-lists-public-plugins",
         sentence: "The list of the Maven plugins in a private group comes from the upstream.",
     },
@@ -368,6 +380,10 @@ pub const WOUNDS: &[Named] = &[
         sentence: "A publisher can create a package with the name of a public one.",
     },
     Named {
+        name: "modules-below-ignored",
+        sentence: "A publisher can create a Go module above the modules of others.",
+    },
+    Named {
         name: "claim-respects-case",
         sentence: "A stranger can create a name in the namespace of a team by spelling it differently.",
     },
@@ -416,6 +432,14 @@ pub const WOUNDS: &[Named] = &[
         sentence: "A backup that continues an earlier one gets the new events, but not their packages.",
     },
     Named {
+        name: "changed-metadata-not-backed-up",
+        sentence: "A backup that continues an earlier one keeps its old advisories and package metadata.",
+    },
+    Named {
+        name: "lost-advisories-free-malware",
+        sentence: "A node that has lost its advisories serves the malware that its history names.",
+    },
+    Named {
         name: "package-files-not-checked",
         sentence: "The check of a backup omits the package files.",
     },
@@ -446,6 +470,10 @@ pub const WOUNDS: &[Named] = &[
     Named {
         name: "alias-at-every-host",
         sentence: "An alias of the index applies to every host.",
+    },
+    Named {
+        name: "proxy-only-for-named-hosts",
+        sentence: "Through a proxy, a mirror reaches only the hosts in its configuration.",
     },
     Named {
         name: "token-follows-redirects",
@@ -488,6 +516,10 @@ pub const WOUNDS: &[Named] = &[
         sentence: "Clients get young versions of a public package if any of its versions is in use.",
     },
     Named {
+        name: "mirror-ignores-free-space",
+        sentence: "Mirrors write public files until the volume of the node is full.",
+    },
+    Named {
         name: "own-gems-listed-last",
         sentence: "Own gems follow all public ones in `/gems/versions`, so a new public name is not at its end.",
     },
@@ -498,6 +530,14 @@ pub const WOUNDS: &[Named] = &[
     Named {
         name: "image-token-for-each-request",
         sentence: "A node requests a new token for each request to an image registry.",
+    },
+    Named {
+        name: "tag-has-the-age-of-its-digest",
+        sentence: "A public tag that moves to a digest does not wait if another tag has made that digest old.",
+    },
+    Named {
+        name: "tag-accepts-withdrawn-digests",
+        sentence: "A public tag resolves to a digest that the upstream took off it during its waiting period.",
     },
     Named {
         name: "tag-follows-the-upstream",

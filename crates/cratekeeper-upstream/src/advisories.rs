@@ -17,6 +17,7 @@ use url::Url;
 use crate::client::Upstream;
 use crate::fault::Fault;
 use crate::index::receive;
+use crate::meaning::Resource;
 use crate::options::{InvalidOption, Options};
 
 /// Maximum size of a downloaded archive. That of the RustSec database has about one MB.
@@ -36,7 +37,12 @@ pub(crate) enum Place {
 
 impl Place {
     /// `expected` describes valid texts for the error message.
-    pub(crate) fn new(text: &str, contact: &str, expected: &str) -> Result<Place, InvalidOption> {
+    pub(crate) fn new(
+        text: &str,
+        contact: &str,
+        ca_file: Option<&Path>,
+        expected: &str,
+    ) -> Result<Place, InvalidOption> {
         let text = text.trim();
         let path = Path::new(text);
         if path.is_absolute() {
@@ -57,12 +63,13 @@ impl Place {
             hosts: Vec::new(),
             contact: contact.to_owned(),
             proxy: None,
-            ca_file: None,
+            ca_file: ca_file.map(Path::to_owned),
             tarball_bytes_max: 0,
             stored_bytes_max: 0,
             unused_days: 0,
             packages: Vec::new(),
             image_hosts: Vec::new(),
+            rolling_tags: Vec::new(),
             checksum_database: None,
             offline: false,
         })?;
@@ -72,9 +79,13 @@ impl Place {
 
 impl AdvisorySource {
     /// Validates what the operator wrote. `contact` says how the operator of another host can reach ours.
-    pub fn new(text: &str, contact: &str) -> Result<AdvisorySource, InvalidOption> {
+    pub fn new(
+        text: &str,
+        contact: &str,
+        ca_file: Option<&Path>,
+    ) -> Result<AdvisorySource, InvalidOption> {
         let expected = "an absolute path, or the URL of a .tar.gz archive without a password";
-        Place::new(text, contact, expected).map(AdvisorySource)
+        Place::new(text, contact, ca_file, expected).map(AdvisorySource)
     }
 
     /// Reads all advisories. Fails if there are none, because then the source is probably wrong.
@@ -124,8 +135,9 @@ pub(crate) fn shown(url: &Url) -> String {
 }
 
 async fn download(url: &Url, host: &Upstream) -> Result<Vec<u8>, Fault> {
-    let slots = &host.shared.tarballs;
-    let mut answer = host.get(slots, url.clone(), HeaderMap::new()).await?;
+    let mut answer = host
+        .get(Resource::File, url.clone(), HeaderMap::new())
+        .await?;
     let status = answer.response.status();
     if status != StatusCode::OK {
         let url = shown(url);
@@ -186,7 +198,7 @@ mod tests {
         "```toml\n[advisory]\nid = \"A-1\"\npackage = \"foo\"\n[versions]\npatched = []\n```\n";
 
     fn source(text: &str) -> Result<AdvisorySource, InvalidOption> {
-        AdvisorySource::new(text, "platform@example.com")
+        AdvisorySource::new(text, "platform@example.com", None)
     }
 
     async fn refused(source: &AdvisorySource) -> String {

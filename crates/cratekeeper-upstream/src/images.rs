@@ -13,7 +13,7 @@ use cratekeeper_domain::ContentDigest;
 use cratekeeper_domain::limits::IMAGE_MANIFEST_BYTES_MAX;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use reqwest::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderValue};
+use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderValue};
 use reqwest::{Method, StatusCode};
 use url::Url;
 
@@ -21,8 +21,8 @@ use crate::body::BodyLimits;
 use crate::client::{Answer, Request, Upstream};
 use crate::documents::below;
 use crate::fault::Fault;
+use crate::meaning::Resource;
 use crate::options::Options;
-use crate::slots::Slots;
 use crate::tarball::Transfer;
 use challenge::Challenge;
 use tokens::Tokens;
@@ -98,7 +98,7 @@ impl Upstream {
     ) -> BoxFuture<'a, Result<ImageManifest, Fault>> {
         Box::pin(async move {
             let query = self.query(Method::GET, repository, "manifests", reference)?;
-            let answer = found(self.send_query(&self.shared.index_files, &query).await?)?;
+            let answer = found(self.send_query(Resource::Metadata, &query).await?)?;
             let content_type = header(answer.response.headers(), CONTENT_TYPE.as_str());
             Ok(ImageManifest {
                 content_type: content_type.map(str::to_owned),
@@ -115,22 +115,7 @@ impl Upstream {
     ) -> BoxFuture<'a, Result<Transfer, Fault>> {
         Box::pin(async move {
             let query = self.query(Method::GET, repository, "blobs", &digest.to_string())?;
-            self.transfer(found(
-                self.send_query(&self.shared.tarballs, &query).await?,
-            )?)
-        })
-    }
-
-    /// Returns the size of a blob, if the upstream reports it.
-    pub fn blob_bytes<'a>(
-        &'a self,
-        repository: &'a str,
-        digest: &'a ContentDigest,
-    ) -> BoxFuture<'a, Result<Option<u64>, Fault>> {
-        Box::pin(async move {
-            let query = self.query(Method::HEAD, repository, "blobs", &digest.to_string())?;
-            let headers = self.headers_of(&query).await?;
-            Ok(header(&headers, CONTENT_LENGTH.as_str()).and_then(|bytes| bytes.parse().ok()))
+            self.transfer(found(self.send_query(Resource::File, &query).await?)?)
         })
     }
 
@@ -145,7 +130,7 @@ impl Upstream {
             url,
             accept: "*/*",
         };
-        let answer = match self.send_query(&self.shared.index_files, &query).await {
+        let answer = match self.send_query(Resource::Metadata, &query).await {
             // Only an image registry denies a repository.
             Err(Fault::Missing) => return Ok(()),
             other => other?,
@@ -194,7 +179,7 @@ impl Upstream {
 
     /// Returns no headers if the upstream does not support `HEAD`.
     async fn headers_of(&self, query: &Query<'_>) -> Result<HeaderMap, Fault> {
-        let answer = self.send_query(&self.shared.index_files, query).await?;
+        let answer = self.send_query(Resource::Metadata, query).await?;
         if matches!(answer.response.status().as_u16(), 405 | 501) {
             return Ok(HeaderMap::new());
         }
@@ -204,7 +189,7 @@ impl Upstream {
     }
 
     /// Sends a request with the token of its repository. If the upstream asks for another token, sends it once more.
-    async fn send_query(&self, slots: &Slots, query: &Query<'_>) -> Result<Answer, Fault> {
+    async fn send_query(&self, resource: Resource, query: &Query<'_>) -> Result<Answer, Fault> {
         let mut token = self.image_token(query.repository).await?;
         let mut is_repeated = false;
         loop {
@@ -214,7 +199,7 @@ impl Upstream {
                 headers: HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(query.accept))]),
                 token: token.as_ref().map(|token| token.header.clone()),
             };
-            let answer = self.send(slots, request).await?;
+            let answer = self.send(resource, request).await?;
             let Some(challenge) = own_challenge(&answer, &query.url) else {
                 return Ok(answer);
             };
@@ -251,7 +236,7 @@ fn own_challenge(answer: &Answer, asked: &Url) -> Option<Challenge> {
 fn found(answer: Answer) -> Result<Answer, Fault> {
     match answer.response.status().as_u16() {
         200 => Ok(answer),
-        404 | 410 | 451 => Err(Fault::Missing),
+        _ if answer.is_absent() => Err(Fault::Missing),
         _ => Err(answer.refused()),
     }
 }

@@ -34,10 +34,12 @@ pub struct Options {
     pub stored_bytes_max: u64,
     /// Days without a download after which the mirror deletes a public file. 0 keeps all files. This crate does not use it.
     pub unused_days: u32,
-    /// For Maven: patterns of the only packages that come from this upstream. Without any, it has all others.
+    /// For Maven and Python: patterns of the only packages that come from this upstream. Without any, it has all others.
     pub packages: Vec<String>,
     /// For images: the hosts with which their names begin. Without any, it is that of the index.
     pub image_hosts: Vec<String>,
+    /// For images: patterns of the tags that also resolve to digests which have left them during their waiting period.
+    pub rolling_tags: Vec<String>,
     /// Send no requests.
     pub offline: bool,
 }
@@ -217,6 +219,7 @@ mod tests {
             unused_days: 0,
             packages: Vec::new(),
             image_hosts: Vec::new(),
+            rolling_tags: Vec::new(),
             checksum_database: None,
             offline: false,
         }

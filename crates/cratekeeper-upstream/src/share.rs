@@ -1,4 +1,4 @@
-//! The names that belong to an upstream whose format can have several: Maven packages by pattern, and images by the host in their name.
+//! The names that belong to an upstream whose format can have several: Maven and Python packages by pattern, and images by the host in their name.
 
 use cratekeeper_domain::{Format, shown};
 use url::Url;
@@ -7,9 +7,10 @@ use crate::client::Upstream;
 use crate::options::{InvalidOption, Options};
 
 pub(crate) struct Share {
-    /// Without capital letters, and with at most one `*`.
+    /// Normalized, and with at most one `*`.
     packages: Vec<String>,
     image_hosts: Vec<String>,
+    rolling_tags: Vec<String>,
 }
 
 /// How well an upstream fits a name. The greatest gets it. A beginning counts more than an end, because it names who owns the group.
@@ -26,30 +27,63 @@ pub enum Fit {
 
 impl Share {
     pub(crate) fn new(options: &Options, index: &Url) -> Result<Share, InvalidOption> {
-        for (key, values, format) in [
-            ("packages", &options.packages, Format::Maven),
-            ("image_hosts", &options.image_hosts, Format::Image),
+        for (key, values, formats) in [
+            (
+                "packages",
+                &options.packages,
+                &[Format::Maven, Format::Pypi][..],
+            ),
+            ("image_hosts", &options.image_hosts, &[Format::Image]),
         ] {
-            if options.format != format && !values.is_empty() {
-                let word = format.word();
-                let problem = format!("only upstreams with the format {word:?} can have `{key}`");
+            if !formats.contains(&options.format) && !values.is_empty() {
+                let words = Vec::from_iter(formats.iter().map(|it| format!("{:?}", it.word())))
+                    .join(" or ");
+                let problem = format!("only upstreams with the format {words} can have `{key}`");
                 return Err(InvalidOption::new(key, problem));
             }
         }
-        let packages = options.packages.iter().map(|it| pattern(it));
+        let packages = options.packages.iter().map(|it| match options.format {
+            Format::Pypi => python_pattern(it),
+            _ => maven_pattern(it),
+        });
         let hosts = options.image_hosts.iter().map(|it| image_host(it));
         let mut image_hosts = hosts.collect::<Result<Vec<_>, _>>()?;
         if options.format == Format::Image && image_hosts.is_empty() {
             image_hosts.push(index.authority().to_owned());
         }
+        let rolling_tags = options.rolling_tags.iter().map(|it| tag_pattern(it));
         Ok(Share {
             packages: packages.collect::<Result<_, _>>()?,
             image_hosts,
+            rolling_tags: rolling_tags.collect::<Result<_, _>>()?,
         })
     }
 }
 
-fn pattern(text: &str) -> Result<String, InvalidOption> {
+/// Returns one spelling for all that mean the same. Otherwise, `Torch_Vision` could come from another upstream than `torch-vision`.
+fn normalized(format: Format, text: &str) -> String {
+    let lower = text.to_ascii_lowercase();
+    if format != Format::Pypi {
+        return lower;
+    }
+    let mut chars = Vec::from_iter(lower.replace(['_', '.'], "-").chars());
+    chars.dedup_by(|one, other| *one == '-' && *other == '-');
+    String::from_iter(chars)
+}
+
+fn python_pattern(text: &str) -> Result<String, InvalidOption> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || ".-_*".contains(c);
+    if !text.is_empty() && text.matches('*').count() <= 1 && text.chars().all(is_allowed) {
+        return Ok(normalized(Format::Pypi, text));
+    }
+    let problem = format!(
+        "invalid pattern {:?}: expected the name of a package with at most one `*`, such as \"torch\" or \"pytorch-triton*\"",
+        shown(text)
+    );
+    Err(InvalidOption::new("packages", problem))
+}
+
+fn maven_pattern(text: &str) -> Result<String, InvalidOption> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || ".-_:*".contains(c);
     let (stars, colons) = (text.matches('*').count(), text.matches(':').count());
     let has_form = stars <= 1 && colons <= 1 && stars + colons > 0;
@@ -61,6 +95,19 @@ fn pattern(text: &str) -> Result<String, InvalidOption> {
         shown(text)
     );
     Err(InvalidOption::new("packages", problem))
+}
+
+fn tag_pattern(text: &str) -> Result<String, InvalidOption> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || ".-_/:*".contains(c);
+    let (stars, colons) = (text.matches('*').count(), text.matches(':').count());
+    if stars <= 1 && colons <= 1 && stars + colons > 0 && text.chars().all(is_allowed) {
+        return Ok(text.to_owned());
+    }
+    let problem = format!(
+        "invalid pattern {:?}: expected IMAGE:TAG with at most one `*`, such as \"library/alpine:edge\" or \"*:nightly\"",
+        shown(text)
+    );
+    Err(InvalidOption::new("rolling_tags", problem))
 }
 
 fn image_host(text: &str) -> Result<String, InvalidOption> {
@@ -92,9 +139,25 @@ impl Upstream {
         if self.packages().is_empty() {
             return Some(Fit::Rest);
         }
-        let lower = name.to_ascii_lowercase();
+        let spelling = normalized(self.format(), name);
         let patterns = self.packages().iter();
-        patterns.filter_map(|it| fit(it, &lower)).max()
+        patterns.filter_map(|it| fit(it, &spelling)).max()
+    }
+
+    /// Returns names that stand for all which both this upstream and `wanted` match. That is a name, or a prefix with `*`. In the result, `*` is
+    /// a text that no pattern names.
+    pub fn sample_names(&self, wanted: &str) -> Vec<String> {
+        let spelling = normalized(self.format(), wanted);
+        let samples = self.packages().iter().filter_map(|pattern| {
+            let prefix = spelling.strip_suffix('*')?;
+            if pattern.starts_with(prefix) {
+                return Some(pattern.clone());
+            }
+            pattern
+                .split_once('*')
+                .map(|(_, end)| format!("{prefix}*{end}"))
+        });
+        samples.chain([spelling.clone()]).collect()
     }
 
     /// See [`Options::packages`].
@@ -105,6 +168,12 @@ impl Upstream {
     /// See [`Options::image_hosts`].
     pub fn image_hosts(&self) -> &[String] {
         &self.shared.share.image_hosts
+    }
+
+    /// See [`Options::rolling_tags`].
+    pub fn is_rolling(&self, image: &str, tag: &str) -> bool {
+        let mut patterns = self.shared.share.rolling_tags.iter();
+        patterns.any(|it| fit(it, &format!("{image}:{tag}")).is_some())
     }
 
     pub fn has_image_host(&self, host: &str) -> bool {

@@ -87,6 +87,7 @@ impl TestUpstream {
             unused_days: 0,
             packages: Vec::new(),
             image_hosts: Vec::new(),
+            rolling_tags: Vec::new(),
             checksum_database: None,
             offline: false,
         }

@@ -55,6 +55,7 @@ async fn a_public_image_in_use_keeps_all_its_layers() {
     wait_recorded(&registry.cluster, &[&unused, &used]).await;
 
     a_lost_layer_is_repaired(&registry, &used).await;
+    upstream.answer_head_like_ecr();
     let ahead = only_unshared_files_are_cleaned(&registry, &unused).await;
     a_pull_stores_cleaned_files_again(&registry, &unused).await;
 

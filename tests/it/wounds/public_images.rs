@@ -4,7 +4,11 @@ use cratekeeper_tests::ImageUpstream;
 use futures::FutureExt;
 
 use super::{Detector, Stage};
+use crate::images::passing_time::Registry;
 use crate::public_images::mirroring_images;
+use crate::public_images::moves::{
+    other_tags_end_no_wait, with_rolling_tags, withdrawn_digests_are_skipped,
+};
 use crate::public_images::requests::clients_share_requests;
 use crate::public_images::tags::a_young_manifest_waits;
 
@@ -19,12 +23,29 @@ pub(super) const DETECTORS: &[Detector] = &[
         scenario: |stage| moved_tag(stage).boxed_local(),
         wounds: &[("tag-follows-the-upstream", "lets a manifest pass")],
     },
+    Detector {
+        name: "an attack on several public tags",
+        scenario: |stage| attacked_tags(stage).boxed_local(),
+        wounds: &[
+            ("tag-has-the-age-of-its-digest", "another tag ends the wait"),
+            ("tag-accepts-withdrawn-digests", "serves a withdrawn digest"),
+        ],
+    },
 ];
 
 async fn eight_clients(stage: Stage) {
     let upstream = ImageUpstream::start().await;
     let cluster = stage.start(mirroring_images(1, &upstream)).await;
     clients_share_requests(&cluster, &upstream).await;
+}
+
+async fn attacked_tags(stage: Stage) {
+    let upstream = ImageUpstream::start().await;
+    let setup = with_rolling_tags(&upstream).wounded(stage.wound);
+    let started = Registry::start(setup, stage.scratch).await;
+    let mut registry = started.expect("libfaketime is installed: run scripts/setup");
+    other_tags_end_no_wait(&mut registry.cluster, &upstream).await;
+    withdrawn_digests_are_skipped(&mut registry, &upstream).await;
 }
 
 async fn moved_tag(stage: Stage) {

@@ -5,7 +5,9 @@
 
 mod graph;
 mod manifest;
+mod platforms;
 mod referrers;
+mod waiting;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +30,8 @@ pub struct Image {
     versions: BTreeMap<String, Sight>,
     /// For each tag, when it last moved to which digest.
     tags: BTreeMap<String, BTreeMap<String, u64>>,
+    /// For each tag, the digests in its history that have completed their waiting period there.
+    accepted: BTreeMap<String, BTreeSet<String>>,
     /// Those that the mirror has fetched.
     manifests: BTreeMap<String, Manifest>,
     /// For each manifest, those that the upstream has last listed about it.
@@ -70,6 +74,7 @@ impl Image {
             manifest.validate()?;
             image.add_manifest(&digest, manifest);
         }
+        image.align_accepted();
         Ok(image)
     }
 
@@ -79,6 +84,7 @@ impl Image {
     }
 
     /// Notes where a tag leads now. What the first visit of a tag finds counts as old: otherwise, no one could pull a release from years ago.
+    /// Other tags that move to this digest still wait: see [`Image::accept`].
     pub fn note_tag(&mut self, tag: &str, digest: &str, now_ms: u64) -> Result<(), Rejection> {
         if self.newest(tag) == Some(digest) {
             return Ok(());
@@ -93,6 +99,7 @@ impl Image {
         let next_ms = history.values().max().map_or(0, |ms| ms.saturating_add(1));
         history.insert(digest.to_owned(), now_ms.max(next_ms));
         shorten(history);
+        self.accepted.entry(tag.to_owned()).or_default();
         Ok(())
     }
 
@@ -126,7 +133,7 @@ impl Image {
 
     /// Adds what a manifest names. The caller has verified its digest.
     pub fn add_manifest(&mut self, digest: &str, manifest: Manifest) {
-        if self.manifests.contains_key(digest) {
+        if self.manifest(digest).is_some_and(Manifest::has_platforms) {
             return;
         }
         for part in manifest.parts() {
@@ -180,9 +187,14 @@ pub fn merge(known: &Image, other: &Image) -> Image {
         }
         shorten(history);
     }
+    for (tag, digests) in &other.accepted {
+        let ours = merged.accepted.entry(tag.clone()).or_default();
+        ours.extend(digests.iter().cloned());
+    }
     for (digest, manifest) in &other.manifests {
         merged.add_manifest(digest, manifest.clone());
     }
+    merged.align_accepted();
     merged
 }
 

@@ -528,7 +528,7 @@ impl Default for Images {
 pub(super) struct Upstream {
     /// What the upstream contains: `crate`, `npm`, `pypi`, `maven`, `go`, `gem` or `image`. It adds its format to `packages.formats`, and
     /// clients get its packages at the same URL as yours. Images are at `NAME/IMAGE`. Several upstreams can have crates or images, and Maven
-    /// packages if all but one have `packages`.
+    /// or Python packages if all but one have `packages`.
     pub(super) format: String,
     /// For crates, `crates.io`, or `sparse+` and the URL of another sparse index. For npm, the URL that `npm config get registry` prints. For
     /// Python, the index URL of pip, such as `https://python.example.net/simple/`. For other formats, the URL of the repository, proxy or
@@ -540,14 +540,18 @@ pub(super) struct Upstream {
     /// More hosts from which the upstream may send tarballs. Only hosts in `index` and in this list may have private addresses.
     #[serde(deserialize_with = "list")]
     pub(super) hosts: Vec<String>,
-    /// For a further Maven repository: the packages that come from it, and from no other upstream. A pattern is `GROUP:ARTIFACT` with at most
-    /// one `*`, such as `androidx.*` or `*.gradle.plugin`. If several match, the one with the longest beginning decides.
+    /// For a further Maven repository or Python index: the packages that come from it, and from no other upstream. A pattern is a name with at
+    /// most one `*`, such as `androidx.*`, `org.example:*` or `torch`. If several match, the one with the longest beginning decides.
     #[serde(deserialize_with = "list")]
     pub(super) packages: Vec<String>,
     /// For images: the hosts with which their names begin in your manifests. With them, containerd can use this registry as a mirror of these
     /// hosts. Default: the host of `index`.
     #[serde(deserialize_with = "list")]
     pub(super) image_hosts: Vec<String>,
+    /// For images: tags that move faster than your rules about age allow, as `IMAGE:TAG` with at most one `*`, such as `*:nightly`. They resolve to
+    /// the newest digest that is old enough, even if the upstream has replaced it since. Other tags skip such a digest.
+    #[serde(deserialize_with = "list")]
+    pub(super) rolling_tags: Vec<String>,
     /// How the operators of the upstream can reach you, such as an email address. It is part of every request. Default:
     /// `http.public_url`.
     pub(super) contact: Option<String>,
@@ -558,7 +562,7 @@ pub(super) struct Upstream {
     /// Maximum size of a tarball, in bytes. Default: 512 MiB for crates and npm, `images.blob_bytes_max` for images, otherwise 4 GiB.
     pub(super) tarball_bytes_max: Option<u64>,
     /// Maximum size of all tarballs that the mirror stores, in bytes. When it is reached, clients still get other versions, but the mirror
-    /// does not keep them.
+    /// does not keep them. If the store is a directory, mirrors also stop storing before its disk is full.
     pub(super) stored_bytes_max: u64,
     /// Days without a download after which the mirror deletes its copy of a public file, if the upstream still has it. At most 90. With 0, it
     /// keeps all copies, as it always does for crates.
@@ -580,6 +584,7 @@ impl Default for Upstream {
             hosts: Vec::new(),
             packages: Vec::new(),
             image_hosts: Vec::new(),
+            rolling_tags: Vec::new(),
             contact: None,
             proxy: None,
             ca_file: None,
@@ -605,6 +610,8 @@ pub(super) struct Policy {
     /// new ones every 5 minutes. Until they were read once, no one can use public packages of that format. Without them,
     /// no rule can recognize malware in these packages, and audits fail.
     pub(super) osv: Option<String>,
+    /// PEM file with additional CA certificates for the URLs in `advisories` and `osv`.
+    pub(super) ca_file: Option<String>,
 }
 
 /// How people sign in with an OpenID Connect provider, such as that of your company. Without `issuer`, they sign in with tokens.

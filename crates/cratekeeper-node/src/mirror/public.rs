@@ -8,6 +8,7 @@ mod gem_dependencies;
 mod gem_names;
 pub(crate) mod go_checksums;
 pub(crate) mod go_queries;
+pub(crate) mod go_retractions;
 mod images;
 mod names;
 pub(crate) mod newly_refused;
@@ -19,7 +20,6 @@ mod uses;
 pub(crate) mod verdicts;
 pub(crate) mod work;
 
-use std::path::Path;
 use std::sync::Arc;
 
 use cratekeeper_cluster::Cluster;
@@ -29,12 +29,14 @@ use cratekeeper_upstream::Upstream;
 use tokio::time::sleep;
 
 use super::REPEAT_INTERVAL;
+use super::disk_space::DiskSpace;
 use super::measures::Measures;
 use documents::Documents;
 pub(crate) use files::CurrentFile;
 use files::Files;
 use gem_dependencies::GemDependencies;
 use gem_names::GemNames;
+use go_queries::GoQueries;
 use images::Images;
 use names::PublicNames;
 use owner::is_shadowed;
@@ -52,6 +54,7 @@ pub(crate) struct PublicMirror {
     pub(crate) files: Files,
     pub(crate) gem_names: GemNames,
     pub(crate) gem_dependencies: GemDependencies,
+    go_queries: GoQueries,
     images: Images,
     signatures: Signatures,
 }
@@ -62,14 +65,15 @@ impl PublicMirror {
         upstream: Upstream,
         cluster: &Cluster,
         store: &Store,
-        spool_dir: &Path,
+        disk: &Arc<DiskSpace>,
     ) -> PublicMirror {
         let measures = Arc::new(Measures::new(&name, upstream.clone()));
         let prober = Arc::new(Prober::new(&name, &upstream, cluster, store, &measures));
         PublicMirror {
             names: PublicNames::default(),
             documents: Documents::new(&prober),
-            files: Files::new(&name, &upstream, cluster, store, spool_dir, &measures),
+            files: Files::new(&name, &upstream, cluster, store, disk, &measures),
+            go_queries: GoQueries::new(),
             images: Images::default(),
             gem_names: GemNames::new(&name, &upstream, cluster, store),
             gem_dependencies: GemDependencies::default(),
@@ -113,6 +117,7 @@ impl PublicMirror {
             self.documents.maintain(),
             self.files.maintain(),
             self.report_shadowing(),
+            self.confirm_tags(),
             self.prober.maintain_go(),
             self.gem_names.maintain(),
             self.gem_dependencies.maintain(&self.documents)

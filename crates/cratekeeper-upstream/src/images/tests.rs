@@ -145,16 +145,12 @@ async fn hosts_of_layers_get_neither_token_nor_password() {
     let (upstream, _file) = with_login(allowed, "alice:secret\n");
     let transfer = upstream.blob("web", &digest()).await.unwrap();
     assert_eq!(transfer.bytes, Some(5));
-    assert_eq!(
-        upstream.blob_bytes("web", &digest()).await.unwrap(),
-        Some(5)
-    );
     assert!(hub.service.requests()[1].contains(LOGIN));
 
     let challenge = format!(r#"Bearer realm="{}/token""#, layers.url());
     layers.answer(move |_| Reply::new(401, "").header("www-authenticate", &challenge));
     assert!(problem(&upstream, "web").await.contains("401"));
-    assert_eq!(layers.requests().len(), 3);
+    assert_eq!(layers.requests().len(), 2);
     assert!(!layers.requests().concat().contains("authorization"));
     assert!(!hub.registry.requests().concat().contains(LOGIN));
 }

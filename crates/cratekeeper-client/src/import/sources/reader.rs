@@ -16,6 +16,7 @@ use time::OffsetDateTime;
 use tokio::time::timeout;
 use url::{Position, Url};
 
+use super::paging::ChangedList;
 use crate::causes::with_causes;
 use crate::client::tls_problem;
 use crate::import::faults::{in_words, patient, unreachable};
@@ -44,6 +45,7 @@ pub(in crate::import) struct Access {
 pub(super) struct Reader {
     upstream: Upstream,
     access: Access,
+    pub(super) changed: ChangedList,
 }
 
 pub(super) struct Answer {
@@ -68,6 +70,7 @@ impl Reader {
             // For this format, a token file can also contain a user and a password.
             upstream: access.connect(Format::Maven, base.as_str(), FILE_BYTES_MAX)?,
             access: access.clone(),
+            changed: ChangedList::new(),
         })
     }
 
@@ -264,6 +267,7 @@ impl Access {
             unused_days: 0,
             packages: Vec::new(),
             image_hosts: Vec::new(),
+            rolling_tags: Vec::new(),
             checksum_database: None,
             offline: false,
         });

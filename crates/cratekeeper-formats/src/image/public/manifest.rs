@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_domain::{ContentDigest, ManifestType, Rejection, RejectionKind};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::image::manifest::parse;
 use crate::public::invalid;
+
+const PLATFORM_CHARS_MAX: usize = 64;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -16,6 +19,9 @@ pub struct Manifest {
     pub bytes: u64,
     /// The platforms and attestations of an index.
     pub manifests: BTreeSet<String>,
+    /// The name of the platform of each of them, in the same order. It is empty for an attestation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    platforms: Vec<String>,
     /// The layers and the configuration, with their sizes.
     pub blobs: BTreeMap<String, u64>,
     /// The blob that is the configuration.
@@ -37,6 +43,27 @@ struct Sizes {
 struct Part {
     digest: String,
     size: u64,
+    #[serde(default)]
+    platform: Value,
+}
+
+impl Part {
+    /// Returns a name that stays the same from one version of an image to the next.
+    fn platform_name(&self) -> String {
+        let [os, architecture, variant, release] = ["os", "architecture", "variant", "os.version"]
+            .map(|key| self.platform[key].as_str().unwrap_or_default());
+        if matches!(architecture, "" | "unknown") {
+            return String::new();
+        }
+
+        let mut words = vec![os, architecture];
+        // Some tools omit the default variant.
+        words.extend(((architecture, variant) != ("arm64", "v8")).then_some(variant));
+        // The fourth number of a Windows release changes with each patch.
+        words.extend(release.split('.').take(3));
+        words.retain(|word| !word.is_empty());
+        words.join("/").chars().take(PLATFORM_CHARS_MAX).collect()
+    }
 }
 
 impl Manifest {
@@ -60,14 +87,31 @@ impl Manifest {
         };
         if parsed.media_type.is_index() {
             manifest.manifests = parsed.parts.iter().map(ToString::to_string).collect();
+            let listed = sizes.manifests.iter().flatten();
+            let mut names =
+                BTreeMap::from_iter(listed.map(|it| (it.digest.clone(), it.platform_name())));
+            let name = |digest: &String| names.remove(digest).unwrap_or_default();
+            manifest.platforms = manifest.manifests.iter().map(name).collect();
         }
         let lists = sizes.layers.into_iter().chain(sizes.manifests).flatten();
-        for Part { digest, size } in sizes.config.into_iter().chain(lists) {
+        for Part { digest, size, .. } in sizes.config.into_iter().chain(lists) {
             if !manifest.manifests.contains(&digest) {
                 manifest.blobs.insert(digest, size);
             }
         }
         Ok(manifest)
+    }
+
+    /// Returns false for an index that release 0.4.0 has recorded, which omits the names of platforms.
+    pub fn has_platforms(&self) -> bool {
+        self.platforms.len() == self.manifests.len()
+    }
+
+    /// Returns the digest and the name of each platform.
+    pub(super) fn platforms(&self) -> impl Iterator<Item = (&str, &str)> {
+        let all = self.manifests.iter().zip(&self.platforms);
+        let named = all.filter(|(_, name)| !name.is_empty());
+        named.map(|(digest, name)| (digest.as_str(), name.as_str()))
     }
 
     /// Returns the digests of all that it names.

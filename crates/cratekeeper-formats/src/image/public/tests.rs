@@ -140,7 +140,103 @@ fn a_record_with_invalid_names_is_rejected() {
     }
 }
 
+#[test]
+fn a_record_of_0_4_0_keeps_only_what_was_served() {
+    let mut image = two_versions();
+    image.note_tag("latest", &digest("held"), 3).unwrap();
+    let mut json: Value = serde_json::from_slice(&image.to_json()).unwrap();
+    json.as_object_mut().unwrap().remove("accepted").unwrap();
+    for manifest in json["manifests"].as_object_mut().unwrap().values_mut() {
+        manifest.as_object_mut().unwrap().remove("platforms");
+    }
+
+    let old = Image::from_json(json.to_string().as_bytes()).unwrap();
+    let [one, two, held] = ["one", "two", "held"].map(digest);
+    let accepted = [&one, &two, &held].map(|it| old.is_accepted("latest", it));
+    assert_eq!(accepted, [true, true, false]);
+    assert_eq!(old.fallback(&[&two, &one], &|_: &str| true), Some(&*two));
+    assert!(merge(&old, &image).manifest(&two).unwrap().has_platforms());
+}
+
+#[test]
+fn corrected_times_keep_the_order_of_moves() {
+    let mut image = two_versions();
+    image.note_tag("latest", &digest("ahead"), 1 << 40).unwrap();
+    image.note_tag("latest", &digest("later"), 50).unwrap();
+    assert!(image.has_future_times(100));
+
+    image.correct_times(100);
+    assert!(!image.has_future_times(100));
+    assert_eq!(
+        image.history("latest"),
+        ["later", "ahead", "two", "one"].map(digest)
+    );
+}
+
+#[test]
+fn platforms_are_recognized_in_the_next_version() {
+    let name = |platform: Value| {
+        let mut listed = parts(&["part"]);
+        listed[0]["platform"] = platform;
+        let index = read(&json!({ "schemaVersion": 2, "manifests": listed })).unwrap();
+        String::from_iter(index.platforms().map(|(_, name)| name))
+    };
+    let names = [
+        json!({"os": "linux", "architecture": "arm64", "variant": "v8"}),
+        json!({"os": "linux", "architecture": "arm", "variant": "v7"}),
+        json!({"os": "windows", "architecture": "amd64", "os.version": "10.0.20348.99"}),
+        json!({"os": "unknown", "architecture": "unknown"}),
+    ];
+    assert_eq!(
+        names.map(name),
+        [
+            "linux/arm64",
+            "linux/arm/v7",
+            "windows/amd64/10/0/20348",
+            ""
+        ]
+    );
+}
+
+const WAIT_MS: u64 = 24;
+
+/// A time, a tag, and the digest that the upstream had there.
+type Visit = (u64, String, String);
+
+/// States the rule without a record: whether the last of these visits ends a waiting period.
+fn ends_the_wait(visits: &[Visit]) -> bool {
+    let (now_ms, tag, digest) = visits.last().unwrap();
+    let own = visits.iter().filter(|it| it.1 == *tag);
+    if own.clone().any(|it| it.2 != *digest) {
+        let mut stay = own.rev().take_while(|it| it.2 == *digest);
+        return stay.any(|it| it.0 + WAIT_MS <= *now_ms);
+    }
+    let sight = visits.iter().find(|it| it.2 == *digest).unwrap();
+    let was_first_visit = visits.iter().find(|it| it.1 == sight.1) == Some(sight);
+    was_first_visit || sight.0 + WAIT_MS <= *now_ms
+}
+
 proptest! {
+    #[test]
+    fn a_tag_accepts_exactly_the_digests_that_stayed(steps in prop::collection::vec((1..WAIT_MS, 0..3u8, 0..4u8), 0..40)) {
+        let (mut image, mut now_ms) = (Image::default(), 0);
+        let (mut visits, mut expected) = (Vec::new(), BTreeSet::new());
+        for (pause_ms, tag, version) in steps {
+            now_ms += pause_ms;
+            let (tag, found, before) = (tag.to_string(), digest(&version.to_string()), image.clone());
+            image.note_tag(&tag, &found, now_ms).unwrap();
+            image.accept(&tag, false, |_, since_ms| since_ms.is_some_and(|it| now_ms < it + WAIT_MS));
+            // Another tag, or a pull by digest, can fetch the manifest at any time.
+            image.add_manifest(&found, index(&[]));
+            image = merge(&before, &Image::from_json(&image.to_json()).unwrap());
+
+            visits.push((now_ms, tag.clone(), found.clone()));
+            expected.extend(ends_the_wait(&visits).then_some((tag, found)));
+            let seen = visits.iter().map(|it| (it.1.clone(), it.2.clone()));
+            prop_assert_eq!(&BTreeSet::from_iter(seen.filter(|it| image.is_accepted(&it.0, &it.1))), &expected);
+        }
+    }
+
     #[test]
     fn an_older_record_changes_nothing(moves in prop::collection::vec((0..3u8, 0..5u8), 0..20)) {
         let mut states = vec![two_versions()];

@@ -6,6 +6,7 @@ use anyhow::{bail, ensure};
 use cratekeeper_store::OBJECT_BYTES_MAX;
 use url::Url;
 
+use super::packages::with_upstreams;
 use super::values::invalid;
 use crate::app::ImageSettings;
 use crate::config::file::ConfigFile;
@@ -28,7 +29,11 @@ pub(super) fn settings(
             "images.blob_bytes_max"
         )
     );
-    if !config.packages.formats.iter().any(|it| it == "image") {
+    if !with_upstreams(config)
+        .formats
+        .iter()
+        .any(|it| it == "image")
+    {
         return Ok(None);
     }
     let has_path = Url::parse(public_url).is_ok_and(|url| url.path() != "/");
@@ -38,7 +43,7 @@ pub(super) fn settings(
             "public URL",
             public_url,
             "a URL without a path, because clients of container images use `/v2/` at the root of the host",
-            "http.public_url, or remove \"image\" from packages.formats"
+            "http.public_url, or remove \"image\" from packages.formats and all upstreams with that format"
         )
     );
     Ok(Some(ImageSettings {
@@ -96,7 +101,7 @@ mod tests {
         let large = judged(url, |config| config.images.blob_bytes_max = u64::MAX);
         assert_snapshot!(large.unwrap_err(), @"invalid size 18446744073709551615: expected 1 to 167772160000 bytes. Correct images.blob_bytes_max.");
         let below = judged("https://example.org/crates", |_| {});
-        assert_snapshot!(below.unwrap_err(), @r#"invalid public URL "https://example.org/crates": expected a URL without a path, because clients of container images use `/v2/` at the root of the host. Correct http.public_url, or remove "image" from packages.formats."#);
+        assert_snapshot!(below.unwrap_err(), @r#"invalid public URL "https://example.org/crates": expected a URL without a path, because clients of container images use `/v2/` at the root of the host. Correct http.public_url, or remove "image" from packages.formats and all upstreams with that format."#);
         assert!(
             judged("https://example.org/crates", |config| config
                 .packages

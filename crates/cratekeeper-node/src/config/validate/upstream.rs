@@ -58,7 +58,10 @@ fn conflict(first: &UpstreamName, other: &Upstream, new: &Upstream) -> Option<St
         Format::Maven if new.packages().is_empty() && other.packages().is_empty() => Some(format!(
             "upstream.{first} already has all Maven packages. Name those of one of the two in `packages`, such as [\"androidx.*\"]"
         )),
-        Format::Maven => {
+        Format::Pypi if new.packages().is_empty() && other.packages().is_empty() => Some(format!(
+            "upstream.{first} already has all Python packages. Name those of one of the two in `packages`, such as [\"torch\"]"
+        )),
+        Format::Maven | Format::Pypi => {
             shared(new.packages(), other.packages()).map(|it| format!("{it} in `packages`"))
         }
         _ => Some(format!(
@@ -76,7 +79,7 @@ fn unfit_name(name: &str, upstream: &Upstream) -> Option<String> {
 /// Returns the formats that the registry serves because of its upstreams.
 pub(super) fn public_formats(config: &ConfigFile) -> impl Iterator<Item = String> {
     let keys = config.upstream.values();
-    let public = keys.filter(|keys| format_of(keys).is_some_and(has_file_packages));
+    let public = keys.filter(|keys| format_of(keys).is_some_and(|it| it != Format::Crate));
     public.map(|keys| keys.format.clone())
 }
 
@@ -93,10 +96,11 @@ pub(super) fn advisories(
     config: &ConfigFile,
     public_url: &str,
 ) -> anyhow::Result<Option<AdvisorySource>> {
+    let ca_file = config.policy.ca_file.as_ref().map(AsRef::as_ref);
     let source = config.policy.advisories.as_deref();
     let source = source.map(|source| {
-        AdvisorySource::new(source, public_url)
-            .map_err(|error| incorrect("policy.advisories", error))
+        AdvisorySource::new(source, public_url, ca_file)
+            .map_err(|error| incorrect(&format!("policy.{}", error.key), error))
     });
     source.transpose()
 }
@@ -112,8 +116,13 @@ pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Vec<O
     if formats.is_empty() {
         formats.push(Format::Npm);
     }
-    let parse =
-        |format| OsvSource::new(text, format, public_url).map_err(|it| incorrect("policy.osv", it));
+    let ca_file = config.policy.ca_file.as_ref().map(AsRef::as_ref);
+    let parse = |format| {
+        OsvSource::new(text, format, public_url, ca_file).map_err(|error| match error.key {
+            "ca_file" => incorrect("policy.ca_file", error),
+            _ => incorrect("policy.osv", error),
+        })
+    };
     formats.into_iter().map(parse).collect()
 }
 
@@ -149,6 +158,7 @@ fn upstream(
         hosts: keys.hosts.clone(),
         packages: keys.packages.clone(),
         image_hosts: keys.image_hosts.clone(),
+        rolling_tags: keys.rolling_tags.clone(),
         contact: keys
             .contact
             .clone()
@@ -242,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn one_upstream_can_have_python_packages() {
+    fn one_upstream_can_have_all_python_packages() {
         let pypi = |keys: &str| configured(&format!("[upstream.a]\nformat = \"pypi\"\n{keys}"));
         let index = "index = \"https://python.example.net/simple\"";
         assert_eq!(
@@ -251,7 +261,7 @@ mod tests {
         );
         insta::assert_snapshot!(pypi("index = \"pypi\""), @r#"invalid upstream index "pypi": expected the index URL of pip, such as "https://…/simple/". Correct upstream.a.index."#);
         insta::assert_snapshot!(pypi("index = \"https://crates.example.org/pypi/simple\""), @r#"invalid upstream index "https://crates.example.org/pypi/simple": expected the index of another registry than this one. Correct upstream.a.index."#);
-        insta::assert_snapshot!(pypi(&format!("{index}\n[upstream.b]\nformat = \"pypi\"\n{index}")), @r#"upstream.a already has the format "pypi", and only one upstream can have it. Correct [upstream.b]."#);
+        insta::assert_snapshot!(pypi(&format!("{index}\n[upstream.b]\nformat = \"pypi\"\n{index}")), @r#"upstream.a already has all Python packages. Name those of one of the two in `packages`, such as ["torch"]. Correct [upstream.b]."#);
     }
 
     #[test]
@@ -271,6 +281,9 @@ mod tests {
         assert!(two("maven", "", "").contains("already has all Maven packages"));
         assert!(two("maven", android, android).contains("already has \"androidx.*\""));
         assert!(two("maven", "", "packages = [\"androidx\"]").contains("invalid pattern"));
+        let (dotted, hyphenated) = ("packages = [\"A._b\"]", "packages = [\"a-b\"]");
+        assert!(two("pypi", dotted, hyphenated).contains("already has \"a-b\""));
+        assert!(two("pypi", "", "packages = [\"pypi:a\"]").contains("invalid pattern"));
         assert!(two("image", "", "").contains("already has \"example.net\""));
         assert!(two("gem", "", android).contains("only upstreams with the format \"maven\""));
     }

@@ -5,12 +5,15 @@ mod checks;
 mod cleaning;
 mod lists;
 mod manifests;
+mod platforms;
 mod rules;
+mod waiting;
 
+use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use cratekeeper_domain::{ContentDigest, PublicId, Rejection};
+use cratekeeper_domain::{ContentDigest, PublicId, Rejection, Tag};
 use cratekeeper_formats::image::public::Image;
 use cratekeeper_formats::public::{PublicDocument, PublicVersions};
 use futures::future::BoxFuture;
@@ -40,6 +43,8 @@ pub(super) struct Images {
     /// As the upstream has last listed them.
     tags: Mutex<Kept<PublicId, Arc<[String]>>>,
     checks: Checks,
+    /// Tags that clients have pulled during a waiting period, each with the end of that period.
+    awaited: Mutex<HashMap<(PublicId, Tag), u64>>,
     /// Layers that are being stored without a temporary file.
     pub(super) relayed: SharedTasks<FileId, ()>,
     /// Manifests whose remaining layers will be fetched.
@@ -62,6 +67,7 @@ impl Default for Images {
             texts: Mutex::new(Kept::new(TEXTS_BYTES_MAX)),
             tags: Mutex::new(Kept::new(TAGS_BYTES_MAX)),
             checks: Checks::default(),
+            awaited: Mutex::default(),
             relayed: SharedTasks::new(),
             completing: SharedTasks::new(),
         }

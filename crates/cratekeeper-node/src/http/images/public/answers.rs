@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use cratekeeper_domain::{ContentDigest, PublicId};
 use cratekeeper_formats::image::path::{Part, Reference};
 use cratekeeper_formats::image::range::Wanted;
-use http::header::{CONTENT_LENGTH, CONTENT_TYPE, ETAG};
+use http::header::{CONTENT_LENGTH, CONTENT_TYPE, ETAG, WARNING};
 use http::{HeaderValue, Method};
 use serde_json::json;
 
@@ -77,6 +77,10 @@ impl<'a> Pull<'a> {
         let headers = response.headers_mut();
         set(headers, CONTENT_TYPE, &manifest.media_type);
         set(headers, CONTENT_DIGEST, &manifest.digest);
+        if let Some(text) = &manifest.warning {
+            // The OCI specification prescribes this form.
+            set(headers, WARNING, &format!("299 - {text:?}"));
+        }
         set(headers, ETAG, &etag);
         Ok(response)
     }

@@ -17,14 +17,14 @@ use tokio::time::sleep;
 
 use super::fetching::Wanted;
 use super::stored::Lack;
-use crate::mirror::failure::MirrorFailure;
+use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::growing_file::{GrowingFile, TarballBytes};
 use crate::mirror::measures::Anomaly;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::owner::must_be_public;
 use crate::spool::Spooled;
 
-/// Maximum size of the temporary files of all layers, in MiB. Volumes often have 10 GiB.
+/// Maximum size of the temporary files of all layers, in MiB. Other files need the space more, because they cannot be relayed.
 const SPOOLED_MIB_MAX: usize = 2048;
 /// Time after which the layers are fetched that a client has skipped.
 const COMPLETION_DELAY: Duration = Duration::from_secs(30);
@@ -49,12 +49,6 @@ impl Content {
             ContentDigest::Sha512(hash) => Integrity::Sha512(hash),
         }
     }
-}
-
-/// Makes each client of a fetch send a request of its own.
-fn no_space(id: &PublicId) -> MirrorFailure {
-    let why = "this node has no space for a temporary file";
-    MirrorFailure::here(&why, id.name(), id.upstream())
 }
 
 impl PublicMirror {
@@ -99,7 +93,9 @@ impl PublicMirror {
         part: Option<Range<u64>>,
     ) -> Result<TarballBytes, MirrorFailure> {
         match self.open(id, name, part.clone()).await {
-            Err(failure) if failure == no_space(id) => Box::pin(self.relay(id, name, part)).await,
+            Err(failure) if failure.kind == FailureKind::NoSpace => {
+                Box::pin(self.relay(id, name, part)).await
+            }
             opened => opened.map(|(_, chunks)| chunks),
         }
     }
@@ -127,7 +123,7 @@ impl PublicMirror {
     }
 
     /// The log has the reason of a failure, and a client that needs the layer tries again.
-    async fn complete(self: &Arc<Self>, id: &PublicId, blobs: &[String]) {
+    pub(crate) async fn complete(self: &Arc<Self>, id: &PublicId, blobs: &[String]) {
         for name in blobs {
             let is_relayed = self.images.relayed.is_running(&(id.clone(), name.clone()));
             if is_relayed || self.is_stored(id, name) {
@@ -149,12 +145,18 @@ impl PublicMirror {
             Ok(content) => content,
             Err(failure) => return file.finish(Err(failure)),
         };
-        let mib = content.blob_bytes.unwrap_or(0) >> 20;
-        let space = SPOOLED_MIB.try_acquire_many(u32::try_from(mib).unwrap_or(u32::MAX));
-        if space.is_ok() || self.upstream.is_offline() {
+
+        let bytes = content.blob_bytes.unwrap_or(0);
+        let share = SPOOLED_MIB.try_acquire_many(u32::try_from(bytes >> 20).unwrap_or(u32::MAX));
+        let mut space = self.files.receiver.disk.empty_claim();
+        if self.upstream.is_offline() || (share.is_ok() && space.cover(bytes)) {
+            file.replace_space(Some(space));
             return self.fetch_and_keep(wanted, file).await;
         }
-        file.finish(Err(no_space(&wanted.id)));
+        drop(share);
+
+        // Each client of this fetch now sends a request of its own.
+        file.finish(Err(MirrorFailure::no_space(&wanted.id)));
         // A client can have noticed the loss at the end of its download, and be gone.
         if let Lack::Lost(object) = wanted.lack {
             self.repair_layer(&wanted.id, &content, object).await;
@@ -170,7 +172,7 @@ impl PublicMirror {
         let content = self.content(&wanted.id, &wanted.name).await?;
         // A pull waits for all its layers, so those that have arrived are stored later.
         let _waiting = self.files.storing.client_waits();
-        let request = self.request(&wanted.id, &content);
+        let request = || self.request(&wanted.id, &content);
         let receiving = self.receive(&content.what, request, content.integrity(), file);
         let received = receiving.await?;
         let (spooled, matches) = (received.content, received.matches);

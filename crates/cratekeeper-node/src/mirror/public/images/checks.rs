@@ -10,10 +10,10 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::KnownImage;
+use super::waiting::Cooldown;
 use crate::mirror::checks::{FRESH_FOR, MISSING_FOR, Silence, UPDATE_FRESH_FOR};
 use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::measures::{Origin, What};
-use crate::mirror::open_retractions::wall_clock_ms;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::owner::{confirm_public, must_be_public};
 use crate::mirror::recent::Recent;
@@ -85,7 +85,7 @@ impl Question {
     }
 }
 
-fn is_missing(result: &Checked) -> bool {
+fn is_missing<T>(result: &Result<T, MirrorFailure>) -> bool {
     matches!(result, Err(failure) if failure.kind == FailureKind::Missing)
 }
 
@@ -96,7 +96,7 @@ impl PublicMirror {
         id: &PublicId,
         question: &Question,
     ) -> Result<(KnownImage, Origin), MirrorFailure> {
-        let known = self.image(id).await?;
+        let known = self.corrected_image(id).await?;
         let Some(copy) = known.filter(|it| question.is_answered_in(&it.image)) else {
             let checked = self.check_first(id, question).await;
             // After a failure, the record can still have the answer that another node has got.
@@ -104,16 +104,41 @@ impl PublicMirror {
             return match (found, checked) {
                 (Ok(Some(known)), Ok(())) => Ok((known, Origin::Upstream)),
                 (Ok(Some(known)), Err(_)) => Ok((known, Origin::Stale)),
+                (Ok(None), Err(failure)) => Err(self.unless_absent(id, question, failure)),
                 (_, Err(failure)) | (Err(failure), _) => Err(failure),
                 (Ok(None), Ok(())) => Err(MirrorFailure::late(&question.in_words(id), &self.name)),
             };
         };
-        if matches!(question, Question::Digest(_)) {
-            return Ok((copy, Origin::Cache));
-        }
-        let origin = self.check_again(id, question).await;
+
+        let fresh_for = match question {
+            Question::Digest(_) => return Ok((copy, Origin::Cache)),
+            Question::Tag(tag) if Cooldown::read(self, id, tag)?.is_over(&copy.image) => {
+                Duration::ZERO
+            }
+            _ => FRESH_FOR,
+        };
+        let origin = self.check_again(id, question, fresh_for).await;
         // The check can also have ended just before.
         Ok((self.image(id).await.ok().flatten().unwrap_or(copy), origin))
+    }
+
+    /// A tag that the upstream lacked stays missing during an outage. Clients look for signatures like that, and fail at any other answer.
+    fn unless_absent(
+        &self,
+        id: &PublicId,
+        question: &Question,
+        failure: MirrorFailure,
+    ) -> MirrorFailure {
+        let is_outage = matches!(
+            failure.kind,
+            FailureKind::Silent { .. } | FailureKind::Throttled { .. }
+        );
+        match question {
+            Question::Tag(tag) if is_outage && self.documents.was_absent(id, tag.as_str()) => {
+                MirrorFailure::missing(&question.in_words(id), &self.name)
+            }
+            _ => failure,
+        }
     }
 
     /// Asks for something of which this node has no copy.
@@ -137,14 +162,15 @@ impl PublicMirror {
         self: &Arc<Self>,
         id: &PublicId,
         question: &Question,
+        fresh_for: Duration,
     ) -> Origin {
         let checks = &self.images.checks;
         match checks.last(id, question) {
             // Each check reads the record, which an import may have changed.
             Some((age, _)) if self.upstream.is_offline() && age >= UPDATE_FRESH_FOR => {}
-            Some((age, Ok(()))) if age < FRESH_FOR => return Origin::Cache,
+            Some((age, Ok(()))) if age < fresh_for => return Origin::Cache,
             Some((age, result)) if age < FRESH_FOR && is_missing(&result) => return Origin::Stale,
-            Some((age, _)) if age < MISSING_FOR => return Origin::Stale,
+            Some((age, Err(_))) if age < MISSING_FOR => return Origin::Stale,
             _ => {}
         }
         let patience = checks.silence.patience();
@@ -181,7 +207,7 @@ impl PublicMirror {
         timeout(patience, last_report(reports)).await.ok()?
     }
 
-    async fn check_image(&self, id: &PublicId, question: &Question) -> Checked {
+    pub(super) async fn check_image(&self, id: &PublicId, question: &Question) -> Checked {
         let known = self.reload(id).await?;
         if let Question::Digest(digest) = question
             && self.check_here(id, known.as_ref(), digest).await?
@@ -197,22 +223,20 @@ impl PublicMirror {
             Some(_) => must_be_public(&self.prober.cluster, id)?,
             None => confirm_public(&self.prober.cluster, id).await?,
         }
-        let now_ms = wall_clock_ms();
+
+        let now_ms = self.prober.cluster.time_ms();
         match question {
             Question::Tag(tag) => {
-                let asking = self.digest_at(id, tag.as_str());
-                let digest = self.ask(&what, asking).await?.to_string();
-                let tag = tag.to_string();
-                let note = move |it: &mut Image| it.note_tag(&tag, &digest, now_ms);
-                self.amend_image(id, note).await
+                let answer = self.ask(&what, self.digest_at(id, tag.as_str())).await;
+                // Without a record, a short name can still stand for an image in `library/`.
+                if is_missing(&answer) && known.is_some() {
+                    self.documents.record_absence(id, tag.as_str()).await;
+                }
+                self.record_tag(id, tag, answer?.to_string()).await
             }
             Question::Digest(digest) => {
                 let name = digest.to_string();
-                let asking = self.upstream.tag_digest(id.name(), &name);
-                if self.ask(&what, asking).await?.is_none() {
-                    let getting = self.upstream.manifest(id.name(), &name);
-                    self.ask(&what, getting).await?;
-                }
+                self.ask(&what, self.digest_at(id, &name)).await?;
                 let note = move |it: &mut Image| it.note_digest(&name, now_ms);
                 self.amend_image(id, note).await
             }
@@ -245,15 +269,15 @@ impl PublicMirror {
         let file = self.files.known(id, &name)?;
         let is_used = file.is_some_and(|it| it.version == name);
         if is_used {
-            let now_ms = wall_clock_ms();
+            let now_ms = self.prober.cluster.time_ms();
             let note = move |it: &mut Image| it.note_used(&name, now_ms);
             self.amend_image(id, note).await?;
         }
         Ok(is_used)
     }
 
-    /// Registries count only `GET` as a pull. Few of them need it to name a digest.
-    async fn digest_at(&self, id: &PublicId, tag: &str) -> Result<ContentDigest, Fault> {
+    /// Registries count only `GET` as a pull. Few of them need it to name a digest, such as ECR Public (aws/containers-roadmap#1931).
+    pub(super) async fn digest_at(&self, id: &PublicId, tag: &str) -> Result<ContentDigest, Fault> {
         if let Some(digest) = self.upstream.tag_digest(id.name(), tag).await? {
             return Ok(digest);
         }

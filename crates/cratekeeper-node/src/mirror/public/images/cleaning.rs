@@ -1,5 +1,7 @@
 //! Decides which files of a public image can be cleaned. Its versions share files, and a digest proves that the upstream has the same content.
 
+use std::collections::BTreeSet;
+
 use cratekeeper_domain::{ContentDigest, PublicFile, PublicId, UnusedFile};
 use cratekeeper_formats::image::public::Image;
 
@@ -29,7 +31,7 @@ impl PublicMirror {
         files
     }
 
-    /// Returns the files that the upstream still has. `HEAD` does not count as a pull.
+    /// Returns the files that the upstream still has.
     pub(in crate::mirror::public) async fn replaceable_parts(
         &self,
         id: &PublicId,
@@ -39,12 +41,14 @@ impl PublicMirror {
         let Ok(Some(known)) = self.image(id).await else {
             return files;
         };
+
+        let mut found = BTreeSet::new();
         for file in unused {
             if must_be_public(&self.prober.cluster, id).is_err() {
                 break;
             }
             if let Some(object) = file.object
-                && self.is_upstream(id, &known.image, file).await
+                && self.is_upstream(id, &known.image, file, &mut found).await
             {
                 files.push(UnusedFile {
                     package: id.clone(),
@@ -56,17 +60,29 @@ impl PublicMirror {
         files
     }
 
-    /// A registry keeps the layers of a deleted manifest for a while, so a layer counts only together with its version.
-    async fn is_upstream(&self, id: &PublicId, image: &Image, file: &PublicFile) -> bool {
-        let (upstream, name) = (&self.upstream, id.name());
-        let has_manifest =
-            |digest| async move { matches!(upstream.tag_digest(name, digest).await, Ok(Some(_))) };
-        let has_file = match ContentDigest::parse(&file.name) {
-            Ok(blob) if image.blob_bytes(&file.name).is_some() => {
-                upstream.blob_bytes(name, &blob).await.is_ok()
+    /// A registry keeps the layers of a deleted manifest for a while, so a layer counts only together with its version. `found` has the digests
+    /// that need no second request.
+    async fn is_upstream(
+        &self,
+        id: &PublicId,
+        image: &Image,
+        file: &PublicFile,
+        found: &mut BTreeSet<String>,
+    ) -> bool {
+        for digest in [&file.version, &file.name] {
+            if !found.contains(digest) && !self.delivers(id, image, digest).await {
+                return false;
             }
-            _ => has_manifest(file.name.as_str()).await,
-        };
-        has_file && (file.version == file.name || has_manifest(file.version.as_str()).await)
+            found.insert(digest.clone());
+        }
+        true
+    }
+
+    async fn delivers(&self, id: &PublicId, image: &Image, digest: &str) -> bool {
+        match (ContentDigest::parse(digest), image.blob_bytes(digest)) {
+            // ECR Public answers each `HEAD` for a blob with 401 (aws/containers-roadmap#2671). So this starts a download, and drops it.
+            (Ok(blob), Some(_)) => self.upstream.blob(id.name(), &blob).await.is_ok(),
+            _ => self.digest_at(id, digest).await.is_ok(),
+        }
     }
 }

@@ -9,6 +9,7 @@ use cratekeeper_formats::image::public::{Referrer, Referrers};
 use super::checks::Question;
 use super::rules::Rules;
 use crate::mirror::Osv;
+use crate::mirror::checks::FRESH_FOR;
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::measures::Origin;
 use crate::mirror::public::PublicMirror;
@@ -48,7 +49,7 @@ impl PublicMirror {
         let late = || MirrorFailure::late(id.name(), &self.name);
         if kept().is_none() {
             self.check_first(id, &Question::Tags).await?;
-        } else if self.check_again(id, &Question::Tags).await == Origin::Stale
+        } else if self.check_again(id, &Question::Tags, FRESH_FOR).await == Origin::Stale
             && self.has_failed(id, &Question::Tags)
         {
             return Err(late());

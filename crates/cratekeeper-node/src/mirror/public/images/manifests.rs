@@ -13,9 +13,10 @@ use futures::future::BoxFuture;
 use super::KnownImage;
 use super::checks::Question;
 use super::rules::Rules;
+use super::waiting::Cooldown;
 use crate::mirror::Osv;
 use crate::mirror::checks::MISSING_FOR;
-use crate::mirror::failure::MirrorFailure;
+use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::measures::Origin;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::work::heavy;
@@ -29,6 +30,8 @@ pub(crate) struct PublicManifest {
     pub(crate) text: Bytes,
     /// The versions that the client is pulling, or could be.
     pub(crate) versions: Vec<String>,
+    /// Why the tag does not resolve to the upstream's digest yet.
+    pub(crate) warning: Option<String>,
 }
 
 impl PublicMirror {
@@ -65,7 +68,7 @@ impl PublicMirror {
         })
     }
 
-    /// If the upstream cannot deliver the newest allowed manifest, the tag stays at one that clients can pull from here.
+    /// Returns the newest allowed manifest that has completed its waiting period at the tag.
     async fn tagged(
         self: &Arc<Self>,
         id: &PublicId,
@@ -74,24 +77,55 @@ impl PublicMirror {
         tag: &Tag,
         origin: Origin,
     ) -> Result<PublicManifest, MirrorFailure> {
-        let (image, tag) = (&known.image, tag.as_str());
-        // Without an allowed one, the client gets the reason for the newest.
-        let newest = rules.choose(tag, |_| true)?.or_else(|| image.newest(tag));
-        let wanted = newest.ok_or_else(|| MirrorFailure::missing(tag, &self.name))?;
+        let (image, cooldown) = (&known.image, Cooldown::read(self, id, tag)?);
+        let hold = cooldown
+            .hold(image)
+            .inspect(|it| self.confirm_later(id, tag, it));
+        let warning = hold.map(|it| it.reason);
+
+        let candidates = cooldown.candidates(image);
+        let Some(wanted) = rules.choose(candidates.iter().copied(), 1)?.pop() else {
+            // The client gets the reason for the newest.
+            let missing = || MirrorFailure::missing(tag.as_str(), &self.name);
+            rules.allow(image.newest(tag.as_str()).ok_or_else(missing)?)?;
+            let (kind, message) = (FailureKind::Denied, warning.ok_or_else(missing)?);
+            let refusal = MirrorFailure { kind, message };
+            self.count_refusal(&refusal);
+            return Err(refusal);
+        };
         rules.allow(wanted)?;
-        let is_complete = |version: &str| image.is_complete(version, |it| self.is_stored(id, it));
-        let is_unfetched = image.manifest(wanted).is_none();
+
+        let fallback = || rules.fallback(&candidates);
+        let served = self.available(id, known, wanted, origin, fallback).await?;
+        let is_news = origin == Origin::Upstream || image.manifest(wanted).is_none();
+        if is_news && served.digest == wanted {
+            // This client needs none of that.
+            drop(Box::pin(self.carry_platforms(id, rules, &candidates, &served)).await);
+        }
+        Ok(PublicManifest { warning, ..served })
+    }
+
+    /// If the upstream cannot deliver the wanted manifest, the tag stays at one that clients can pull from here.
+    async fn available<'a>(
+        self: &Arc<Self>,
+        id: &PublicId,
+        known: &KnownImage,
+        wanted: &str,
+        origin: Origin,
+        fallback: impl Fn() -> Result<Option<&'a str>, MirrorFailure>,
+    ) -> Result<PublicManifest, MirrorFailure> {
+        let is_unfetched = known.image.manifest(wanted).is_none();
         let is_cut_off = origin == Origin::Stale
             || !self.upstream.health().pause().is_zero()
             || (is_unfetched && self.has_just_failed(id, wanted));
-        if is_cut_off && let Some(complete) = rules.choose(tag, is_complete)? {
+        if is_cut_off && let Some(complete) = fallback()? {
             return self.read_manifest(id, known, complete).await;
         }
         let failure = match self.read_manifest(id, known, wanted).await {
             Err(failure) if is_unfetched => failure,
             result => return result,
         };
-        let Some(complete) = rules.choose(tag, is_complete)? else {
+        let Some(complete) = fallback()? else {
             return Err(failure);
         };
         if let Ok(digest) = ContentDigest::parse(wanted) {
@@ -108,7 +142,7 @@ impl PublicMirror {
     }
 
     /// The record has the parts of a manifest before a client gets it, so that every node serves them.
-    async fn read_manifest(
+    pub(super) async fn read_manifest(
         self: &Arc<Self>,
         id: &PublicId,
         known: &KnownImage,
@@ -124,11 +158,12 @@ impl PublicMirror {
             media_type,
             text,
             versions: vec![digest.to_owned()],
+            warning: None,
         })
     }
 
     /// Returns the type of the manifest.
-    async fn record_manifest(
+    pub(super) async fn record_manifest(
         &self,
         id: &PublicId,
         digest: &str,

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Condition, FetchedFile, Policy, PublicId, Verdict};
 
 use super::KnownImage;
-use crate::causes::with_causes;
 use crate::mirror::Osv;
 use crate::mirror::failure::{FailureKind, MirrorFailure};
-use crate::mirror::open_retractions::wall_clock_ms;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::verdicts::PublicVerdicts;
+
+/// Maximum number of versions of a tag whose platforms are compared. Each needs a lookup for each of its files.
+const COMPARED_MAX: usize = 8;
 
 pub(super) struct Rules<'a> {
     mirror: &'a PublicMirror,
@@ -49,7 +49,7 @@ impl PublicMirror {
         result.inspect_err(|it| self.count_refusal(it))
     }
 
-    fn count_refusal(&self, failure: &MirrorFailure) {
+    pub(super) fn count_refusal(&self, failure: &MirrorFailure) {
         if failure.kind == FailureKind::Denied {
             self.measures.refusals.deny.increment(1);
         }
@@ -63,39 +63,56 @@ impl<'a> Rules<'a> {
         id: &'a PublicId,
         known: &'a KnownImage,
     ) -> Result<Rules<'a>, MirrorFailure> {
-        let unread =
-            |error: ReadError| MirrorFailure::here(&with_causes(&error), id.name(), id.upstream());
         Ok(Rules {
-            policy: mirror.prober.cluster.policy().map_err(unread)?,
+            policy: mirror.policy_for(id)?,
             mirror,
             osv,
             id,
             known,
-            now_ms: wall_clock_ms(),
+            now_ms: mirror.prober.cluster.time_ms(),
         })
     }
 
-    /// Returns the newest allowed digest in the history of a tag, of those that are wanted. One that is only allowed because builds have used
-    /// it comes last.
-    pub(super) fn choose(
+    /// Returns the first `limit` free digests. Without any, it returns those that are only allowed because builds have used them.
+    pub(super) fn choose<'d>(
         &self,
-        tag: &str,
-        is_wanted: impl Fn(&str) -> bool,
-    ) -> Result<Option<&'a str>, MirrorFailure> {
-        let mut in_use = None;
-        for digest in self.known.image.history(tag) {
-            if !is_wanted(digest) {
-                continue;
-            }
+        digests: impl IntoIterator<Item = &'d str>,
+        limit: usize,
+    ) -> Result<Vec<&'d str>, MirrorFailure> {
+        let (mut free, mut in_use) = (Vec::new(), Vec::new());
+        for digest in digests {
             let versions = Some(&*self.known.versions);
             let judged = self.on(digest)?.judge(versions, digest, self.now_ms);
             match judged.verdict {
-                Verdict::Free => return Ok(Some(digest)),
-                Verdict::Hidden { .. } if judged.in_use => in_use = in_use.or(Some(digest)),
+                Verdict::Free => free.push(digest),
+                Verdict::Hidden { .. } if judged.in_use => in_use.push(digest),
                 Verdict::Hidden { .. } | Verdict::Denied { .. } => {}
             }
+            if free.len() == limit {
+                break;
+            }
         }
-        Ok(in_use)
+        in_use.truncate(limit);
+        Ok(if free.is_empty() { in_use } else { free })
+    }
+
+    /// Returns the allowed digest of a tag that clients get without the upstream.
+    pub(super) fn fallback<'d>(
+        &self,
+        candidates: &[&'d str],
+    ) -> Result<Option<&'d str>, MirrorFailure> {
+        let image = &self.known.image;
+        let is_stored = |digest: &str| self.mirror.is_stored(self.id, digest);
+        let complete = candidates
+            .iter()
+            .filter(|it| image.is_complete(it, is_stored));
+        let allowed = self.choose(complete.copied(), COMPARED_MAX)?;
+        Ok(image.fallback(&allowed, &is_stored))
+    }
+
+    /// Returns whether clients can get a platform of an allowed index.
+    pub(super) fn allows_platform(&self, digest: &str) -> bool {
+        !self.is_named(digest) || self.check(digest).is_ok()
     }
 
     /// Returns the versions that no client can get.
