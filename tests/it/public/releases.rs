@@ -19,6 +19,13 @@ fn publish(upstream: &NpmUpstream, name: &str, version: &str, minutes: u64, part
     let needed = Value::from_iter(parts.iter().map(|part| (*part, version)));
     let package = NpmPackage::new(name, version).field("optionalDependencies", needed);
     upstream.add_published(&package, &ago(Duration::from_secs(60 * minutes)));
+    set_publisher(upstream, name, version, "author");
+}
+
+fn set_publisher(upstream: &NpmUpstream, name: &str, version: &str, account: &str) {
+    upstream.edit(name, |it| {
+        it["versions"][version]["_npmUser"] = json!({"name": account})
+    });
 }
 
 /// Publishes an old 1.0.0 and a young 1.0.1 of a package and its parts.
@@ -43,7 +50,7 @@ async fn with_fixes(names: &[&str]) -> OsvDatabase {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fix_exempts_only_its_own_parts_on_every_node() {
     let upstream = NpmUpstream::start().await;
-    let osv = with_fixes(&["kit", "@pack/core", "bait", "worm"]).await;
+    let osv = with_fixes(&["kit", "@pack/core", "bait", "worm", "lure"]).await;
     publish_project(&upstream, "kit", &["kit-linux", "@kit/mac", "@img/kit-arm"]);
     publish(&upstream, "kit-linux", "1.0.2", YOUNG, &[]);
     publish_project(&upstream, "kit-unneeded", &[]);
@@ -59,6 +66,7 @@ async fn a_fix_exempts_only_its_own_parts_on_every_node() {
         "bait-late",
         "bait-apart",
         "bait-bad",
+        "@victim/bait",
         "@acme/secret",
     ];
     publish_project(&upstream, "bait", &lured);
@@ -68,6 +76,13 @@ async fn a_fix_exempts_only_its_own_parts_on_every_node() {
     publish(&upstream, "bait-late", "1.0.1", 5, &[]);
     publish(&upstream, "bait-apart", "1.0.0", 2 * OLD, &[]);
     osv.add(OsvReport::malware("MAL-2026-2", "bait-bad", &["1.0.1"]));
+
+    // A stolen token has published both new versions. The name of a CI service proves nothing, but a scope does.
+    set_publisher(&upstream, "@victim/bait", "1.0.0", "victim");
+    publish_project(&upstream, "lure", &["lure-linux"]);
+    for name in ["lure", "lure-linux", "@pack/binding"] {
+        set_publisher(&upstream, name, "1.0.0", "GitHub Actions");
+    }
 
     let setup = mirroring_npm(3, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
@@ -85,7 +100,10 @@ async fn a_fix_exempts_only_its_own_parts_on_every_node() {
         node.get(&file(name)).await.expect_ok(name);
     }
     for node in &clients {
-        for name in lured[..5].iter().chain(&["kit-unneeded", "worm-linux"]) {
+        for name in lured[..6]
+            .iter()
+            .chain(&["kit-unneeded", "worm-linux", "lure-linux"])
+        {
             assert_eq!(node.get(&file(name)).await.status, 403, "{name}");
         }
         for name in ["kit", "kit-linux", "@pack/binding"] {
@@ -173,11 +191,16 @@ async fn a_tag_resolves_to_the_newest_allowed_version_of_its_line() {
 async fn npm_installs_whole_releases_and_locks_no_warning() {
     let (upstream, osv) = (NpmUpstream::start().await, with_fixes(&["kit"]).await);
     publish_project(&upstream, "kit", &["@kit/linux"]);
-    for name in ["pinned", "ranged", "backport"] {
+    for name in ["pinned", "ranged", "backport", "picky"] {
         publish(&upstream, name, "1.0.0", OLD, &[]);
         publish(&upstream, name, "1.1.0", ONE_DAY + 5, &[]);
     }
     publish(&upstream, "backport", "2.0.0", OLD, &[]);
+    for version in ["1.0.0", "1.1.0"] {
+        upstream.edit("picky", |it| {
+            it["versions"][version]["engines"] = json!({"node": ">=999"})
+        });
+    }
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
     let cluster = setup.start().await;
     let Some(office) = Office::open_with(&cluster, "whole releases", &[NPM.name]).await else {
@@ -187,7 +210,7 @@ async fn npm_installs_whole_releases_and_locks_no_warning() {
     let [alice, job] = ["alice", "job"].map(|name| office.user(name, &cluster.admin_token));
     write_app(
         &alice,
-        &json!({"pinned": "1.1.0", "ranged": "^1", "backport": "^1"}),
+        &json!({"pinned": "1.1.0", "ranged": "^1", "backport": "^1", "picky": "^1"}),
     );
     alice
         .ok("cd app && npm install kit@1.0.0 && npm audit fix --audit --package-lock-only")
@@ -199,4 +222,5 @@ async fn npm_installs_whole_releases_and_locks_no_warning() {
     job.ok("cd app && npm ci").await;
     let found = ["kit", "@kit/linux", "ranged", "backport"].map(|name| installed(&job, name));
     assert_eq!(found, ["1.0.1", "1.0.1", "1.0.0", "1.0.0"]);
+    assert_eq!(installed(&job, "picky"), "1.0.0");
 }

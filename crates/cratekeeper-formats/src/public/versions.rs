@@ -32,6 +32,8 @@ pub struct PublicVersion {
     pub has_attestation: bool,
     /// The npm packages that it needs in its own version, as the parts of one release do. Spaces separate them, which saves memory.
     pub parts: String,
+    /// The npm account that has published it.
+    pub publisher: Option<String>,
     /// The warning of its authors. For Python: they have yanked all its files, for this reason, which can be empty.
     pub deprecated: Option<String>,
     /// For npm exactly one. For Maven and Go, only those that clients have requested, so there can be none.
@@ -106,7 +108,9 @@ fn looks_unfinished(format: Format, version: &str) -> bool {
 
 impl PublicVersion {
     fn bytes(&self) -> usize {
-        let optional = self.license.iter().chain(&self.deprecated);
+        let optional = [&self.license, &self.publisher, &self.deprecated]
+            .into_iter()
+            .flatten();
         let texts_bytes = optional.chain([&self.version]).map(|text| text_bytes(text));
         let files_bytes = self.files.iter().map(ListedFile::memory_bytes);
         let own_bytes = size_of::<PublicVersion>() + self.parts.len();

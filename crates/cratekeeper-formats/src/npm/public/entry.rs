@@ -50,6 +50,7 @@ impl<'a> Entry<'a> {
             has_install_scripts: has_install_scripts(&manifest),
             has_attestation: !dist.object("attestations").is_empty(),
             parts: parts(&manifest, version),
+            publisher: publisher(&manifest),
             deprecated: deprecated.map(|text| text.chars().take(REASON_CHARS_MAX).collect()),
             files: Vec::new(),
         };
@@ -104,6 +105,14 @@ fn parts(manifest: &Fields<'_>, version: &str) -> String {
         }
     }
     names.join(" ")
+}
+
+/// The registry writes this field. All projects with trusted publishing share a name such as `GitHub Actions`, which no account can have.
+fn publisher(manifest: &Fields<'_>) -> Option<String> {
+    let user = manifest.object("_npmUser");
+    let name = user.text("name")?;
+    let is_shared = name.contains(' ') || user.get("trustedPublisher").is_some();
+    (!is_shared).then(|| name.into_owned())
 }
 
 /// Also understands the old forms `{"type":"MIT"}` and `"licenses":[…]`, a list from which users may choose.

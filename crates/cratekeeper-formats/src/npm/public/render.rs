@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use super::document::PublicDocument;
 use super::entry::Entry;
+use super::fields::Fields;
 use super::kind::Kind;
 use super::manifest::Manifests;
 use super::tags::tags;
@@ -91,13 +92,18 @@ pub fn render_tags(document: &PublicDocument<'_>, standings: &Standings) -> Vec<
     rendered.finish()
 }
 
-/// Returns whether the tag `latest` alone keeps npm from choosing a version without need. npm prefers that tag for each range that contains it.
+/// Returns whether the tag `latest` alone keeps npm from choosing a version without need. npm prefers that tag for each range that contains it,
+/// unless its version is deprecated, or has `engines` that the client does not meet.
 fn is_steered_by_tag(document: &PublicDocument<'_>, version: &str, ours: Option<&str>) -> bool {
     let number = |text: Option<&str>| semver::Version::parse(text?).ok();
+    let is_preferred = |entry: &Entry<'_>| {
+        entry.facts.deprecated.is_none() && Fields::of(entry.json).get("engines").is_none()
+    };
+
     let theirs = document.tags.get("latest").map(|it| &**it);
     let mut entries = document.versions.iter();
     (number(ours)..=number(theirs)).contains(&number(Some(version)))
-        && entries.any(|it| Some(it.version) == ours && it.facts.deprecated.is_none())
+        && entries.any(|it| Some(it.version) == ours && is_preferred(it))
 }
 
 fn write_restrictions(to: &mut Object, name: &str, entries: &[&Entry<'_>], standings: &Standings) {

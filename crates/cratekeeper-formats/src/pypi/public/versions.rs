@@ -44,6 +44,7 @@ fn version(number: &str, files: &[&File], is_quarantined: bool) -> PublicVersion
         has_install_scripts: !remaining().any(|file| file.is_wheel()),
         has_attestation: listed.iter().any(|file| file.has_attestation),
         parts: String::new(),
+        publisher: None,
         deprecated: reasons.and_then(|all| all.into_iter().max().cloned()),
         files: listed,
     }
@@ -62,7 +63,7 @@ fn listed(file: &File, is_quarantined: bool) -> ListedFile {
         published_ms: file.published_us.map(|us| us / 1_000),
         changed,
         has_attestation: file.provenance.is_some(),
-        metadata: file.metadata.sha256().filter(|_| file.is_wheel()),
+        metadata: file.metadata_hash().filter(|_| file.is_wheel()),
         is_yanked: file.yanked.is_some(),
         // No old cache or broken proxy invents a quarantine, so it need not last first.
         is_gone: file.is_gone || is_quarantined,

@@ -15,9 +15,6 @@ use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
 
-/// Maximum number of older releases in which two packages are compared.
-const OLDER_RELEASES_MAX: usize = 20;
-
 /// What other packages mean for the versions of one.
 #[derive(Default)]
 pub(crate) struct Relations {
@@ -253,25 +250,32 @@ impl<'a> Releases<'a> {
     }
 }
 
-/// Returns whether two packages were published together in this version, and also long before. Otherwise, an attacker could report a
-/// vulnerability in a package of their own, and let its fix need the bad version of a popular one.
+/// Returns whether two packages were published together in this version, and also long before by one owner. Otherwise, an attacker could report a
+/// vulnerability in a package of their own, and let its fix need the bad version of a popular one. Anyone can imitate names and times, and a stolen
+/// token can publish both today.
 fn is_same_project(whole: &Part, part: &Part, version: &str) -> bool {
-    let is_joint = |release: &PublicVersion| {
-        let counterpart = part.versions.get(&release.version);
-        let times = release
-            .published_ms
-            .zip(counterpart.and_then(|it| it.published_ms));
-        times.is_some_and(|(one, other)| one.abs_diff(other) <= RELEASE_LASTS_MS)
+    let of_part = part.versions.versions.iter();
+    let by_number = BTreeMap::from_iter(of_part.map(|it| (it.version.as_str(), it)));
+    let counterpart = |release: &PublicVersion| {
+        let other = *by_number.get(release.version.as_str())?;
+        (release.published_ms?.abs_diff(other.published_ms?) <= RELEASE_LASTS_MS).then_some(other)
     };
-    let Some(release) = whole.versions.get(version).filter(|it| is_joint(it)) else {
+    let Some(release) = whole.versions.get(version).and_then(counterpart) else {
         return false;
+    };
+
+    let scope = whole.id.package().npm_scope();
+    let shares_scope = scope.is_some() && scope == part.id.package().npm_scope();
+    let have_one_owner = |one: &PublicVersion, other: &PublicVersion| {
+        shares_scope || (one.publisher.is_some() && one.publisher == other.publisher)
     };
 
     let until_ms = release
         .published_ms
         .map(|at| at.saturating_sub(PROJECT_AGE_MS_MIN));
-    let older = whole.versions.versions.iter().rev().filter(|older| {
-        older.published_ms <= until_ms && older.parts.split(' ').any(|it| it == part.id.name())
-    });
-    older.take(OLDER_RELEASES_MAX).any(is_joint)
+    whole.versions.versions.iter().rev().any(|older| {
+        older.published_ms <= until_ms
+            && older.parts.split(' ').any(|it| it == part.id.name())
+            && counterpart(older).is_some_and(|other| have_one_owner(older, other))
+    })
 }
