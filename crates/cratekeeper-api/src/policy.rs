@@ -78,7 +78,7 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub younger_than: Option<String>,
-    /// Can only be true: versions that the mirrored registry has removed.
+    /// If true: versions that the mirrored registry has removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = bool, required = false)]
     pub removed_upstream: Option<bool>,
@@ -98,11 +98,11 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false)]
     pub new_package: Option<String>,
-    /// Can only be true: versions that run scripts when they are installed.
+    /// If true: versions that run scripts when they are installed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = bool, required = false)]
     pub install_scripts: Option<bool>,
-    /// Can only be true: versions without an attestation, if an earlier version has one.
+    /// If true: versions without an attestation, if an earlier version has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = bool, required = false)]
     pub provenance_dropped: Option<bool>,

@@ -97,6 +97,13 @@ fn parse_fields(rule: &api::Rule) -> Result<Rule, Rejection> {
             ));
         }
     };
+
+    // Other rules only refuse too much if they are misread, and files of earlier releases must stay valid.
+    if effect == Effect::Allow {
+        must_negate_nothing(conditions)?;
+        must_have_operator(conditions)?;
+    }
+
     Ok(Rule {
         name: rule.name.clone(),
         effect,
@@ -117,16 +124,12 @@ fn parse_conditions(conditions: &Conditions) -> Result<Vec<Condition>, Rejection
         parsed.push(Condition::Crate(Pattern::parse(pattern)?));
     }
     if let Some(requirement) = &conditions.version {
-        let version = parse_version(requirement, conditions.package.as_deref())?;
-        if matches!(version, Condition::Version(_)) && conditions.krate.is_none() {
-            must_have_operator(requirement)?;
-        }
-        parsed.push(version);
+        parsed.push(parse_version(requirement, conditions.package.as_deref())?);
     }
     if let Some(age) = &conditions.younger_than {
         parsed.push(Condition::YoungerThan(parse_age(age)?));
     }
-    if is_set("removed_upstream", conditions.removed_upstream)? {
+    if conditions.removed_upstream == Some(true) {
         parsed.push(Condition::RemovedUpstream);
     }
     if let Some(pattern) = &conditions.advisory {
@@ -141,10 +144,10 @@ fn parse_conditions(conditions: &Conditions) -> Result<Vec<Condition>, Rejection
     if let Some(age) = &conditions.new_package {
         parsed.push(Condition::NewPackage(parse_age(age)?));
     }
-    if is_set("install_scripts", conditions.install_scripts)? {
+    if conditions.install_scripts == Some(true) {
         parsed.push(Condition::InstallScripts);
     }
-    if is_set("provenance_dropped", conditions.provenance_dropped)? {
+    if conditions.provenance_dropped == Some(true) {
         parsed.push(Condition::ProvenanceDropped);
     }
     if let Some(least) = &conditions.severity {
@@ -153,21 +156,46 @@ fn parse_conditions(conditions: &Conditions) -> Result<Vec<Condition>, Rejection
     Ok(parsed)
 }
 
-/// No condition can be negated. Ignoring `false` would make a rule match more than it reads.
-fn is_set(condition: &str, value: Option<bool>) -> Result<bool, Rejection> {
-    if value == Some(false) {
-        return Err(invalid(format!(
-            "`{condition}` can only be `true`. Leave it out to match all versions, and refuse the unwanted ones in another rule with `{condition} = true`"
-        )));
+/// `false` is the same as no condition, so a rule would allow more than it seems to. Generated clients send it in each rule, which is harmless for
+/// a single version.
+fn must_negate_nothing(allowed: &Conditions) -> Result<(), Rejection> {
+    let exact = allowed
+        .version
+        .as_deref()
+        .and_then(Condition::exact_version);
+    let is_about_crates = allowed.krate.is_some();
+    for (name, value, matters) in [
+        ("removed_upstream", allowed.removed_upstream, true),
+        ("install_scripts", allowed.install_scripts, !is_about_crates),
+        (
+            "provenance_dropped",
+            allowed.provenance_dropped,
+            !is_about_crates,
+        ),
+    ] {
+        if value == Some(false) && matters && exact.is_none() {
+            return Err(invalid(format!(
+                "`{name}` can only be `true` here. Leave it out to allow all versions, and refuse the unwanted ones in another rule with `{name} = true`"
+            )));
+        }
     }
-    Ok(value.is_some())
+    Ok(())
 }
 
-/// `1.2.3` is a range for users of cargo, and one version for all others. Stored rules are always shown with their operator.
-fn must_have_operator(requirement: &str) -> Result<(), Rejection> {
+/// `1.2.3` is a range for cargo, but one version for npm. Both agree about `1`, `0.2` and `0.0.3`. Stored rules are shown with their operator.
+fn must_have_operator(allowed: &Conditions) -> Result<(), Rejection> {
+    let is_about_npm = allowed
+        .package
+        .as_ref()
+        .is_some_and(|it| it.starts_with("npm:"));
+    let Some(requirement) = allowed.version.as_ref().filter(|_| is_about_npm) else {
+        return Ok(());
+    };
+
     let is_bare = |comparison: &&str| {
         let numbers = comparison.split(['-', '+']).next().unwrap_or_default();
-        numbers.contains('.') && numbers.chars().all(|it| it.is_ascii_digit() || it == '.')
+        let is_wider = numbers.trim_start_matches("0.").contains('.') || comparison.contains('-');
+        is_wider && numbers.chars().all(|it| it.is_ascii_digit() || it == '.')
     };
     match requirement.split(',').map(str::trim).find(is_bare) {
         Some(bare) => Err(invalid(format!(

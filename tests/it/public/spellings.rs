@@ -16,7 +16,7 @@ async fn no_rule_is_wider_than_it_reads() {
     for (conditions, advice) in [
         ("package = 'npm:a', version = '4.4.1'", "`=4.4.1`"),
         ("package = 'npm:a', version = '<9, 4.4'", "`^4.4`"),
-        ("upstream = 'npm', version = '1.0.0-rc.1'", "`=1.0.0-rc.1`"),
+        ("package = 'npm:a', version = '1.0.0-rc.1'", "`=1.0.0-rc.1`"),
         ("package = 'gem:a', version = '4.4.1'", "`=1.2.3`"),
         (
             "package = 'npm:*', install_scripts = false",
@@ -44,6 +44,11 @@ async fn no_rule_is_wider_than_it_reads() {
         { name = 'a', allow = { crate = 'a', version = '4.4.1' } },
         { name = 'b', deny = { package = 'npm:a', version = '^4.4.1', install_scripts = true } },
         { name = 'c', hide = { package = 'npm:a', version = '4.4.x' } },
+        { name = 'd', deny = { package = 'npm:a', version = '5.0.1', install_scripts = false } },
+        { name = 'e', hide = { version = '0.1.2', removed_upstream = false } },
+        { name = 'f', allow = { package = 'npm:a', version = '=1.0.0', removed_upstream = false } },
+        { name = 'g', allow = { package = 'npm:a', version = '0.4' } },
+        { name = 'h', allow = { crate = 'a', install_scripts = false } },
     ]";
     apply(&cluster, policy, &[]).await;
     let shown = cluster.command(&["policy", "show"]).await;
