@@ -19,6 +19,8 @@ use crate::upstream::like_a_cdn;
 use crate::wheel::zip;
 
 const ECOSYSTEMS: [&str; 5] = ["npm", "PyPI", "Maven", "Go", "RubyGems"];
+/// The folder of reports without packages.
+const EMPTIED: &str = "%5BEMPTY%5D";
 
 /// An advisory about an npm package, or with [`OsvReport::in_ecosystem`] about another one.
 #[derive(Debug, Clone)]
@@ -209,13 +211,20 @@ impl State {
 
 fn files(reports: &[Value]) -> BTreeMap<String, Bytes> {
     let of_each = ECOSYSTEMS.map(|ecosystem| files_of(ecosystem, reports));
-    of_each.into_iter().flatten().collect()
+    let mut files = BTreeMap::from_iter(of_each.into_iter().flatten());
+    if reports.iter().any(|report| report["affected"].is_null()) {
+        files.extend(files_of(EMPTIED, reports));
+    }
+    files
 }
 
 /// Returns a file for each report of an ecosystem, the archive of them, and the list of changes.
 fn files_of(ecosystem: &str, reports: &[Value]) -> BTreeMap<String, Bytes> {
     // A report about an unknown ecosystem is in the files of npm.
     let place = |report: &Value| {
+        if report["affected"].is_null() {
+            return EMPTIED;
+        }
         let named = &report["affected"][0]["package"]["ecosystem"];
         ECOSYSTEMS
             .into_iter()

@@ -8,7 +8,9 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_domain::{Format, PublicAdvisories, UpdatedAdvisories, osv_ecosystem};
+use cratekeeper_domain::{
+    AdvisoryTimes, Format, PublicAdvisories, UpdatedAdvisories, osv_ecosystem,
+};
 use futures::future::BoxFuture;
 
 use crate::advisories::Place;
@@ -17,6 +19,8 @@ use crate::options::InvalidOption;
 use host::Host;
 
 const ARCHIVE: &str = "all.zip";
+/// The exporter of google/osv.dev moves reports without packages to the folder `[EMPTY]`, whatever their ecosystem was.
+const EMPTIED: &str = "%5BEMPTY%5D";
 
 /// Where the reports about one format come from. Cheap to clone.
 #[derive(Clone)]
@@ -48,9 +52,14 @@ pub struct OsvReading {
 
 impl OsvSource {
     /// Validates what the operator wrote. `contact` says how the operator of another host can reach ours.
-    pub fn new(text: &str, format: Format, contact: &str) -> Result<OsvSource, InvalidOption> {
+    pub fn new(
+        text: &str,
+        format: Format,
+        contact: &str,
+        ca_file: Option<&Path>,
+    ) -> Result<OsvSource, InvalidOption> {
         let expected = "the absolute path of a directory, or a URL without a password";
-        let origin = match Place::new(text, contact, expected)? {
+        let origin = match Place::new(text, contact, ca_file, expected)? {
             Place::Path(path) => Origin::Archive(path.join(osv_ecosystem(format)).join(ARCHIVE)),
             Place::Url(url, client) => Origin::Host(Host::new(url, format, client)),
         };
@@ -109,8 +118,26 @@ impl OsvSource {
         Box::pin(async move {
             match &self.origin {
                 Origin::Archive(_) => Err(Fault::Missing),
-                Origin::Host(host) => changes::read(host, known, seen, spool_dir).await,
+                Origin::Host(host) => {
+                    changes::read(host, known, AdvisoryTimes::lacks, seen, spool_dir).await
+                }
             }
+        })
+    }
+
+    /// The same for reports of the list that no longer name a package, as after some withdrawals.
+    pub fn read_emptied<'a>(
+        &'a self,
+        known: PublicAdvisories,
+        seen: &'a OsvStamp,
+        spool_dir: &'a Path,
+    ) -> BoxFuture<'a, Result<Option<OsvReading>, Fault>> {
+        Box::pin(async move {
+            let Origin::Host(host) = &self.origin else {
+                return Err(Fault::Missing);
+            };
+            let emptied = host.with_folder(EMPTIED);
+            changes::read(&emptied, known, AdvisoryTimes::has_older, seen, spool_dir).await
         })
     }
 }

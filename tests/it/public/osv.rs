@@ -56,7 +56,14 @@ async fn only_a_withdrawal_makes_malware_available_again() {
     assert_eq!(admin.get(&tarball_path(&bad)).await.status, 403);
 
     osv.add(report.field("withdrawn", "2026-01-01T00:00:00Z"));
+    // Reports without packages leave the folder of npm. The list never had the second one.
+    for id in ["MAL-2026-2", "MAL-2026-3"] {
+        let emptied = OsvReport::malware(id, "marker", &[]).field("affected", ());
+        osv.add(emptied.field("withdrawn", "2026-01-01T00:00:00Z"));
+    }
     restart(&mut cluster).await;
+    becomes(&admin, &marker, 200).await;
+    assert!(!osv.requests().concat().contains("MAL-2026-3"));
     becomes(&admin, &bad, 200).await;
     let archives = osv
         .requests()

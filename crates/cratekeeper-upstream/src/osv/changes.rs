@@ -7,7 +7,7 @@ use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
-use cratekeeper_domain::{AdvisoryUpdate, ChangedReport, PublicAdvisories};
+use cratekeeper_domain::{AdvisoryTimes, AdvisoryUpdate, ChangedReport, PublicAdvisories};
 use futures::{StreamExt, stream};
 use tokio::time::sleep;
 
@@ -23,9 +23,13 @@ const CONCURRENT_REQUESTS: usize = 8;
 /// After this time, the reports that have arrived must take effect.
 const REPORTS_TIMEOUT: Duration = Duration::from_secs(3 * 60);
 
+/// Selects the reports to fetch.
+type Filter = fn(&AdvisoryTimes, &ChangedReport) -> bool;
+
 pub(super) async fn read(
     host: &Host,
     known: PublicAdvisories,
+    is_wanted: Filter,
     seen: &OsvStamp,
     spool_dir: &Path,
 ) -> Result<Option<OsvReading>, Fault> {
@@ -33,7 +37,7 @@ pub(super) async fn read(
         return Ok(None);
     };
     let compared = known.clone();
-    let lacking = in_background(move || lacking(file, &compared)).await?;
+    let lacking = in_background(move || lacking(file, &compared, is_wanted)).await?;
     let mut left = lacking.len();
     let requests = stream::iter(lacking)
         .take(REPORTS_MAX)
@@ -64,7 +68,11 @@ pub(super) async fn read(
 }
 
 /// Returns the newest reports that the list lacks: at most one more than are fetched.
-fn lacking(mut file: File, known: &PublicAdvisories) -> Result<Vec<ChangedReport>, Fault> {
+fn lacking(
+    mut file: File,
+    known: &PublicAdvisories,
+    is_wanted: Filter,
+) -> Result<Vec<ChangedReport>, Fault> {
     file.rewind().map_err(unusable)?;
     let times = known.times();
     let (mut lines, mut line) = (BufReader::new(file), Vec::new());
@@ -79,7 +87,7 @@ fn lacking(mut file: File, known: &PublicAdvisories) -> Result<Vec<ChangedReport
         }
         let changed = ChangedReport::parse(&String::from_utf8_lossy(&line));
         has_reports |= changed.is_some();
-        found.extend(changed.filter(|report| times.lacks(report)));
+        found.extend(changed.filter(|report| is_wanted(&times, report)));
     }
     if !has_reports {
         return Err(unusable(format!(

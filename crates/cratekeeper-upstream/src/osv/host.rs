@@ -17,6 +17,7 @@ use crate::advisories::shown;
 use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
 use crate::index::receive;
+use crate::meaning::Resource;
 
 /// The archive of npm has 210 MB.
 const DOWNLOAD_BYTES_MAX: u64 = 2 << 30;
@@ -28,6 +29,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Clone)]
 pub(super) struct Host {
     base: Url,
+    folder: &'static str,
     pub(super) format: Format,
     client: Upstream,
 }
@@ -36,14 +38,24 @@ impl Host {
     pub(super) fn new(base: Url, format: Format, client: Upstream) -> Host {
         Host {
             base,
+            folder: osv_ecosystem(format),
             format,
             client,
         }
     }
 
+    pub(super) fn with_folder(&self, folder: &'static str) -> Host {
+        Host {
+            folder,
+            ..self.clone()
+        }
+    }
+
     /// Checks that a file exists, without waiting for its content.
     pub(super) async fn check(&self, name: &str) -> Result<(), Fault> {
-        self.get(name, &OsvStamp::default()).await.map(drop)
+        self.get(Resource::Metadata, name, &OsvStamp::default())
+            .await
+            .map(drop)
     }
 
     /// Writes a file to one without a name in `spool_dir`. Returns `None` if it still has this stamp.
@@ -53,7 +65,7 @@ impl Host {
         seen: &OsvStamp,
         spool_dir: &Path,
     ) -> Result<Option<(File, OsvStamp)>, Fault> {
-        let mut answer = self.get(name, seen).await?;
+        let mut answer = self.get(Resource::File, name, seen).await?;
         if answer.response.status() == StatusCode::NOT_MODIFIED {
             return Ok(None);
         }
@@ -67,7 +79,11 @@ impl Host {
 
     pub(super) async fn report(&self, id: &str) -> Result<Vec<u8>, Fault> {
         let mut answer = self
-            .get(&format!("{id}.json"), &OsvStamp::default())
+            .get(
+                Resource::Metadata,
+                &format!("{id}.json"),
+                &OsvStamp::default(),
+            )
             .await?;
         let receiving = receive(&mut answer.response, OSV_REPORT_BYTES_MAX as usize);
         let received = self.within(IDLE_TIMEOUT, receiving).await?;
@@ -78,21 +94,17 @@ impl Host {
     }
 
     /// Returns an answer with 200, or with 304 if there is a stamp. Only the archive must exist.
-    async fn get(&self, name: &str, seen: &OsvStamp) -> Result<Answer, Fault> {
+    async fn get(&self, resource: Resource, name: &str, seen: &OsvStamp) -> Result<Answer, Fault> {
         let mut url = self.base.clone();
         let directory = self.base.path().trim_end_matches('/');
-        url.set_path(&format!(
-            "{directory}/{}/{name}",
-            osv_ecosystem(self.format)
-        ));
+        url.set_path(&format!("{directory}/{}/{name}", self.folder));
         let etag = seen
             .0
             .as_deref()
             .and_then(|it| HeaderValue::from_str(it).ok());
         let is_conditional = etag.is_some();
         let headers = HeaderMap::from_iter(etag.map(|etag| (IF_NONE_MATCH, etag)));
-        let slots = &self.client.shared.tarballs;
-        let answer = self.client.get(slots, url.clone(), headers).await?;
+        let answer = self.client.get(resource, url.clone(), headers).await?;
         match answer.response.status() {
             StatusCode::OK => Ok(answer),
             StatusCode::NOT_MODIFIED if is_conditional => Ok(answer),

@@ -36,7 +36,7 @@ fn zip(files: &[String]) -> Vec<u8> {
 }
 
 fn source(text: &str) -> OsvSource {
-    OsvSource::new(text, Format::Npm, "platform@example.com").unwrap()
+    OsvSource::new(text, Format::Npm, "platform@example.com", None).unwrap()
 }
 
 #[tokio::test]

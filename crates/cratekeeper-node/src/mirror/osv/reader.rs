@@ -33,6 +33,7 @@ pub(super) struct Reader<'a> {
     spool_dir: &'a Path,
     /// The files of the source whose reports are recorded.
     changes: OsvStamp,
+    emptied: OsvStamp,
     archive: OsvStamp,
     archive_tried_ms: u64,
     /// The records, as this node last read or wrote them.
@@ -51,6 +52,7 @@ impl<'a> Reader<'a> {
             source,
             spool_dir,
             changes: OsvStamp::default(),
+            emptied: OsvStamp::default(),
             archive: OsvStamp::default(),
             archive_tried_ms: 0,
             stamp: None,
@@ -117,6 +119,29 @@ impl<'a> Reader<'a> {
             && has_passed(self.archive_tried_ms, ARCHIVE_RETRY_MS);
         if is_due || !is_complete {
             self.read_archive().await?;
+        }
+        self.read_emptied().await
+    }
+
+    /// Copies of the database often lack these reports. Without them, rules only refuse too much.
+    async fn read_emptied(&mut self) -> anyhow::Result<()> {
+        let known = self.ecosystem.list().unwrap_or_default();
+        let reading = self
+            .source
+            .read_emptied(known, &self.emptied, self.spool_dir);
+        match reading.await {
+            Ok(Some(read)) => {
+                self.record(read.updated).await?;
+                self.emptied = read.stamp;
+            }
+            Ok(None) | Err(Fault::Missing) => {}
+            Err(fault) => {
+                let error = with_causes(&fault);
+                tracing::warn!(
+                    error,
+                    "cannot read the OSV reports without packages; some withdrawn advisories may stay in use"
+                );
+            }
         }
         Ok(())
     }
