@@ -101,6 +101,7 @@ mod tarballs_on_s3;
 mod tidy;
 mod traffic;
 mod trusted_jobs;
+mod upstream_networks;
 mod verify;
 mod webhooks;
 mod workload;

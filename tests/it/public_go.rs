@@ -5,6 +5,9 @@ mod builds;
 mod bundles;
 pub(crate) mod names;
 mod outages;
+pub(crate) mod removals;
+mod short_lists;
+mod slow_upstreams;
 mod verification;
 
 use cratekeeper_tests::{ClientNetwork, Cluster, GoUpstream, PackageUser, Setup};

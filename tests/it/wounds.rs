@@ -15,6 +15,7 @@ mod packages;
 mod past_index;
 mod power;
 mod promises;
+mod proxies;
 mod public;
 mod public_images;
 mod recalls;
@@ -80,6 +81,7 @@ fn detectors() -> Vec<&'static Detector> {
         members::DETECTORS,
         promises::DETECTORS,
         mirrors::DETECTORS,
+        proxies::DETECTORS,
         public::DETECTORS,
         public_images::DETECTORS,
         sign_in::DETECTORS,

@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt;
@@ -35,6 +36,7 @@ pub struct Reply {
     content: Content,
     /// The reply waits for this.
     after: Option<Arc<Notify>>,
+    delay: Option<Duration>,
 }
 
 #[derive(Debug, Clone)]
@@ -111,6 +113,7 @@ impl Reply {
             headers: Vec::new(),
             content: Content::Bytes(Bytes::new()),
             after: None,
+            delay: None,
         }
     }
 
@@ -188,7 +191,16 @@ impl Reply {
         self
     }
 
+    /// Sends the first byte only after this time, for tests of time limits.
+    pub fn delayed(mut self, delay: Duration) -> Reply {
+        self.delay = Some(delay);
+        self
+    }
+
     async fn respond(self) -> Response<Body> {
+        if let Some(delay) = self.delay {
+            tokio::time::sleep(delay).await;
+        }
         if let Some(notified) = &self.after {
             notified.notified().await;
         }

@@ -21,6 +21,8 @@ pub enum UpstreamFault {
     Silent,
     /// Returns 429, with this `retry-after`.
     Throttling { seconds: u32 },
+    /// Refuses every second request whose path contains this text, beginning with the first. Like ECR Public, it names no time to wait.
+    Rationing { path: &'static str, status: u16 },
     /// Returns 404.
     Forgetful,
     /// Returns 304 for every request with an ETag.
@@ -43,6 +45,7 @@ pub(crate) struct Behavior {
     pub(crate) replies: BTreeMap<String, Reply>,
     pub(crate) fault: Option<UpstreamFault>,
     pub(crate) requests: Vec<UpstreamRequest>,
+    has_just_refused: bool,
 }
 
 impl Behavior {
@@ -57,6 +60,11 @@ impl Behavior {
             UpstreamFault::Silent => Reply::silence(),
             UpstreamFault::Throttling { seconds } => {
                 Reply::status(429).header("retry-after", &seconds.to_string())
+            }
+            UpstreamFault::Rationing { path, status } if request.path.contains(path) => {
+                self.has_just_refused = !self.has_just_refused;
+                let refusal = Reply::body("Rate exceeded").with_status(status);
+                return self.has_just_refused.then_some(refusal);
             }
             UpstreamFault::Forgetful => not_found(),
             UpstreamFault::AlwaysUnchanged if request.headers.contains_key(IF_NONE_MATCH) => {

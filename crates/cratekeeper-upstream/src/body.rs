@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flate2::bufread::MultiGzDecoder;
+use reqwest::Response;
 use reqwest::header::CONTENT_ENCODING;
 use tokio::time::timeout;
 
@@ -12,6 +13,11 @@ use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
 use crate::health::PROBE_INTERVAL;
 use crate::room::{Held, Room};
+
+/// Limits for the text with which an upstream explains a refusal.
+const EXPLANATION_BYTES_MAX: usize = 4 << 10;
+const EXPLANATION_CHARS_MAX: usize = 200;
+const EXPLANATION_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct BodyLimits {
     /// What errors call the body.
@@ -71,6 +77,34 @@ impl Upstream {
             is_gzip,
         })
     }
+}
+
+/// Returns the beginning of a body as one line of printable ASCII, which is safe in logs, terminals and status lines.
+pub(crate) async fn read_explanation(response: &mut Response) -> String {
+    let mut bytes = Vec::new();
+    let receiving = async {
+        while bytes.len() < EXPLANATION_BYTES_MAX
+            && let Ok(Some(chunk)) = response.chunk().await
+        {
+            bytes.extend_from_slice(&chunk);
+        }
+    };
+    // What has arrived is enough, here and for the decoder.
+    let _in_time = timeout(EXPLANATION_TIMEOUT, receiving).await;
+
+    let mut unpacked = Vec::new();
+    let mut decoder = MultiGzDecoder::new(&*bytes).take(EXPLANATION_BYTES_MAX as u64);
+    drop(decoder.read_to_end(&mut unpacked));
+    let text = String::from_utf8_lossy(if unpacked.is_empty() {
+        &bytes
+    } else {
+        &unpacked
+    });
+
+    let words = text.split(|letter: char| !letter.is_ascii_graphic());
+    let mut line = Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ");
+    line.truncate(EXPLANATION_CHARS_MAX);
+    line
 }
 
 /// This says nothing about the health of the upstream.

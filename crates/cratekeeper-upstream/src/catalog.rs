@@ -8,6 +8,7 @@ use url::Url;
 
 use crate::client::Upstream;
 use crate::fault::Fault;
+use crate::meaning::Resource;
 
 /// One page of search results.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,8 +80,7 @@ impl Upstream {
     }
 
     async fn json<T: DeserializeOwned>(&self, url: Url) -> Result<T, Fault> {
-        let slots = &self.shared.index_files;
-        let answer = self.get(slots, url, HeaderMap::new()).await?;
+        let answer = self.get(Resource::Metadata, url, HeaderMap::new()).await?;
         match answer.response.status().as_u16() {
             200 => {}
             404 | 410 => return Err(Fault::Missing),

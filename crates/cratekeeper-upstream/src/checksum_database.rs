@@ -16,6 +16,7 @@ use url::Url;
 use crate::body::BodyLimits;
 use crate::client::Upstream;
 use crate::fault::Fault;
+use crate::meaning::Resource;
 use crate::options::{InvalidOption, Options, has_credentials, web_url};
 
 /// The key of the public database, which `go` also knows. The hash before it only fits the name of that database.
@@ -152,11 +153,10 @@ impl Upstream {
 
     async fn read_checksums(&self, base: &Url, path: &str) -> Result<Option<Bytes>, Fault> {
         let url = base.join(path).map_err(|_| Fault::Missing)?;
-        let slots = &self.shared.index_files;
-        let answer = self.get(slots, url, HeaderMap::new()).await?;
+        let answer = self.get(Resource::Metadata, url, HeaderMap::new()).await?;
         match answer.response.status().as_u16() {
             200 => {}
-            404 | 410 | 451 => return Ok(None),
+            _ if answer.is_absent() => return Ok(None),
             _ => return Err(answer.refused()),
         }
         let body = self.receive_body(answer, &ANSWER, None).await?;

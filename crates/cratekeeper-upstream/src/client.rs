@@ -13,10 +13,11 @@ use parking_lot::Mutex;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue, LOCATION, RETRY_AFTER};
 use reqwest::{ClientBuilder, Method, Proxy, Response, StatusCode};
 use time::OffsetDateTime;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use url::{Host, Url};
 
 use crate::addresses::{NotPublic, PublicResolver};
+use crate::body::read_explanation;
 use crate::checksum_database::ChecksumDatabase;
 use crate::config_json::KnownDownloads;
 use crate::connections::Connections;
@@ -25,15 +26,18 @@ use crate::fault::{Cause, Fault, Postponed};
 use crate::health::{Health, PROBE_INTERVAL, retry_after};
 use crate::hosts::{Hosts, Route};
 use crate::images::ImageState;
+use crate::meaning::{Meaning, Resource, Signal, head_timeout, needs_text};
 use crate::options::{InvalidOption, Options};
 use crate::room::Room;
 use crate::share::Share;
 use crate::slots::{INDEX_FILES_MAX, Slot, Slots, TARBALLS_MAX, WAITING_MAX};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Timeout for the head of a response, including redirects.
-const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 const REDIRECTS_MAX: usize = 3;
+/// Maximum time that a request waits for a rate limit. Many clients never try again, and cargo gives up after 30 seconds.
+const THROTTLE_WAIT_MAX: Duration = Duration::from_secs(20);
+/// Pauses before the further attempts after [`Meaning::Sporadic`].
+const SPORADIC_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis(400)];
 
 /// Client of one upstream registry. Cheap to clone.
 #[derive(Clone)]
@@ -60,8 +64,8 @@ pub(crate) struct Shared {
     pub(crate) public: reqwest::Client,
     connections: Connections,
     health: Mutex<Health>,
-    pub(crate) index_files: Slots,
-    pub(crate) tarballs: Slots,
+    index_files: Slots,
+    tarballs: Slots,
     pub(crate) documents: Room,
     pub(crate) images: ImageState,
 }
@@ -77,8 +81,7 @@ pub(crate) struct Request {
 /// A response whose body is still being received.
 pub(crate) struct Answer {
     pub(crate) response: Response,
-    /// Whether the host that sent the response had received the token.
-    pub(crate) with_token: bool,
+    pub(crate) meaning: Meaning,
     /// The host that was asked first, if the token was not sent there because it is not configured.
     withheld_from: Option<String>,
     /// Held until the body is received.
@@ -178,7 +181,7 @@ impl Upstream {
     /// Like [`Upstream::send`], for a GET request with the token of the configuration.
     pub(crate) async fn get(
         &self,
-        slots: &Slots,
+        resource: Resource,
         url: Url,
         headers: HeaderMap,
     ) -> Result<Answer, Fault> {
@@ -188,68 +191,135 @@ impl Upstream {
             url,
             headers,
         };
-        self.send(slots, request).await
+        self.send(resource, request).await
     }
 
-    /// Sends a request and follows redirects. Returns all responses except 429 and 5xx. After a 200, the caller must call
-    /// [`Upstream::note_answer`].
-    pub(crate) async fn send(&self, slots: &Slots, request: Request) -> Result<Answer, Fault> {
-        let (slot, url) = (self.slot(slots).await?, request.url.clone());
-        let is_withheld =
-            self.shared.token_file.is_some() && !self.shared.hosts.is_configured(&url);
-        let withheld_from = is_withheld.then(|| url.origin().ascii_serialization());
-        let failed = |cause: String| self.note_failure_of(&url, cause);
-        let (response, with_token) = timeout(HEAD_TIMEOUT, Box::pin(self.follow(request)))
-            .await
-            .map_err(|_| failed(format!("no response within {HEAD_TIMEOUT:?}")))??;
+    /// Sends a request, follows redirects, and waits for a short rate limit. Returns all responses except 429, 5xx and takedowns. After a 200,
+    /// the caller must call [`Upstream::note_answer`].
+    pub(crate) async fn send(&self, resource: Resource, request: Request) -> Result<Answer, Fault> {
+        let deadline = Instant::now() + THROTTLE_WAIT_MAX;
+        let mut pauses = SPORADIC_PAUSES.into_iter();
+        loop {
+            let slot = self.slot(resource, deadline).await?;
+            let (answer, text) = Box::pin(self.send_once(resource, &request, slot)).await?;
+
+            let status = answer.response.status();
+            match answer.meaning {
+                Meaning::Throttled => {
+                    self.note_throttling(&answer.response, &text);
+                    continue;
+                }
+                Meaning::Down => {
+                    let cause = format!("the upstream returned {status}");
+                    return Err(self.note_failure_of(&request.url, cause));
+                }
+                // Other statuses are the whole answer.
+                _ if status != StatusCode::OK => self.note_answer(),
+                _ => {}
+            }
+
+            match (answer.meaning, pauses.next()) {
+                (Meaning::TakenDown, _) => return Err(Fault::TakenDown(text)),
+                // A refused HEAD is repeated as a GET anyway.
+                (Meaning::Sporadic, Some(pause)) if request.method == Method::GET => {
+                    sleep(pause).await;
+                }
+                _ => return Ok(answer),
+            }
+        }
+    }
+
+    /// Also returns the text with which the upstream explains a refusal.
+    async fn send_once(
+        &self,
+        resource: Resource,
+        request: &Request,
+        slot: Slot,
+    ) -> Result<(Answer, String), Fault> {
+        let (format, url) = (self.format(), &request.url);
+        let (limit, contact) = (head_timeout(format, resource), self.health().last_contact);
+        let Ok(followed) = timeout(limit, self.follow(request)).await else {
+            let cause = format!("no response within {limit:?}");
+            // If others were answered in the meantime, only this path is slow.
+            if self.health().last_contact != contact {
+                return Err(unavailable(cause.into()));
+            }
+            return Err(self.note_failure_of(url, cause));
+        };
+        let (mut response, with_token) = followed?;
         self.shared.images.note_limit(response.headers());
+
         let status = response.status();
-        if status == StatusCode::TOO_MANY_REQUESTS {
-            return Err(self.note_throttling(&response));
-        }
-        // To repeat a call that the upstream does not have would be useless.
-        if status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED {
-            return Err(failed(format!("the upstream returned {status}")));
-        }
-        // Other statuses are the whole answer.
-        if status != StatusCode::OK {
-            self.note_answer();
-        }
-        Ok(Answer {
-            response,
+        let text = if needs_text(format, status) {
+            read_explanation(&mut response).await
+        } else {
+            String::new()
+        };
+        let signal = Signal {
+            format,
+            resource,
+            status,
             with_token,
-            withheld_from,
+            text: &text,
+        };
+
+        let is_withheld = self.shared.token_file.is_some() && !self.shared.hosts.is_configured(url);
+        let answer = Answer {
+            response,
+            meaning: signal.meaning(),
+            withheld_from: is_withheld.then(|| url.origin().ascii_serialization()),
             _slot: slot,
-        })
+        };
+        Ok((answer, text))
     }
 
-    /// Waits until another request may start. Does not wait while requests are paused.
-    async fn slot(&self, slots: &Slots) -> Result<Slot, Fault> {
+    /// Waits until another request may start. Does not wait during an outage, or for a rate limit that lasts beyond `deadline`.
+    async fn slot(&self, resource: Resource, deadline: Instant) -> Result<Slot, Fault> {
         if self.is_offline() {
             return Err(Fault::Unusable(
                 "requests are forbidden by the upstream's `offline`".to_owned(),
             ));
         }
-        let pause = self.health().pause();
-        if !pause.is_zero() {
-            return Err(paused(pause));
-        }
+        self.check_pause(self.health().pause(), deadline)?;
+
+        let slots = match resource {
+            Resource::Metadata | Resource::FileHead => &self.shared.index_files,
+            Resource::File => &self.shared.tarballs,
+        };
         let slot = slots.take().await.ok_or_else(|| Fault::Unavailable {
             retry_after: PROBE_INTERVAL,
             cause: format!("{WAITING_MAX} other requests are waiting").into(),
         })?;
-        // A pause may have started while this request was waiting.
-        let admitted = self.shared.health.lock().admit(Instant::now());
-        admitted.map_err(paused)?;
-        Ok(slot)
+
+        loop {
+            let admitted = self.shared.health.lock().admit(Instant::now());
+            let Err(pause) = admitted else {
+                return Ok(slot);
+            };
+            self.check_pause(pause, deadline)?;
+            sleep(pause).await;
+        }
+    }
+
+    /// Fails unless a request should wait for the end of this pause.
+    fn check_pause(&self, pause: Duration, deadline: Instant) -> Result<(), Fault> {
+        let cause = match pause {
+            Duration::ZERO => return Ok(()),
+            _ if self.health().is_outage() => Postponed::Paused(pause),
+            _ if Instant::now() + pause > deadline => Postponed::Throttled,
+            _ => return Ok(()),
+        };
+        Err(Fault::Unavailable {
+            retry_after: pause,
+            cause: cause.into(),
+        })
     }
 
     /// Returns the first response that is not a redirect, and whether it answers a request with the token.
-    async fn follow(&self, first: Request) -> Result<(Response, bool), Fault> {
-        let (mut url, mut token) = (first.url, first.token);
-        let named = url.origin();
+    async fn follow(&self, first: &Request) -> Result<(Response, bool), Fault> {
+        let (mut url, mut token) = (first.url.clone(), first.token.clone());
         for _ in 0..=REDIRECTS_MAX {
-            let client = match self.shared.hosts.route(&url, &named) {
+            let client = match self.shared.hosts.route(&url) {
                 Some(Route::Configured) => &self.shared.configured,
                 Some(Route::Public) => &self.shared.public,
                 None => return Err(Fault::forbidden(&url)),
@@ -326,21 +396,33 @@ impl Upstream {
         unavailable(cause.into())
     }
 
-    fn note_throttling(&self, response: &Response) -> Fault {
+    fn note_throttling(&self, response: &Response, explanation: &str) {
         let value = response
             .headers()
             .get(RETRY_AFTER)
             .and_then(|value| value.to_str().ok());
         let wanted = value.and_then(|value| retry_after(value, OffsetDateTime::now_utc()));
-        let mut health = self.shared.health.lock();
-        Fault::Unavailable {
-            retry_after: health.note_throttling(Instant::now(), wanted),
-            cause: Postponed::Throttled.into(),
-        }
+        let pause = self
+            .shared
+            .health
+            .lock()
+            .note_throttling(Instant::now(), wanted);
+        let host = self.host_and_port();
+        tracing::warn!(
+            host,
+            ?pause,
+            explanation,
+            "an upstream returned 429; requests to it are paused"
+        );
     }
 }
 
 impl Answer {
+    /// Returns whether the upstream states that it does not have the file.
+    pub(crate) fn is_absent(&self) -> bool {
+        self.meaning == Meaning::Absent
+    }
+
     /// Returns the fault for a status that is no answer to the request.
     pub(crate) fn refused(&self) -> Fault {
         let status = self.response.status();
@@ -390,13 +472,6 @@ pub(crate) fn unavailable(cause: Cause) -> Fault {
     Fault::Unavailable {
         retry_after: PROBE_INTERVAL,
         cause,
-    }
-}
-
-fn paused(pause: Duration) -> Fault {
-    Fault::Unavailable {
-        retry_after: pause,
-        cause: Postponed::Paused(pause).into(),
     }
 }
 
@@ -637,14 +712,39 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn files_and_go_paths_may_be_slow_and_cause_no_outage() {
+        for (format, resource, seconds) in [
+            (Format::Go, Resource::Metadata, 60),
+            (Format::Maven, Resource::FileHead, 240),
+            (Format::Npm, Resource::File, 240),
+        ] {
+            let upstream = TestUpstream::start(|_| Reply::never()).await;
+            let mut client = upstream.npm_client();
+            Arc::get_mut(&mut client.shared).unwrap().format = format;
+            let (url, began) = (client.shared.index.clone(), Instant::now());
+            let another_answer = async {
+                upstream.wait_for_request().await;
+                client.note_answer();
+                tokio::time::pause();
+            };
+            let (answer, ()) =
+                tokio::join!(client.get(resource, url, HeaderMap::new()), another_answer);
+            tokio::time::resume();
+
+            assert!(answer.is_err() && began.elapsed().as_secs() > seconds);
+            assert_eq!(client.health().failures, 0);
+        }
+    }
+
+    #[tokio::test]
     async fn slow_downloads_do_not_delay_index_files() {
         let upstream = TestUpstream::start(|_| Reply::new(200, "{}")).await;
         let client = upstream.client();
         let mut downloads = Vec::new();
         for _ in 0..TARBALLS_MAX {
-            downloads.push(client.slot(&client.shared.tarballs).await.unwrap());
+            downloads.push(client.slot(Resource::File, Instant::now()).await.unwrap());
         }
-        let mut next = Box::pin(client.slot(&client.shared.tarballs));
+        let mut next = Box::pin(client.slot(Resource::File, Instant::now()));
         assert!(futures::poll!(&mut next).is_pending());
         client.index("foo", None).await.unwrap();
         downloads.pop();
@@ -652,7 +752,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_proxy_receives_requests_only_for_known_hosts() {
+    async fn a_proxy_receives_requests_only_for_public_names() {
         let proxy = TestUpstream::start(|_| Reply::new(200, "{}")).await;
         let upstream = TestUpstream::start(|_| Reply::never()).await;
         let mut options = upstream.options();
@@ -662,7 +762,7 @@ mod tests {
         let first_line = format!("GET {}/index/foo HTTP/1.1\r\n", upstream.url());
         assert!(proxy.requests()[0].starts_with(&first_line));
 
-        proxy.answer(|_| redirect("http://other.test/"));
+        proxy.answer(|_| redirect("http://other.internal/"));
         let fault = client.index("foo", None).await;
         assert!(matches!(fault, Err(Fault::Unusable(_))));
         assert_eq!(proxy.requests().len(), 2);

@@ -14,6 +14,7 @@ use crate::body::{BodyLimits, DocumentBody};
 use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
 use crate::index::{conditional, etag_of};
+use crate::meaning::{Meaning, Resource};
 
 /// Maximum size of all bodies that callers have not dropped yet. The largest one leaves room for others.
 pub(crate) const DOCUMENTS_BYTES_MAX: usize = PUBLIC_DOCUMENT_BYTES_MAX + PUBLIC_PACKED_BYTES_MAX;
@@ -118,7 +119,9 @@ impl Upstream {
                 })
             }
             304 if condition.is_some() => Ok(DocumentAnswer::NotModified),
-            404 | 410 | 451 => Ok(DocumentAnswer::Missing),
+            _ if answer.is_absent() => Ok(DocumentAnswer::Missing),
+            // A fault never changes what the mirror has recorded.
+            _ if answer.meaning == Meaning::ProbablyAbsent => Err(Fault::Missing),
             _ => Err(answer.refused()),
         }
     }
@@ -129,7 +132,8 @@ impl Upstream {
             let answer = self.get_below(path, JSON, None).await?;
             match answer.response.status().as_u16() {
                 200 => {}
-                404 | 405 | 410 | 451 | 501 => return Ok(None),
+                405 | 501 => return Ok(None),
+                _ if answer.is_absent() => return Ok(None),
                 _ => return Err(answer.refused()),
             }
             let body = self.receive_body(answer, &SMALL_JSON, None).await?;
@@ -151,7 +155,7 @@ impl Upstream {
         let url = below(&self.shared.index, path).ok_or(Fault::Missing)?;
         let mut headers = conditional(etag);
         headers.insert(ACCEPT, HeaderValue::from_static(accept));
-        self.get(&self.shared.index_files, url, headers).await
+        self.get(Resource::Metadata, url, headers).await
     }
 }
 
@@ -276,6 +280,25 @@ mod tests {
         for path in ["large", "login"] {
             let fault = client.small_json(path).await;
             assert!(matches!(fault, Err(Fault::Unusable(_))), "{path}");
+        }
+    }
+
+    #[tokio::test]
+    async fn an_explanation_is_one_short_and_printable_line() {
+        let text = "SECURITY ERROR\r\n\u{1b}\u{202e}malware ".repeat(1000);
+        let upstream = TestUpstream::start(move |request| match request {
+            _ if request.contains("/packed") => packed(text.as_bytes()),
+            _ => Reply::new(403, text.as_str()).endless(),
+        })
+        .await;
+        for path in ["packed", "endless"] {
+            let mut answer = upstream
+                .npm_client()
+                .get_below(path, JSON, None)
+                .await
+                .unwrap();
+            let line = crate::body::read_explanation(&mut answer.response).await;
+            assert_eq!(line, "SECURITY ERROR malware ".repeat(10)[..200]);
         }
     }
 

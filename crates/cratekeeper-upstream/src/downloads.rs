@@ -30,7 +30,7 @@ impl Upstream {
             }
             let downloads = self.read_downloads().await?;
             let url = downloads.url("example", "1.0.0", &Checksum([0; 32]))?;
-            match self.shared.hosts.route(&url, &url.origin()) {
+            match self.shared.hosts.route(&url) {
                 Some(_) => Ok(()),
                 None => Err(Fault::forbidden(&url)),
             }
@@ -48,13 +48,19 @@ impl Upstream {
         Ok(())
     }
 
-    /// The list of all names would be too large, so this asks for a well-known package.
+    /// The list of all names would be too large, so this asks for a package in `packages`, or else for a well-known one.
     async fn check_python(&self) -> Result<(), Fault> {
-        if matches!(self.document("pip", None).await?, DocumentAnswer::Missing) {
-            let problem = "the upstream returned 404 for the package `pip`. Set `index` to the index URL of pip, which usually ends with `/simple/`";
-            return Err(Fault::Unusable(problem.to_owned()));
+        let named = self.packages().iter().find(|it| !it.contains('*'));
+        let name = named.map_or("pip", String::as_str);
+        match self.document(name, None).await {
+            Ok(DocumentAnswer::Missing) | Err(Fault::Missing) if self.fit(name).is_some() => {
+                Err(Fault::Unusable(format!(
+                    "the upstream returned 404 for the package `{name}`. Set `index` to the index URL of pip, which usually ends with `/simple/`"
+                )))
+            }
+            Ok(_) | Err(Fault::Missing) => Ok(()),
+            Err(fault) => Err(fault),
         }
-        Ok(())
     }
 
     /// Asks for a file that every public registry of the format has. Further Maven repositories need not have it.
@@ -141,7 +147,7 @@ impl Upstream {
         let answer = self.index_file("config.json", None).await?;
         match answer.response.status().as_u16() {
             200 => {}
-            404 | 410 | 451 => {
+            _ if answer.is_absent() => {
                 let problem = "the upstream has no `config.json`. Check whether its `index` is the URL of a sparse index";
                 return Err(Fault::Unusable(problem.to_owned()));
             }

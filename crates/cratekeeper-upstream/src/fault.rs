@@ -11,6 +11,9 @@ pub enum Fault {
     /// The upstream does not have the file: 404.
     #[error("the upstream does not have this file")]
     Missing,
+    /// The upstream has blocked the package as malware: 403. Contains its reason, as one short line of printable characters.
+    #[error("the upstream has taken it down: {0}")]
+    TakenDown(String),
     /// The upstream does not answer, or no request may be sent now: 503 with `Retry-After`. The cause is for the log.
     #[error("the upstream does not answer")]
     Unavailable {
@@ -35,6 +38,14 @@ pub enum Postponed {
 pub(crate) type Cause = Box<dyn Error + Send + Sync>;
 
 impl Fault {
+    /// Returns whether the upstream works, but its rate limit lasts longer than a request waits.
+    pub fn is_throttled(&self) -> bool {
+        let Fault::Unavailable { cause, .. } = self else {
+            return false;
+        };
+        matches!(cause.downcast_ref(), Some(Postponed::Throttled))
+    }
+
     /// Rejects a host that the upstream names, but that the operator has not configured.
     pub(crate) fn forbidden(url: &Url) -> Fault {
         let host = url.origin().ascii_serialization();

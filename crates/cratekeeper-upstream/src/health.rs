@@ -13,6 +13,10 @@ pub(crate) const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 const FAILURES_MAX: u32 = 5;
 /// Maximum pause that an upstream can ask for.
 const THROTTLE_MAX: Duration = Duration::from_secs(60 * 60);
+/// Minimum pause after a 429. ECR Public allows one pull in this time, and sends no `Retry-After`.
+const THROTTLE_MIN: Duration = Duration::from_secs(1);
+/// Without `Retry-After`, the pause doubles up to this. Maven Central's FAQ about 429 asks tools to back off.
+const BACKOFF_MAX: Duration = Duration::from_secs(2 * 60);
 
 /// State of the connection to one upstream, as this node sees it.
 #[derive(Debug, Clone, Default)]
@@ -24,6 +28,15 @@ pub struct Health {
     not_before: Option<Instant>,
     /// The first URLs that have failed since the last usable answer.
     failed: Vec<Url>,
+    /// From a 429 until the next usable answer.
+    backoff: Option<Backoff>,
+}
+
+#[derive(Debug, Clone)]
+struct Backoff {
+    pause: Duration,
+    /// Waiting requests start one by one. Together, they would exceed the limit again.
+    next_turn: Instant,
 }
 
 impl Health {
@@ -50,6 +63,12 @@ impl Health {
         }
         if self.failures >= FAILURES_MAX {
             self.not_before = Some(now + PROBE_INTERVAL);
+        } else if let Some(backoff) = &mut self.backoff {
+            if now < backoff.next_turn {
+                return Err(backoff.next_turn - now);
+            }
+            backoff.next_turn = now + THROTTLE_MIN;
+            backoff.pause = BACKOFF_MAX.min(2 * backoff.pause);
         }
         Ok(())
     }
@@ -59,6 +78,7 @@ impl Health {
         if self.failures >= FAILURES_MAX {
             self.not_before = None;
         }
+        self.backoff = None;
         self.note_contact();
     }
 
@@ -92,7 +112,13 @@ impl Health {
 
     /// Records a 429 and returns how long no request may be sent. `wanted` is the upstream's `Retry-After`.
     pub(crate) fn note_throttling(&mut self, now: Instant, wanted: Option<Duration>) -> Duration {
-        let pause = wanted.unwrap_or(PROBE_INTERVAL).min(THROTTLE_MAX);
+        let backoff = self.backoff.get_or_insert(Backoff {
+            pause: THROTTLE_MIN,
+            next_turn: now,
+        });
+        let pause = wanted
+            .unwrap_or(backoff.pause)
+            .clamp(THROTTLE_MIN, THROTTLE_MAX);
         self.not_before = self.not_before.max(Some(now + pause));
         self.note_contact();
         self.pause_at(now)
@@ -153,6 +179,22 @@ mod tests {
         assert_eq!(health.admit(now + 60 * SECOND), Ok(()));
         let forever = Some(Duration::from_secs(u64::MAX));
         assert_eq!(health.note_throttling(now, forever), THROTTLE_MAX);
+    }
+
+    #[test]
+    fn pauses_grow_until_the_upstream_answers() {
+        let (mut now, mut health) = (Instant::now(), Health::default());
+        for seconds in [1, 2, 4, 8, 16, 32, 64, 120, 120] {
+            // Requests that were sent together count once.
+            health.note_throttling(now, None);
+            assert_eq!(health.note_throttling(now, None), seconds * SECOND);
+            now += seconds * SECOND;
+            assert_eq!(health.admit(now), Ok(()));
+            assert_eq!(health.admit(now), Err(SECOND));
+        }
+        health.note_answer();
+        assert_eq!(health.admit(now), Ok(()));
+        assert_eq!(health.note_throttling(now, None), SECOND);
     }
 
     #[test]

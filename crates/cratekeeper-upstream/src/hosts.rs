@@ -33,8 +33,8 @@ impl Hosts {
         self.configured.contains(&url.origin())
     }
 
-    /// Returns `None` if the host must not receive requests. `named` is the host that the index or its `dl` names, before redirects.
-    pub(crate) fn route(&self, url: &Url, named: &Origin) -> Option<Route> {
+    /// Returns `None` if the host must not receive requests.
+    pub(crate) fn route(&self, url: &Url) -> Option<Route> {
         if self.is_configured(url) {
             return Some(Route::Configured);
         }
@@ -42,8 +42,8 @@ impl Hosts {
             return None;
         }
         if self.uses_proxy(url) {
-            // The proxy resolves the name, so this node cannot check its addresses.
-            let is_allowed = url.origin() == *named && !addresses::is_internal_name(url);
+            // The proxy resolves the name, so this node cannot check its addresses. Registries change the hosts of their CDNs without notice.
+            let is_allowed = !addresses::is_internal_name(url);
             return is_allowed.then_some(Route::Configured);
         }
         Some(Route::Public)
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn only_configured_hosts_may_be_private() {
         let hosts = hosts("");
-        let route = |text: &str| hosts.route(&url(text), &url(text).origin());
+        let route = |text: &str| hosts.route(&url(text));
         assert_eq!(route("http://10.0.0.5:8081/"), Some(Route::Configured));
         assert_eq!(route("http://10.0.0.5:8082/"), None);
         assert_eq!(route("http://169.254.169.254/latest"), None);
@@ -100,15 +100,13 @@ mod tests {
     }
 
     #[test]
-    fn a_proxy_receives_only_requests_to_named_hosts() {
+    fn a_proxy_receives_requests_to_all_public_names() {
         let hosts = hosts("http://proxy.test:3128");
-        let named = url("https://static.example.test/").origin();
-        let route = |text: &str| hosts.route(&url(text), &named);
+        let route = |text: &str| hosts.route(&url(text));
         let configured = Some(Route::Configured);
         assert_eq!(route("https://crates.example.test/"), configured);
         assert_eq!(route("https://static.example.test/foo.crate"), configured);
-        assert_eq!(route("https://other.example.test/foo.crate"), None);
-        assert_eq!(route("http://static.example.test/foo.crate"), None);
+        assert_eq!(route("http://10.0.0.5:8082/"), None);
         assert_eq!(route("https://direct.test/"), Some(Route::Public));
     }
 
@@ -123,7 +121,7 @@ mod tests {
             ("http://minio.storage.svc:9000/", false),
             ("https://internal.example.test/", true),
         ] {
-            let route = hosts.route(&url(text), &url(text).origin());
+            let route = hosts.route(&url(text));
             assert_eq!(route.is_some(), is_allowed, "{text}");
         }
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_domain::limits::UPSTREAM_FILE_BYTES_MAX;
 use futures::future::BoxFuture;
 use reqwest::Response;
 use reqwest::header::{ACCEPT_ENCODING, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH};
@@ -11,10 +12,11 @@ use reqwest::header::{ACCEPT_ENCODING, ETAG, HeaderMap, HeaderValue, IF_NONE_MAT
 use crate::body::{BodyLimits, DocumentBody};
 use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
+use crate::meaning::Resource;
 
 const INDEX_FILE: BodyLimits = BodyLimits {
     noun: "index file",
-    bytes_max: 32 << 20,
+    bytes_max: UPSTREAM_FILE_BYTES_MAX,
     packed_bytes_max: 4 << 20,
     timeout: Duration::from_secs(15),
 };
@@ -45,8 +47,7 @@ impl Upstream {
             match answer.response.status().as_u16() {
                 200 => {}
                 304 if etag.is_some() => return Ok(IndexAnswer::NotModified),
-                // The specification of sparse indexes lists these three for a crate that does not exist.
-                404 | 410 | 451 => return Ok(IndexAnswer::Missing),
+                _ if answer.is_absent() => return Ok(IndexAnswer::Missing),
                 _ => return Err(answer.refused()),
             }
             let etag = etag_of(&answer);
@@ -65,8 +66,7 @@ impl Upstream {
         if let Ok(mut segments) = url.path_segments_mut() {
             segments.pop_if_empty().extend(path.split('/'));
         }
-        self.get(&self.shared.index_files, url, conditional(etag))
-            .await
+        self.get(Resource::Metadata, url, conditional(etag)).await
     }
 
     /// Receives and unpacks a file of the index.

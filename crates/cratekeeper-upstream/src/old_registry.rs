@@ -47,7 +47,7 @@ impl Upstream {
         let (mut url, mut body) = (first.url.clone(), first.body.clone());
         let (named, mut token) = (url.origin(), self.token(&url).await?);
         for _ in 0..=REDIRECTS_MAX {
-            let client = match self.shared.hosts.route(&url, &named) {
+            let client = match self.shared.hosts.route(&url) {
                 Some(Route::Configured) => &self.shared.configured,
                 Some(Route::Public) => &self.shared.public,
                 None => return Err(forbidden(&url, &first.url)),

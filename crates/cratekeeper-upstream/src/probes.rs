@@ -13,6 +13,7 @@ use crate::client::{Answer, Request, Upstream};
 use crate::documents::{DOCUMENT, DocumentAnswer, below};
 use crate::fault::Fault;
 use crate::index::{conditional, etag_of};
+use crate::meaning::{Meaning, Resource, blames_origin};
 use crate::public_files::sent_range;
 use crate::tarball::unix_ms;
 
@@ -69,7 +70,9 @@ impl Upstream {
     /// Reads a file of up to 1 MiB. Returns `None` if the upstream does not have it.
     pub fn get_small<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<Probed>, Fault>> {
         Box::pin(async move {
-            let answer = self.probe(Method::GET, path, conditional(None)).await?;
+            let answer = self
+                .probe(Resource::Metadata, Method::GET, path, conditional(None))
+                .await?;
             let Some(found) = found(answer)? else {
                 return Ok(None);
             };
@@ -84,14 +87,34 @@ impl Upstream {
         })
     }
 
+    /// Returns whether a Go proxy has a small file. Fails if the proxy could not find that out.
+    pub fn has_go_file<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<bool, Fault>> {
+        Box::pin(async move {
+            let answer = self
+                .probe(Resource::Metadata, Method::GET, path, conditional(None))
+                .await?;
+            if answer.meaning != Meaning::Absent {
+                return Ok(found(answer)?.is_some());
+            }
+
+            let received = self.receive_body(answer, &SMALL_FILE, None).await?;
+            let text = received.unpack_within(&SMALL_FILE)?;
+            if blames_origin(&String::from_utf8_lossy(&text)) {
+                return Err(Fault::Missing);
+            }
+            Ok(false)
+        })
+    }
+
     /// Asks for a file without its content. Returns `None` if the upstream does not have it.
     pub fn head<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<Probed>, Fault>> {
         Box::pin(async move {
-            let mut answer = self.probe(Method::HEAD, path, HeaderMap::new()).await?;
+            let ask = |method| self.probe(Resource::FileHead, method, path, HeaderMap::new());
+            let mut answer = ask(Method::HEAD).await?;
             // Signed URLs of object stores often refuse all other methods.
             if matches!(answer.response.status().as_u16(), 403 | 405 | 501) {
                 drop(answer);
-                answer = self.probe(Method::GET, path, HeaderMap::new()).await?;
+                answer = ask(Method::GET).await?;
             }
             Ok(found(answer)?.map(|it| {
                 self.note_answer();
@@ -118,7 +141,9 @@ impl Upstream {
             ];
             let parse = |(name, text): (_, Option<String>)| Some((name, text?.parse().ok()?));
             let headers: HeaderMap = wanted.into_iter().filter_map(parse).collect();
-            let answer = self.probe(Method::GET, path, headers).await?;
+            let answer = self
+                .probe(Resource::Metadata, Method::GET, path, headers)
+                .await?;
             let range = answer.response.headers().get(CONTENT_RANGE);
             let is_tail = range.is_some_and(|it| is_tail(it, start));
             let (sent_etag, room) = (etag_of(&answer), Some(&self.shared.documents));
@@ -150,7 +175,13 @@ impl Upstream {
         })
     }
 
-    async fn probe(&self, method: Method, path: &str, headers: HeaderMap) -> Result<Answer, Fault> {
+    async fn probe(
+        &self,
+        resource: Resource,
+        method: Method,
+        path: &str,
+        headers: HeaderMap,
+    ) -> Result<Answer, Fault> {
         let url = below(&self.shared.index, path).ok_or(Fault::Missing)?;
         let request = Request {
             method,
@@ -158,14 +189,14 @@ impl Upstream {
             url,
             headers,
         };
-        self.send(&self.shared.index_files, request).await
+        self.send(resource, request).await
     }
 }
 
 fn found(answer: Answer) -> Result<Option<Answer>, Fault> {
     match answer.response.status().as_u16() {
         200 => Ok(Some(answer)),
-        404 | 410 | 451 => Ok(None),
+        _ if answer.is_absent() => Ok(None),
         _ => Err(answer.refused()),
     }
 }

@@ -10,6 +10,7 @@ use url::Url;
 
 use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
+use crate::meaning::Resource;
 use crate::tarball::Transfer;
 
 /// The answer to a request for a part of a file.
@@ -27,9 +28,8 @@ impl Upstream {
     /// Starts the download of a file.
     pub fn file<'a>(&'a self, url: &'a str) -> BoxFuture<'a, Result<Transfer, Fault>> {
         Box::pin(async move {
-            let slots = &self.shared.tarballs;
             let answer = self
-                .get(slots, self.file_url(url)?, HeaderMap::new())
+                .get(Resource::File, self.file_url(url)?, HeaderMap::new())
                 .await?;
             self.whole_file(answer)
         })
@@ -53,9 +53,12 @@ impl Upstream {
         Box::pin(async move {
             let text = format!("bytes={}-{}", range.start, range.end.saturating_sub(1));
             let headers = HeaderValue::try_from(text).map(|value| (RANGE, value));
-            let slots = &self.shared.tarballs;
             let answer = self
-                .get(slots, self.file_url(url)?, headers.into_iter().collect())
+                .get(
+                    Resource::File,
+                    self.file_url(url)?,
+                    headers.into_iter().collect(),
+                )
                 .await?;
             match answer.response.status().as_u16() {
                 206 => self.part_of_file(answer, range).await,
@@ -91,7 +94,7 @@ impl Upstream {
     fn whole_file(&self, answer: Answer) -> Result<Transfer, Fault> {
         match answer.response.status().as_u16() {
             200 => self.transfer(answer),
-            404 | 410 | 451 => Err(Fault::Missing),
+            _ if answer.is_absent() => Err(Fault::Missing),
             _ => Err(answer.refused()),
         }
     }

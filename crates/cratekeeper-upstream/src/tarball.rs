@@ -15,6 +15,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
+use crate::meaning::{Meaning, Resource};
 
 /// Maximum time between two chunks.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(20);
@@ -51,13 +52,11 @@ impl Upstream {
     ) -> BoxFuture<'a, Result<Transfer, Fault>> {
         Box::pin(async move {
             let url = self.downloads().await?.url(krate, version, checksum)?;
-            let slots = &self.shared.tarballs;
-            let answer = self.get(slots, url, HeaderMap::new()).await?;
+            let answer = self.get(Resource::File, url, HeaderMap::new()).await?;
             match answer.response.status().as_u16() {
                 200 => {}
-                404 | 410 | 451 => return Err(Fault::Missing),
-                // The store of the public registry returns this for a missing file. With a token, it can also mean missing rights.
-                403 if !answer.with_token => {
+                _ if answer.is_absent() => return Err(Fault::Missing),
+                _ if answer.meaning == Meaning::ProbablyAbsent => {
                     tracing::warn!(
                         krate,
                         version,

@@ -32,7 +32,7 @@ async fn a_throttling_upstream_gets_no_early_request() {
     );
 }
 
-/// Clients request a crate all the time, but the node waits until `end` at least.
+/// The node and its client wait until `end` at least.
 async fn is_left_alone(
     client: &Client,
     mirror: &str,
@@ -44,15 +44,13 @@ async fn is_left_alone(
     let reply = Reply::status(429).header("retry-after", retry_after);
     upstream.reply("/", reply);
     let path = format!("/upstream/{mirror}/index/la/te/late-crate");
-    let refused = client.get(&path).await;
-    assert_eq!(refused.status, 503, "{}", refused.text());
-    assert!(refused.header("retry-after").is_some());
-    upstream.recover();
-    let what = format!("the pause of {mirror} ends");
-    wait_until_within(&what, Duration::from_secs(20), async || {
-        client.get(&path).await.status == 200
-    })
-    .await;
+    let recovering = async {
+        let is_refused = async || !upstream.requests().is_empty();
+        wait_until("a request gets 429", is_refused).await;
+        upstream.recover();
+    };
+    let (answer, ()) = tokio::join!(client.get(&path), recovering);
+    answer.expect_ok("a request during a short pause");
     let requests = upstream.requests();
     assert_eq!(requests.len(), 2, "{requests:?}");
     assert!(requests[1].at >= end, "{mirror} was asked too early");

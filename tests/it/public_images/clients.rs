@@ -76,6 +76,26 @@ fn assert_contains(directory: &Path, content: &ImageContent) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_short_rate_limit_fails_no_pull() {
+    let upstream = ImageUpstream::start().await;
+    let (content, public_host) = (crate::images::small_image(1), upstream.host());
+    upstream.add("library/web", "1", &content);
+    let cluster = mirroring_images(1, &upstream).start().await;
+    let (path, status) = ("/manifests/", 429);
+    upstream.fail(UpstreamFault::Rationing { path, status });
+
+    for (registry, image) in [
+        (public_host.as_str(), "library/web:1"),
+        (host(&cluster), "hub/library/web:1"),
+    ] {
+        let Some(skopeo) = Puller::new("skopeo", &cluster, registry) else {
+            return;
+        };
+        skopeo.assert_pulls(image, &content).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn clients_pull_ten_kinds_of_public_images() {
     let upstream = ImageUpstream::start().await;
     let (samples, public_host) = (upstream.add_samples(), upstream.host());

@@ -42,6 +42,8 @@ pub(crate) struct ApiError {
     unknown: bool,
     /// Reason why a mirror has no answer, for the header `x-cache`.
     cache: Option<&'static str>,
+    /// True if the cause is the rate limit of an upstream.
+    is_throttled: bool,
     /// Name of the error in the protocol of the client, if its errors have names.
     code: Option<&'static str>,
 }
@@ -72,6 +74,7 @@ impl ApiError {
             fault: None,
             unknown: false,
             cache: None,
+            is_throttled: false,
             code: None,
         }
     }
@@ -154,7 +157,9 @@ impl ApiError {
     pub(crate) fn mirror_full(upstream: &UpstreamName) -> ApiError {
         ApiError::new(
             StatusCode::INSUFFICIENT_STORAGE,
-            format!("the mirror is full; raise upstream.{upstream}.stored_bytes_max"),
+            format!(
+                "the mirror is full; raise upstream.{upstream}.stored_bytes_max, or enlarge the volume"
+            ),
         )
     }
 
@@ -347,7 +352,14 @@ impl From<MirrorFailure> for ApiError {
         let (status, cache, retry_after) = match failure.kind {
             FailureKind::Missing => (StatusCode::NOT_FOUND, "upstream-missing", None),
             FailureKind::Denied => (StatusCode::FORBIDDEN, "denied", None),
-            FailureKind::Unavailable { retry_after } => {
+            FailureKind::NoSpace => (
+                StatusCode::SERVICE_UNAVAILABLE,
+                "upstream-unavailable",
+                None,
+            ),
+            FailureKind::Silent { retry_after }
+            | FailureKind::Throttled { retry_after }
+            | FailureKind::Unavailable { retry_after } => {
                 let seconds = retry_after.as_millis().div_ceil(1000).max(1);
                 let seconds = u32::try_from(seconds).unwrap_or(u32::MAX);
                 let status = StatusCode::SERVICE_UNAVAILABLE;
@@ -359,6 +371,7 @@ impl From<MirrorFailure> for ApiError {
         ApiError {
             retry_after,
             cache: Some(cache),
+            is_throttled: matches!(failure.kind, FailureKind::Throttled { .. }),
             ..ApiError::new(status, failure.message)
         }
     }
@@ -509,6 +522,14 @@ fn leads_to(status: StatusCode, url: &str) -> Result<Response, ApiError> {
 /// Returns whether the response is a 401, which must explain how to get a token.
 pub(crate) fn asks_for_token(response: &Response) -> bool {
     response.status() == StatusCode::UNAUTHORIZED
+}
+
+/// Reports the rate limit of an upstream as 429. Clients of images wait only after that status, while other clients retry after 503.
+pub(crate) fn pass_on_throttling(response: &mut Response) {
+    let failure = response.extensions().get::<Failure>();
+    if failure.is_some_and(|Failure(error)| error.is_throttled) {
+        *response.status_mut() = StatusCode::TOO_MANY_REQUESTS;
+    }
 }
 
 /// Writes the body of every error response, including those of axum and tower, and logs internal errors.

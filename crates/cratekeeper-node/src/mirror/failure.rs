@@ -12,8 +12,6 @@ use crate::exception_command::exception_command;
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// cargo shows 512 characters of an answer, which also contains the JSON around the message.
 const MESSAGE_BYTES_MAX: usize = 450;
-const SILENT: &str =
-    "the upstream does not answer, and this mirror has no copy. Try again in a moment.";
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
@@ -29,8 +27,14 @@ pub(crate) enum FailureKind {
     Missing,
     /// A rule forbids it.
     Denied,
-    /// The upstream or a part of this registry does not answer.
+    /// The upstream does not answer.
+    Silent { retry_after: Duration },
+    /// The upstream's rate limit lasts longer than clients wait.
+    Throttled { retry_after: Duration },
+    /// A part of this registry does not answer.
     Unavailable { retry_after: Duration },
+    /// This node has no space for a temporary file.
+    NoSpace,
     /// The upstream's answer cannot be used. The log has the reason.
     Unusable,
     /// The bytes of a tarball do not match its checksum.
@@ -42,6 +46,12 @@ impl MirrorFailure {
     pub(super) fn of_fault(fault: &Fault, what: &str, upstream: &UpstreamName) -> MirrorFailure {
         match fault {
             Fault::Missing => MirrorFailure::missing(what, upstream),
+            Fault::TakenDown(reason) => {
+                MirrorFailure::denied(what, &format!("{upstream} has taken it down: \"{reason}\""))
+            }
+            Fault::Unavailable { retry_after, .. } if fault.is_throttled() => {
+                MirrorFailure::throttled(*retry_after, what, upstream)
+            }
             Fault::Unavailable { retry_after, .. } => {
                 MirrorFailure::silent(*retry_after, what, upstream)
             }
@@ -139,14 +149,29 @@ impl MirrorFailure {
 
     fn silent(retry_after: Duration, what: &str, upstream: &UpstreamName) -> MirrorFailure {
         MirrorFailure {
-            kind: FailureKind::Unavailable { retry_after },
-            message: format!("cannot get {what} from {upstream}: {SILENT}"),
+            kind: FailureKind::Silent { retry_after },
+            message: format!(
+                "cannot get {what} from {upstream}: the upstream does not answer, and this mirror has no copy. Try again in a moment."
+            ),
         }
     }
 
-    /// Returns whether it is the upstream that does not answer, and not a part of this registry.
-    pub(super) fn is_silence(&self) -> bool {
-        self.message.ends_with(SILENT)
+    /// Only the log has the upstream's own text, which can name the mirror's account or the request of another client.
+    fn throttled(retry_after: Duration, what: &str, upstream: &UpstreamName) -> MirrorFailure {
+        MirrorFailure {
+            kind: FailureKind::Throttled { retry_after },
+            message: format!(
+                "cannot get {what} from {upstream}: this mirror has reached the upstream's rate limit, and has no copy. Try again later."
+            ),
+        }
+    }
+
+    pub(super) fn no_space(id: &PublicId) -> MirrorFailure {
+        let why = "this node has no space for a temporary file";
+        MirrorFailure {
+            kind: FailureKind::NoSpace,
+            ..MirrorFailure::here(&why, id.name(), id.upstream())
+        }
     }
 
     /// A part of this registry has failed.

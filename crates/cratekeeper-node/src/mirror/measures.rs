@@ -175,13 +175,13 @@ impl Measures {
         let is_paused = !self.upstream.health().pause().is_zero();
         let started = Instant::now();
         let answer = request.await;
-        // During a pause nothing is sent, so there is nothing to count.
-        if is_paused {
+        // A request that a pause has stopped was not sent, so there is nothing to count.
+        if is_paused && matches!(answer, Err(Fault::Unavailable { .. })) {
             return answer;
         }
         let outcome = match &answer {
             Ok(_) => "ok",
-            Err(Fault::Missing) => "missing",
+            Err(Fault::Missing | Fault::TakenDown(_)) => "missing",
             Err(Fault::Unavailable { .. }) => "unavailable",
             Err(Fault::Unusable(_)) => "unusable",
         };

@@ -17,6 +17,7 @@ use super::{Query, found, header};
 use crate::body::BodyLimits;
 use crate::client::{Answer, Upstream};
 use crate::fault::Fault;
+use crate::meaning::Resource;
 
 /// Maximum number of tags. Some registries send only 100 on a page.
 const TAGS_MAX: usize = 100_000;
@@ -48,7 +49,7 @@ impl Upstream {
     pub fn tags<'a>(&'a self, repository: &'a str) -> BoxFuture<'a, Result<Vec<String>, Fault>> {
         Box::pin(async move {
             let query = self.query(Method::GET, repository, "tags", "list")?;
-            let first = self.send_query(&self.shared.index_files, &query).await?;
+            let first = self.send_query(Resource::Metadata, &query).await?;
             let pages: Vec<Tags> = self.pages(query, first).await?;
             let lists = pages.into_iter().filter_map(|page| page.tags);
             let tags: Vec<String> = lists.flatten().collect();
@@ -67,7 +68,7 @@ impl Upstream {
     ) -> BoxFuture<'a, Result<Option<Bytes>, Fault>> {
         Box::pin(async move {
             let query = self.query(Method::GET, repository, "referrers", &digest.to_string())?;
-            let first = self.send_query(&self.shared.index_files, &query).await?;
+            let first = self.send_query(Resource::Metadata, &query).await?;
             if matches!(first.response.status().as_u16(), 400 | 404..=406 | 501) {
                 return Ok(None);
             }
@@ -101,7 +102,7 @@ impl Upstream {
             };
             query.url = url;
             // The first page has shown that the repository exists.
-            let asked = self.send_query(&self.shared.index_files, &query).await;
+            let asked = self.send_query(Resource::Metadata, &query).await;
             answer = asked.and_then(found).map_err(|fault| match fault {
                 Fault::Missing => invalid_list(),
                 other => other,

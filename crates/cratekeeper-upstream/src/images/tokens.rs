@@ -17,6 +17,7 @@ use crate::body::BodyLimits;
 use crate::client::{Request, Upstream, resolve_location};
 use crate::fault::Fault;
 use crate::health::PROBE_INTERVAL;
+use crate::meaning::Resource;
 
 /// Maximum number of repositories with a token. Clients can request any number of names.
 const REPOSITORIES_MAX: usize = 2_000;
@@ -135,7 +136,7 @@ impl Upstream {
             token: login.clone(),
         };
         let asked = Instant::now();
-        let answer = self.send(&self.shared.index_files, request).await?;
+        let answer = self.send(Resource::Metadata, request).await?;
         let status = answer.response.status();
         let failed = |advice: &str| {
             let problem = format!("the upstream's token service returned {status}{advice}");

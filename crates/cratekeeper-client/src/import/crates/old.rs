@@ -186,7 +186,7 @@ impl OldRegistry {
             Ok(()) => true,
             Err(Fault::Unavailable { .. }) => false,
             // Next to a Git index, there may be no `config.json`. Then any answer is enough.
-            Err(Fault::Missing | Fault::Unusable(_)) => self.folder.is_some(),
+            Err(_) => self.folder.is_some(),
         }
     }
 

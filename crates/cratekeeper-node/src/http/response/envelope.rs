@@ -72,7 +72,10 @@ pub(crate) async fn envelope(
     }
 
     let answering = async {
-        let response = answer(request).await;
+        let mut response = answer(request).await;
+        if matches!(protocol, Protocol::Images) {
+            error::pass_on_throttling(&mut response);
+        }
         error::render(response, &asked.id, protocol.error_body())
     };
     let mut response = answering.instrument(span.clone()).await;
