@@ -9,6 +9,8 @@ use tokio::time::Instant;
 
 /// Clocks that differ by less count as equal. Reports from other nodes can be late by a few seconds.
 pub(crate) const TOLERANCE: Duration = Duration::from_secs(10);
+/// A node that has not learned the time of a majority for this long uses its own clock.
+const AGREED_FOR: Duration = Duration::from_secs(60);
 
 /// The clock of this node.
 pub(crate) fn now_ms() -> u64 {
@@ -18,6 +20,29 @@ pub(crate) fn now_ms() -> u64 {
 
 pub(crate) fn differ(one_ms: u64, other_ms: u64) -> bool {
     millis(TOLERANCE) < one_ms.abs_diff(other_ms)
+}
+
+/// The time of a majority, as this node last learned it. It advances with the monotonic clock.
+#[derive(Debug, Default)]
+pub(crate) struct MajorityClock(Mutex<Option<(u64, Instant)>>);
+
+impl MajorityClock {
+    pub(crate) fn set(&self, time_ms: Option<u64>) {
+        *self.0.lock() = time_ms.map(|time_ms| (time_ms, Instant::now()));
+    }
+
+    pub(crate) fn agreed_ms(&self) -> Option<u64> {
+        let (time_ms, at) = (*self.0.lock())?;
+        let age = at.elapsed();
+        (age < AGREED_FOR).then(|| time_ms.saturating_add(millis(age)))
+    }
+
+    /// Returns the time of this node, unless it differs from that of a majority.
+    pub(crate) fn now_ms(&self) -> u64 {
+        let own_ms = now_ms();
+        let other = self.agreed_ms().filter(|agreed| differ(own_ms, *agreed));
+        other.unwrap_or(own_ms)
+    }
 }
 
 /// The clocks of the other nodes, as they reported them to this one. In between, each advances with the monotonic clock of this node, which

@@ -520,7 +520,8 @@ impl Cluster {
         self.node.health().is_draining()
     }
 
-    /// The time by which this node decides, in milliseconds since the Unix epoch. On the leader, it is that of a majority.
+    /// The time by which this node decides, in milliseconds since the Unix epoch. It is that of a majority, unless this node has had no
+    /// leader for a minute.
     pub fn time_ms(&self) -> u64 {
         self.node.decision_time_ms()
     }

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Answer, Client, Package, Upstream, figure};
+use cratekeeper_tests::{Answer, Client, Package, Upstream, figure, wait_until};
 use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -71,7 +71,7 @@ async fn all_nodes_return_the_same_verdict() {
     let young = json!([{ "name": "a day old", "hide": { "younger_than": "1d" } }]);
     set_rules(&nodes[0], young).await;
     match clocks.len() {
-        3 => clocks_matter_only_for_the_age(&nodes, &upstream, &clocks).await,
+        3 => a_majority_of_clocks_decides_the_age(&nodes, &upstream, &clocks).await,
         _ => figure("clocks", "skipped: libfaketime is not installed"),
     }
 }
@@ -106,19 +106,19 @@ async fn change_rules(nodes: &[Client]) {
     }
 }
 
-/// The last node's clock is a minute ahead. Its verdict differs only while a version becomes old enough.
-async fn clocks_matter_only_for_the_age(
+/// The last node's clock is an hour ahead. Verdicts change only when a majority follows.
+async fn a_majority_of_clocks_decides_the_age(
     nodes: &[Client],
     upstream: &Upstream,
     clocks: &[FakeClock],
 ) {
-    clocks[2].jump(60);
+    clocks[2].jump(3600);
     let crates = [
         ("young-crate", 2 * DAY / 3, [true, true, true]),
         (
             "ageing-crate",
-            DAY - Duration::from_secs(40),
-            [true, true, false],
+            DAY - Duration::from_secs(1800),
+            [true, true, true],
         ),
         ("old-crate", 2 * DAY, [false, false, false]),
     ];
@@ -126,10 +126,13 @@ async fn clocks_matter_only_for_the_age(
         upstream.add_published(&Package::new(name, "1.0.0"), &ago(age));
         assert_eq!(hidden(nodes, name).await, expected, "{name}");
     }
-    for (clock, ahead) in clocks.iter().zip([60, 60, 120]) {
+    for (clock, ahead) in clocks.iter().zip([3600, 0, 3600]) {
         clock.jump(ahead);
     }
-    assert_eq!(hidden(nodes, "ageing-crate").await, [false; 3]);
+    wait_until("all nodes free the version", async || {
+        hidden(nodes, "ageing-crate").await == [false; 3]
+    })
+    .await;
 }
 
 /// Returns whether each node hides a crate.

@@ -47,7 +47,20 @@ impl Node {
     /// The time by which this node decides, for example whether a token has expired.
     pub(crate) fn decision_time_ms(&self) -> u64 {
         let leader = self.member().filter(|member| member.leads());
-        leader.and_then(JoinedNode::time_ms).unwrap_or_else(now_ms)
+        let agreed_ms = leader.and_then(JoinedNode::time_ms);
+        agreed_ms.unwrap_or_else(|| self.state.clock.now_ms())
+    }
+
+    /// On the leader, passes the time of a majority to its heartbeats and its own state.
+    pub(crate) fn share_time(&self) {
+        if let Some(leader) = self.member().filter(|member| member.leads())
+            && let Some(time_ms) = leader.time_ms()
+        {
+            leader.peers.announced.set(Some(time_ms));
+            // A single voter is its own majority, also right after its clock was corrected.
+            let has_others = leader.voters().len() > 1;
+            self.state.clock.set(has_others.then_some(time_ms));
+        }
     }
 
     /// See `Cluster::deletion_time_ms`.

@@ -104,6 +104,12 @@ impl PeerRequests for ServedNode {
         })
     }
 
+    fn hear_time(&self, time_ms: u64) {
+        if let Some(node) = self.node.upgrade() {
+            node.state.clock.set(Some(time_ms));
+        }
+    }
+
     fn lacks(&self, entry: LogId) {
         if let Some(node) = self.node.upgrade() {
             node.stop_as_older_copy(entry);

@@ -63,6 +63,7 @@ pub(crate) async fn watch_contact(node: Arc<Node>) {
                 contact.hear(age);
             }
         }
+        node.share_time();
         contact.tick();
         let is_behind = node.health.has_caught_up() && contact.is_behind();
         let complains = node.cannot_call_leader();

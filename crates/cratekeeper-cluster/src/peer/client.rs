@@ -173,6 +173,7 @@ impl RaftNetworkV2<TypeConfig> for PeerTarget {
         let part = pb::AppendRequest {
             awaited: Some(self.network.peers.awaits(self.node, term)),
             without_majority: !self.network.peers.has_majority(term),
+            time_ms: self.network.peers.announced.agreed_ms(),
             ..append_to_pb(request, MESSAGE_BYTES_MAX / 2).swap_remove(0)
         };
         let call = client.append_entries(stamped(&stamp, part));

@@ -30,6 +30,7 @@ pub(super) fn append_to_pb(request: AppendRequest, limit: usize) -> Vec<pb::Appe
         committed: request.leader_commit.as_ref().map(log_id_to_pb),
         awaited: None,
         without_majority: false,
+        time_ms: None,
     };
     let mut current = part(request.prev_log_id.as_ref().map(log_id_to_pb));
     let (mut parts, mut bytes) = (Vec::new(), 0);

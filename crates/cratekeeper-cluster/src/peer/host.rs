@@ -88,6 +88,9 @@ pub(crate) trait PeerRequests: Send + Sync {
     /// The leader expects a log entry that this node has acknowledged to it, but that is missing here.
     fn lacks(&self, entry: LogId);
 
+    /// The leader has sent the time of a majority.
+    fn hear_time(&self, time_ms: u64);
+
     /// Returns the record of the node with this volume from this node's tarball store. The error describes what failed.
     fn record(&self, incarnation: String) -> BoxFuture<'static, Result<Option<Bytes>, String>>;
 

@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use super::reports::{About, AppliedReport, PeerReport};
-use crate::clock::Clocks;
+use crate::clock::{Clocks, MajorityClock};
 use crate::contact::{Patience, TICK};
 
 /// A node that does not show a write after this time is late.
@@ -75,6 +75,8 @@ pub(crate) struct Peers {
     patience: Patience,
     table: Mutex<Table>,
     pub(crate) clocks: Clocks,
+    /// The time that heartbeats carry.
+    pub(crate) announced: MajorityClock,
 }
 
 impl Peers {
@@ -83,6 +85,7 @@ impl Peers {
             patience,
             table: Mutex::default(),
             clocks: Clocks::default(),
+            announced: MajorityClock::default(),
         })
     }
 

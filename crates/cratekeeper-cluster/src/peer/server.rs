@@ -198,12 +198,16 @@ impl Peer for PeerCalls {
     ) -> Result<Response<pb::AppendReply>, Status> {
         let message = call.into_inner();
         let (is_awaited, without_majority) = (message.awaited, message.without_majority);
+        let time_ms = message.time_ms;
         let request = append_from_pb(message).map_err(malformed)?;
         let joined = self.host.joined()?;
         // A deposed leader may still send heartbeats.
         if !without_majority && joined.vote() <= request.vote {
             if is_awaited == Some(false) {
                 self.host.contact.lose();
+            }
+            if let Some(time_ms) = time_ms {
+                joined.requests.hear_time(time_ms);
             }
             self.host.contact.hear(Duration::ZERO);
         }

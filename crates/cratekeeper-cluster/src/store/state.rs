@@ -30,7 +30,7 @@ use super::upstream_files::UpstreamFiles;
 use super::version_log::VersionLog;
 
 use crate::api::{IndexFile, UpstreamFile};
-use crate::clock::now_ms;
+use crate::clock::MajorityClock;
 
 /// What is applied here. It is published after it is written and visible.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -44,6 +44,8 @@ pub(crate) struct State {
     pub(crate) generations: Generations,
     pub(crate) index_files: IndexFiles,
     pub(crate) upstream_files: UpstreamFiles,
+    /// The time for verdicts.
+    pub(crate) clock: MajorityClock,
     pub(crate) search_texts: SearchTexts,
     pub(crate) version_log: Mutex<VersionLog>,
     pub(crate) presented: PresentedCache,
@@ -82,6 +84,7 @@ impl State {
             generations,
             index_files: IndexFiles::new(index_cache_bytes),
             upstream_files: UpstreamFiles::default(),
+            clock: MajorityClock::default(),
             search_texts: SearchTexts::default(),
             version_log: Mutex::default(),
             presented: PresentedCache::default(),
@@ -127,13 +130,14 @@ impl State {
             return Ok(Some(file));
         }
         self.upstream_files
-            .render(&self.generations, krate, &policy, now_ms())
+            .render(&self.generations, krate, &policy, self.clock.now_ms())
     }
 
     /// Returns the policy for mirrored crates, as all verdicts need it.
     pub(crate) fn policy(&self) -> Result<CompletePolicy, StorageError> {
         let load = || Ok((self.folded(&StreamId::Policy)?, self.feature_level()?));
-        self.complete_policy.get(&self.generations, load, now_ms())
+        self.complete_policy
+            .get(&self.generations, load, self.clock.now_ms())
     }
 
     /// Returns whether `policy` returns without reading many crates.
@@ -156,7 +160,7 @@ impl State {
         krate: &UpstreamCrateId,
     ) -> Option<Arc<UpstreamFile>> {
         let parts_search = self.complete_policy.parts_search();
-        self.upstream_files.cached(krate, parts_search)
+        self.upstream_files.cached(krate, parts_search, &self.clock)
     }
 
     /// Returns the size of the index lines that `upstream_file` unpacks, which takes far less time. `None` if the crate was never recorded.

@@ -22,7 +22,7 @@ use super::folded::{Folded, head};
 use super::generation::Generations;
 use super::sized_cache::SizedCache;
 use crate::api::{DownloadRules, UpstreamFile, UpstreamTarball};
-use crate::clock::now_ms;
+use crate::clock::MajorityClock;
 
 /// Maximum memory of all files. This is enough for thousands of crates.
 pub(super) const BYTES_MAX: usize = 64 << 20;
@@ -55,9 +55,12 @@ impl UpstreamFiles {
         &self,
         krate: &UpstreamCrateId,
         parts_search: u64,
+        clock: &MajorityClock,
     ) -> Option<Arc<UpstreamFile>> {
         let file = self.files.lock().get(krate)?;
-        let is_current = file.next_change_ms.is_none_or(|change| now_ms() < change);
+        let is_current = file
+            .next_change_ms
+            .is_none_or(|change| clock.now_ms() < change);
         let has_parts = file.parts_search.is_none_or(|made| made == parts_search);
         (is_current && has_parts).then_some(file)
     }
@@ -264,7 +267,10 @@ mod tests {
         for (made, stays) in [(file(false), true), (file(true), false), (offline, false)] {
             files.files.lock().insert(krate.clone(), Arc::new(made));
             files.forget_licensed([&krate]);
-            assert_eq!(files.cached(&krate, 0).is_some(), stays);
+            assert_eq!(
+                files.cached(&krate, 0, &MajorityClock::default()).is_some(),
+                stays
+            );
         }
     }
 }

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use super::execute;
 use super::failure::MirrorFailure;
 use super::measures::{Anomaly, Measures, What};
-use super::open_retractions::{OpenRetractions, wall_clock_ms};
+use super::open_retractions::OpenRetractions;
 use crate::causes::with_causes;
 
 const RECORD_TIMEOUT: Duration = Duration::from_secs(15);
@@ -82,8 +82,8 @@ impl IndexReader {
     ) -> IndexReader {
         IndexReader {
             upstream,
+            retractions: OpenRetractions::new(cluster.clone(), Arc::clone(&measures)),
             cluster,
-            retractions: OpenRetractions::new(Arc::clone(&measures)),
             measures,
             registry,
             names,
@@ -312,7 +312,7 @@ pub(crate) fn is_private(cluster: &Cluster, krate: &UpstreamCrateId) -> Result<b
         None => false,
     };
     let policy = cluster.policy()?;
-    Ok(policy.keeps_private(krate, is_published, wall_clock_ms()))
+    Ok(policy.keeps_private(krate, is_published, cluster.time_ms()))
 }
 
 /// The upstream has answered, but its answer breaks a rule.

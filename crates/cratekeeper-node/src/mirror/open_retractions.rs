@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
+use cratekeeper_cluster::Cluster;
+use cratekeeper_domain::limits::RETRACTION_LASTS_MS;
 use cratekeeper_domain::{Retractions, UpstreamCrateId, Version};
 use parking_lot::Mutex;
 
 use super::measures::{Anomaly, Measures};
 
 pub(super) struct OpenRetractions {
+    cluster: Cluster,
     measures: Arc<Measures>,
     seen: Mutex<Seen>,
 }
@@ -22,8 +24,9 @@ struct Seen {
 }
 
 impl OpenRetractions {
-    pub(super) fn new(measures: Arc<Measures>) -> OpenRetractions {
+    pub(super) fn new(cluster: Cluster, measures: Arc<Measures>) -> OpenRetractions {
         OpenRetractions {
+            cluster,
             measures,
             seen: Mutex::default(),
         }
@@ -37,7 +40,12 @@ impl OpenRetractions {
         is_omitted: impl Fn(&Version) -> bool,
     ) -> BTreeSet<Version> {
         let mut seen = self.seen.lock();
-        seen.now_ms = seen.now_ms.max(wall_clock_ms());
+        let time_ms = self.cluster.time_ms();
+        // After a clock that was far ahead is corrected, nothing would last until that date.
+        if seen.now_ms.saturating_sub(time_ms) > RETRACTION_LASTS_MS {
+            *seen = Seen::default();
+        }
+        seen.now_ms = seen.now_ms.max(time_ms);
         let now_ms = seen.now_ms;
         let retracted = retracted.iter();
         let retracted = retracted.map(|version| (version.clone(), is_omitted(version)));
@@ -57,11 +65,4 @@ impl OpenRetractions {
     pub(super) fn open(&self) -> Vec<UpstreamCrateId> {
         self.seen.lock().retractions.open().cloned().collect()
     }
-}
-
-/// Unlike the monotonic clock, it also advances while the machine sleeps.
-pub(super) fn wall_clock_ms() -> u64 {
-    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH);
-    let since_epoch = since_epoch.unwrap_or_default();
-    u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
 }

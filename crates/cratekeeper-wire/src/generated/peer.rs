@@ -850,6 +850,9 @@ pub struct AppendRequest {
     /// sender still does.
     #[prost(bool, tag = "6")]
     pub without_majority: bool,
+    /// Only in heartbeats: the time of a majority, in milliseconds since 1970. Absent before release 0.5, and while the leader does not know it.
+    #[prost(uint64, optional, tag = "7")]
+    pub time_ms: ::core::option::Option<u64>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AppendReply {

@@ -94,16 +94,19 @@ impl Head {
         Tile::edge(self.size).zip(self.edge.iter().map(Vec::as_slice))
     }
 
-    /// Returns whether the last size was noted more than an hour ago.
+    /// Returns whether the last size was noted more than an hour ago, or by a clock that was ahead.
     pub fn is_note_due(&self, now_ms: u64) -> bool {
         let last = self.sizes.last();
-        last.is_none_or(|(at_ms, _)| at_ms.saturating_add(HOUR_MS) <= now_ms)
+        last.is_none_or(|(at_ms, _)| HOUR_MS <= at_ms.abs_diff(now_ms))
     }
 
     /// Notes the current size, if that is due.
     pub fn note_size(&mut self, now_ms: u64) {
         if !self.is_note_due(now_ms) {
             return;
+        }
+        for (at_ms, _) in &mut self.sizes {
+            *at_ms = now_ms.min(*at_ms);
         }
         self.sizes.push((now_ms, self.size));
         self.sizes.dedup_by(|(later_ms, _), (earlier_ms, _)| {
@@ -118,7 +121,7 @@ impl Head {
         let without = self.sizes.partition_point(|(_, size)| *size <= number);
         let first_with = self.sizes.get(without);
         let is_old = without == 0 && first_with.is_some();
-        (!is_old).then(|| first_with.map_or(now_ms, |(at_ms, _)| *at_ms))
+        (!is_old).then(|| first_with.map_or(now_ms, |(at_ms, _)| now_ms.min(*at_ms)))
     }
 
     /// Returns the sizes that registries may have from earlier bundles.
@@ -189,6 +192,18 @@ mod tests {
             let is_recent = now_ms - exact_ms < HOURLY_MS;
             let late_ms = known.published_ms(number, now_ms).unwrap() - exact_ms;
             assert!(late_ms <= if is_recent { 0 } else { DAY_MS }, "{number}");
+        }
+    }
+
+    #[test]
+    fn a_size_from_the_future_counts_as_noted_now() {
+        let mut known = head(100);
+        for (size, day) in [(100, 1), (110, 365), (120, 2)] {
+            known.size = size;
+            known.note_size(day * DAY_MS);
+        }
+        for number in [105, 115] {
+            assert_eq!(known.published_ms(number, 9 * DAY_MS), Some(2 * DAY_MS));
         }
     }
 

@@ -28,7 +28,7 @@ use crate::http::request::body::read_json;
 use crate::http::request::caller::Caller;
 use crate::http::request::extractors::{Admin, KnownReader, Reader};
 use crate::http::schema::MirroredVersionPath;
-use crate::http::time::{now_ms, rfc3339};
+use crate::http::time::rfc3339;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::{Mirror, MirrorFailure, is_private};
 
@@ -61,6 +61,7 @@ fn crates_to_api(mirror: &Mirror, public_url: &str) -> Upstream {
     Upstream {
         index: format!("sparse+{public_url}/upstream/{}/index/", mirror.name),
         source: mirror.lock_source(),
+        full: mirror.is_full(),
         ..state_to_api(&mirror.name, mirror.is_offline(), &mirror.health())
     }
 }
@@ -75,6 +76,7 @@ fn public_to_api(mirror: &PublicMirror, app: &App) -> Upstream {
             .is_in_osv()
             .then(|| app.mirrors.osv.has_source()),
         free_bytes: Some(mirror.files.free_bytes()),
+        full: mirror.files.is_full(),
         index: match upstream.format() {
             Format::Pypi => format!("{public_url}/pypi/simple/"),
             Format::Go => format!("{public_url}/go"),
@@ -97,6 +99,7 @@ fn state_to_api(name: &UpstreamName, offline: bool, health: &Health) -> Upstream
         format: None,
         has_advisories: None,
         free_bytes: None,
+        full: false,
         index: String::new(),
         source: String::new(),
         offline,
@@ -148,8 +151,9 @@ pub(crate) async fn version(
             });
         };
         let policy = app.cluster.policy()?;
-        let mut answer = version_to_api(&recorded, &policy.about(&krate));
-        if policy.keeps_private(&krate, false, now_ms()) {
+        let now_ms = app.cluster.time_ms();
+        let mut answer = version_to_api(&recorded, &policy.about(&krate), now_ms);
+        if policy.keeps_private(&krate, false, now_ms) {
             answer.verdict = "denied".to_owned();
             answer.rule = Some(PRIVATE_NAMES.to_owned());
             answer.refused_by = vec![PRIVATE_NAMES.to_owned()];
@@ -157,7 +161,7 @@ pub(crate) async fn version(
         }
         if sees_logins {
             let line = &recorded.line;
-            answer.refused_parts = refused_parts(&app.cluster, &policy, &krate, line, now_ms())?;
+            answer.refused_parts = refused_parts(&app.cluster, &policy, &krate, line, now_ms)?;
         }
         let all_uses = app.cluster.uses(&krate)?.into_iter();
         let uses = all_uses.filter(|first| first.version == version);
@@ -195,8 +199,12 @@ pub(super) fn verdict_to_api(verdict: Verdict) -> (String, Option<String>, Optio
     (name.to_owned(), rule, until_ms.map(rfc3339))
 }
 
-fn version_to_api(recorded: &UpstreamVersion, policy: &CratePolicy<'_>) -> MirroredVersion {
-    let (line, facts, now_ms) = (&recorded.line, recorded.facts(), now_ms());
+fn version_to_api(
+    recorded: &UpstreamVersion,
+    policy: &CratePolicy<'_>,
+    now_ms: u64,
+) -> MirroredVersion {
+    let (line, facts) = (&recorded.line, recorded.facts());
     let (verdict, rule, until) = verdict_to_api(policy.verdict(&facts, now_ms));
     let received = recorded.refused.as_ref();
     let matching = policy.matching(&facts, now_ms);

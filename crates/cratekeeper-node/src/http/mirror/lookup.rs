@@ -10,7 +10,7 @@ use cratekeeper_domain::{Feature, UpstreamCrateId, Verdict, Version};
 use crate::app::App;
 use crate::http::error::ApiError;
 use crate::http::request::caller::Caller;
-use crate::http::time::{now_ms, rfc3339};
+use crate::http::time::rfc3339;
 use crate::mirror::{
     FRESH_FOR, FailureKind, Mirror, MirrorFailure, MirroredTarball, Origin, UPDATE_FRESH_FOR,
     is_private,
@@ -162,7 +162,10 @@ pub(crate) fn hides_own(
     };
     Ok(app.cluster.has_crate(&name)?
         && !app.cluster.can_see(&app.visibility(caller), &name)?
-        && !app.cluster.policy()?.keeps_private(krate, false, now_ms()))
+        && !app
+            .cluster
+            .policy()?
+            .keeps_private(krate, false, app.cluster.time_ms()))
 }
 
 /// Returns the tarball of a version, unless a rule refuses it. Every download comes through here, also that of a stored tarball.

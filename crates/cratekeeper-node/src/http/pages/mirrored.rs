@@ -34,7 +34,7 @@ pub(super) async fn listing(
     asked: Option<String>,
 ) -> Result<Listing, ApiError> {
     let krate = requested(visit, upstream, name)?;
-    let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
+    let (app, now_ms) = (Arc::clone(&visit.app), visit.app.cluster.time_ms());
     let mirror = visit.app.mirrors.get(krate.upstream().as_str());
     let mut listing = look_through(move || read(&app, krate, asked.as_deref(), now_ms)).await?;
     listing.answer.obstacle = obstacle(&visit.app, mirror, &listing).await?;

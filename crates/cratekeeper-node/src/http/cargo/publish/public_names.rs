@@ -13,7 +13,6 @@ use tokio::time::{Instant, timeout_at};
 use crate::app::App;
 use crate::exception_command::exception_command;
 use crate::http::error::ApiError;
-use crate::http::time::now_ms;
 use crate::mirror::Mirror;
 
 /// Maximum wait for all upstreams. cargo waits 30 seconds for the answer to a publish.
@@ -136,7 +135,7 @@ async fn effect(app: &App, namesake: &Namesake<'_>, deadline: Instant) -> Effect
     ) else {
         return Effect::Nothing;
     };
-    let now_ms = now_ms();
+    let now_ms = app.cluster.time_ms();
     if policy.keeps_private(krate, false, now_ms) {
         return Effect::Nothing;
     }

@@ -69,7 +69,11 @@ async fn load(
     name: &str,
 ) -> Result<(UpstreamCrateId, Recorded), ApiError> {
     let krate = requested(visit, upstream, name)?;
-    let (app, id, now_ms) = (Arc::clone(&visit.app), krate.clone(), visit.now_ms());
+    let (app, id, now_ms) = (
+        Arc::clone(&visit.app),
+        krate.clone(),
+        visit.app.cluster.time_ms(),
+    );
     let recorded = look_through(move || read(&app, &id, now_ms)).await?;
     Ok((krate, recorded))
 }

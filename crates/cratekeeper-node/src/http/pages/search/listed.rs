@@ -16,7 +16,6 @@ use crate::http::pages::upstream::usability;
 use crate::http::request::look_through::not_prepared;
 use crate::http::request::lookup::crates::visible;
 use crate::http::request::lookup::visible_parts;
-use crate::http::time::now_ms;
 
 /// Returns `None` if the package has changed since a search has returned its name, and no longer belongs into the list.
 pub(super) fn list_found(
@@ -123,7 +122,7 @@ fn list_mirrored(app: &App, krate: UpstreamCrateId) -> Result<Option<ListedPacka
         return Ok(None);
     };
     let policy = app.cluster.policy()?;
-    let verdicts = CrateVerdicts::new(&krate, &recorded, &policy, now_ms());
+    let verdicts = CrateVerdicts::new(&krate, &recorded, &policy, app.cluster.time_ms());
     if verdicts.is_private {
         return Ok(None);
     }

@@ -9,7 +9,6 @@ use tokio::time::{Instant, sleep};
 
 use super::{Checksums, DATABASE, LATEST, Source};
 use crate::mirror::failure::MirrorFailure;
-use crate::mirror::open_retractions::wall_clock_ms;
 
 /// Interval in which a node reads the head that others have written, and the leader checks whether a size is due.
 const READ_INTERVAL: Duration = Duration::from_secs(60);
@@ -26,7 +25,7 @@ impl Checksums {
             let is_leader = self.cluster.is_leader();
             // Each failure is logged where it happens, and only makes versions look younger.
             if let Ok((head, _)) = self.storage.load_head().await
-                && head.is_none_or(|head| head.is_note_due(wall_clock_ms()))
+                && head.is_none_or(|head| head.is_note_due(self.cluster.time_ms()))
                 && is_leader
                 && !self.upstream.is_offline()
             {
@@ -52,7 +51,7 @@ impl Checksums {
         signed: &str,
         source: Source<'_>,
     ) -> Result<Arc<Head>, MirrorFailure> {
-        let note = |head: &mut Head| head.note_size(wall_clock_ms());
+        let note = |head: &mut Head| head.note_size(self.cluster.time_ms());
         Box::pin(self.grow_and_note(signed, source, note)).await
     }
 
