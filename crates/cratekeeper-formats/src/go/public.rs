@@ -4,6 +4,7 @@ mod excerpt;
 mod hash;
 mod head;
 mod record;
+mod retraction_note;
 mod tiles;
 
 use cratekeeper_domain::Rejection;
@@ -17,6 +18,7 @@ pub use excerpt::Excerpt;
 pub use hash::hash_of;
 pub use head::{Head, Tree};
 pub use record::Record;
+pub use retraction_note::RetractionNote;
 pub use tiles::{Hash, Tile};
 
 /// Maximum size of the description of a version. With its repository and commit, it has about 250 bytes.

@@ -30,6 +30,12 @@ impl Retractions {
         Retractions(ranges)
     }
 
+    /// Returns lines that [`Retractions::parse`] reads.
+    pub(super) fn lines(&self) -> impl Iterator<Item = String> {
+        let ranges = self.0.iter();
+        ranges.map(|(first, last)| format!("retract [v{first}, v{last}]\n"))
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

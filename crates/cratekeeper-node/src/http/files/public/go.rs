@@ -18,11 +18,11 @@ use crate::http::files::request::PackageRequest;
 use crate::http::limits::GO_INFOS_KEPT_BYTES_MAX;
 use crate::http::request::lookup::public_packages::{find_public, find_public_for};
 use crate::http::response::caching::shared_access;
-use crate::http::time::now_ms;
 use crate::kept::Kept;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
 use crate::mirror::public::go_queries::LATEST;
+use crate::mirror::public::go_retractions::omit_retracted;
 use crate::mirror::public::verdicts::PublicVerdicts;
 use crate::mirror::public::work::heavy;
 use crate::mirror::{FailureKind, MirrorFailure};
@@ -81,13 +81,22 @@ fn missing(mirror: &PublicMirror, module: &str, part: &Part) -> MirrorFailure {
 
 async fn versions(request: &PackageRequest, module: &str) -> Result<Option<Response>, ApiError> {
     let found = find_public(&request.app, &request.reader()?, Format::Go, module).await?;
-    if let Some((mirror, id)) = found
-        && let Err(failure) = mirror.date_highest_go_versions(&id).await
-        && failure.kind != FailureKind::Missing
-    {
-        return Err(failure.into());
+    if let Some((mirror, id)) = found {
+        match mirror.date_highest_go_versions(&id).await {
+            Ok(()) => {
+                mirror
+                    .note_go_retractions(&id, verdicts(request, &id)?)
+                    .await
+            }
+            Err(failure) if failure.kind == FailureKind::Missing => {}
+            Err(failure) => return Err(failure.into()),
+        }
     }
     list(request, Format::Go, module, Subject::Inventory).await
+}
+
+fn verdicts(request: &PackageRequest, id: &PublicId) -> Result<PublicVerdicts, MirrorFailure> {
+    PublicVerdicts::read(&request.app.cluster, &request.app.mirrors.osv, id)
 }
 
 /// Answers with the description of a version. That is no use of it.
@@ -131,10 +140,17 @@ async fn latest(
         Err(it) if matches!(it.kind, FailureKind::Denied | FailureKind::Missing) => it,
         found => return found,
     };
-    let versions = mirror.documents.recorded(id).await?.unwrap_or_default();
-    let verdicts = PublicVerdicts::read(&request.app.cluster, &request.app.mirrors.osv, id)?;
+    mirror.note_go_retractions(id, verdicts(request, id)?).await;
+    let Some(document) = mirror.documents.stored(id).await? else {
+        return Err(failure);
+    };
+
+    let (verdicts, package) = (verdicts(request, id)?, id.clone());
+    let now_ms = request.app.cluster.time_ms();
     let choosing = heavy(move || {
-        let (standings, _) = verdicts.standings(&versions, now_ms());
+        let versions = &document.versions;
+        let (mut standings, _) = verdicts.standings(versions, now_ms);
+        omit_retracted(&mut standings, &package, &document, &verdicts, now_ms);
         let names = versions.versions.iter().map(|it| it.version.as_str());
         let free = preferred(names.filter(|it| *standings.of(it) == Standing::Free));
         free.first().map(|it| (*it).to_owned())
