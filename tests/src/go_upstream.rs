@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 use toml::Table;
 
 use crate::file_upstream::FileUpstream;
+use crate::http_server::Reply;
 use crate::wheel::zip;
 
 const DATABASE: &str = "sum.example.net";
@@ -51,7 +52,18 @@ impl GoUpstream {
 
     /// Adds a version whose commit is years old. Its package `lib` imports that of each dependency, and has the constant `Version`.
     pub fn publish(&self, module: &str, version: &str, dependencies: &[(&str, &str)]) {
-        let mut go_mod = format!("module {module}\n");
+        self.publish_with(module, version, dependencies, "");
+    }
+
+    /// The same with further lines in its `go.mod`.
+    pub fn publish_with(
+        &self,
+        module: &str,
+        version: &str,
+        dependencies: &[(&str, &str)],
+        lines: &str,
+    ) {
+        let mut go_mod = format!("module {module}\n{lines}");
         let mut source = "package lib\n".to_owned();
         for (name, needed) in dependencies {
             go_mod += &format!("require {name} {needed}\n");
@@ -88,6 +100,26 @@ impl GoUpstream {
         let info = format!(r#"{{"Version":"{version}","Time":"2020-01-01T00:00:00Z"}}"#);
         let escaped = escape(&format!("/{module}/{path}"));
         self.files.write_document(&escaped, info);
+    }
+
+    /// Returns 404 for the list and keeps all versions, as the public proxy does if it cannot reach the repository.
+    pub fn forget_list(&self, module: &str) {
+        for path in ["@v/list", "@latest"] {
+            self.files.remove(&escape(&format!("/{module}/{path}")));
+        }
+    }
+
+    /// Refuses these paths below a module as the public proxy refuses malware, until the upstream recovers.
+    pub fn take_down(&self, module: &str, paths: &[&str]) {
+        for path in paths {
+            let refusal =
+                Reply::body("SECURITY ERROR\nThis module is malicious.\n").with_status(403);
+            let whole = escape(&format!("/{module}/{path}"));
+            self.files.reply(
+                &whole,
+                refusal.header("content-type", "text/plain; charset=utf-8"),
+            );
+        }
     }
 
     /// Adds records about other modules.

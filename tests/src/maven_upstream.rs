@@ -57,9 +57,14 @@ impl MavenUpstream {
         self.list(artifact);
     }
 
+    /// Writes a list with only this version and keeps all files, as Maven Central sometimes does.
+    pub fn forget_all_but(&self, artifact: &str) {
+        self.versions.lock().remove(&list_path(artifact));
+        self.list(artifact);
+    }
+
     fn list(&self, artifact: &str) {
-        let [group, name, version] = coordinates(artifact);
-        let path = format!("/{}/{name}/maven-metadata.xml", group.replace('.', "/"));
+        let ([.., version], path) = (coordinates(artifact), list_path(artifact));
         let mut all = self.versions.lock();
         let versions = all.entry(path.clone()).or_default();
         versions.push(format!("<version>{version}</version>"));
@@ -125,6 +130,11 @@ impl MavenUpstream {
             all.concat()
         )
     }
+}
+
+fn list_path(artifact: &str) -> String {
+    let [group, name, _] = coordinates(artifact);
+    format!("/{}/{name}/maven-metadata.xml", group.replace('.', "/"))
 }
 
 fn coordinates(artifact: &str) -> [&str; 3] {

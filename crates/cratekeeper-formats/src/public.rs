@@ -6,7 +6,9 @@ mod document;
 mod file;
 mod integrity;
 mod inventory;
+mod omission;
 mod standing;
+mod unhashed;
 mod versions;
 
 pub use algorithm::{Algorithm, Hasher};
@@ -15,5 +17,7 @@ pub use document::{Merged, PublicDocument, accept, merge, read, read_record};
 pub use file::{Address, ChangedFile, ListedFile};
 pub use integrity::{Integrity, IntegrityCheck};
 pub use inventory::{Inventory, InventoryFile, InventoryVersion, list_path};
+pub use omission::Omission;
 pub use standing::{Standing, Standings};
+pub use unhashed::seems_complete;
 pub use versions::{PublicVersion, PublicVersions};

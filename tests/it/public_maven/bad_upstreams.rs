@@ -107,6 +107,7 @@ async fn only_listed_versions_are_removed(
     assert_eq!(versions(admin, "cut").await, ["1.0", "2.0"]);
 
     upstream.files.write_document(&list, shorter);
+    upstream.files.remove("/org/example/cut/2.0/");
     check_list(admin, upstream, "cut").await;
     assert_eq!(versions(admin, "cut").await, ["1.0", "2.0"]);
     clocks.jump(16 * 60);

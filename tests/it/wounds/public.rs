@@ -7,12 +7,15 @@ use super::{Detector, Stage};
 use crate::closed_registries::closed_npm;
 use crate::closed_registries::installs::one_bundle_is_enough;
 use crate::closed_registries::later_bundles::no_tag_moves_back;
+use crate::closed_registries::restores::malware_stays_denied;
+use crate::mirror::full_volume::copies_leave_free_space;
 use crate::public::mirroring_npm;
 use crate::public::names::a_lonely_node_sends_no_new_name;
 use crate::public::older_lists::{lists_never_lose_a_rule, older_answers_drop_no_version};
 use crate::public_go::ages::forged_numbers_are_refused;
 use crate::public_go::mirroring_go;
 use crate::public_go::names::cached_names_become_private;
+use crate::public_go::removals::{short_lists_remove_nothing, takedowns_are_removals};
 use crate::public_maven::mirroring_maven;
 use crate::public_maven::names::own_groups_stay_here;
 use crate::public_maven::rules::young_versions_are_refused;
@@ -24,6 +27,14 @@ use crate::public_ruby::mirroring_gems;
 use crate::public_ruby::names::files_reveal_no_private_name;
 
 pub(super) const DETECTORS: &[Detector] = &[
+    Detector {
+        name: "public downloads on a small volume",
+        scenario: |stage| {
+            let setup = Setup::nodes(1).wounded(stage.wound);
+            copies_leave_free_space(setup, stage.scratch).boxed_local()
+        },
+        wounds: &[("mirror-ignores-free-space", "fills the volume")],
+    },
     Detector {
         name: "a new npm name and a node without a majority",
         scenario: |stage| new_private_name(stage).boxed_local(),
@@ -79,6 +90,19 @@ pub(super) const DETECTORS: &[Detector] = &[
         wounds: &[("go-record-without-a-proof", "a forged number counts")],
     },
     Detector {
+        name: "lists of Maven and Go that forget versions",
+        scenario: |stage| short_lists(stage).boxed_local(),
+        wounds: &[("short-list-removes-versions", "a short list removes")],
+    },
+    Detector {
+        name: "a Go proxy that takes malware down",
+        scenario: |stage| takedowns(stage).boxed_local(),
+        wounds: &[
+            ("takedown-is-no-removal", "taken down is refused"),
+            ("unlisted-module-is-never-checked", "taken down is refused"),
+        ],
+    },
+    Detector {
         name: "young versions of a Maven artifact in use",
         scenario: |stage| young_artifact(stage).boxed_local(),
         wounds: &[("one-use-frees-all-versions", "org.example:lib:1.2.pom")],
@@ -89,11 +113,29 @@ pub(super) const DETECTORS: &[Detector] = &[
         wounds: &[("own-gems-listed-last", "does not only grow")],
     },
     Detector {
+        name: "restores of an air-gapped registry that has malware",
+        scenario: |stage| restored_malware(stage).boxed_local(),
+        wounds: &[
+            ("changed-metadata-not-backed-up", "has old advisories"),
+            ("lost-advisories-free-malware", "malware is served"),
+        ],
+    },
+    Detector {
         name: "a closed network",
         scenario: |stage| closed_network(stage).boxed_local(),
         wounds: &[("offline-list-ignores-copies", "npm install")],
     },
 ];
+
+async fn short_lists(stage: Stage) {
+    let wounded = |setup: Setup| setup.wounded(stage.wound);
+    Box::pin(short_lists_remove_nothing(stage.scratch, wounded)).await;
+}
+
+async fn takedowns(stage: Stage) {
+    let start = async move |setup: Setup| stage.start(setup).await;
+    Box::pin(takedowns_are_removals(start)).await;
+}
 
 async fn young_artifact(stage: Stage) {
     let upstream = MavenUpstream::start().await;
@@ -104,6 +146,11 @@ async fn young_artifact(stage: Stage) {
 async fn growing_list(stage: Stage) {
     let start = async move |setup: Setup| stage.start(setup).await;
     Box::pin(new_names_are_appended(start)).await;
+}
+
+async fn restored_malware(stage: Stage) {
+    let start = async move |setup: Setup| stage.start(setup).await;
+    Box::pin(malware_stays_denied(start)).await;
 }
 
 async fn closed_network(stage: Stage) {

@@ -131,6 +131,28 @@ impl Inventory {
         self.versions.iter().rfind(|it| it.version == version)
     }
 
+    /// Returns the latest time that the mirror itself has given to a version.
+    pub fn last_sight_ms(&self) -> Option<u64> {
+        let times = self.versions.iter().map(|version| match version.number {
+            Some(_) => version.published_ms,
+            None => version.seen_ms,
+        });
+        times.max().flatten()
+    }
+
+    /// Returns the inventory in which none of these times is later than `now_ms`.
+    #[must_use]
+    pub fn seen_by(&self, now_ms: u64) -> Inventory {
+        let mut corrected = self.clone();
+        for version in &mut corrected.versions {
+            version.seen_ms = version.seen_ms.min(Some(now_ms));
+            if version.number.is_some() {
+                version.published_ms = version.published_ms.min(Some(now_ms));
+            }
+        }
+        corrected
+    }
+
     /// Returns the versions that our list has.
     pub fn offered<'a>(
         &'a self,

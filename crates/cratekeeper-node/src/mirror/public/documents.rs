@@ -11,6 +11,7 @@ mod merging;
 mod probing;
 mod record;
 mod records;
+mod removals;
 mod retractions;
 
 use std::sync::Arc;
@@ -19,10 +20,11 @@ use std::time::Duration;
 
 use cratekeeper_domain::{Format, PublicId, UpstreamName};
 use cratekeeper_formats::public::{Integrity, PublicVersions, list_path};
+use cratekeeper_upstream::FILE_HEAD_TIMEOUT;
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::owner::{must_be_enabled, must_be_public};
@@ -39,7 +41,12 @@ use records::Records;
 
 /// Maximum wait of a client that has no alternative. Load balancers often give up after 30 seconds.
 const WAIT_MAX: Duration = Duration::from_secs(25);
-/// Time between the first two attempts of such a client. It doubles up to the maximum.
+/// The same for one attempt with Maven or Go, which the time limits of its requests end. Go's proxy needs up to a minute for a path that it has
+/// not cached (golang/go#73403), and a Maven proxy can load a whole file before it answers.
+const PROBE_WAIT_MAX: Duration = FILE_HEAD_TIMEOUT;
+/// Maximum wait for such an attempt, if the upstream has answered about the same path before.
+pub(super) const REPEAT_WAIT_MAX: Duration = Duration::from_secs(10);
+/// Time between the first two attempts of a client without an alternative. It doubles up to the maximum.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(4);
 /// Maximum wait for a document that has begun to arrive, if there is an older one. That can be weeks old, and lack what other new lists need.
@@ -102,8 +109,9 @@ struct Shared {
     /// When a check last found that a package has no list to check.
     unlisted: Mutex<Recent<PublicId, Instant>>,
     running: SharedTasks<(PublicId, Question), Progress>,
-    /// Checks of documents that are not in memory, and that no client waits for.
+    /// Checks of documents for which no client waits, and the permits for them.
     unread: SharedTasks<PublicId, ()>,
+    background: Semaphore,
     /// When the upstream last answered which question. A restart costs one conditional request for each document.
     recent: Mutex<Recent<(PublicId, Question), Instant>>,
     /// When [`Documents::rechecked`] has last waited in vain.
@@ -126,6 +134,7 @@ impl Documents {
                 records: Records::new(&prober.name, &prober.store),
                 brake: Mutex::default(),
                 budget: Mutex::default(),
+                asked_ms: Mutex::default(),
             },
             prober: Arc::clone(prober),
             probing: SharedTasks::new(),
@@ -133,6 +142,7 @@ impl Documents {
             unlisted: Mutex::default(),
             running: SharedTasks::new(),
             unread: SharedTasks::new(),
+            background: Semaphore::new(background::CONCURRENT_MAX),
             recent: Mutex::default(),
             timed_out: Mutex::default(),
             readings: Mutex::default(),
@@ -209,7 +219,7 @@ impl Documents {
     ) -> BoxFuture<'a, Result<(Arc<Document>, Origin), MirrorFailure>> {
         Box::pin(async move {
             let found = self.known(id, seen.unwrap_or(0)).await?;
-            let known = match (found, need) {
+            let known = match (self.with_past_sights(id, found).await, need) {
                 (found, _) if id.format() == Format::Image => {
                     let record = found.ok_or_else(|| missing(id))?;
                     return Ok((Arc::clone(&record.document), Origin::Cache));
@@ -225,7 +235,7 @@ impl Documents {
             };
             let document = Arc::clone(&known.document);
             match need {
-                _ if need.is_missing_in(&document) => self.whole(id, need, document).await,
+                _ if need.is_missing_in(&document) => self.whole(id, need, known).await,
                 Need::File(_) => Ok((document, Origin::Cache)),
                 Need::Fresh | Need::Version(_) if seen < Some(document.revision) => {
                     Ok(self.update(id, document, FRESH_FOR).await)
@@ -297,8 +307,7 @@ impl Documents {
             return Ok(known);
         }
         // No answer of the upstream shows that someone has accepted the file, or imported a bundle, through another node.
-        let loaded = records.load(id).await.ok();
-        Ok(loaded.and_then(|it| it.record).or(known))
+        Ok(records.newest(id, known).await)
     }
 
     fn is_reading_due(&self, id: &PublicId, fresh_for: Duration) -> bool {
@@ -327,7 +336,7 @@ impl Documents {
         }
         let document = self.persist(id, || self.join(id, question)).await?;
         if document.is_empty() {
-            return Err(missing(id));
+            return Err(self.takedown(id).unwrap_or_else(|| missing(id)));
         }
         Ok(document)
     }
@@ -342,11 +351,23 @@ impl Documents {
         let mut interval = RETRY_INTERVAL;
         loop {
             let left = || deadline.saturating_duration_since(Instant::now());
-            let result = result_of(id, join(), left()).await;
+            let patience = if self.is_no_module(id) && self.0.checker.upstream.health().failures > 0
+            {
+                REPEAT_WAIT_MAX
+            } else if is_probed(id.format()) {
+                PROBE_WAIT_MAX
+            } else {
+                left()
+            };
+            let result = result_of(id, join(), patience).await;
+
             let pause = self.0.checker.upstream.health().pause().max(interval);
             match &result {
                 Err(_) if self.is_no_module(id) => return result,
-                Err(failure) if failure.is_silence() && pause < left() => sleep(pause).await,
+                Err(MirrorFailure {
+                    kind: FailureKind::Silent { .. },
+                    ..
+                }) if pause < left() => sleep(pause).await,
                 Err(failure) if failure.kind == FailureKind::Unusable => {
                     Box::pin(self.record_refusal(id)).await;
                     return result;
@@ -401,11 +422,11 @@ impl Documents {
         &self,
         id: &PublicId,
         need: Need<'_>,
-        known: Arc<Document>,
+        record: Arc<Record>,
     ) -> Result<(Arc<Document>, Origin), MirrorFailure> {
+        let known = Arc::clone(&record.document);
         // The client may have its list from another node.
-        let loaded = self.0.checker.records.load(id).await.ok();
-        if let Some(shared) = loaded.and_then(|it| it.record)
+        if let Some(shared) = self.0.checker.records.newest(id, Some(record)).await
             && !need.is_missing_in(&shared.document)
         {
             return Ok((Arc::clone(&shared.document), Origin::Upstream));

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::Documents;
 use super::checking::Checker;
 use super::record::Record;
-use crate::mirror::open_retractions::wall_clock_ms;
 
 /// Maximum number of missing files in a record. The oldest ones are forgotten first.
 const FILES_MAX: usize = 500;
@@ -113,7 +112,7 @@ impl Checker {
         change: impl Fn(&mut Absences) + Send + Sync + 'static,
     ) {
         let has_record = self.records.in_memory(id).is_some();
-        if !has_record && !self.budget.lock().spend(wall_clock_ms()) {
+        if !has_record && !self.budget.lock().spend(self.cluster.time_ms()) {
             return;
         }
         let format = id.format();

@@ -1,4 +1,4 @@
-//! Changes records without a list of the upstream: after probes, and for callers that keep a document of their own.
+//! Replaces records, while other nodes may do the same.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,16 +8,19 @@ use cratekeeper_formats::public::{PublicDocument, read_record};
 use tokio::time::sleep;
 
 use super::Documents;
-use super::checking::{CONTENDED, Checker, failed};
+use super::checking::{Checker, failed};
 use super::record::{Document, Record, Unreadable};
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::public::owner::must_be_public;
 use crate::mirror::public::work::heavy;
 
 /// Maximum number of attempts. A build requests many versions of one Go module at the same time, through all nodes.
-pub(super) const ATTEMPTS_MAX: u32 = 20;
+const ATTEMPTS_MAX: u32 = 20;
 /// The pause grows by this with each attempt, so that the other node can finish its changes.
-pub(super) const PAUSE_STEP: Duration = Duration::from_millis(5);
+const PAUSE_STEP: Duration = Duration::from_millis(5);
+const CONTENDED: &str = "other nodes keep replacing its record";
+/// A first sight that is further in the future comes from a wrong clock.
+const AHEAD_MS_MAX: u64 = 60 * 60 * 1000;
 
 impl Documents {
     /// Replaces the document with the JSON that `change` returns, and returns the result. If another node was faster, `change` runs again on that
@@ -46,6 +49,40 @@ impl Documents {
         let (record, _) = rewriting.await?;
         Ok(record.map(|it| Arc::clone(&it.document)))
     }
+
+    /// Corrects first sights in the future. Rules would hold their versions back until then.
+    pub(super) async fn with_past_sights(
+        &self,
+        id: &PublicId,
+        known: Option<Arc<Record>>,
+    ) -> Option<Arc<Record>> {
+        let Some(last_ms) = known.as_ref()?.document.last_sight_ms else {
+            return known;
+        };
+        let cluster = &self.0.checker.cluster;
+        let is_behind = |now_ms: &u64| AHEAD_MS_MAX <= last_ms.saturating_sub(*now_ms);
+        if !is_behind(&cluster.time_ms()) {
+            return known;
+        }
+
+        // A clock that is behind would make young versions old forever. Only the leader can rule that out.
+        let trusted_ms = if cluster.is_alone() {
+            Some(cluster.time_ms())
+        } else {
+            cluster.deletion_time_ms()
+        };
+        let Some(now_ms) = trusted_ms.filter(is_behind) else {
+            return Box::pin(self.0.checker.records.newest(id, known)).await;
+        };
+
+        let amending = self.amend(id, move |content| match content {
+            Some(PublicDocument::Inventory(_, all)) => Ok(Some(all.seen_by(now_ms).to_json())),
+            _ => Ok(None),
+        });
+        // The log has the reason of a failure, and the next request tries again.
+        drop(Box::pin(amending).await);
+        self.0.checker.records.in_memory(id).or(known)
+    }
 }
 
 impl Checker {
@@ -59,16 +96,41 @@ impl Checker {
         + Sync
         + 'static,
     ) -> Result<(Option<Arc<Record>>, Option<T>), MirrorFailure> {
-        let (change, _turn) = (Arc::new(change), self.records.turn(id).await);
-        let mut known = self.records.get(id).await?;
+        let change = Arc::new(change);
+        let known = self.records.get(id).await?;
+        let rewriting = self.rewrite_with(id, known, |before| {
+            let shared = Arc::clone(&change);
+            async move {
+                let changing = heavy(move || shared(before.as_deref()));
+                let changed = changing.await.map_err(|error| failed(id, &error))?;
+                changed.map_err(|reason| failed(id, &reason))
+            }
+        });
+        rewriting.await
+    }
+
+    /// The same for a `change` that does not block. `read` is the record that the caller has found.
+    pub(super) async fn rewrite_with<T, F>(
+        &self,
+        id: &PublicId,
+        read: Option<Arc<Record>>,
+        change: impl Fn(Option<Arc<Record>>) -> F,
+    ) -> Result<(Option<Arc<Record>>, Option<T>), MirrorFailure>
+    where
+        F: Future<Output = Result<Option<(Record, T)>, MirrorFailure>>,
+    {
+        let _turn = self.records.turn(id).await;
+        let mut known = self.records.in_memory(id).or(read);
         let mut stamp = known.as_ref().and_then(|record| record.stamp.clone());
         for attempt in 0..ATTEMPTS_MAX {
-            let (shared, before) = (Arc::clone(&change), known.clone());
-            let changing = heavy(move || shared(before.as_deref()));
-            let changed = changing.await.map_err(|error| failed(id, &error))?;
-            let Some((next, report)) = changed.map_err(|reason| failed(id, &reason))? else {
+            let Some((mut next, report)) = change(known.clone()).await? else {
                 return Ok((known, None));
             };
+            // Only a new revision has no other owner.
+            if let Some(revision) = Arc::get_mut(&mut next.document) {
+                revision.changed_ms = self.cluster.time_ms();
+            }
+
             if let Some(written) = self.records.replace(id, Record { stamp, ..next }).await? {
                 return Ok((Some(written), Some(report)));
             }

@@ -15,21 +15,26 @@ use crate::mirror::public::probes::is_probed;
 /// Number of packages in use whose answers show whether the upstream is sound, and how many of them are checked in one round.
 const SAMPLE_MAX: usize = 1_000;
 const SAMPLE_PER_ROUND_MAX: usize = 200;
+/// Maximum number of queued checks that run at the same time. A Go list can take a minute, and clients need the same connections.
+pub(super) const CONCURRENT_MAX: usize = 16;
 
 impl Documents {
     /// Starts a check if one is due, and does not wait for it. Builds with a lock file read no documents, but must notice removals.
     ///
-    /// A list that no client has wanted is not read. Nothing can be removed from it, and a build with Maven would cause hundreds of requests.
+    /// A Maven list that no client has wanted is not read. Nothing can be removed from it, and a build would cause hundreds of requests. That of
+    /// a Go module is, because the answer shows a takedown.
     pub(crate) fn check_soon(&self, id: &PublicId) {
         if id.format() == Format::Image || self.was_answered(id, Question::IfChanged, FRESH_FOR) {
             return;
         }
-        if let Some(record) = self.0.checker.records.in_memory(id) {
+        let has_takedowns = id.format() == Format::Go;
+        if !has_takedowns && let Some(record) = self.0.checker.records.in_memory(id) {
             if record.document.has_list {
                 drop(self.join(id, Question::IfChanged));
             }
             return;
         }
+
         let unlisted = self.0.unlisted.lock().get(id).copied();
         if unlisted.is_some_and(|at| at.elapsed() < FRESH_FOR) {
             return;
@@ -37,9 +42,12 @@ impl Documents {
         let (shared, id) = (Arc::clone(&self.0), id.clone());
         self.0.unread.join(id.clone(), |_| async move {
             if is_probed(id.format()) && !shared.checker.has_read_list(&id).await {
-                shared.unlisted.lock().insert(id, Instant::now());
-                return;
+                shared.unlisted.lock().insert(id.clone(), Instant::now());
+                if !has_takedowns {
+                    return;
+                }
             }
+            let _permit = shared.background.acquire().await;
             let result = shared.checker.check_unread(&id).await;
             shared.note(&id, Question::IfChanged, &result);
         });

@@ -17,7 +17,7 @@ const MAJORITY_AFTER_MS: u64 = 60 * 60 * 1000;
 /// Maximum number of packages that are checked again. If this many miss versions, the upstream is broken in any case.
 const DOUBTED_MAX: usize = 500;
 
-/// What this node has seen of one upstream. Times are those of the wall clock.
+/// What this node has seen of one upstream. Times are those of the cluster.
 #[derive(Debug, Default)]
 pub(super) struct Brake {
     /// Packages with open retractions, and whether they miss versions.

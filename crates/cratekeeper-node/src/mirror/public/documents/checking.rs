@@ -6,31 +6,29 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{Actor, PublicCommand, PublicId};
-use cratekeeper_formats::public::{Integrity, list_path};
-use cratekeeper_upstream::{DocumentAnswer, Upstream};
+use cratekeeper_domain::{Actor, PublicCommand, PublicId, PublicPackage};
+use cratekeeper_formats::public::{Integrity, Omission, list_path};
+use cratekeeper_upstream::{DocumentAnswer, Fault, Upstream};
 use parking_lot::Mutex;
-use tokio::time::sleep;
 
 use super::absences::Budget;
-use super::amending::{ATTEMPTS_MAX, PAUSE_STEP};
 use super::brake::Brake;
 use super::merging::{Arrived, News, with_accepted, with_document, without_document};
-use super::record::{Answers, Document, Record};
+use super::record::{Answers, Document, Record, Unreadable};
 use super::records::Records;
+use super::removals::Evidence;
 use super::retractions::{Lasting, Retractions};
 use crate::causes::with_causes;
 use crate::mirror::execute;
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::measures::{Anomaly, Measures, What};
-use crate::mirror::open_retractions::wall_clock_ms;
 use crate::mirror::public::owner::{confirm_public, must_be_public, pass_barrier};
 use crate::mirror::public::work::heavy;
+use crate::mirror::recent::Recent;
 
 /// Time after which a request has no ETag, because some upstreams always return 304.
 const WHOLE_INTERVAL_MS: u64 = 24 * 60 * 60 * 1000;
 const RECORD_TIMEOUT: Duration = Duration::from_secs(15);
-pub(super) const CONTENDED: &str = "other nodes keep replacing its record";
 /// No package can have this name, because it begins with an underscore.
 const NO_NAME: &str = "_missing";
 
@@ -54,12 +52,16 @@ pub(super) struct Checker {
     pub(super) records: Records,
     pub(super) brake: Mutex<Brake>,
     pub(super) budget: Mutex<Budget>,
+    /// When the upstream was last asked whether it still has a version.
+    pub(super) asked_ms: Mutex<Recent<(PublicId, String), u64>>,
 }
 
 /// An answer of the upstream, and what is needed to merge it.
 struct Received<'a> {
     id: &'a PublicId,
     answer: DocumentAnswer,
+    /// `None` if the list alone shows what the upstream has removed.
+    evidence: Option<Evidence>,
     /// Versions that the history calls removed.
     removed: BTreeSet<String>,
     is_braked: bool,
@@ -74,7 +76,7 @@ impl Checker {
         question: Question,
         announce: impl FnOnce() + Send,
     ) -> Result<Arc<Document>, MirrorFailure> {
-        let known = match question {
+        let mut known = match question {
             Question::Nameless => return Err(self.ask_without_name(id).await),
             Question::First => match self.records.in_memory(id) {
                 // Another check has ended since the client looked for the record.
@@ -92,14 +94,13 @@ impl Checker {
         let last = known.as_ref().map(|record| &record.answers);
         let etag = last
             .filter(|_| question == Question::IfChanged)
-            .and_then(usable_etag);
-        let answer = self.ask(id, id.name(), etag, announce).await?;
+            .and_then(|answers| self.usable_etag(id, answers));
+        let answer = self.ask(id, id.name(), etag, announce).await;
+
         let has_list = known.as_ref().is_some_and(|it| it.document.has_list);
-        if answer == DocumentAnswer::Missing && !has_list && list_path(id).is_some() {
+        if matches!(answer, Ok(DocumentAnswer::Missing)) && !has_list && list_path(id).is_some() {
             self.record_absence(id, None).await;
-            let record = self.records.in_memory(id).or(known);
-            let missing = || MirrorFailure::missing(id.name(), id.upstream());
-            return Ok(Arc::clone(&record.ok_or_else(missing)?.document));
+            known = self.records.in_memory(id).or(known);
         }
         self.apply(id, answer, known).await
     }
@@ -110,10 +111,10 @@ impl Checker {
             return self.check(id, Question::IfChanged, || {}).await.map(drop);
         };
         must_be_public(&self.cluster, id)?;
-        let answer = self.ask(id, id.name(), Some(&etag), || {}).await?;
-        if answer == DocumentAnswer::NotModified {
+        let answer = self.ask(id, id.name(), Some(&etag), || {}).await;
+        if matches!(answer, Ok(DocumentAnswer::NotModified)) {
             let none = Retractions::default();
-            self.brake.lock().ignores(id, &none, wall_clock_ms());
+            self.brake.lock().ignores(id, &none, self.cluster.time_ms());
             return Ok(());
         }
         let known = self.records.get(id).await?;
@@ -131,32 +132,82 @@ impl Checker {
         let answers = self.records.answers(id).await?;
         let removed = self.cluster.public_package(id).ok()?.package.removed;
         let is_settled = answers.retractions.is_empty() && answers.omitted == removed;
-        let etag = usable_etag(&answers).filter(|_| is_settled);
+        let etag = self.usable_etag(id, &answers).filter(|_| is_settled);
         etag.map(str::to_owned)
+    }
+
+    fn usable_etag<'a>(&self, id: &PublicId, answers: &'a Answers) -> Option<&'a str> {
+        let is_recent = self.cluster.time_ms().abs_diff(answers.whole_ms) < WHOLE_INTERVAL_MS;
+        // Release 0.4.0 has recorded omissions without asking about their versions.
+        let is_proven =
+            answers.omitted.is_empty() || Omission::of(id.format()) == Omission::Absence;
+        answers.etag.as_deref().filter(|_| is_recent && is_proven)
     }
 
     /// Adds an answer to the record, and the retractions that have lasted to the history.
     async fn apply(
         &self,
         id: &PublicId,
-        answer: DocumentAnswer,
-        known: Option<Arc<Record>>,
+        answer: Result<DocumentAnswer, Fault>,
+        mut known: Option<Arc<Record>>,
     ) -> Result<Arc<Document>, MirrorFailure> {
-        let history = self.cluster.public_package(id);
-        let recorded = history.map_err(|error| failed(id, &with_causes(&error)))?;
-        let received = Received {
-            id,
-            answer,
-            removed: recorded.package.removed,
-            is_braked: self.brake.lock().is_engaged(),
-            now_ms: wall_clock_ms(),
-        };
+        let reading = self.cluster.public_package(id);
+        let history = reading
+            .map_err(|error| failed(id, &with_causes(&error)))?
+            .package;
+        // A package in use can have lost its record.
+        if known.is_none()
+            && !history.files.is_empty()
+            && matches!(answer, Err(Fault::TakenDown(_)))
+        {
+            known = Record::empty(id.format()).ok().map(Arc::new);
+        }
+        let received = self.receive(id, answer, known.as_deref(), history).await?;
         let record = self.record(&received, known).await?;
-        let lasting = record.answers.retractions.lasting(received.now_ms);
-        if lasting != Lasting::default() && self.is_undisputed(id, &record).await {
+
+        let mut lasting = record.answers.retractions.lasting(received.now_ms);
+        if lasting != Lasting::default() && !self.is_undisputed(id, &record).await {
+            lasting = Lasting::default();
+        }
+        if let Some(evidence) = &received.evidence {
+            evidence.confirm(&mut lasting, &received.removed);
+        }
+        if lasting != Lasting::default() {
             self.record_lasting(id, lasting).await;
         }
         Ok(Arc::clone(&record.document))
+    }
+
+    /// Collects what is needed to merge an answer.
+    async fn receive<'a>(
+        &self,
+        id: &'a PublicId,
+        result: Result<DocumentAnswer, Fault>,
+        known: Option<&Record>,
+        history: PublicPackage,
+    ) -> Result<Received<'a>, MirrorFailure> {
+        let (answer, evidence) = match (result, known) {
+            (Err(Fault::TakenDown(reason)), Some(record)) => {
+                let evidence = Evidence::of_takedown(reason, record, &history);
+                (DocumentAnswer::Missing, Some(evidence))
+            }
+            (Err(fault), _) => return Err(refused(id, &fault)),
+            (Ok(list), _) if Omission::of(id.format()) == Omission::Absence => (list, None),
+            (Ok(list), None) => (list, Some(Evidence::default())),
+            (Ok(list), Some(record)) => {
+                let gathering = self.gather_evidence(id, &list, record, &history.removed);
+                let evidence = Box::pin(gathering).await;
+                (list, Some(evidence))
+            }
+        };
+        Ok(Received {
+            id,
+            answer,
+            evidence,
+            removed: history.removed,
+            is_braked: self.brake.lock().is_engaged(),
+            now_ms: self.cluster.time_ms(),
+        })
     }
 
     /// Makes the changed file with this name the one that the document names, if it is still the one that was checked.
@@ -166,31 +217,27 @@ impl Checker {
         file: &str,
         checked: Integrity,
     ) -> Result<(), MirrorFailure> {
-        for _ in 0..ATTEMPTS_MAX {
-            let Some(known) = self.records.load(id).await?.record else {
-                return Ok(());
+        // Another node may have seen the change.
+        self.records.load(id).await?;
+        let (package, file) = (id.clone(), file.to_owned());
+        let rewriting = self.rewrite(id, move |known| {
+            let Some(record) = known else {
+                return Ok(None);
             };
-            let listed = known.document.versions.by_file(file);
+            let listed = record.document.versions.by_file(&file);
             let changed = listed.and_then(|(_, it)| it.changed.as_ref());
             if changed.is_some_and(|it| it.integrity != checked) {
-                return Err(failed(id, &"the upstream has just changed the file again"));
+                let reason = "the upstream has just changed the file again";
+                return Err(Unreadable(reason.to_owned()));
             }
-            let (package, accepted) = (id.clone(), file.to_owned());
-            let accepting = heavy(move || with_accepted(&package, &known, &accepted));
-            let result = accepting.await.map_err(|error| failed(id, &error))?;
-            let Some(next) = result.map_err(|reason| failed(id, &reason))? else {
-                return Ok(());
-            };
-            if self.records.replace(id, next).await?.is_some() {
-                return Ok(());
-            }
-        }
-        Err(failed(id, &CONTENDED))
+            Ok(with_accepted(&package, record, &file)?.map(|next| (next, ())))
+        });
+        rewriting.await.map(drop)
     }
 
     /// Returns the packages with open retractions.
     pub(super) fn doubted(&self) -> Vec<PublicId> {
-        let mut doubted = self.brake.lock().doubted(wall_clock_ms());
+        let mut doubted = self.brake.lock().doubted(self.cluster.time_ms());
         let is_private = |id: &mut PublicId| must_be_public(&self.cluster, id).is_err();
         for id in doubted.extract_if(.., is_private) {
             self.brake.lock().forget(&id);
@@ -204,7 +251,7 @@ impl Checker {
         name: &str,
         etag: Option<&str>,
         announce: impl FnOnce() + Send,
-    ) -> Result<DocumentAnswer, MirrorFailure> {
+    ) -> Result<DocumentAnswer, Fault> {
         let asking = async {
             match list_path(id) {
                 Some(_) if name == NO_NAME => self.upstream.list(name, etag, announce).await,
@@ -213,15 +260,15 @@ impl Checker {
             }
         };
         let subject = id.to_string();
-        let answer = self.measures.request(What::Index, &subject, asking).await;
-        answer.map_err(|fault| MirrorFailure::of_fault(&fault, id.name(), id.upstream()))
+        self.measures.request(What::Index, &subject, asking).await
     }
 
     /// Takes the same steps as the first check of a package that the upstream does not have, so it fails in the same way.
     async fn ask_without_name(&self, id: &PublicId) -> MirrorFailure {
         let asking = async {
             pass_barrier(&self.cluster, id).await?;
-            self.ask(id, NO_NAME, None, || {}).await
+            let answer = self.ask(id, NO_NAME, None, || {}).await;
+            answer.map_err(|fault| refused(id, &fault))
         };
         match asking.await {
             Ok(DocumentAnswer::Missing) => MirrorFailure::missing(id.name(), id.upstream()),
@@ -234,43 +281,46 @@ impl Checker {
     async fn record(
         &self,
         received: &Received<'_>,
-        mut known: Option<Arc<Record>>,
+        known: Option<Arc<Record>>,
     ) -> Result<Arc<Record>, MirrorFailure> {
         let id = received.id;
-        let _turn = self.records.turn(id).await;
-        let mut stamp = known.as_ref().and_then(|record| record.stamp.clone());
-        for attempt in 0..ATTEMPTS_MAX {
-            let (mut next, news) = merged(received, known.clone()).await?;
+        let sent_etag = &known.as_ref().and_then(|it| it.answers.etag.clone());
+        let rewriting = self.rewrite_with(id, known, |before| async move {
+            let is_other = before
+                .as_ref()
+                .is_some_and(|it| it.answers.etag != *sent_etag);
+            if is_other && received.answer == DocumentAnswer::NotModified {
+                return Ok(None);
+            }
+
+            let (mut next, news) = merged(received, before.clone()).await?;
+            if let (Some(evidence), Some(earlier)) = (&received.evidence, &before) {
+                evidence.correct(&mut next.answers, &earlier.answers);
+            }
             self.follow_retractions(received, &mut next);
-            if let Some(same) = known.as_ref().filter(|it| says_the_same(it, &next)) {
-                return Ok(Arc::clone(same));
-            }
-            next.stamp = stamp;
-            if let Some(written) = self.records.replace(id, next).await? {
-                self.report(id, &news);
-                return Ok(written);
-            }
-            sleep(PAUSE_STEP * attempt).await;
-            let loaded = self.records.load(id).await?;
-            stamp = loaded.stamp;
-            match (loaded.record, &received.answer) {
-                // The answer is about the ETag of the old record.
-                (Some(other), DocumentAnswer::NotModified) => return Ok(other),
-                (Some(other), _) => known = Some(other),
-                (None, _) => {}
-            }
-        }
-        Err(failed(id, &CONTENDED))
+            let is_new = before.is_none_or(|it| !says_the_same(&it, &next));
+            Ok(is_new.then_some((next, news)))
+        });
+
+        let (record, news) = rewriting.await?;
+        self.report(id, &news.unwrap_or_default());
+        record.ok_or_else(|| MirrorFailure::missing(id.name(), id.upstream()))
     }
 
     fn follow_retractions(&self, received: &Received<'_>, record: &mut Record) {
         let (versions, answers) = (&record.document.versions, &mut record.answers);
-        // After the loss of a record, the document lacks the versions that were removed before.
         let mut removed = received.removed.clone();
-        removed.retain(|version| versions.get(version).is_some());
+        match &received.evidence {
+            Some(evidence) => removed.extend(evidence.taken_down().cloned()),
+            // After the loss of a record, the document lacks the versions that were removed before.
+            None => removed.retain(|version| versions.get(version).is_some()),
+        }
         let (id, now_ms) = (received.id, received.now_ms);
         let mut open = (answers.retractions).after(&answers.omitted, &removed, now_ms);
-        if self.brake.lock().ignores(id, &open, now_ms) {
+        if !record.document.has_list && open.is_empty() {
+            // A 404 does not show that the upstream is sound.
+            self.brake.lock().forget(id);
+        } else if self.brake.lock().ignores(id, &open, now_ms) {
             self.measures.anomalies(Anomaly::Ignored, 1);
             open.ignore_missing();
         }
@@ -278,9 +328,8 @@ impl Checker {
     }
 
     /// Returns whether the store has the same retractions. An unchanged answer reads no record, but another node may have got another answer.
-    async fn is_undisputed(&self, id: &PublicId, ours: &Record) -> bool {
-        let loaded = self.records.load(id).await.ok();
-        let shared = loaded.and_then(|it| it.record);
+    async fn is_undisputed(&self, id: &PublicId, ours: &Arc<Record>) -> bool {
+        let shared = self.records.newest(id, Some(Arc::clone(ours))).await;
         shared.is_none_or(|it| it.answers.retractions == ours.answers.retractions)
     }
 
@@ -309,7 +358,7 @@ impl Checker {
             Ok(executed) if executed.events.is_empty() => {}
             Ok(_) => {
                 if removals > 0 {
-                    self.brake.lock().note_removal(id, wall_clock_ms());
+                    self.brake.lock().note_removal(id, self.cluster.time_ms());
                     self.measures.anomalies(Anomaly::Removed, removals);
                     tracing::warn!(%id, versions = removed, "an upstream has removed versions; they are refused from now on");
                 }
@@ -326,7 +375,7 @@ impl Checker {
 
     pub(super) fn report(&self, id: &PublicId, news: &News) {
         if !news.gone.is_empty() {
-            self.brake.lock().note_removal(id, wall_clock_ms());
+            self.brake.lock().note_removal(id, self.cluster.time_ms());
             self.measures.anomalies(Anomaly::Removed, news.gone.len());
             let files = format!("{:.500}", news.gone.join(", "));
             tracing::warn!(%id, files, "an upstream has removed files; they are refused from now on");
@@ -372,9 +421,8 @@ async fn merged(
     Ok((record, news))
 }
 
-fn usable_etag(answers: &Answers) -> Option<&str> {
-    let is_recent = wall_clock_ms().abs_diff(answers.whole_ms) < WHOLE_INTERVAL_MS;
-    answers.etag.as_deref().filter(|_| is_recent)
+fn refused(id: &PublicId, fault: &Fault) -> MirrorFailure {
+    MirrorFailure::of_fault(fault, id.name(), id.upstream())
 }
 
 fn says_the_same(known: &Record, next: &Record) -> bool {

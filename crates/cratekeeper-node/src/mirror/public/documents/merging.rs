@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::PublicId;
-use cratekeeper_formats::public::{accept, merge, read};
+use cratekeeper_formats::public::{Inventory, Omission, PublicDocument, accept, merge, read};
 use cratekeeper_upstream::DocumentBody;
 
 use super::record::{Answers, Document, Record, Unreadable};
@@ -49,7 +49,10 @@ pub(super) fn with_document(
         return Ok((first, News::default()));
     };
     known.document.open(id, |listed| {
-        let mut merged = merge(listed, &answer, now_ms).map_err(Unreadable::of)?;
+        let empty = empty_list(id, known);
+        let earlier = empty.as_ref().unwrap_or(listed);
+        let mut merged = merge(earlier, &answer, now_ms).map_err(Unreadable::of)?;
+        merged.is_new |= empty.is_some();
         let mut gone = Vec::new();
         if !arrived.is_braked && known.answers.retractions.may_remove_files(now_ms) {
             gone = merged.document.remove_missing_files(now_ms);
@@ -67,6 +70,17 @@ pub(super) fn with_document(
         let changed = merged.changed;
         Ok((record, News { changed, gone }))
     })?
+}
+
+/// Returns a list without versions if the upstream has shown that the package did not exist. Then all its versions are new.
+fn empty_list(id: &PublicId, known: &Record) -> Option<PublicDocument<'static>> {
+    let was_absent = known.answers.absent.list && known.document.is_empty();
+    let list = Inventory {
+        has_list: true,
+        ..Inventory::default()
+    };
+    (was_absent && Omission::of(id.format()) == Omission::Absence)
+        .then_some(PublicDocument::Inventory(id.format(), list))
 }
 
 /// Returns the record in which the changed file with this name is the current one, or `None` if it has not changed. Blocks for a while.

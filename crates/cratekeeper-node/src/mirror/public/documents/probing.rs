@@ -18,7 +18,6 @@ use super::{CheckResult, Documents, Need, Progress, WAIT_MAX, missing, result_of
 use crate::mirror::checks::MISSING_FOR;
 use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::measures::Origin;
-use crate::mirror::open_retractions::wall_clock_ms;
 use crate::mirror::public::owner::{confirm_public, must_be_public};
 use crate::mirror::public::work::heavy;
 
@@ -88,7 +87,7 @@ impl Documents {
         if missed.is_some_and(|until| Instant::now() < until) {
             return Err(MirrorFailure::missing(&name, upstream));
         }
-        let known = self.newest(id, remembered).await;
+        let known = self.0.checker.records.newest(id, remembered).await;
         if let Some(record) = known.as_ref().filter(has_file) {
             return Ok((Arc::clone(&record.document), Origin::Upstream));
         }
@@ -100,7 +99,7 @@ impl Documents {
             Some(_) => self
                 .probe_absent(id, file)
                 .await
-                .ok_or_else(|| MirrorFailure::missing(&name, upstream)),
+                .unwrap_or_else(|| Err(MirrorFailure::missing(&name, upstream))),
             None => self.persist(id, || self.join_probe(id, file)).await,
         };
         Ok((probed?, Origin::Upstream))
@@ -113,10 +112,16 @@ impl Documents {
         let newest = if was_missing && !self.0.checker.upstream.is_offline() {
             None
         } else {
-            self.newest(id, Some(Arc::clone(&remembered))).await
+            self.0
+                .checker
+                .records
+                .newest(id, Some(Arc::clone(&remembered)))
+                .await
         };
         let known = newest.unwrap_or(remembered);
-        let is_settled = known.answers.absent.list || self.0.checker.upstream.is_offline();
+        let is_settled = known.answers.absent.list
+            || known.answers.takedown.is_some()
+            || self.0.checker.upstream.is_offline();
         let (document, origin) = if known.document.has_list || is_settled {
             let recorded = Arc::clone(&known.document);
             self.update(id, recorded, MISSING_FOR).await
@@ -124,6 +129,9 @@ impl Documents {
             let reading = self.persist(id, || self.join(id, Question::Whole));
             (reading.await?, Origin::Upstream)
         };
+        if let Some(refusal) = self.takedown(id).filter(|_| !document.has_list) {
+            return Err(refusal);
+        }
         if document.is_empty() {
             return Err(missing(id));
         }
@@ -138,7 +146,7 @@ impl Documents {
         file: Option<&str>,
         remembered: Option<Arc<Record>>,
     ) -> CheckResult {
-        let known = self.newest(id, remembered).await;
+        let known = self.0.checker.records.newest(id, remembered).await;
         let absent = known.as_ref().map(|it| &it.answers.absent);
         if absent.is_some_and(|it| file.map_or(it.list, |name| it.has(name))) {
             return Err(missing(id));
@@ -150,15 +158,8 @@ impl Documents {
         asked
     }
 
-    /// Another node may have learned more since this one read the record.
-    async fn newest(&self, id: &PublicId, known: Option<Arc<Record>>) -> Option<Arc<Record>> {
-        let remembered = known?;
-        let loaded = self.0.checker.records.load(id).await.ok();
-        loaded.and_then(|it| it.record).or(Some(remembered))
-    }
-
     /// Asks for a file that was missing before. It stays missing unless the upstream answers quickly.
-    async fn probe_absent(&self, id: &PublicId, file: &str) -> Option<Arc<Document>> {
+    async fn probe_absent(&self, id: &PublicId, file: &str) -> Option<CheckResult> {
         let (reports, patience) = (self.join_probe(id, file), self.0.silence.patience());
         if patience.is_zero() {
             return None;
@@ -167,7 +168,11 @@ impl Documents {
         if result.is_none() {
             self.0.silence.begin();
         }
-        result?.ok()
+        result.filter(|probed| {
+            !probed
+                .as_ref()
+                .is_err_and(|it| it.kind != FailureKind::Denied)
+        })
     }
 
     fn join_probe(&self, id: &PublicId, file: &str) -> watch::Receiver<Progress> {
@@ -201,9 +206,14 @@ impl Documents {
         let mut all = answer.versions.iter_mut();
         let undated = all.find(|it| !it.is_dated() && is_new(&it.version));
         let needs_list = undated.is_some() && record.as_ref().is_none_or(|it| it.awaits_list());
-        if let Some(version) = undated.filter(|_| known.is_some_and(|it| it.has_list)) {
-            let checked = self.wait(id, Question::IfChanged, WAIT_MAX).await;
-            version.seen_ms = checked.is_err().then(wall_clock_ms);
+        if let Some(version) = undated {
+            let was_absent = record
+                .as_ref()
+                .is_some_and(|it| it.answers.absent.has(file));
+            let has_list = known.is_some_and(|it| it.has_list);
+            let may_be_new = was_absent
+                || (has_list && self.wait(id, Question::IfChanged, WAIT_MAX).await.is_err());
+            version.seen_ms = may_be_new.then(|| checker.cluster.time_ms());
         }
         let document = checker.record_probe(id, answer).await?;
         if needs_list {
@@ -215,7 +225,7 @@ impl Documents {
 
 impl Checker {
     async fn record_probe(&self, id: &PublicId, answer: Inventory) -> CheckResult {
-        let (package, now_ms) = (id.clone(), wall_clock_ms());
+        let (package, now_ms) = (id.clone(), self.cluster.time_ms());
         let content = PublicDocument::Inventory(id.format(), answer);
         let change = move |known: Option<&Record>| with_probe(&package, known, &content, now_ms);
         let (record, news) = self.rewrite(id, change).await?;

@@ -15,9 +15,9 @@ use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 
 use super::absences::Absences;
+use super::removals::Takedown;
 use super::retractions::Retractions;
 use crate::causes::with_causes;
-use crate::mirror::open_retractions::wall_clock_ms;
 
 /// Size of a version in [`Answers`], roughly.
 const VERSION_BYTES: usize = 128;
@@ -34,8 +34,10 @@ pub(crate) struct Document {
     unlisted: BTreeSet<String>,
     /// The upstream now names another file for one of the versions.
     pub(super) has_changed_file: bool,
-    /// When this revision was made. 0 if an older release has written it.
-    changed_ms: u64,
+    /// When this revision was written. 0 if an older release has done that.
+    pub(super) changed_ms: u64,
+    /// See [`Inventory::last_sight_ms`].
+    pub(super) last_sight_ms: Option<u64>,
     pub(super) packed: Bytes,
 }
 
@@ -47,13 +49,15 @@ pub(super) struct Answers {
     pub(super) etag: Option<String>,
     /// When the upstream last sent the whole document. It is written only once a day, unless something else changes.
     pub(super) whole_ms: u64,
-    /// Versions of the document that the last answer omits.
+    /// Versions that the upstream no longer has, according to its last answers.
     pub(super) omitted: BTreeSet<String>,
     pub(super) retractions: Retractions,
     /// When another registry has exported the newest document that a bundle has brought.
     pub(super) imported_ms: u64,
     #[serde(skip_serializing_if = "Absences::is_empty")]
     pub(super) absent: Absences,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) takedown: Option<Takedown>,
 }
 
 #[derive(Debug, Clone)]
@@ -75,7 +79,7 @@ struct FirstLine<A> {
 /// Why a document or a record cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct Unreadable(String);
+pub(crate) struct Unreadable(pub(super) String);
 
 impl Unreadable {
     pub(super) fn of(error: impl std::error::Error + 'static) -> Unreadable {
@@ -142,15 +146,16 @@ impl Document {
         if packed.len() > PUBLIC_PACKED_BYTES_MAX || body.bytes.len() > PUBLIC_DOCUMENT_BYTES_MAX {
             return Err(Unreadable("the document is too large".to_owned()));
         }
-        let (has_list, unlisted) = match content {
+        let (has_list, unlisted, last_sight_ms) = match content {
             PublicDocument::Inventory(_, inventory) => {
                 let unlisted = inventory.versions.iter().filter(|it| !it.is_listed);
                 (
                     inventory.has_list,
                     unlisted.map(|it| it.version.clone()).collect(),
+                    inventory.last_sight_ms(),
                 )
             }
-            _ => (true, BTreeSet::new()),
+            _ => (true, BTreeSet::new(), None),
         };
         let versions = content.versions();
         let has_changed_file = versions.files().any(|(_, file)| file.changed.is_some());
@@ -159,7 +164,8 @@ impl Document {
             has_list,
             unlisted,
             has_changed_file,
-            changed_ms: wall_clock_ms(),
+            changed_ms: 0,
+            last_sight_ms,
             versions: Arc::new(versions),
             packed,
         })
@@ -171,7 +177,7 @@ impl Document {
     }
 
     /// Returns the versions that a list of the upstream has had.
-    pub(super) fn listed(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn listed(&self) -> impl Iterator<Item = &str> {
         let all = self.versions.versions.iter().map(|it| it.version.as_str());
         all.filter(|version| !self.unlisted.contains(*version))
     }

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Checksum, PublicId, UpstreamName};
+use cratekeeper_domain::{Checksum, Format, PublicId, UpstreamName};
 use cratekeeper_store::{Shelf, ShelfError, Stamp, Store};
 use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, MutexGuard, watch};
@@ -135,6 +135,17 @@ impl Records {
         Ok(self.load(id).await?.record.or(known))
     }
 
+    /// Returns the record with all changes of other nodes, or the `known` one if the store fails.
+    pub(super) async fn newest(
+        &self,
+        id: &PublicId,
+        known: Option<Arc<Record>>,
+    ) -> Option<Arc<Record>> {
+        let remembered = known?;
+        let loaded = self.load(id).await.ok();
+        loaded.and_then(|it| it.record).or(Some(remembered))
+    }
+
     /// Reads the store.
     pub(super) async fn load(&self, id: &PublicId) -> Result<Loaded, MirrorFailure> {
         let before = self.in_memory(id);
@@ -197,6 +208,20 @@ impl Records {
         kept.insert(id.clone(), answers.clone(), answers.bytes());
     }
 
+    /// Lists the store, and returns all packages that have a record.
+    pub(super) async fn packages(&self, format: Format) -> Result<Vec<PublicId>, MirrorFailure> {
+        let upstream = &self.0.upstream;
+        let listed = self.0.store.all_document_records(upstream).list_all().await;
+        let entries = listed.map_err(|error| {
+            tracing::warn!(%upstream, error = with_causes(&error), "cannot list the records of public packages");
+            MirrorFailure::here(&NO_STORE, "the list of packages", upstream)
+        })?;
+
+        let names = entries.iter().filter_map(|it| package_at(&it.name, format));
+        let ids = names.filter_map(|name| PublicId::new(upstream.clone(), format, &name).ok());
+        Ok(ids.collect())
+    }
+
     /// Removes what crashes have left behind, once a day. Never returns.
     pub(super) async fn keep_tidy(&self) {
         loop {
@@ -230,6 +255,15 @@ fn place(package: &str) -> (u8, String) {
         name = format!("{name}~{}", hex::encode(&hash[..8]));
     }
     (hash[0], name)
+}
+
+/// Returns the package whose [`place`] is this path.
+fn package_at(path: &str, format: Format) -> Option<String> {
+    let (_, name) = path.split_once('/')?;
+    let without_hash = name.rsplit_once('~').map_or(name, |(start, _)| start);
+    let separator = if format == Format::Maven { ":" } else { "/" };
+    let spellings = [without_hash, name].map(|it| it.replace('+', separator));
+    spellings.into_iter().find(|it| place(it).1 == name)
 }
 
 /// Only the log has the cause, because it names the store.

@@ -35,8 +35,10 @@ impl Retractions {
         now_ms: u64,
     ) -> Retractions {
         let since = |known: &Since, version: &String| {
-            let since_ms = known.get(version).copied();
-            (version.clone(), since_ms.unwrap_or(now_ms))
+            (
+                version.clone(),
+                begun_ms(known.get(version).copied(), now_ms),
+            )
         };
         let (missing, returned) = (omitted.difference(removed), removed.difference(omitted));
         Retractions {
@@ -47,7 +49,7 @@ impl Retractions {
     }
 
     pub(super) fn note_files(&mut self, are_missing: bool, now_ms: u64) {
-        self.files_missing_ms = are_missing.then(|| self.files_missing_ms.unwrap_or(now_ms));
+        self.files_missing_ms = are_missing.then(|| begun_ms(self.files_missing_ms, now_ms));
     }
 
     /// Returns whether single files have been missing long enough, without being ignored.
@@ -83,6 +85,12 @@ impl Retractions {
             restored: lasting(&self.returned),
         }
     }
+}
+
+/// A time far in the future comes from a wrong clock, and would delay a removal until then.
+fn begun_ms(since_ms: Option<u64>, now_ms: u64) -> u64 {
+    let plausible = since_ms.filter(|it| it.saturating_sub(now_ms) < RETRACTION_LASTS_MS);
+    plausible.unwrap_or(now_ms)
 }
 
 fn has_lasted(since_ms: u64, now_ms: u64) -> bool {

@@ -8,7 +8,6 @@ use cratekeeper_formats::public::{
 
 use super::Prober;
 use crate::mirror::failure::{FailureKind, MirrorFailure};
-use crate::mirror::open_retractions::wall_clock_ms;
 use crate::mirror::public::go_checksums::{Checksums, Proven};
 
 impl Prober {
@@ -77,14 +76,14 @@ pub(super) async fn probe(
         files: files.into(),
         ..InventoryVersion::new(version)
     };
-    date(&mut answer, &proven);
+    date(&mut answer, &proven, prober.cluster.time_ms());
     Ok(Some(Inventory::of(answer)))
 }
 
 /// The time in the description of a version is that of its commit, which the author chooses.
-fn date(version: &mut InventoryVersion, (record, head): &Proven) {
+fn date(version: &mut InventoryVersion, (record, head): &Proven, now_ms: u64) {
     version.number = Some(record.number);
-    version.published_ms = head.published_ms(record.number, wall_clock_ms());
+    version.published_ms = head.published_ms(record.number, now_ms);
 }
 
 fn unusable(id: &PublicId, reason: &str) -> MirrorFailure {

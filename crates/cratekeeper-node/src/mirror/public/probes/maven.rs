@@ -15,7 +15,6 @@ use tokio::time::{Instant, timeout_at};
 
 use super::Prober;
 use crate::mirror::failure::MirrorFailure;
-use crate::mirror::open_retractions::wall_clock_ms;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::documents::Need;
 
@@ -96,7 +95,7 @@ async fn checksum(
     read_checksum(ending, &answer.body).map_err(|it| unusable(id, path, &it.sentence))
 }
 
-fn is_page(answer: &Probed) -> bool {
+pub(crate) fn is_page(answer: &Probed) -> bool {
     let content_type = answer.headers.get(CONTENT_TYPE);
     content_type.is_some_and(|it| it.as_bytes().starts_with(b"text/html"))
 }
@@ -124,7 +123,7 @@ pub(crate) async fn date_newest(mirror: &PublicMirror, id: &PublicId) -> bool {
     };
     let (deadline, young_ms) = (
         Instant::now() + DATING_MAX,
-        wall_clock_ms().saturating_sub(YOUNG_MS),
+        mirror.prober.cluster.time_ms().saturating_sub(YOUNG_MS),
     );
     let (mut old_lines, mut dated) = (Vec::new(), 0);
     for version in known.versions.iter().rev() {
