@@ -56,6 +56,11 @@ impl Question {
                 let sentence = format!("this token cannot read `{}`", shown(id));
                 return Err(Rejection::new(RejectionKind::Forbidden, sentence));
             }
+            if let Package::Public(public) = &package
+                && let Some(message) = wrong_upstream(app, public)
+            {
+                return Err(invalid(message));
+            }
             let asked = version.map(str::to_owned);
             packages.entry(package).or_default().insert(asked);
         }
@@ -102,6 +107,14 @@ fn package(app: &App, id: &str) -> Result<Package, Rejection> {
             shown(id)
         ))
     })
+}
+
+/// Returns an error message if no build can have the package from this upstream. The configuration may have been different before.
+fn wrong_upstream(app: &App, id: &PublicId) -> Option<String> {
+    let mirror = app.mirrors.public_named(id.upstream().as_str())?;
+    let message = app.mirrors.wrong_upstream(mirror, id.name())?;
+    let recorded = app.cluster.public_package(id).ok()?;
+    recorded.package.files.is_empty().then_some(message)
 }
 
 fn unknown_upstream(app: &App, upstream: &str, id: &str) -> Rejection {

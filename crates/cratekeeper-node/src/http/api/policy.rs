@@ -68,9 +68,13 @@ pub(crate) async fn replace(
     let (rules, current) = (parse_rules(&policy)?, app.cluster.policy()?);
     let visibility = app.visibility(Some(&caller));
     for rule in &rules {
-        let is_denial = rule.effect == Effect::Deny && rule.name.contains('/');
-        if is_denial && !current.rules.contains_key(&rule.name) {
-            must_have_effect(&app, &visibility, rule)?;
+        if rule.name.contains('/') && !current.rules.contains_key(&rule.name) {
+            if rule.effect == Effect::Deny {
+                must_have_effect(&app, &visibility, rule)?;
+            }
+            if let Some(message) = wrong_upstream(&app, rule) {
+                return Err(ApiError::invalid(format!("nothing was changed: {message}")));
+            }
         }
     }
     let command = PolicyCommand::SetRules {
@@ -105,6 +109,19 @@ fn must_have_effect(app: &App, visibility: &Visibility, denial: &Rule) -> Result
         }
     }
     Ok(())
+}
+
+/// Returns an error message if the packages of a rule never come from its upstream.
+fn wrong_upstream(app: &App, rule: &Rule) -> Option<String> {
+    let (mut mirror, mut name) = (None, None);
+    for condition in &rule.conditions {
+        match condition {
+            Condition::Upstream(upstream) => mirror = app.mirrors.public_named(upstream.as_str()),
+            Condition::Package(pattern) => name = pattern.as_str().split_once(':').map(|it| it.1),
+            _ => {}
+        }
+    }
+    app.mirrors.wrong_upstream(mirror?, name?)
 }
 
 /// Returns the change that the client has seen last. `None` if it wants to replace the policy in any case.
