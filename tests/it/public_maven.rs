@@ -1,6 +1,7 @@
 //! Public Maven artifacts: builds get them from the registry that has the company's own, whatever the public repository does. The tests run
 //! that one, too.
 
+mod announcements;
 mod bad_upstreams;
 mod builds;
 mod files;

@@ -12,8 +12,8 @@ use cratekeeper_formats::public::Algorithm;
 use cratekeeper_formats::pypi::upload::METADATA_ENDING;
 use cratekeeper_formats::pypi::wheel::WHEEL_ENDING;
 use futures::stream;
-use http::header::{CONTENT_TYPE, ETAG, RANGE, USER_AGENT};
-use http::{HeaderValue, Method};
+use http::header::{CONTENT_TYPE, ETAG, LAST_MODIFIED, RANGE, USER_AGENT};
+use http::{HeaderMap, HeaderValue, Method};
 
 use super::allowed::{Allowed, Purpose, allow};
 use super::hashes::{checksum, sha1_header};
@@ -23,6 +23,7 @@ use crate::http::files::request::PackageRequest;
 use crate::http::response::caching::{freshness, shared_access};
 use crate::http::response::etag;
 use crate::http::response::ranges::{content, no_such_part, wanted_part};
+use crate::http::time::http_date;
 use crate::mirror::MirrorFailure;
 use crate::mirror::public::PublicMirror;
 
@@ -95,10 +96,8 @@ async fn file(
         app.note_download(request.sender(), id, &allowed.version);
     }
     let headers = response.headers_mut();
-    if id.format() == Format::Maven
-        && let Some(sha1) = Box::pin(sha1_header(mirror, id, &allowed)).await
-    {
-        headers.insert("x-checksum-sha1", sha1);
+    if id.format() == Format::Maven {
+        Box::pin(add_maven_headers(mirror, id, &allowed, headers)).await;
     }
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(file_type(id, name)));
     if let Some(etag) = etag.and_then(|tag| HeaderValue::try_from(tag).ok()) {
@@ -107,6 +106,25 @@ async fn file(
     // A rule can refuse the version later, so caches must ask before they use their copy.
     freshness(app, headers);
     Ok(response)
+}
+
+async fn add_maven_headers(
+    mirror: &Arc<PublicMirror>,
+    id: &PublicId,
+    allowed: &Allowed,
+    headers: &mut HeaderMap,
+) {
+    if let Some(sha1) = sha1_header(mirror, id, allowed).await {
+        headers.insert("x-checksum-sha1", sha1);
+    }
+
+    // Maven lists have no dates, so Renovate reads the age of a version here.
+    let published_ms = mirror
+        .published_ms(id, &allowed.version, &allowed.name)
+        .await;
+    if let Some(date) = published_ms.and_then(|ms| HeaderValue::try_from(http_date(ms)).ok()) {
+        headers.insert(LAST_MODIFIED, date);
+    }
 }
 
 /// Strangers wrote these files, so browsers must not render them. That rules out XML.

@@ -1,8 +1,11 @@
-//! Finds the address, the hash and the size of a file that must come from the upstream.
+//! Finds the address, the hash, the size and the date of a file that must come from the upstream.
+
+use std::time::Duration;
 
 use cratekeeper_domain::PublicId;
 use cratekeeper_formats::public::{ListedFile, PublicDocument, PublicVersions, list_path, read};
 use cratekeeper_upstream::{DocumentAnswer, Fault, FilePart};
+use tokio::time::timeout;
 
 use super::fetching::Wanted;
 use super::stored::Lack;
@@ -13,6 +16,9 @@ use crate::mirror::public::documents::Need;
 use crate::mirror::public::owner::must_be_public;
 use crate::mirror::public::probes::is_probed;
 use crate::mirror::public::work::heavy;
+
+/// Maximum time that a download waits for its date. Builds need none.
+const DATE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A file, and what the history must know about its version.
 pub(super) struct Listing {
@@ -52,6 +58,30 @@ impl PublicMirror {
             Ok(FilePart::Whole(transfer)) => Ok(transfer.bytes),
             Err(fault) => Err(MirrorFailure::of_fault(&fault, name, &self.name)),
         }
+    }
+
+    /// Returns the time from which rules compute the age of a Maven file.
+    pub(crate) async fn published_ms(
+        &self,
+        id: &PublicId,
+        version: &str,
+        name: &str,
+    ) -> Option<u64> {
+        let finding = async {
+            let recorded = self.documents.recorded(id).await.ok()?;
+            let known = recorded.as_ref().and_then(|it| it.get(version));
+            if let Some(probed) = known.filter(|it| !it.files.is_empty()) {
+                return probed.published_ms;
+            }
+
+            // Another node has probed the version, or the record is lost. Update bots only read the date of the POM.
+            if !name.ends_with(".pom") || self.upstream.health().failures > 0 {
+                return None;
+            }
+            let versions = self.documents.versions(id, Need::File(name)).await.ok()?;
+            versions.get(version)?.published_ms
+        };
+        timeout(DATE_TIMEOUT, finding).await.ok()?
     }
 
     /// Fails for a name that has become private.
