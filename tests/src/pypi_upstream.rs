@@ -162,6 +162,15 @@ impl PypiUpstream {
         file.bytes
     }
 
+    /// Adds a file as PyTorch lists its nightly wheels: without a hash or size, and with an encoded `+`.
+    pub fn add_nightly(&self, file: &PythonFile) {
+        self.add(file);
+        self.edit_file(file, |entry| {
+            entry["url"] = text(&entry["url"]).replace('+', "%2B").into();
+            (entry["hashes"], entry["size"]) = (json!({}), Value::Null);
+        });
+    }
+
     /// Adds an attestation to a file. Returns what the upstream sends for it.
     pub fn attest(&self, file: impl Into<PythonFile>) -> Value {
         let file: PythonFile = file.into();

@@ -3,7 +3,7 @@
 
 use std::ops::Not;
 
-use cratekeeper_domain::Rejection;
+use cratekeeper_domain::{Checksum, Rejection};
 use serde::{Deserialize, Serialize};
 
 use super::hashes::Hashes;
@@ -79,6 +79,11 @@ impl Project {
 }
 
 impl File {
+    /// PyTorch overwrites wheels that have no hash, so the listed metadata need not be that of the wheel which the mirror gets.
+    pub(super) fn metadata_hash(&self) -> Option<Checksum> {
+        self.metadata.sha256().filter(|_| !self.hashes.is_empty())
+    }
+
     pub(super) fn is_wheel(&self) -> bool {
         self.name.ends_with(".whl")
     }

@@ -55,7 +55,7 @@ pub fn render(
 
 fn describe<'a>(file: &'a File, standing: &'a Standing, folder: &str) -> page::File<'a> {
     // Without the upstream's hash, the mirror takes the metadata from the wheel.
-    let metadata = match file.metadata.sha256() {
+    let metadata = match file.metadata_hash() {
         Some(checksum) => CoreMetadata::With(Hash(Some(Integrity::Sha256(checksum.0)))),
         None => CoreMetadata::Is(true),
     };

@@ -7,7 +7,7 @@ use cratekeeper_domain::{Checksum, Format, PublicId};
 use cratekeeper_formats::public::{Integrity, ListedFile, PublicDocument, PublicVersions};
 use tokio::sync::watch;
 
-use super::fetching::in_words;
+use super::fetching::{Announcement, in_words};
 use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::growing_file::GrowingFile;
 use crate::mirror::public::PublicMirror;
@@ -42,7 +42,7 @@ impl PublicMirror {
             let is_known = self.files.known(id, &file.name)?.is_some();
             let what = in_words(id, &listed.version, &file.name);
             if id.format() == Format::Maven && file.changed.is_none() && !is_known {
-                files.push(self.unused_maven_file(&what, file).await?);
+                files.push(self.unused_maven_file(id, &what, file).await?);
             } else if needs_no_fetch || matters || is_known {
                 files.push(self.current_file(&what, file).await?);
             }
@@ -69,16 +69,28 @@ impl PublicMirror {
     /// Some old files do not match their checksums, and Maven only warns about that. Two equal downloads rule out a corrupt transfer.
     async fn unused_maven_file(
         &self,
+        id: &PublicId,
         what: &str,
         listed: &ListedFile,
     ) -> Result<CurrentFile, MirrorFailure> {
         let (name, url) = (&listed.name, listed.url());
-        let fetch =
-            |hash: Option<Integrity>| Box::pin(self.verified_checksum(what, name, &url, hash));
-        let (checksum, is_mislabeled) = match fetch(listed.integrity).await {
+        let fetch = |integrity: Option<Integrity>, bytes: Option<u64>| {
+            let announced = Announcement {
+                name,
+                integrity,
+                bytes,
+            };
+            Box::pin(self.verified_checksum(what, &url, announced))
+        };
+        let (checksum, is_mislabeled) = match fetch(listed.integrity, listed.bytes).await {
             Err(failure) if failure.kind == FailureKind::Corrupt => {
-                let first = fetch(None).await?;
-                (fetch(Some(Integrity::Sha256(first.0))).await?, true)
+                // Without a hash, it is the announced size that did not match.
+                let bytes = match listed.integrity {
+                    Some(_) => self.file_bytes(id, name).await?,
+                    None => None,
+                };
+                let first = fetch(None, bytes).await?;
+                (fetch(Some(Integrity::Sha256(first.0)), None).await?, true)
             }
             result => (result?, false),
         };
@@ -130,14 +142,19 @@ impl PublicMirror {
     ) -> Result<CurrentFile, MirrorFailure> {
         let (url, integrity) = match &listed.changed {
             Some(changed) => (changed.url.clone(), Some(changed.integrity)),
-            None => (listed.url(), self.expected_hash(listed, what)?),
+            None => (listed.url(), self.announcement(listed, what)?.integrity),
         };
         let checksum = match integrity {
             // A version can have many large files.
             Some(Integrity::Sha256(hash)) if listed.changed.is_none() => Checksum(hash),
             _ => {
-                self.verified_checksum(what, &listed.name, &url, integrity)
-                    .await?
+                // The recorded size can be that of the replaced file.
+                let announced = Announcement {
+                    name: &listed.name,
+                    integrity,
+                    bytes: None,
+                };
+                self.verified_checksum(what, &url, announced).await?
             }
         };
         Ok(CurrentFile {
@@ -153,13 +170,12 @@ impl PublicMirror {
     async fn verified_checksum(
         &self,
         what: &str,
-        name: &str,
         url: &str,
-        integrity: Option<Integrity>,
+        announced: Announcement<'_>,
     ) -> Result<Checksum, MirrorFailure> {
         let unread = GrowingFile::new(watch::Sender::default());
         let received = self
-            .receive_listed(what, name, url, integrity, &unread)
+            .receive_listed(what, || self.upstream.file(url), announced, &unread)
             .await?;
         if !received.matches {
             return Err(MirrorFailure::corrupt(what, &self.name));

@@ -41,7 +41,8 @@ impl Metadata {
 
 struct Wheel {
     listed: ListedFile,
-    integrity: Integrity,
+    /// From the list, or else from its first use.
+    integrity: Option<Integrity>,
     /// Its first use, unless that had another SHA-256 than the list.
     known: Option<FetchedFile>,
     /// Names the metadata. It changes when an administrator accepts other content, and with the first use if the list has no hash for it.
@@ -83,20 +84,24 @@ impl PublicMirror {
         let versions = self.documents.versions(id, Need::File(name)).await?;
         let missing = || MirrorFailure::missing(name, &self.name);
         let (_, listed) = versions.by_file(name).ok_or_else(missing)?;
-        let integrity = self.integrity_of(listed, name)?;
-        let is_listed = |file: &FetchedFile| match integrity {
-            Integrity::Sha256(hash) => hash == file.checksum.0,
+        let is_listed = |file: &FetchedFile| match listed.integrity {
+            Some(Integrity::Sha256(hash)) => hash == file.checksum.0,
             _ => true,
         };
         let known = self.files.known(id, &listed.name)?.filter(is_listed);
         // Without either, the metadata can come from unverified parts. That record must not outlast the first use.
         let proof = listed.metadata.or(known.as_ref().map(|it| it.checksum));
         let proof_text = proof.map(|it| it.to_string()).unwrap_or_default();
+        let hash = listed
+            .integrity
+            .map(|it| it.to_string())
+            .unwrap_or_default();
         // The hashes alone are not enough, because any package could claim them.
-        let key = format!("{id} {} {integrity} {proof_text}", listed.name);
+        let key = format!("{id} {} {hash} {proof_text}", listed.name);
+        let recorded = known.as_ref().map(|it| Integrity::Sha256(it.checksum.0));
         Ok(Wheel {
             listed: listed.clone(),
-            integrity,
+            integrity: listed.integrity.or(recorded),
             known,
             key: Checksum::of(key.as_bytes()),
         })

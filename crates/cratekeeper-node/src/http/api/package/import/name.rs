@@ -44,7 +44,8 @@ pub(crate) async fn show(
     let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
     let namespace = access.namespace_of(&id, &policy);
     let own = namespace.filter(|(_, owner)| **owner != NameOwner::Public);
-    let mirror = app.mirrors.public(id.format());
+    let public = app.mirrors.public_id(id.format(), id.name());
+    let mirror = public.map(|(mirror, _)| mirror);
     let mut answer = NameImport {
         id: id.to_string(),
         exists: known.is_some(),

@@ -1,6 +1,5 @@
 //! Extracts the metadata from a wheel in the store or in the upstream. It reads the whole wheel only if its parts cannot be used.
 
-use std::future::ready;
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -18,6 +17,7 @@ use crate::mirror::failure::MirrorFailure;
 use crate::mirror::growing_file::GrowingFile;
 use crate::mirror::measures::What;
 use crate::mirror::public::PublicMirror;
+use crate::mirror::public::files::fetching::Announcement;
 
 // These limit the wheels whose blocks are in memory. They are separate, so that a slow upstream delays no stored wheel.
 static STORE_TURNS: Semaphore = Semaphore::const_new(8);
@@ -62,13 +62,13 @@ impl PublicMirror {
             } => (content, file_bytes),
             FilePart::Whole(transfer) => {
                 drop(turn);
-                return self.extract_whole(wheel, ready(Ok(transfer))).await;
+                return self.extract_whole(wheel, Some(transfer)).await;
             }
         };
         self.measures.received_bytes.increment(first.len() as u64);
         if !can_use_parts(wheel, &first, file_bytes) {
             drop((first, turn));
-            return self.extract_whole(wheel, self.upstream.file(&url)).await;
+            return self.extract_whole(wheel, None).await;
         }
         let read = |range| self.upstream_block(name, &url, range, file_bytes);
         let found = Blocks::new(file_bytes, Some(first)).search(read).await;
@@ -98,17 +98,26 @@ impl PublicMirror {
     }
 
     /// The wheel is not stored, because only a use can name its object.
-    async fn extract_whole(
-        &self,
-        wheel: &Wheel,
-        request: impl Future<Output = Result<Transfer, Fault>>,
-    ) -> Found {
-        let (name, unread) = (
-            &wheel.listed.name,
-            GrowingFile::new(watch::Sender::default()),
-        );
+    async fn extract_whole(&self, wheel: &Wheel, mut begun: Option<Transfer>) -> Found {
+        let (name, url) = (&wheel.listed.name, &wheel.listed.url());
+        let request = || {
+            let first = begun.take();
+            async move {
+                match first {
+                    Some(transfer) => Ok(transfer),
+                    None => self.upstream.file(url).await,
+                }
+            }
+        };
+        let announced = Announcement {
+            name,
+            integrity: wheel.integrity,
+            bytes: wheel.listed.bytes,
+        };
+
+        let unread = GrowingFile::new(watch::Sender::default());
         let received = self
-            .receive(name, request, wheel.integrity, &unread)
+            .receive_listed(name, request, announced, &unread)
             .await?;
         if !received.matches {
             return Err(self.wrong_bytes(name));
@@ -134,9 +143,10 @@ impl PublicMirror {
 
 /// Only a whole wheel can be compared with its hash. Parts must at least be plausible, and metadata of a wheel in use is always verified.
 fn can_use_parts(wheel: &Wheel, first: &[u8], file_bytes: u64) -> bool {
-    if first.len() as u64 == file_bytes {
-        let hash = wheel.integrity.algorithm().map(|it| it.hex(first));
-        return hash == Some(wheel.integrity.hex());
+    if let Some(integrity) = wheel.integrity
+        && first.len() as u64 == file_bytes
+    {
+        return integrity.algorithm().map(|it| it.hex(first)) == Some(integrity.hex());
     }
     let listed = &wheel.listed;
     (listed.metadata.is_some() || wheel.known.is_none())
