@@ -5,6 +5,7 @@ mod builds;
 mod changed_checksums;
 mod closed_networks;
 mod corrupt_tarballs;
+pub(crate) mod full_volume;
 mod invalid_files;
 mod licenses;
 mod limited_tokens;

@@ -21,10 +21,13 @@ pub struct Upstream {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = bool, required = false)]
     pub has_advisories: Option<bool>,
-    /// Bytes that the mirror can still store before it reaches its `stored_bytes_max`. Missing for crates.
+    /// Bytes that the mirror can still store, within its `stored_bytes_max` and the free disk space. Missing for crates.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = u64, required = false)]
     pub free_bytes: Option<u64>,
+    /// True if this node has delivered a file without storing it, and there is still no space for it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub full: bool,
     /// URL of the mirror for the configuration of clients. For cargo, it is that of the index.
     pub index: String,
     /// The `source` that its crates have in a `Cargo.lock`. Empty for other formats.

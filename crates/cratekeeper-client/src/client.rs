@@ -267,7 +267,7 @@ impl Api {
         }
         if status == StatusCode::INSUFFICIENT_STORAGE {
             // Unlike this, a GET can succeed.
-            bail!("the mirror is full; raise its `stored_bytes_max`");
+            bail!("the mirror is full; raise its `stored_bytes_max`, or enlarge the volume");
         }
         if !status.is_success() {
             // Only the response to GET can contain the reason.

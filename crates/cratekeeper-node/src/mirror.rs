@@ -3,6 +3,7 @@
 
 mod advisories;
 mod checks;
+mod disk_space;
 mod failure;
 mod fetches;
 mod growing_file;
@@ -22,7 +23,6 @@ mod uses;
 mod verified;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -40,6 +40,7 @@ use tokio::time::Instant;
 use advisories::FirstAdvisories;
 pub(crate) use advisories::record_advisories;
 pub(crate) use checks::{FRESH_FOR, UPDATE_FRESH_FOR};
+pub(crate) use disk_space::DiskSpace;
 pub(crate) use failure::{FailureKind, MirrorFailure};
 pub(crate) use fetches::MirroredTarball;
 pub(crate) use growing_file::Follower;
@@ -66,7 +67,7 @@ const REPEAT_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) struct Mirrors {
     /// Those of crates.
     by_name: BTreeMap<UpstreamName, Arc<Mirror>>,
-    /// Those of other formats. Only Maven and images can have several.
+    /// Those of other formats. Only Maven, Python and images can have several.
     public: Vec<Arc<PublicMirror>>,
     /// The cluster has reached the feature level for mirrors, which never falls.
     pub(crate) are_supported: AtomicBool,
@@ -100,7 +101,7 @@ impl Mirrors {
         upstreams: BTreeMap<UpstreamName, Upstream>,
         cluster: &Cluster,
         store: &Store,
-        spool_dir: &Path,
+        disk: &Arc<DiskSpace>,
         registry: &str,
         advisories: KnownAdvisories,
     ) -> Mirrors {
@@ -108,7 +109,7 @@ impl Mirrors {
             .into_iter()
             .partition(|(_, upstream)| upstream.format() == Format::Crate);
         let public = of_others.into_iter().map(|(name, upstream)| {
-            Arc::new(PublicMirror::new(name, upstream, cluster, store, spool_dir))
+            Arc::new(PublicMirror::new(name, upstream, cluster, store, disk))
         });
         let mirrors = of_crates.into_iter().map(|(name, upstream)| {
             let measures = Arc::new(Measures::new(&name, upstream.clone()));
@@ -134,10 +135,12 @@ impl Mirrors {
                         store.mirror_records(),
                         &name,
                         upstream.stored_bytes_max(),
+                        upstream.is_offline(),
+                        disk,
                     ),
                     storing: Storing::default(),
                     verified: Mutex::default(),
-                    receiver: Receiver::new(&name, cluster, spool_dir, &measures),
+                    receiver: Receiver::new(&name, cluster, disk, &measures),
                     measures: Arc::clone(&measures),
                 }),
                 measures,
@@ -166,7 +169,7 @@ impl Mirrors {
 
     /// Returns a mirror for the public packages of a format other than crates. If there are several, [`Mirrors::public_id`] chooses.
     pub(crate) fn public(&self, format: Format) -> Option<&Arc<PublicMirror>> {
-        self.all_public().find(|it| it.upstream.format() == format)
+        self.public_of(format).next()
     }
 
     /// Returns the only mirror from which a package could come, and its ID there. The name of an image begins with that of the upstream. The name
@@ -176,17 +179,45 @@ impl Mirrors {
         format: Format,
         name: &str,
     ) -> Option<(&Arc<PublicMirror>, PublicId)> {
-        let mut of_format = self
-            .all_public()
-            .filter(|it| it.upstream.format() == format);
         if format == Format::Image {
             let (upstream, image) = name.split_once('/')?;
-            let mirror = of_format.find(|it| it.name.as_str() == upstream)?;
+            let mirror = self
+                .public_of(format)
+                .find(|it| it.name.as_str() == upstream)?;
             return Some((mirror, mirror.id(image)?));
         }
-        let fitting = of_format.filter_map(|it| Some((it.upstream.fit(name)?, it)));
-        let (_, mirror) = fitting.max_by_key(|(fit, _)| *fit)?;
+        let mirror = self.best_fit(format, name)?;
         Some((mirror, mirror.id(name)?))
+    }
+
+    fn public_of(&self, format: Format) -> impl Iterator<Item = &Arc<PublicMirror>> {
+        self.all_public()
+            .filter(move |it| it.upstream.format() == format)
+    }
+
+    fn best_fit(&self, format: Format, name: &str) -> Option<&Arc<PublicMirror>> {
+        let fitting = self
+            .public_of(format)
+            .filter_map(|it| Some((it.upstream.fit(name)?, it)));
+        fitting
+            .max_by_key(|(fit, _)| *fit)
+            .map(|(_, mirror)| mirror)
+    }
+
+    /// Returns an error message if no package with this name can come from `mirror`. The name can be a prefix with `*`.
+    pub(crate) fn wrong_upstream(&self, mirror: &PublicMirror, name: &str) -> Option<String> {
+        let (format, named) = (mirror.upstream.format(), &mirror.name);
+        let source = |name: &str| self.best_fit(format, name).map(|it| &it.name);
+        let samples = mirror.upstream.sample_names(name);
+        if format == Format::Image || samples.iter().any(|it| source(it) == Some(named)) {
+            return None;
+        }
+        Some(match source(name) {
+            Some(other) => format!(
+                "`{name}` comes from the upstream `{other}`, never from `{named}`. Write `{other}/{name}`"
+            ),
+            None => format!("`{name}` never comes from `{named}`. See `upstream.{named}.packages`"),
+        })
     }
 
     /// Returns the mirror for the images whose names begin with this host.
@@ -316,6 +347,10 @@ impl Mirror {
     /// Returns whether the mirror may store another tarball of this size.
     pub(crate) fn has_room(&self, bytes: u64) -> bool {
         self.fetches.stored().has_room(bytes)
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.fetches.stored().is_full()
     }
 
     /// Returns the `source` that the crates of this mirror have in a `Cargo.lock`. A mirror with cargo's name for the public registry stands

@@ -48,7 +48,7 @@ use crate::existing_objects::ExistingObjects;
 use crate::http::{IMAGE_UPLOADS_MAX, index_file_at_once, router};
 use crate::issuers::Issuers;
 use crate::listen::{IndexAliases, ListenSettings, Listener, OpenConnections};
-use crate::mirror::{KnownAdvisories, Mirrors, Osv, record_advisories};
+use crate::mirror::{DiskSpace, KnownAdvisories, Mirrors, Osv, record_advisories};
 use crate::observe::LevelSwitch;
 use crate::problems::{FaultyCrates, KnownChoices};
 use crate::random::random_bytes;
@@ -315,7 +315,12 @@ fn new_app(settings: &Settings, cluster: &Cluster, store: Store) -> Arc<App> {
             settings.upstreams.clone(),
             cluster,
             &store,
-            &http.spool_dir,
+            &DiskSpace::new(
+                &settings.data_dir,
+                &http.spool_dir,
+                &store,
+                settings.disk_reserve_bytes,
+            ),
             &http.registry_name,
             known_advisories(settings, &store),
         ),

@@ -164,9 +164,9 @@ impl Fetcher {
     /// Stores a verified tarball, unless the mirror has reached its limit.
     async fn store(&self, tarball: &MirroredTarball, received: &Spooled) -> Result<(), StoreError> {
         let (checksum, bytes) = (&tarball.checksum, received.bytes);
+        let space = self.stored.claim(&tarball.to_string(), bytes).await;
         // A corrupt copy can always be replaced, because that takes no space.
-        if !self.stored.has_room(bytes) && !self.store.contains(checksum).await? {
-            tracing::info!(upstream = %self.name, %tarball, "a tarball was not stored, because the mirror has reached its `stored_bytes_max`");
+        if space.is_none() && !self.store.contains(checksum).await? {
             return Ok(());
         }
         let source = received.source.clone();
@@ -184,9 +184,10 @@ impl Fetcher {
     ) -> Result<(Arc<Spooled>, String), MirrorFailure> {
         let what = tarball.to_string();
         let version = tarball.version.to_string();
-        let request = self
-            .upstream
-            .tarball(&tarball.name, &version, &tarball.checksum);
+        let request = || {
+            self.upstream
+                .tarball(&tarball.name, &version, &tarball.checksum)
+        };
         let received = self.receiver.receive(&what, request, file, |_| {}).await?;
         let license = self.verify(tarball, &received).await?;
         Ok((received, license))

@@ -12,6 +12,7 @@ use futures::Stream;
 use futures::stream::try_unfold;
 use tokio::sync::watch;
 
+use super::disk_space::SpaceClaim;
 use super::failure::MirrorFailure;
 use crate::spool::{HELD_BYTES_MAX, PieceReader, Spool, Spooled};
 
@@ -38,6 +39,8 @@ pub(super) struct Growth {
     end: Option<Result<Arc<Spooled>, MirrorFailure>>,
     /// The receiving side is gone. Its task, and so the channel, can live longer.
     is_closed: bool,
+    /// The temporary file exists until its last client has finished.
+    space: Option<SpaceClaim>,
 }
 
 /// The side that receives the tarball.
@@ -54,6 +57,15 @@ impl GrowingFile {
             bytes,
             ..Growth::default()
         });
+    }
+
+    /// Replaces the claim for the temporary file, and returns the previous one.
+    pub(super) fn replace_space(&self, mut space: Option<SpaceClaim>) -> Option<SpaceClaim> {
+        self.0.send_if_modified(|growth| {
+            std::mem::swap(&mut growth.space, &mut space);
+            false
+        });
+        space
     }
 
     /// Returns whether clients may have received a part of the tarball.

@@ -56,7 +56,7 @@ impl Fetcher {
     async fn copy(&self, tarball: &MirroredTarball) -> io::Result<Spooled> {
         let stored = self.store.read(&tarball.checksum).await;
         let (_, mut stream) = stored.map_err(io::Error::other)?;
-        let mut spool = Spool::new(&self.receiver.spool_dir);
+        let mut spool = Spool::new(&self.receiver.disk.spool_dir);
         while let Some(chunk) = stream.try_next().await.map_err(io::Error::other)? {
             spool.write(&chunk).await?;
         }

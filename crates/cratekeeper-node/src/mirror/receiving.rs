@@ -1,7 +1,6 @@
 //! Receives a tarball from an upstream, while clients read it. The caller verifies it afterwards.
 
 use std::io;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use cratekeeper_cluster::Cluster;
@@ -9,80 +8,128 @@ use cratekeeper_domain::UpstreamName;
 use cratekeeper_upstream::{Fault, Transfer};
 use futures::TryStreamExt;
 
+use super::disk_space::{DiskSpace, SpaceClaim};
 use super::failure::MirrorFailure;
 use super::growing_file::GrowingFile;
 use super::measures::{Measures, What};
-use crate::spool::{Spool, Spooled};
+use crate::spool::{HELD_BYTES_MAX, Spool, Spooled};
 
 pub(super) struct Receiver {
     name: UpstreamName,
     cluster: Cluster,
-    pub(super) spool_dir: PathBuf,
+    pub(super) disk: Arc<DiskSpace>,
     measures: Arc<Measures>,
+}
+
+/// How a transfer has ended if the upstream has not failed.
+enum Outcome {
+    Complete,
+    /// The temporary file needs at least this size.
+    NoSpace {
+        bytes: u64,
+    },
+    NotWritten(io::Error),
 }
 
 impl Receiver {
     pub(super) fn new(
         name: &UpstreamName,
         cluster: &Cluster,
-        spool_dir: &Path,
+        disk: &Arc<DiskSpace>,
         measures: &Arc<Measures>,
     ) -> Receiver {
         Receiver {
             name: name.clone(),
             cluster: cluster.clone(),
-            spool_dir: spool_dir.to_owned(),
+            disk: Arc::clone(disk),
             measures: Arc::clone(measures),
         }
     }
 
-    /// `what` is a name with a version, and `inspect` gets all bytes in their order.
-    pub(super) async fn receive(
+    /// `what` is a name with a version, and `inspect` gets all bytes in their order. The request is sent again after a wait for disk space,
+    /// because an unread response would stall the others on its HTTP/2 connection.
+    pub(super) async fn receive<R: Future<Output = Result<Transfer, Fault>>>(
         &self,
         what: &str,
-        request: impl Future<Output = Result<Transfer, Fault>>,
+        mut request: impl FnMut() -> R,
         file: &GrowingFile,
-        inspect: impl FnMut(&[u8]),
+        mut inspect: impl FnMut(&[u8]),
     ) -> Result<Arc<Spooled>, MirrorFailure> {
-        let mut spool = Spool::new(&self.spool_dir);
-        let transfer = async {
-            self.transfer(request.await?, file, &mut spool, inspect)
-                .await
-        };
-        let written = self.measures.request(What::Tarball, what, transfer).await;
-        let received = match written {
-            Ok(Ok(())) => spool.finish().await,
-            Ok(Err(error)) => Err(error),
-            Err(fault) => return Err(MirrorFailure::of_fault(&fault, what, &self.name)),
-        };
-        received
-            .map(Arc::new)
-            .map_err(|error| self.not_written(what, &error))
+        let mut space = file
+            .replace_space(None)
+            .unwrap_or_else(|| self.disk.empty_claim());
+        let mut spool = Spool::new(&self.disk.spool_dir);
+        let mut has_waited = false;
+        loop {
+            let transfer = async {
+                let response = request().await?;
+                self.transfer(response, file, &mut spool, &mut space, &mut inspect)
+                    .await
+            };
+            match self.measures.request(What::Tarball, what, transfer).await {
+                Ok(Outcome::Complete) => break,
+                Ok(Outcome::NoSpace { bytes }) if spool.bytes == 0 && !has_waited => {
+                    drop(space);
+                    let freed = self.disk.wait_for(bytes).await;
+                    space = freed.ok_or_else(|| self.no_space(what, bytes))?;
+                    has_waited = true;
+                }
+                Ok(Outcome::NoSpace { bytes }) => return Err(self.no_space(what, bytes)),
+                Ok(Outcome::NotWritten(error)) => return Err(self.not_written(what, &error)),
+                Err(fault) => return Err(MirrorFailure::of_fault(&fault, what, &self.name)),
+            }
+        }
+
+        file.replace_space(Some(space));
+        let received = spool.finish().await.map(Arc::new);
+        received.map_err(|error| self.not_written(what, &error))
     }
 
-    /// Fails if the upstream does. The inner result is that of writing the file.
     async fn transfer(
         &self,
         transfer: Transfer,
         file: &GrowingFile,
         spool: &mut Spool,
+        space: &mut SpaceClaim,
         mut inspect: impl FnMut(&[u8]),
-    ) -> Result<io::Result<()>, Fault> {
+    ) -> Result<Outcome, Fault> {
+        let needs_file = |bytes: u64| bytes > HELD_BYTES_MAX as u64;
+        if let Some(bytes) = transfer.bytes
+            && needs_file(bytes)
+            && !space.cover(bytes)
+        {
+            return Ok(Outcome::NoSpace { bytes });
+        }
+
         file.restart(transfer.bytes);
         let mut stream = transfer.stream;
         while let Some(chunk) = stream.try_next().await? {
-            self.measures.received_bytes.increment(chunk.len() as u64);
-            // Many large tarballs at a time must not take the space that the node itself needs.
-            if !self.cluster.has_room() {
-                return Ok(Err(io::ErrorKind::StorageFull.into()));
+            let added = chunk.len() as u64;
+            self.measures.received_bytes.increment(added);
+
+            // Not every response announces its size, and other writers claim no space.
+            let bytes = spool.bytes + added;
+            if (needs_file(bytes) && !space.cover(added)) || !self.cluster.has_room() {
+                return Ok(Outcome::NoSpace { bytes });
             }
+
             inspect(&chunk);
             if let Err(error) = spool.write_shared(chunk).await {
-                return Ok(Err(error));
+                return Ok(Outcome::NotWritten(error));
             }
+            space.note_written(added);
             file.release(spool);
         }
-        Ok(Ok(()))
+        Ok(Outcome::Complete)
+    }
+
+    fn no_space(&self, what: &str, bytes: u64) -> MirrorFailure {
+        tracing::error!(upstream = %self.name, tarball = what, bytes, "cannot fetch a tarball: this node has no space for its temporary file; enlarge the volume");
+        MirrorFailure::here(
+            &"this node has too little disk space for it",
+            what,
+            &self.name,
+        )
     }
 
     pub(super) fn not_written(&self, what: &str, error: &io::Error) -> MirrorFailure {

@@ -4,6 +4,7 @@
 //! The number is not exact. Nodes exchange it once a minute, so they can exceed the limit by what they store within a minute, and a node that
 //! crashes forgets as much. Tarballs count twice if two nodes fetch them at the same moment, or if a corrupt copy is replaced.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +13,7 @@ use cratekeeper_store::{Shelf, ShelfError};
 use metrics::Gauge;
 use parking_lot::Mutex;
 
+use super::disk_space::{DiskSpace, SpaceClaim};
 use crate::causes::with_causes;
 
 pub(super) const SHARE_INTERVAL: Duration = Duration::from_secs(60);
@@ -21,10 +23,13 @@ pub(super) struct StoredBytes {
     /// Also the name of the object.
     upstream: String,
     bytes_max: u64,
+    is_offline: bool,
+    disk: Arc<DiskSpace>,
     count: Mutex<Count>,
     /// Held during an exchange. Two at a time could add the same bytes twice.
     exchanging: tokio::sync::Mutex<()>,
     gauge: Gauge,
+    limit_gauge: Gauge,
 }
 
 #[derive(Default)]
@@ -33,6 +38,8 @@ struct Count {
     shared: u64,
     /// What this node has stored since then, less what it has freed.
     added: i64,
+    /// Size of the last file that did not fit.
+    refused: u64,
 }
 
 impl Count {
@@ -42,15 +49,24 @@ impl Count {
 }
 
 impl StoredBytes {
-    pub(super) fn new(records: Shelf, upstream: &UpstreamName, bytes_max: u64) -> StoredBytes {
+    pub(super) fn new(
+        records: Shelf,
+        upstream: &UpstreamName,
+        bytes_max: u64,
+        is_offline: bool,
+        disk: &Arc<DiskSpace>,
+    ) -> StoredBytes {
         let upstream = upstream.to_string();
-        metrics::gauge!("cratekeeper_upstream_stored_limit_bytes", "upstream" => upstream.clone())
-            .set(bytes_max as f64);
+        let limit_gauge = metrics::gauge!("cratekeeper_upstream_stored_limit_bytes", "upstream" => upstream.clone());
+        limit_gauge.set(bytes_max as f64);
         StoredBytes {
             records,
             gauge: metrics::gauge!("cratekeeper_upstream_stored_bytes", "upstream" => upstream.clone()),
+            limit_gauge,
             upstream,
             bytes_max,
+            is_offline,
+            disk: Arc::clone(disk),
             count: Mutex::default(),
             exchanging: tokio::sync::Mutex::default(),
         }
@@ -58,11 +74,45 @@ impl StoredBytes {
 
     /// Returns whether another tarball of this size may be stored.
     pub(super) fn has_room(&self, bytes: u64) -> bool {
-        self.count.lock().total().saturating_add(bytes) <= self.bytes_max
+        bytes <= self.free_bytes()
     }
 
     pub(super) fn free_bytes(&self) -> u64 {
-        self.bytes_max.saturating_sub(self.count.lock().total())
+        let allowed = self.bytes_max.saturating_sub(self.count.lock().total());
+        allowed.min(self.disk.storable_bytes(self.is_offline))
+    }
+
+    /// Returns whether a file was not stored, and would still not fit.
+    pub(super) fn is_full(&self) -> bool {
+        let refused = self.count.lock().refused;
+        !self.has_room(refused)
+    }
+
+    /// Claims the space for a copy of `what`. Keep the claim until the copy is counted.
+    pub(super) async fn claim(&self, what: &str, bytes: u64) -> Option<SpaceClaim> {
+        let is_allowed = self.count.lock().total().saturating_add(bytes) <= self.bytes_max;
+        if is_allowed && let Some(claim) = self.disk.claim_copy(bytes).await {
+            return Some(claim);
+        }
+
+        let upstream = &self.upstream;
+        let remedy = if is_allowed {
+            "enlarge the volume"
+        } else {
+            "raise its `stored_bytes_max`"
+        };
+        if self.is_full() {
+            tracing::info!(upstream, tarball = what, "a tarball was not stored");
+        } else {
+            tracing::warn!(
+                upstream,
+                tarball = what,
+                "the mirror is full, so it delivers new files without storing them; {remedy}"
+            );
+        }
+        self.count.lock().refused = bytes;
+        self.report();
+        None
     }
 
     /// Counts a tarball that this node has stored.
@@ -76,13 +126,23 @@ impl StoredBytes {
     }
 
     fn change(&self, bytes: i64) {
-        let mut count = self.count.lock();
-        count.added += bytes;
-        self.gauge.set(count.total() as f64);
+        self.count.lock().added += bytes;
+        self.report();
+    }
+
+    fn report(&self) {
+        let count = self.count.lock();
+        let total = count.total();
+        self.disk.note_stored(&self.upstream, total);
+
+        let possible = total.saturating_add(self.disk.storable_bytes(self.is_offline));
+        self.gauge.set(total as f64);
+        self.limit_gauge.set(possible.min(self.bytes_max) as f64);
     }
 
     /// Adds what this node has stored to the shared number, and learns what the others have stored.
     pub(super) async fn share(&self) {
+        self.disk.measure_store().await;
         match self.exchange().await {
             // The next attempt adds it.
             Ok(()) | Err(ShelfError::Changed(_)) => {}
@@ -95,6 +155,7 @@ impl StoredBytes {
                 );
             }
         }
+        self.report();
     }
 
     async fn exchange(&self) -> Result<(), ShelfError> {
@@ -113,7 +174,6 @@ impl StoredBytes {
         let mut count = self.count.lock();
         count.shared = shared;
         count.added -= added;
-        self.gauge.set(count.total() as f64);
         Ok(())
     }
 }
@@ -126,15 +186,32 @@ fn number(text: &Bytes) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
+    use cratekeeper_store::Store;
+
     use super::*;
+
+    /// Returns a function that starts a node with a limit of 100 bytes.
+    async fn nodes(directory: &Path) -> impl Fn() -> StoredBytes {
+        let store = Store::disk(directory.join("store")).await;
+        move || {
+            let records = Shelf::directory(directory.to_owned());
+            let disk = DiskSpace::new(directory, directory, &store, 0);
+            StoredBytes::new(
+                records,
+                &UpstreamName::parse("x").unwrap(),
+                100,
+                false,
+                &disk,
+            )
+        }
+    }
 
     #[tokio::test]
     async fn freed_space_can_be_used_again() {
         let directory = tempfile::tempdir().unwrap();
-        let node = || {
-            let records = Shelf::directory(directory.path().to_owned());
-            StoredBytes::new(records, &UpstreamName::parse("x").unwrap(), 100)
-        };
+        let node = nodes(directory.path()).await;
         let (storing, cleaning) = (node(), node());
         storing.add(100);
         storing.share().await;
@@ -149,10 +226,7 @@ mod tests {
     #[tokio::test]
     async fn all_nodes_share_one_limit() {
         let directory = tempfile::tempdir().unwrap();
-        let node = || {
-            let records = Shelf::directory(directory.path().to_owned());
-            StoredBytes::new(records, &UpstreamName::parse("x").unwrap(), 100)
-        };
+        let node = nodes(directory.path()).await;
         let (first, second) = (node(), node());
         assert!(first.has_room(100) && !first.has_room(101));
         first.add(60);

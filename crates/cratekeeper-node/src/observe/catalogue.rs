@@ -634,7 +634,7 @@ const MIRRORS: &[Metric] = &[
     gauge(
         "cratekeeper_upstream_stored_limit_bytes",
         &["upstream"],
-        "The `stored_bytes_max` of a mirror.",
+        "The `stored_bytes_max` of a mirror, or less if the disk has no space for that.",
     )
     .only(MIRROR),
     counter(

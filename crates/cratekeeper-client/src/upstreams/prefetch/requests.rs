@@ -124,7 +124,7 @@ impl Requests<'_> {
             files.extend(found.flat_map(|it| &it.files).map(|file| file.name.clone()));
             ensure!(
                 !files.is_empty(),
-                "the upstream does not have it, or it is too young for up to one more hour"
+                "the upstream does not have it, or a rule about age hides it for up to one more hour"
             );
         }
         files.retain(|file| self.selects(|platform| platform.installs(file)));

@@ -11,7 +11,6 @@ mod metadata;
 mod stored;
 
 use std::ops::Range;
-use std::path::Path;
 use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, ExecuteError};
@@ -23,6 +22,7 @@ use tokio::sync::watch;
 
 use super::PublicMirror;
 use super::uses::{FileId, Uses};
+use crate::mirror::disk_space::DiskSpace;
 use crate::mirror::failure::MirrorFailure;
 use crate::mirror::growing_file::{Follower, GrowingFile, Growth, TarballBytes};
 use crate::mirror::measures::{Measures, Origin};
@@ -60,15 +60,21 @@ impl Files {
         upstream: &Upstream,
         cluster: &Cluster,
         store: &Store,
-        spool_dir: &Path,
+        disk: &Arc<DiskSpace>,
         measures: &Arc<Measures>,
     ) -> Files {
         let bytes_max = upstream.stored_bytes_max();
-        let stored = Arc::new(StoredBytes::new(store.mirror_records(), name, bytes_max));
+        let stored = Arc::new(StoredBytes::new(
+            store.mirror_records(),
+            name,
+            bytes_max,
+            upstream.is_offline(),
+            disk,
+        ));
         Files {
             cluster: cluster.clone(),
             store: store.clone(),
-            receiver: Receiver::new(name, cluster, spool_dir, measures),
+            receiver: Receiver::new(name, cluster, disk, measures),
             running: SharedTasks::new(),
             storing: Storing::default(),
             hashes: Hashes::default(),
@@ -94,7 +100,7 @@ impl Files {
     /// from its beginning.
     pub(super) async fn is_at(&self, upstream: &Upstream, url: &str, file: &PublicFile) -> bool {
         let (request, unread) = (
-            upstream.file(url),
+            || upstream.file(url),
             GrowingFile::new(watch::Sender::default()),
         );
         let receiving = self.receiver.receive(&file.name, request, &unread, |_| {});
@@ -110,6 +116,10 @@ impl Files {
     /// Returns whether the mirror may store another file of this size.
     pub(crate) fn has_room(&self, bytes: u64) -> bool {
         self.stored.has_room(bytes)
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.stored.is_full()
     }
 
     pub(crate) fn free_bytes(&self) -> u64 {

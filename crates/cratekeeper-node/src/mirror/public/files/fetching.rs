@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{FetchedFile, Format, ObjectId, PublicId};
-use cratekeeper_formats::public::{Integrity, IntegrityCheck, ListedFile};
+use cratekeeper_formats::public::{Integrity, IntegrityCheck, ListedFile, seems_complete};
 use cratekeeper_formats::{go, maven, pypi};
 use cratekeeper_store::new_object_id;
 use cratekeeper_upstream::{Fault, Transfer};
@@ -23,8 +23,6 @@ use crate::spool::Spooled;
 
 /// Size of the beginning of a POM in which its license is looked for.
 const POM_BYTES_MAX: u64 = 1 << 20;
-/// The same for the first tag of a web page.
-const PAGE_BEGINNING_BYTES: u64 = 512;
 
 /// A file that must come from the upstream.
 pub(super) struct Wanted {
@@ -33,6 +31,15 @@ pub(super) struct Wanted {
     /// `None` before its first use.
     pub(super) known: Option<FetchedFile>,
     pub(super) lack: Lack,
+}
+
+/// What the upstream has announced about a file.
+#[derive(Clone, Copy)]
+pub(super) struct Announcement<'a> {
+    pub(super) name: &'a str,
+    pub(super) integrity: Option<Integrity>,
+    /// Counts only without a hash.
+    pub(super) bytes: Option<u64>,
 }
 
 /// What the upstream has sent for a file.
@@ -74,17 +81,15 @@ fn beginning(content: &Spooled, bytes: u64) -> Option<Vec<u8>> {
     Some(first)
 }
 
-/// Checks a file that could not be checked while it arrived. One without any hash must at least not be a login page. Blocks for a while.
-fn passes(name: &str, content: &Spooled, integrity: Option<Integrity>) -> Option<bool> {
-    if let Some(Integrity::GoSum(expected)) = integrity {
-        return Some(go::public::hash_of(name, content.open().ok()?, content.bytes)? == expected);
+/// Checks a file that could not be checked while it arrived. Blocks for a while.
+fn passes(content: &Spooled, announced: Announcement<'_>) -> Option<bool> {
+    let (name, reading) = (announced.name, content.open().ok()?);
+    match announced.integrity {
+        Some(Integrity::GoSum(hash)) => {
+            Some(go::public::hash_of(name, reading, content.bytes)? == hash)
+        }
+        _ => seems_complete(name, reading, content.bytes, announced.bytes).ok(),
     }
-    let first = beginning(content, PAGE_BEGINNING_BYTES)?.to_ascii_lowercase();
-    let tags = [&b"<!doctype html"[..], b"<html"];
-    let is_page = tags
-        .iter()
-        .any(|it| first.trim_ascii_start().starts_with(it));
-    Some(!is_page || name.ends_with(".html"))
 }
 
 impl PublicMirror {
@@ -108,7 +113,7 @@ impl PublicMirror {
                 }
             }
             Lack::NoObject => {
-                let object = self.store(wanted, &content).await;
+                let object = self.store(wanted, &content, &file).await;
                 if object.is_some() || wanted.known.is_none() {
                     self.files
                         .uses
@@ -138,8 +143,8 @@ impl PublicMirror {
             None => received.matches,
         };
         let what = in_words(&wanted.id, &version, &listed.name);
-        let (url, integrity) = (listed.url(), self.expected_hash(&listed, &what)?);
-        let receive = || self.receive_listed(&what, &listed.name, &url, integrity, file);
+        let (url, announced) = (listed.url(), self.announcement(&listed, &what)?);
+        let receive = || self.receive_listed(&what, || self.upstream.file(&url), announced, file);
         let mut received = match receive().await {
             // The file that has replaced this one has another address.
             Err(failure) if failure.kind == FailureKind::Missing && listed.changed.is_some() => {
@@ -189,59 +194,55 @@ impl PublicMirror {
         Err(MirrorFailure::here(&why, name, &self.name))
     }
 
-    /// Some files in Maven repositories have no checksum. The probe has got a 404 for it, so the upstream does not answer everything with a login
-    /// page.
-    pub(super) fn expected_hash(
+    /// Some files in Maven repositories have no hash, and neither have PyTorch's nightly wheels. In other formats, that is a fault.
+    pub(super) fn announcement<'a>(
         &self,
-        listed: &ListedFile,
+        listed: &'a ListedFile,
         what: &str,
-    ) -> Result<Option<Integrity>, MirrorFailure> {
-        match self.upstream.format() {
-            Format::Maven => Ok(listed.integrity),
-            _ => self.integrity_of(listed, what).map(Some),
+    ) -> Result<Announcement<'a>, MirrorFailure> {
+        let needs_hash = !matches!(self.upstream.format(), Format::Maven | Format::Pypi);
+        if needs_hash && listed.integrity.is_none() {
+            tracing::error!(upstream = %self.name, tarball = what, "an upstream lists a file without a hash, so it cannot be verified");
+            return Err(MirrorFailure::unusable(what, &self.name));
         }
+        Ok(Announcement {
+            name: &listed.name,
+            integrity: listed.integrity,
+            bytes: listed.bytes,
+        })
     }
 
-    /// Receives the file with this name from `url`.
-    pub(super) async fn receive_listed(
+    pub(super) async fn receive_listed<R: Future<Output = Result<Transfer, Fault>>>(
         &self,
         what: &str,
-        name: &str,
-        url: &str,
-        integrity: Option<Integrity>,
+        request: impl FnMut() -> R,
+        announced: Announcement<'_>,
         file: &GrowingFile,
     ) -> Result<Received, MirrorFailure> {
-        let request = self.upstream.file(url);
+        let (integrity, bytes) = (announced.integrity, announced.bytes);
         if let Some(hash) = integrity.filter(|it| it.algorithm().is_some()) {
             return self.receive(what, request, hash, file).await;
         }
-        let content = self
-            .files
-            .receiver
-            .receive(what, request, file, |_| {})
-            .await?;
-        let (name, complete) = (name.to_owned(), Arc::clone(&content));
-        let checking = spawn_blocking(move || passes(&name, &complete, integrity));
+
+        let receiver = &self.files.receiver;
+        let content = receiver.receive(what, request, file, |_| {}).await?;
+        let (name, complete) = (announced.name.to_owned(), Arc::clone(&content));
+        let checking = spawn_blocking(move || {
+            let expected = Announcement {
+                name: &name,
+                integrity,
+                bytes,
+            };
+            passes(&complete, expected)
+        });
         let matches = matches!(checking.await, Ok(Some(true)));
         Ok(Received { content, matches })
     }
 
-    /// Without a hash, even a login page would become the file of this version forever.
-    pub(super) fn integrity_of(
-        &self,
-        listed: &ListedFile,
-        what: &str,
-    ) -> Result<Integrity, MirrorFailure> {
-        listed.integrity.ok_or_else(|| {
-            tracing::error!(upstream = %self.name, tarball = what, "an upstream lists a file without a hash, so it cannot be verified");
-            MirrorFailure::unusable(what, &self.name)
-        })
-    }
-
-    pub(super) async fn receive(
+    pub(super) async fn receive<R: Future<Output = Result<Transfer, Fault>>>(
         &self,
         what: &str,
-        request: impl Future<Output = Result<Transfer, Fault>>,
+        request: impl FnMut() -> R,
         integrity: Integrity,
         file: &GrowingFile,
     ) -> Result<Received, MirrorFailure> {
@@ -305,13 +306,18 @@ impl PublicMirror {
     }
 
     /// Returns the new object, unless the mirror has reached its limit or the store fails.
-    async fn store(&self, wanted: &Wanted, content: &Spooled) -> Option<ObjectId> {
-        if !self.files.stored.has_room(content.bytes) {
-            tracing::info!(package = %wanted.id, file = wanted.name, "a tarball was not stored, because the mirror has reached its `stored_bytes_max`");
-            return None;
-        }
+    async fn store(
+        &self,
+        wanted: &Wanted,
+        content: &Spooled,
+        file: &GrowingFile,
+    ) -> Option<ObjectId> {
+        let what = format!("{} {}", wanted.id.name(), wanted.name);
+        let _space = self.files.stored.claim(&what, content.bytes).await?;
         let object = new_object_id();
         self.write(wanted, content, object).await.then(|| {
+            // The temporary file can be a link to the object, so its deletion may free nothing.
+            file.replace_space(None);
             self.files.stored.add(content.bytes);
             object
         })
@@ -320,7 +326,7 @@ impl PublicMirror {
     /// Returns whether the object was written.
     async fn write(&self, wanted: &Wanted, content: &Spooled, object: ObjectId) -> bool {
         let files = &self.files;
-        let writing = content.link_as(object, &files.store, &files.receiver.spool_dir);
+        let writing = content.link_as(object, &files.store, &files.receiver.disk.spool_dir);
         let written = writing.await.inspect_err(|error| {
             tracing::warn!(package = %wanted.id, file = wanted.name, error = with_causes(error), "cannot store the tarball of an upstream; clients received it, but it must be fetched again");
         });

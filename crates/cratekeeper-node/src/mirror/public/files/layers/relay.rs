@@ -145,8 +145,12 @@ impl PublicMirror {
         let bytes = content.blob_bytes.unwrap_or(0);
         // An object that the history names is lost or unreachable. The fetch repairs it if necessary.
         let is_new = !self.is_stored(id, &name);
-        let has_room = files.stored.has_room(bytes) && files.cluster.has_room();
-        let new_object = (is_new && has_room).then(new_object_id);
+        let space = if is_new {
+            files.stored.claim(&content.what, bytes).await
+        } else {
+            None
+        };
+        let new_object = space.is_some().then(new_object_id);
         let transfer = self.transfer(id, &content, Some(client), new_object);
         let Some((checksum, object)) = transfer.await.filter(|_| is_new) else {
             return;
@@ -180,7 +184,7 @@ impl PublicMirror {
         client: Option<Client>,
         object: Option<ObjectId>,
     ) -> Option<(Checksum, Option<ObjectId>)> {
-        let (store, uploads) = (&self.files.store, &self.files.receiver.spool_dir);
+        let (store, uploads) = (&self.files.store, &self.files.receiver.disk.spool_dir);
         let writer = match object {
             Some(object) => store
                 .copy_object(object, uploads)
