@@ -52,7 +52,7 @@ pub const KINDS: [(&str, Reader); 19] = [
     ("*pnpm-lock*.yaml", npm::pnpm),
     ("*yarn.lock", npm::yarn),
     ("*bun.lock", npm::bun),
-    ("*deno*.lock", npm::deno),
+    ("*deno.lock", npm::deno),
     ("*uv.lock", python::toml_lock),
     ("*poetry.lock", python::toml_lock),
     ("*pdm.lock", python::toml_lock),

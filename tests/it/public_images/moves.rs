@@ -101,6 +101,7 @@ pub(crate) async fn withdrawn_digests_are_skipped(
     upstream.remove_tag("library/web", "deleted");
 
     // No request has shown the mirror when the digest left `quiet`.
+    upstream.add("library/web", "quiet", &clean);
     registry.jump(DAY + HOUR);
     visit(cluster, upstream, &["web:quiet"], &clean).await;
     for name in &all[..4] {
@@ -121,7 +122,7 @@ pub(crate) async fn withdrawn_digests_are_skipped(
     }
 }
 
-/// The tag moves between all pulls of this job.
+/// The tag moves between all pulls of this job, and the node restarts.
 async fn a_rare_job_gets_new_digests(registry: &mut Registry, upstream: &ImageUpstream) {
     let [first, second, third] = [1, 2, 3].map(small_image);
     visit(&registry.cluster, upstream, &["rare:1"], &first).await;
@@ -129,12 +130,17 @@ async fn a_rare_job_gets_new_digests(registry: &mut Registry, upstream: &ImageUp
     visit(&registry.cluster, upstream, &["rare:1"], &second).await;
     wait_for(&registry.cluster, "rare:1", &first).await;
 
-    let checks = upstream.tag_checks();
+    restart(&mut registry.cluster).await;
+    let checks = || {
+        let mut requests = upstream.requests();
+        requests.retain(|it| {
+            it.path.ends_with("rare/manifests/1") && it.headers.contains_key("authorization")
+        });
+        requests.len()
+    };
+    let before = checks();
     registry.jump(3 * DAY);
-    wait_until("the node confirms the tag", async || {
-        upstream.tag_checks() > checks
-    })
-    .await;
+    wait_until("the node confirms the tag", async || checks() > before).await;
     upstream.add("library/rare", "1", &third);
     wait_for(&registry.cluster, "rare:1", &second).await;
 }

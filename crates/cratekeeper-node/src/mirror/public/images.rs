@@ -43,7 +43,7 @@ pub(super) struct Images {
     /// As the upstream has last listed them.
     tags: Mutex<Kept<PublicId, Arc<[String]>>>,
     checks: Checks,
-    /// Tags that clients have pulled during a waiting period, each with the end of that period.
+    /// Tags in a waiting period, each with the time of its planned check.
     awaited: Mutex<HashMap<(PublicId, Tag), u64>>,
     /// Layers that are being stored without a temporary file.
     pub(super) relayed: SharedTasks<FileId, ()>,

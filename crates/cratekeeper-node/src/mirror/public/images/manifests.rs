@@ -78,9 +78,10 @@ impl PublicMirror {
         origin: Origin,
     ) -> Result<PublicManifest, MirrorFailure> {
         let (image, cooldown) = (&known.image, Cooldown::read(self, id, tag)?);
-        let hold = cooldown
-            .hold(image)
-            .inspect(|it| self.confirm_later(id, tag, it));
+        let hold = cooldown.hold(image);
+        if let Some(until_ms) = hold.as_ref().and_then(|it| it.until_ms) {
+            self.confirm_later(id, tag, until_ms);
+        }
         let warning = hold.map(|it| it.reason);
 
         let candidates = cooldown.candidates(image);

@@ -106,7 +106,11 @@ impl<'a> Rules<'a> {
         let complete = candidates
             .iter()
             .filter(|it| image.is_complete(it, is_stored));
-        let allowed = self.choose(complete.copied(), COMPARED_MAX)?;
+
+        // An offline mirror never gets a platform that bundles no longer bring, so the tag would stop moving.
+        let is_offline = self.mirror.upstream.is_offline();
+        let limit = if is_offline { 1 } else { COMPARED_MAX };
+        let allowed = self.choose(complete.copied(), limit)?;
         Ok(image.fallback(&allowed, &is_stored))
     }
 

@@ -12,7 +12,7 @@ use super::KnownImage;
 use super::checks::Question;
 use crate::causes::with_causes;
 use crate::exception_command::exception_command;
-use crate::mirror::failure::MirrorFailure;
+use crate::mirror::failure::{FailureKind, MirrorFailure};
 use crate::mirror::public::PublicMirror;
 use crate::timestamp::rfc3339;
 
@@ -20,6 +20,8 @@ use crate::timestamp::rfc3339;
 const AWAITED_MAX: usize = 10_000;
 /// The clock can jump, so the node does not sleep until the end of a period.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Time after which a planned check is repeated if it has failed.
+const RETRY_MS: u64 = 15 * 60 * 1000;
 
 /// The waiting period of one tag, under the present rules.
 pub(super) struct Cooldown {
@@ -34,7 +36,7 @@ pub(super) struct Cooldown {
 pub(super) struct Hold {
     pub(super) reason: String,
     /// `None` if only the answer of the upstream is missing.
-    until_ms: Option<u64>,
+    pub(super) until_ms: Option<u64>,
 }
 
 impl Cooldown {
@@ -128,7 +130,8 @@ impl PublicMirror {
             && let Some(skipped) = known.image.newest(tag.as_str()).filter(|it| *it != digest)
             && cooldown.delaying(&known.image, skipped).is_some()
         {
-            tracing::warn!(package = %id, %tag, skipped, "a tag has moved again before its digest was accepted, so clients keep an earlier one; if it always moves that fast, add it to `rolling_tags`");
+            let pattern = format!("{}:{tag}", id.name());
+            tracing::warn!(upstream = %self.name, tag = pattern, skipped, "a tag has moved again before its digest was accepted, so clients keep an earlier one; if it always moves that fast, add it to `rolling_tags`");
         }
 
         let amending = self.amend_image(id, move |image| {
@@ -142,29 +145,59 @@ impl PublicMirror {
     }
 
     /// Plans a check for the end of a waiting period. Otherwise, a job that runs less often than its tag moves would never get a new digest.
-    pub(super) fn confirm_later(&self, id: &PublicId, tag: &Tag, hold: &Hold) {
+    pub(super) fn confirm_later(&self, id: &PublicId, tag: &Tag, due_ms: u64) {
         let mut awaited = self.images.awaited.lock();
-        if let Some(until_ms) = hold.until_ms.filter(|_| awaited.len() < AWAITED_MAX) {
-            awaited.insert((id.clone(), tag.clone()), until_ms);
+        if awaited.len() < AWAITED_MAX {
+            awaited.insert((id.clone(), tag.clone()), due_ms);
         }
     }
 
-    /// Runs the planned checks. Returns only for other formats.
+    /// Runs the planned checks. Returns only if this upstream needs none.
     pub(in crate::mirror::public) async fn confirm_tags(&self) {
-        while self.upstream.format() == Format::Image {
+        if self.upstream.format() != Format::Image || self.upstream.is_offline() {
+            return;
+        }
+
+        // A node reads no rules until it has caught up.
+        while self.prober.cluster.policy_sequence().is_err() {
+            sleep(POLL_INTERVAL).await;
+        }
+        // The log has the reasons of all failures here.
+        while Box::pin(self.plan_recorded_tags()).await.is_err() {
+            sleep(Duration::from_millis(RETRY_MS)).await;
+        }
+
+        loop {
             sleep(POLL_INTERVAL).await;
             let now_ms = self.prober.cluster.time_ms();
             let due = Vec::from_iter(
                 self.images
                     .awaited
                     .lock()
-                    .extract_if(|_, until_ms| *until_ms <= now_ms),
+                    .extract_if(|_, due_ms| *due_ms <= now_ms),
             );
             for ((id, tag), _) in due {
-                // The log has the reason of a failure, and the next pull asks again.
-                drop(Box::pin(self.check_image(&id, &Question::Tag(tag))).await);
+                let checked = Box::pin(self.check_image(&id, &Question::Tag(tag.clone()))).await;
+                if checked.is_err_and(|it| it.kind != FailureKind::Missing) {
+                    self.confirm_later(&id, &tag, now_ms + RETRY_MS);
+                }
             }
         }
+    }
+
+    /// Plans the checks of tags that began to wait before this node started.
+    async fn plan_recorded_tags(&self) -> Result<(), MirrorFailure> {
+        for id in self.documents.packages().await? {
+            let Ok(Some(known)) = self.image(&id).await else {
+                continue;
+            };
+            for tag in known.image.tags().flat_map(Tag::parse) {
+                if let Some(hold) = Cooldown::read(self, &id, &tag)?.hold(&known.image) {
+                    self.confirm_later(&id, &tag, hold.until_ms.unwrap_or(0));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Returns the record, after the repair of times in the future. Ignoring them would start their waiting periods again with each request.
