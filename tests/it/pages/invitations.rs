@@ -17,9 +17,9 @@ async fn an_invitation_works_once_and_only_in_a_browser() {
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let team = admin.submit("/admin/teams", &[("name", "smiths")]).await;
     assert_eq!(team.status, 303, "{}", team.text());
-    let replaced = invite(&admin, "jane").await;
-    // After a lost answer, the administrator sends the form again. People type capital letters, too.
-    let link = invite(&admin, "Jane").await;
+    // People type capital letters, too.
+    let replaced = invite(&admin, "Jane").await;
+    let link = invite_on(&admin, "/admin/accounts/jane", "jane").await;
     let (_, secret) = link.split_once('#').expect("browsers keep the secret");
     let is_open = async || {
         let accounts = admin.get("/admin/accounts").await.text();
@@ -62,6 +62,7 @@ async fn an_invitation_works_once_and_only_in_a_browser() {
     let published = jane.publish_npm(&ui).await;
     published.expect_ok("a package of another format");
     revoke_all_tokens(&admin, &jane).await;
+    assert_eq!(accept(&anyone, &link, first).await.status, 401, "revoked");
     let id = next_id(&admin).await;
     let form = [
         ("id", &*id),
@@ -74,6 +75,31 @@ async fn an_invitation_works_once_and_only_in_a_browser() {
     let page = admin.get("/teams/smiths").await.text();
     assert!(page.contains("/users/bob"), "{page}");
     invite_to_a_disabled_account(&admin, "/admin/accounts/bob").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_newcomer_never_gets_an_existing_account() {
+    let cluster = Setup::nodes(1).start().await;
+    let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
+    // Like that of a pipeline, this account has neither a token nor an identity.
+    cluster
+        .command(&["account", "create", "max", "--role", "publisher"])
+        .await;
+    let link = invite(&admin, "jane").await;
+
+    for login in ["max", "Jane"] {
+        let id = next_id(&admin).await;
+        let form = [
+            ("change", "invite"),
+            ("id", &*id),
+            ("login", login),
+            ("role", "publisher"),
+        ];
+        let refused = admin.submit("/admin/accounts", &form).await;
+        assert_eq!(refused.status, 409, "{login}");
+        assert!(refused.text().contains("already exists"), "{login}");
+    }
+    token_in(accept(&admin.with_token(NO_TOKEN), &link, FORM_IDS[0]).await);
 }
 
 /// An administrator does this if a token was leaked.
@@ -105,6 +131,10 @@ async fn invite_to_a_disabled_account(admin: &Visitor, page: &str) {
 
 /// Invites a publisher, and returns the link that the administrator sees.
 pub(super) async fn invite(admin: &Visitor, login: &str) -> String {
+    invite_on(admin, "/admin/accounts", login).await
+}
+
+async fn invite_on(admin: &Visitor, page: &str, login: &str) -> String {
     let id = next_id(admin).await;
     let form = [
         ("change", "invite"),
@@ -112,8 +142,8 @@ pub(super) async fn invite(admin: &Visitor, login: &str) -> String {
         ("login", login),
         ("role", "publisher"),
     ];
-    let invited = admin.submit("/admin/accounts", &form).await;
-    let again = admin.submit("/admin/accounts", &form).await;
+    let invited = admin.submit(page, &form).await;
+    let again = admin.submit(page, &form).await;
     assert_eq!(again.status, 409, "a reload does not replace the link");
     assert_eq!(invited.header("cache-control"), Some("no-store"));
     let html = invited.expect_ok("an invitation").text();

@@ -12,6 +12,9 @@ use crate::rejection::{Rejection, RejectionKind};
 use crate::state::{Account, Token, View};
 use crate::timestamp::utc_seconds;
 
+/// How long a browser can repeat the form that accepted an invitation. The answer shows the token, and the form stays in the browser's history.
+const REPEATABLE_MS: u64 = 10 * 60 * 1000;
+
 /// Invites someone to an account. Earlier invitations to it end.
 pub(super) fn invite(
     issue: &IssueToken,
@@ -47,12 +50,17 @@ pub(super) fn accept(
             account.login
         ));
     }
+    account.must_be_enabled()?;
+
     // The browser has sent the form twice.
-    let known = account.tokens.get(&issue.token);
-    if known.is_some_and(|known| known.hash == issue.hash) {
+    if let Some(known) = account.tokens.get(&issue.token)
+        && known.hash == issue.hash
+        && !known.revoked
+        && caller.now_ms < known.created_at_ms + REPEATABLE_MS
+    {
         return Ok(Vec::new());
     }
-    account.must_be_enabled()?;
+
     must_be_open(invitation, caller.now_ms)?;
     must_need_token(account)?;
     validate(account, &issue.name, &issue.scopes, &issue.crates)?;
@@ -131,6 +139,9 @@ mod tests {
         "#);
         assert_snapshot!(registry.ask_with("bob", "link", first()), @"nothing to do");
         assert_snapshot!(registry.ask_with("bob", "link", issue("bob", "second", &[Scope::Read])), @"Unauthenticated: this invitation was already used, or replaced by a newer one; ask an administrator for another one");
+        registry.now_ms += super::REPEATABLE_MS;
+        let late = registry.ask_with("bob", "link", first());
+        assert!(late.contains("already used"), "{late}");
     }
 
     #[test]

@@ -21,15 +21,22 @@ pub(super) async fn invite_newcomer(visit: &Visit, form: &Form) -> Result<NewInv
     let login = form.login("login")?;
     let role = Role::parse(form.text("role"))?;
     let team = chosen_team(visit, form)?;
-    // After an error, the administrator sends the form again.
-    if !is_unused(visit, &login, role)? {
-        let command = AccountCommand::CreateAccount {
-            login: login.clone(),
-            name: None,
-            role,
-        };
-        administrator.execute(command).await?;
+
+    // Even an account without tokens can own packages, such as that of a pipeline.
+    if visit.app.cluster.account(&login)?.is_some() {
+        unused_id(visit, &login, form)?;
+        let message = format!(
+            "the account `{login}` already exists; choose another login. If it is meant for this person, check its teams and create a link on the page of the account"
+        );
+        return Err(Rejection::new(RejectionKind::Conflict, message).into());
     }
+
+    let command = AccountCommand::CreateAccount {
+        login: login.clone(),
+        name: None,
+        role,
+    };
+    administrator.execute(command).await?;
     if let Some(team) = team {
         let login = login.clone();
         let command = AccessCommand::AddMember { team, login };
@@ -53,31 +60,26 @@ fn chosen_team(visit: &Visit, form: &Form) -> Result<Option<TeamName>, ApiError>
     Ok(Some(team))
 }
 
-/// Returns whether there already is such an account, which no one has used yet.
-fn is_unused(visit: &Visit, login: &Login, role: Role) -> Result<bool, ApiError> {
-    let account = visit.app.cluster.account(login)?;
-    Ok(account.is_some_and(|account| {
-        let mut tokens = account.tokens.values();
-        account.identity.is_none()
-            && account.own_role == role
-            && tokens.all(|token| token.is_invitation())
-    }))
-}
-
-/// Creates a link for the account. Earlier ones stop working. The form contains the ID of the invitation: if the browser sends it again, for
-/// example because the page is reloaded, the link that the administrator has sent must not stop working.
-pub(super) async fn invite(
-    visit: &Visit,
-    login: Login,
-    form: &Form,
-) -> Result<NewInvitation, ApiError> {
+/// Returns the ID of the invitation, which the form contains. If the browser sends the form again, for example because the page is reloaded, the link
+/// that the administrator has sent must not stop working.
+fn unused_id(visit: &Visit, login: &Login, form: &Form) -> Result<TokenId, ApiError> {
     let token = TokenId::parse(form.text("id"))?;
-    let account = visit.app.cluster.account(&login)?;
+    let account = visit.app.cluster.account(login)?;
     if account.is_some_and(|account| account.tokens.contains_key(&token)) {
         let message = "this form has already created a link, which cannot be shown again. If you did not copy it, create another one on the \
                        page of the account";
         return Err(Rejection::new(RejectionKind::Conflict, message).into());
     }
+    Ok(token)
+}
+
+/// Creates a link for the account. Earlier ones stop working.
+pub(super) async fn invite(
+    visit: &Visit,
+    login: Login,
+    form: &Form,
+) -> Result<NewInvitation, ApiError> {
+    let token = unused_id(visit, &login, form)?;
     let text = TokenText::from_random(random_bytes());
     let expires_at_ms = visit.now_ms() + VALID_MS;
     let command = AccountCommand::IssueToken(IssueToken {
