@@ -3,6 +3,7 @@
 mod bad_input;
 mod completeness;
 mod first_run;
+mod namesakes;
 mod selection;
 pub(crate) mod stage;
 
@@ -45,6 +46,7 @@ async fn import_with_dates() -> NpmStage {
     succeeded(stage.import(&[]).await).says(&[
         "1 package, 3 versions, 3 files: 3 here with the same checksum\n",
         "owners     bob",
+        "owners     matched only by login: alice.",
         &format!("old_addresses = [\n  \"npm+{}/\",\n]", stage.old.url()),
     ]);
     let document = stage.cluster.admin().get("/npm/@acme/ui").await.json();

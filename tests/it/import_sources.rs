@@ -1,6 +1,7 @@
 //! What `cratekeeper import` reads from old registries, and what it does if they answer badly.
 
 mod bad_answers;
+mod busy;
 mod kinds;
 
 use cratekeeper_domain::Checksum;

@@ -15,19 +15,9 @@ fn login_page() -> Option<Reply> {
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_that_end_early_fail() {
     let cluster = start().await;
-    let mut passes = 0;
     let old = ScriptedServer::start(move |target| match target.split('?').next()? {
         "/counted/-/v1/search" if target.ends_with("from=0") => results(&["@acme/a"], 2),
         "/counted/-/v1/search" => results(&[], 2),
-        "/uncounted/-/all" => {
-            passes += 1;
-            let short = json!({"@acme/a": {}});
-            ok(&if passes == 1 {
-                short
-            } else {
-                json!({"@acme/a": {}, "@acme/b": {}})
-            })
-        }
         "/api/v1/version" => ok(&json!({"version": "1.25.0"})),
         "/api/v1/packages/acme" => Some(ok(&json!([]))?.header("x-total-count", "3")),
         "/maven/" => Some(Reply::body("<html><h1>Index of /</h1><a href=\"com/\">")),
@@ -44,7 +34,6 @@ async fn lists_that_end_early_fail() {
     .await;
     for (kind, path, message) in [
         ("npm", "counted", "ends after 1 of 2 entries"),
-        ("npm", "uncounted", "was read twice, and differs"),
         ("gitea", "acme", "ends after 0 of 3 entries"),
         ("maven", "maven", "ends early"),
         ("npm", "cut", "ends early: it lacks `@acme/z`"),

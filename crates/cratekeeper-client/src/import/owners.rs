@@ -5,20 +5,21 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{AccountList, TeamList};
-use cratekeeper_domain::{Owner, typed_name};
+use cratekeeper_domain::{Owner, Role, typed_name};
 
 use super::ImportArguments;
 use crate::client::{Api, parse};
-use crate::print::counted;
+use crate::print::{counted, note};
 use crate::text_file::read_text;
 
-/// Maximum number of owners without an account that a report lists.
-const STRANGERS_MAX: usize = 20;
+/// Maximum number of owners in one line of a report.
+const LISTED_MAX: usize = 20;
 
 /// Who can own packages here.
 #[derive(Debug, Default)]
 pub(super) struct Accounts {
     all: BTreeSet<String>,
+    administrators: BTreeSet<String>,
     renamed: Renamed,
     /// Who owns all imported packages.
     added: Vec<String>,
@@ -34,13 +35,29 @@ pub(super) struct Owners {
     known: BTreeMap<String, BTreeSet<String>>,
     /// Old owners without an account here, with the names of their packages.
     pub(super) strangers: BTreeMap<String, BTreeSet<String>>,
+    /// Accounts that only have the same login as an old owner, with the names of the packages. People can choose their logins.
+    pub(super) matched: BTreeMap<String, BTreeSet<String>>,
     /// Names of the packages whose old owners could not be read.
     pub(super) unread: BTreeSet<String>,
 }
 
+/// A package here with the name of an old one, and with content that the old one lacks.
+pub(super) struct Namesake<'a> {
+    pub(super) owners: &'a [String],
+    /// A version with such content.
+    pub(super) version: &'a str,
+    /// True if it also has a file of the old package.
+    pub(super) has_old_file: bool,
+}
+
 impl Accounts {
     pub(super) async fn read(arguments: &ImportArguments, api: &Api) -> anyhow::Result<Accounts> {
-        let all = accounts_and_teams(api).await?;
+        let list: AccountList = parse(&api.all(&["accounts"], &[], "accounts").await?)?;
+        let enabled = list.accounts.iter().filter(|it| !it.disabled);
+        let administrators = enabled.clone().filter(|it| it.role == Role::Admin.as_str());
+        let mut all = teams(api).await?;
+        all.extend(enabled.map(|it| it.login.clone()));
+
         let renamed = arguments.accounts.as_deref().map(read_accounts);
         let mut added = Vec::new();
         for owner in &arguments.owners {
@@ -50,6 +67,7 @@ impl Accounts {
         }
         Ok(Accounts {
             all,
+            administrators: administrators.map(|it| it.login.clone()).collect(),
             renamed: renamed.transpose()?.unwrap_or_default(),
             added,
         })
@@ -74,6 +92,10 @@ impl Owners {
         let mut known = BTreeSet::from_iter(self.accounts.added.iter().cloned());
         for login in logins.map(|login| typed_name(login)) {
             let renamed = self.accounts.renamed.get(&login).cloned();
+            if renamed.is_none() && self.accounts.all.contains(&login) && !known.contains(&login) {
+                let packages = self.matched.entry(login.clone()).or_default();
+                packages.insert(name.to_owned());
+            }
             for owner in renamed.unwrap_or_else(|| vec![login]) {
                 if self.accounts.all.contains(&owner) {
                     known.insert(owner);
@@ -91,41 +113,81 @@ impl Owners {
         self.known.get(key).into_iter().flatten()
     }
 
-    /// Returns why old versions must not be added to a package that has the same name here, and these owners. Its users would get other code as an
-    /// update. Returns `None` if both have an owner in common.
-    pub(super) fn namesake(
+    /// Returns the owners here that the import would not choose. Administrators can publish every package anyway.
+    fn others<'a>(&self, key: &str, here: &'a [String]) -> Vec<&'a str> {
+        let is_expected = |owner: &String| {
+            self.accounts.administrators.contains(owner) || self.of(key).any(|it| it == owner)
+        };
+        let others = here.iter().filter(|owner| !is_expected(owner));
+        others.map(String::as_str).collect()
+    }
+
+    /// Names those who stay owners of a package, although they did not own the old one.
+    pub(super) fn note_others(&self, key: &str, name: &str, here: &[String]) {
+        let others = self.others(key, here).join(", ");
+        if !others.is_empty() {
+            note(format!(
+                "`{name}` exists here, and keeps owners that the old registry does not name: {others}"
+            ));
+        }
+    }
+
+    /// Returns why old versions must not be added to a package here. Their users would get other code as an update.
+    pub(super) fn refusal(
         &self,
         key: &str,
         name: &str,
         noun: &str,
-        here: &[String],
+        here: &Namesake<'_>,
     ) -> Option<String> {
-        if self.of(key).any(|owner| here.contains(owner)) {
+        // Neither is a proof: every reader can copy a file, and every owner can add another one.
+        let is_related = here.has_old_file || self.of(key).any(|it| here.owners.contains(it));
+        let others = self.others(key, here.owners);
+        if is_related && others.is_empty() {
+            // Its publisher can have handed it over to an expected owner.
+            note(format!(
+                "`{name}` exists here, and keeps the version {}, whose checksum the old registry does not list. Check who published it",
+                here.version
+            ));
             return None;
         }
+
         let (owner, option) = match self.of(key).next() {
             Some(owner) => (owner.as_str(), ""),
             None => ("LOGIN", " with `--owner LOGIN`"),
         };
+        let mut commands = vec![format!("`cratekeeper owner add {name} {owner}`")];
+        commands.extend(
+            others
+                .iter()
+                .map(|it| format!("`cratekeeper owner remove {name} {it}`")),
+        );
         Some(format!(
-            "another {noun} has this name here, and belongs to {}. If it is the same one, run `cratekeeper owner add {name} {owner}`, and import again{option}",
-            here.join(", "),
+            "another {noun} has this name here, and belongs to {}. The old registry does not list the checksum of its version {}. If it is the same {noun}, run {}, and import again{option}",
+            here.owners.join(", "),
+            here.version,
+            commands.join(" and "),
         ))
     }
 
+    /// Returns the lines of a report about the old owners.
+    pub(super) fn in_words(&self, noun: &str) -> impl Iterator<Item = String> {
+        let matched = (!self.matched.is_empty()).then(|| {
+            format!(
+                "matched only by login: {}. If such an account belongs to someone else, name the right one in `--accounts`",
+                listed(self.matched.keys())
+            )
+        });
+        self.strangers_in_words(noun).into_iter().chain(matched)
+    }
+
     /// Says which of the old owners have no account, and who owns their packages. Returns `None` if all have one.
-    pub(super) fn strangers_in_words(&self, noun: &str) -> Option<String> {
-        let mut names: Vec<&str> = self.strangers.keys().map(String::as_str).collect();
-        let have = match names.len() {
+    fn strangers_in_words(&self, noun: &str) -> Option<String> {
+        let have = match self.strangers.len() {
             0 => return None,
             1 => "has",
             _ => "have",
         };
-        let more = format!("and {} more", names.len().saturating_sub(STRANGERS_MAX));
-        if names.len() > STRANGERS_MAX {
-            names.truncate(STRANGERS_MAX);
-            names.push(&more);
-        }
         let theirs = BTreeSet::from_iter(self.strangers.values().flatten());
         let packages = counted(theirs.len(), noun);
         let instead = match self.accounts.added.as_slice() {
@@ -135,9 +197,16 @@ impl Owners {
         };
         Some(format!(
             "{} {have} no account here; {instead}",
-            names.join(", ")
+            listed(self.strangers.keys())
         ))
     }
+}
+
+fn listed<'a>(logins: impl ExactSizeIterator<Item = &'a String>) -> String {
+    let more = logins.len().saturating_sub(LISTED_MAX);
+    let mut names = Vec::from_iter(logins.take(LISTED_MAX).cloned());
+    names.extend((more > 0).then(|| format!("and {more} more")));
+    names.join(", ")
 }
 
 /// Reads who is who: each line has the login of an old owner, and an account or team here.
@@ -166,16 +235,11 @@ fn renamed_in(text: &str) -> anyhow::Result<Renamed> {
     Ok(renamed)
 }
 
-/// Returns everyone who can own a package.
-async fn accounts_and_teams(api: &Api) -> anyhow::Result<BTreeSet<String>> {
-    let accounts: AccountList = parse(&api.all(&["accounts"], &[], "accounts").await?)?;
-    let accounts = accounts.accounts.into_iter().filter(|it| !it.disabled);
-    let teams: TeamList = parse(&api.get(&["teams"]).await?)?;
-    let teams = teams
-        .teams
-        .into_iter()
-        .map(|team| format!("team:{}", team.name));
-    Ok(accounts.map(|it| it.login).chain(teams).collect())
+/// Returns all teams, spelled as owners.
+async fn teams(api: &Api) -> anyhow::Result<BTreeSet<String>> {
+    let list: TeamList = parse(&api.get(&["teams"]).await?)?;
+    let teams = list.teams.iter();
+    Ok(teams.map(|team| format!("team:{}", team.name)).collect())
 }
 
 #[cfg(test)]

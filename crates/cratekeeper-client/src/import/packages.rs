@@ -22,6 +22,7 @@ use self::catalog::Merged;
 use self::check::{Comparison, LockFiles, compare};
 use self::copy::Copier;
 use self::here::Here;
+use self::problem::Problem;
 use self::public::Mirrors;
 use self::report::{Position, Report};
 use self::selection::select;
@@ -63,6 +64,7 @@ pub(super) async fn run(
     let (mut catalog, mut selected) =
         select(merged, &api, mirrors.as_ref(), accounts, &mut here).await?;
     selected.problems.extend(drop_outdated(&mut catalog, &here));
+    selected.problems.extend(Problem::of_busy(&source));
     let mut report = Report::new(mode, &catalog, selected, old_addresses);
 
     let copier = Copier {

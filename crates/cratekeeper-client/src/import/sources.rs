@@ -175,7 +175,7 @@ impl Source {
         Ok(Source { address, reader })
     }
 
-    /// Lists all selected files. Fails unless the list is complete.
+    /// Lists all selected files. Fails if a list is incomplete, unless it changed meanwhile.
     pub(super) async fn list(&self, selection: &Selection) -> anyhow::Result<Listing> {
         let (reader, url) = (&self.reader, &self.address.url);
         match self.address.kind {
@@ -187,6 +187,11 @@ impl Source {
             Kind::Nexus => Box::pin(nexus::list(reader, url, selection)).await,
             Kind::Npm => Box::pin(npm::list(reader, url, selection)).await,
         }
+    }
+
+    /// Returns the name of a list that changed while it was read, such as `packages`.
+    pub(super) fn changed_list(&self) -> Option<&String> {
+        self.reader.changed.get()
     }
 
     /// Receives a file, and compares it with the hashes and the size in its row.

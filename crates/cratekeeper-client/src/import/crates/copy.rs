@@ -20,7 +20,7 @@ use super::tarball::{ManifestDependency, read_manifest};
 use crate::client::{Api, parse};
 use crate::import::REQUESTS_MAX;
 use crate::import::faults::{refusal, unreadable};
-use crate::import::owners::{Accounts, Owners};
+use crate::import::owners::{Accounts, Namesake, Owners};
 use crate::import::progress::bar;
 use crate::persistent::persistent;
 use crate::smoke::frame;
@@ -37,6 +37,9 @@ pub(super) struct Copied {
     /// Whether the versions were only validated.
     pub(super) is_dry_run: bool,
 }
+
+/// Why old crates cannot have their names here, by these names in lower case.
+type Namesakes<'a> = BTreeMap<&'a str, String>;
 
 /// A version that is not here.
 #[derive(Clone, Copy)]
@@ -77,9 +80,10 @@ pub(super) async fn copy(
         trial,
         undated: AtomicUsize::default(),
     };
-    let refused = copier.copy_versions().await?;
+    let namesakes = copier.namesakes().await?;
+    let refused = copier.copy_versions(&namesakes).await?;
     if !is_dry_run {
-        copier.update_all().await?;
+        copier.update_all(&namesakes).await?;
     }
     Ok(Copied {
         refused,
@@ -91,14 +95,21 @@ pub(super) async fn copy(
 
 impl<'a> Copier<'a> {
     /// Publishes all versions that are missing. Returns those that were refused, with the reasons.
-    async fn copy_versions(&self) -> anyhow::Result<BTreeMap<(String, Version), String>> {
-        let namesakes = self.namesakes().await?;
+    async fn copy_versions(
+        &self,
+        namesakes: &Namesakes<'a>,
+    ) -> anyhow::Result<BTreeMap<(String, Version), String>> {
         let mut refused = BTreeMap::new();
+        // Also the versions that are here: someone else can have copied all of them.
+        for (name, reason) in namesakes {
+            for old in &self.catalog[*name].versions {
+                refused.insert(((*name).to_owned(), old.version.clone()), reason.clone());
+            }
+        }
+
         let mut waiting: BTreeMap<&str, Vec<Missing<'a>>> = BTreeMap::new();
         for missing in self.missing() {
-            if let Some(reason) = namesakes.get(missing.name) {
-                refused.insert(missing.key(), reason.clone());
-            } else {
+            if !namesakes.contains_key(missing.name) {
                 waiting.entry(missing.name).or_default().push(missing);
             }
         }
@@ -151,23 +162,27 @@ impl<'a> Copier<'a> {
     }
 
     /// Returns the old crates that cannot be imported because of their names, with the reasons.
-    async fn namesakes(&self) -> anyhow::Result<BTreeMap<&'a str, String>> {
+    async fn namesakes(&self) -> anyhow::Result<Namesakes<'a>> {
         let here: BTreeSet<&str> = self.here.names().collect();
         let mut namesakes = self.twins(&here);
-        let suspects = self.catalog.iter();
-        let suspects =
-            suspects.filter(|(name, krate)| here.contains(name.as_str()) && !self.is_here(krate));
-        // Users of a crate here would get another one as an update.
-        for (name, krate) in suspects {
-            let owners = self.owners_here(krate).await?;
-            let reason = self.owners.namesake(name, &krate.name, "crate", &owners);
+        for (name, krate) in self.catalog {
+            let is_old = |checksum| krate.versions.iter().any(|it| it.checksum == checksum);
+            let Some(own) = self.here.lines(name).find(|line| !is_old(line.checksum)) else {
+                continue;
+            };
+            let namesake = Namesake {
+                owners: &self.owners_here(krate).await?,
+                version: &own.version.to_string(),
+                has_old_file: self.is_here(krate),
+            };
+            let reason = self.owners.refusal(name, &krate.name, "crate", &namesake);
             namesakes.extend(reason.map(|reason| (name.as_str(), reason)));
         }
         Ok(namesakes)
     }
 
     /// Returns crates whose names differ only in `-` and `_`. The first that is imported takes the name permanently, so people must choose it.
-    fn twins(&self, here: &BTreeSet<&str>) -> BTreeMap<&'a str, String> {
+    fn twins(&self, here: &BTreeSet<&str>) -> Namesakes<'a> {
         let mut spellings: BTreeMap<String, Vec<&'a str>> = BTreeMap::new();
         for name in self.catalog.keys() {
             let same = spellings.entry(name.replace('-', "_")).or_default();
@@ -296,10 +311,13 @@ impl<'a> Copier<'a> {
     }
 
     /// Applies new yanks and owners to the crates that were here before.
-    async fn update_all(&self) -> anyhow::Result<()> {
+    async fn update_all(&self, namesakes: &Namesakes<'a>) -> anyhow::Result<()> {
         let progress = bar("comparing yanks and owners", self.catalog.len())?;
         let updating = self.catalog.iter().map(async |(name, krate)| {
             progress.inc(1);
+            if namesakes.contains_key(name.as_str()) {
+                return Ok(());
+            }
             self.update(name, krate).await
         });
         let updating = stream::iter(updating).buffer_unordered(REQUESTS_MAX);
@@ -325,6 +343,7 @@ impl<'a> Copier<'a> {
             return Ok(());
         }
         let owners = self.owners_here(krate).await?;
+        self.owners.note_others(name, &krate.name, &owners);
         let is_new = |owner: &&String| !owners.contains(owner);
         let users: Vec<String> = self.owners.of(name).filter(is_new).cloned().collect();
         if !users.is_empty() {

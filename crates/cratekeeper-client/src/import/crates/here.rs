@@ -31,6 +31,10 @@ impl Here {
         self.0.keys().map(String::as_str)
     }
 
+    pub(super) fn lines(&self, lower_name: &str) -> impl Iterator<Item = &UpstreamLine> {
+        self.0.get(lower_name).into_iter().flat_map(Lines::values)
+    }
+
     pub(super) fn find(&self, lower_name: &str, version: &Version) -> Option<&UpstreamLine> {
         self.0.get(lower_name)?.get(&key(version))
     }

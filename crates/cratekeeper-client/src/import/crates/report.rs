@@ -61,7 +61,6 @@ pub(super) fn compare(
                 .refused
                 .remove(&(name.clone(), version.version.clone()));
             let problem = match (found, refused) {
-                (None, Some(reason)) => Some(("refused", reason)),
                 (None, None) if copied.is_dry_run => {
                     report.to_copy = report.to_copy.map(|count| count + 1);
                     None
@@ -70,7 +69,8 @@ pub(super) fn compare(
                 (Some(line), _) if line.checksum != version.checksum => {
                     Some(("changed", changed(version, line)))
                 }
-                (Some(line), _) => {
+                (_, Some(reason)) => Some(("refused", reason)),
+                (Some(line), None) => {
                     report.same += 1;
                     // An import would repeat the yank.
                     let yank = yank_difference(version, line).filter(|_| !copied.is_dry_run);
@@ -231,6 +231,7 @@ impl Report {
             "answers_at_old_url": self.answers_at_old_url,
             "owners_without_account": self.owners.strangers.keys().collect::<Vec<_>>(),
             "lost_owners": self.owners.strangers,
+            "matched_owners": self.owners.matched,
             "unread_owners": self.owners.unread,
             "without_date": self.undated,
             "other_sources": self.other_sources,
@@ -262,8 +263,8 @@ impl Report {
                 "locked   {packages} in {files} can be downloaded here"
             ));
         }
-        if let Some(strangers) = self.owners.strangers_in_words("crate") {
-            print::line(format!("owners   {strangers}"));
+        for text in self.owners.in_words("crate") {
+            print::line(format!("owners   {text}"));
         }
         if !self.owners.unread.is_empty() {
             let crates = counted(self.owners.unread.len(), "crate");

@@ -3,7 +3,7 @@
 use cratekeeper_domain::PackageId;
 use serde::Serialize;
 
-use crate::import::sources::{DownloadError, Skipped};
+use crate::import::sources::{DownloadError, Skipped, Source};
 
 /// In the order of the report: what needs a decision comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -27,6 +27,8 @@ pub(super) enum Kind {
     Differs,
     /// A lock file needs what this registry does not return.
     Locked,
+    /// A list of the old registry changed while it was read. Only a check fails because of that.
+    Busy,
     /// A later repository has other content with the same name.
     Conflict,
     /// People could confuse its name with another one.
@@ -60,6 +62,7 @@ impl Kind {
             Kind::Changed => "changed",
             Kind::Differs => "differs",
             Kind::Locked => "locked",
+            Kind::Busy => "busy",
             Kind::Conflict => "conflict",
             Kind::Similar => "similar",
             Kind::Skipped => "skipped",
@@ -82,6 +85,20 @@ impl Problem {
             file: None,
             reason: reason.into(),
         }
+    }
+
+    /// Returns `None` unless a list of the source changed while it was read.
+    pub(super) fn of_busy(source: &Source) -> Option<Problem> {
+        let what = source.changed_list()?;
+        Some(Problem {
+            kind: Kind::Busy,
+            package: source.address.to_string(),
+            version: None,
+            file: None,
+            reason: format!(
+                "the list of {what} changed while it was read, so it can lack entries. Before the switch, import again while no one publishes there"
+            ),
+        })
     }
 
     /// Returns why a file cannot be downloaded. Fails if that would also happen to the next one.

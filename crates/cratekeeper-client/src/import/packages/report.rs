@@ -111,10 +111,13 @@ impl Report {
             it.kind == Kind::Refused
                 && (it.version.is_some() || it.file.is_some() || has_invalid_name(&it.package))
         };
-        let is_known = |it| self.mode == Mode::Check && is_invalid(it);
+        let is_expected = |problem: &Problem| match self.mode {
+            Mode::Check => is_invalid(problem),
+            Mode::Import | Mode::DryRun => problem.kind == Kind::Busy,
+        };
         self.problems
             .iter()
-            .all(|it| !it.kind.counts() || is_known(it))
+            .all(|it| !it.kind.counts() || is_expected(it))
     }
 
     /// Returns the numbers in one sentence.
@@ -127,6 +130,7 @@ impl Report {
             let count = self.problems.iter().filter(|it| it.kind == kind).count();
             parts.push(match kind {
                 Kind::Fork | Kind::Conflict => counted(count, kind.word()),
+                Kind::Busy => "the old registry changed meanwhile".to_owned(),
                 Kind::Differs => counted(count, "difference"),
                 Kind::Locked => format!("{} missing for lock files", grouped(count)),
                 _ => format!("{} {}", grouped(count), kind.word()),
@@ -173,6 +177,7 @@ impl Report {
             "public": Vec::from_iter(self.public.iter().map(PackageId::as_str)),
             "claims": self.claims.commands,
             "lost_owners": self.owners.strangers,
+            "matched_owners": self.owners.matched,
             "without_date": undated,
             "position": position,
             "old_addresses": self.old_addresses,
@@ -239,11 +244,7 @@ impl Report {
                 format!("{files} in {locks} can be downloaded here"),
             ));
         }
-        facts.extend(
-            self.owners
-                .strangers_in_words("package")
-                .map(|text| ("owners", text)),
-        );
+        facts.extend(self.owners.in_words("package").map(|text| ("owners", text)));
         if undated > 0 {
             let files = counted(undated, "file");
             facts.push((

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context;
-use cratekeeper_api::{NameImport, NamespaceList};
-use cratekeeper_domain::{Namespace, PackageId};
+use cratekeeper_api::{NameImport, NamespaceList, PackageFile};
+use cratekeeper_domain::{Format, Namespace, PackageId};
 use futures::{StreamExt, TryStreamExt, stream};
 use reqwest::StatusCode;
 
@@ -15,7 +15,7 @@ use super::problem::{Kind, Problem};
 use super::public::{Mirrors, Standing};
 use crate::client::{Api, parse, status};
 use crate::import::REQUESTS_MAX;
-use crate::import::owners::{Accounts, Owners};
+use crate::import::owners::{Accounts, Namesake, Owners};
 use crate::import::progress::bar;
 use crate::persistent::persistent;
 
@@ -73,11 +73,8 @@ pub(super) async fn select(
         };
         let owner = name.namespace.as_ref().and_then(|it| namespaces.get(it));
         owners.add(id.as_str(), id.as_str(), package.owners.iter());
-        let here = here
-            .package(id)
-            .filter(|here| !is_same_package(package, owner, here));
-        let reason =
-            here.and_then(|it| owners.namesake(id.as_str(), id.as_str(), "package", &it.owners));
+        let existing = here.package(id);
+        let reason = existing.and_then(|it| why_taken(id, package, it, owner, &owners));
         let taken = reason.map(|reason| Problem::new(Kind::Taken, id, reason));
         let is_free = taken.is_none();
         problems.extend(taken);
@@ -162,15 +159,48 @@ async fn namespace_owners(api: &Api) -> anyhow::Result<BTreeMap<String, String>>
     Ok(namespaces.map(|it| (it.pattern, it.owner)).collect())
 }
 
-/// Returns whether the package here continues the old one: it has files from an import or from there, or the team of its namespace owns it.
-fn is_same_package(old: &OldPackage, namespace_owner: Option<&String>, here: &PackageHere) -> bool {
+/// Returns `None` if the package here continues the old one. Then notes who else owns it.
+fn why_taken(
+    id: &PackageId,
+    old: &OldPackage,
+    here: &PackageHere,
+    namespace_owner: Option<&String>,
+    owners: &Owners,
+) -> Option<String> {
+    // An earlier import has accepted it.
+    let mut files = here.versions.values().flat_map(|it| &it.files);
+    if files.any(|it| it.imported.is_some()) {
+        return None;
+    }
+
+    let team = namespace_owner.filter(|it| it.starts_with("team:") && here.owners.contains(it));
+    let suspect = namesake(id.format(), old, here).filter(|_| team.is_none());
+    let reason = suspect.and_then(|it| owners.refusal(id.as_str(), id.as_str(), "package", &it));
+    if reason.is_none() {
+        let rest = here.owners.iter().filter(|it| Some(*it) != team);
+        owners.note_others(id.as_str(), id.as_str(), &Vec::from_iter(rest.cloned()));
+    }
+    reason
+}
+
+/// Returns `None` if the old registry lists the checksums of all files here.
+fn namesake<'a>(format: Format, old: &OldPackage, here: &'a PackageHere) -> Option<Namesake<'a>> {
     let old_files = old.versions.iter().flat_map(|it| it.files.values());
     let listed = old_files.filter_map(|it| it.hashes.sha256());
     let checksums: BTreeSet<String> = listed.map(|it| it.to_string()).collect();
-    let mut files = here.versions.values().flat_map(|it| &it.files);
-    let team = namespace_owner.filter(|it| it.starts_with("team:"));
-    team.is_some_and(|team| here.owners.contains(team))
-        || files.any(|it| it.imported.is_some() || checksums.contains(&it.checksum))
+    let is_old = |file: &PackageFile| checksums.contains(&file.checksum);
+    // The registry extracts the metadata of each wheel.
+    let is_derived =
+        |file: &PackageFile| format == Format::Pypi && file.name.ends_with(".whl.metadata");
+    let is_own = |file: &PackageFile| !is_old(file) && !is_derived(file);
+
+    let versions = || here.versions.values();
+    let own = versions().rfind(|it| it.files.is_empty() || it.files.iter().any(is_own))?;
+    Some(Namesake {
+        owners: &here.owners,
+        version: &own.version,
+        has_old_file: versions().flat_map(|it| &it.files).any(is_old),
+    })
 }
 
 /// Returns the packages whose names count as one with another name, here or in the import.

@@ -131,7 +131,7 @@ async fn members(reader: &Reader, root: &Url, key: &str) -> anyhow::Result<Optio
 
 async fn items(reader: &Reader, root: &Url, repository: &str) -> anyhow::Result<Vec<Stored>> {
     match items_by(reader, root, repository, ORDER).await {
-        // The free edition refuses to sort. If its order changes between two pages, a row repeats, and the list fails.
+        // The free edition refuses to sort. If its order changes between two pages, a row repeats, and a check fails.
         Err(error) if status(&error) == Some(StatusCode::BAD_REQUEST) => {
             items_by(reader, root, repository, "").await
         }
@@ -164,7 +164,13 @@ async fn items_by(
         "the files in `{}` (the token must be able to read all of them)",
         repository.escape_debug()
     );
-    all_pages(&what, |file: &Stored| file.path.clone(), page).await
+    all_pages(
+        &what,
+        &reader.changed,
+        |file: &Stored| file.path.clone(),
+        page,
+    )
+    .await
 }
 
 impl Item {

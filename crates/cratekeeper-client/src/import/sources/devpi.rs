@@ -104,7 +104,12 @@ pub(super) async fn list(
                 .result
                 .projects)
         };
-        let names = twice(&format!("packages in `{}`", shown(name)), projects).await?;
+        let names = twice(
+            &format!("packages in `{}`", shown(name)),
+            &reader.changed,
+            projects,
+        )
+        .await?;
         let found = each(names, async |it| project(reader, &url, index, &it).await).await?;
         listing.add_repository(name, found);
     }

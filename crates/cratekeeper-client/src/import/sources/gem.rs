@@ -32,7 +32,10 @@ pub(super) async fn list(
 ) -> anyhow::Result<Listing> {
     selection.must_be_everything(Kind::Gem)?;
     let wanted = selection.names_of(Format::Gem);
-    let indexed = twice("gems", async || indexed_names(reader, base).await).await?;
+    let indexed = twice("gems", &reader.changed, async || {
+        indexed_names(reader, base).await
+    })
+    .await?;
     let found = if indexed.is_empty() {
         Box::pin(without_index(reader, base, wanted)).await?
     } else {
@@ -78,7 +81,10 @@ async fn without_index(
     base: &Url,
     wanted: Option<BTreeSet<String>>,
 ) -> anyhow::Result<Vec<Found>> {
-    let listed = twice("gems", async || pushed_names(reader, base).await).await?;
+    let listed = twice("gems", &reader.changed, async || {
+        pushed_names(reader, base).await
+    })
+    .await?;
     if listed.is_empty()
         && let Some(found) = in_folder(reader, base).await?
     {

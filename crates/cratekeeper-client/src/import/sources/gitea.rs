@@ -143,7 +143,7 @@ async fn rows<T: DeserializeOwned>(
             next: Next::More,
         })
     };
-    all_pages(what, key, page).await
+    all_pages(what, &reader.changed, key, page).await
 }
 
 async fn add_owner(

@@ -124,7 +124,13 @@ async fn assets(
         })
     };
     let what = format!("the files in `{}`", repository.escape_debug());
-    all_pages(&what, |file: &Stored| file.path.clone(), page).await
+    all_pages(
+        &what,
+        &reader.changed,
+        |file: &Stored| file.path.clone(),
+        page,
+    )
+    .await
 }
 
 fn stored(asset: &Value, place: &Url) -> anyhow::Result<Stored> {

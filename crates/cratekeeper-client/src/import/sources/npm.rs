@@ -85,10 +85,13 @@ async fn must_know_token(reader: &Reader, base: &Url) -> anyhow::Result<()> {
 async fn all_names(reader: &Reader, base: &Url) -> anyhow::Result<BTreeSet<String>> {
     // It is read first, so that a new package is no difference.
     let on_pages = names_on_pages(reader, base).await?;
-    let mut names = twice("packages", async || complete_list(reader, base).await).await?;
+    let mut names = twice("packages", &reader.changed, async || {
+        complete_list(reader, base).await
+    })
+    .await?;
     if names.is_empty() {
         let page = async |position| search(reader, base, position).await;
-        let found = all_pages("packages", String::clone, page).await;
+        let found = all_pages("packages", &reader.changed, String::clone, page).await;
         names = found.with_context(|| format!("cannot search all packages. {NAME_THEM}"))?;
     }
     if names.is_empty() {

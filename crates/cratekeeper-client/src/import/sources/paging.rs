@@ -1,6 +1,7 @@
-//! Reads lists that have pages, and proves that they are complete. An import that misses packages would be noticed only after the switch.
+//! Reads lists that have pages, and proves that they are complete, or notes that they changed meanwhile. An import that misses packages would be noticed only after the switch.
 
 use std::collections::HashSet;
+use std::sync::OnceLock;
 
 use anyhow::{bail, ensure};
 use cratekeeper_domain::shown;
@@ -13,6 +14,8 @@ use crate::import::progress::bar;
 pub(super) const ROWS_MAX: usize = 10_000_000;
 /// Maximum number of pages in a row that are empty, but name another one.
 const EMPTY_PAGES_MAX: usize = 10_000;
+/// Maximum number of pages in a row that only repeat earlier rows.
+const REPEATED_PAGES_MAX: usize = 10;
 const ADVICE: &str = "Run the command again while no one publishes there";
 
 /// The page that is wanted, in the ways in which registries count.
@@ -41,40 +44,57 @@ pub(super) enum Next {
     Token(String),
 }
 
+/// The name of the first list that changed while it was read. Such a list can lack rows: if one disappears from an earlier page, another one moves
+/// there unseen.
+pub(super) type ChangedList = OnceLock<String>;
+
+/// One reading of a list.
 struct Pass<T> {
     rows: Vec<T>,
     keys: HashSet<String>,
-    total: Option<usize>,
+    /// The totals on all pages, without consecutive duplicates.
+    totals: Vec<usize>,
+    /// The first key that came twice. A new row on an earlier page pushes a known one to the next page.
+    repeated: Option<String>,
 }
 
 /// Returns all rows of the list of `what`, such as `packages`. `key` identifies a row.
 pub(super) async fn all_pages<T>(
     what: &str,
+    changed: &ChangedList,
     key: impl Fn(&T) -> String,
     page: impl AsyncFn(Position) -> anyhow::Result<Page<T>>,
 ) -> anyhow::Result<Vec<T>> {
-    let Pass { rows, keys, total } = Box::pin(pass(what, &key, &page)).await?;
-    let count = rows.len();
-    if let Some(total) = total {
-        ensure!(
-            count == total,
-            "the list of {what} ends after {count} of {total} entries. {ADVICE}"
-        );
-        return Ok(rows);
+    let first = Box::pin(pass(what, &key, &page)).await?;
+    if first.totals == [first.rows.len()] && first.repeated.is_none() {
+        return Ok(first.rows);
     }
-    drop(rows);
+    drop(first.rows);
+
     let second = Box::pin(pass(what, &key, &page)).await?;
-    ensure!(
-        second.keys == keys,
-        "the list of {what} was read twice, and differs: its length was {count}, and then {}. {ADVICE}",
-        second.rows.len()
-    );
+    let count = second.rows.len();
+    // Publishers do not cause the same repetition twice.
+    if let Some(key) = &second.repeated
+        && first.repeated == second.repeated
+    {
+        return repeats(what, key);
+    }
+    if second.keys != first.keys || second.totals != first.totals || second.repeated.is_some() {
+        changed.get_or_init(|| what.to_owned());
+    } else if let Some(total) = second.totals.iter().find(|total| **total != count) {
+        bail!("the list of {what} ends after {count} of {total} entries. {ADVICE}");
+    }
     Ok(second.rows)
+}
+
+fn repeats<T>(what: &str, key: &str) -> anyhow::Result<T> {
+    bail!("the list of {what} repeats `{}`. {ADVICE}", shown(key))
 }
 
 /// Like [`all_pages`], for a list of names that has only one page and no total.
 pub(super) async fn twice(
     what: &str,
+    changed: &ChangedList,
     read: impl AsyncFn() -> anyhow::Result<Vec<String>>,
 ) -> anyhow::Result<Vec<String>> {
     let page = async |_| {
@@ -84,7 +104,7 @@ pub(super) async fn twice(
             next: Next::End,
         })
     };
-    all_pages(what, String::clone, page).await
+    all_pages(what, changed, String::clone, page).await
 }
 
 async fn pass<T>(
@@ -93,42 +113,40 @@ async fn pass<T>(
     page: &impl AsyncFn(Position) -> anyhow::Result<Page<T>>,
 ) -> anyhow::Result<Pass<T>> {
     let (mut rows, mut keys, mut tokens) = (Vec::new(), HashSet::new(), HashSet::new());
-    let (mut total, mut token, mut empty_pages) = (None, None, 0);
+    let (mut totals, mut token, mut repeated) = (Vec::new(), None, None);
+    let (mut offset, mut pages_without_news) = (0, 0);
     for number in 1.. {
         let position = Position {
             number,
-            offset: rows.len(),
+            offset,
             token: token.take(),
         };
         let found = page(position).await?;
-        if let Some(key) = found
-            .rows
-            .iter()
-            .map(key)
-            .find(|it| !keys.insert(it.clone()))
-        {
-            bail!("the list of {what} repeats `{}`. {ADVICE}", shown(&key));
+        let is_empty = found.rows.is_empty();
+        offset += found.rows.len();
+        totals.extend(found.total);
+        totals.dedup();
+
+        pages_without_news += 1;
+        for row in found.rows {
+            match keys.replace(key(&row)) {
+                None => {
+                    rows.push(row);
+                    pages_without_news = 0;
+                }
+                Some(known) if pages_without_news > REPEATED_PAGES_MAX => {
+                    return repeats(what, &known);
+                }
+                Some(known) => repeated = repeated.or(Some(known)),
+            }
         }
-        empty_pages = if found.rows.is_empty() {
-            empty_pages + 1
-        } else {
-            0
-        };
-        rows.extend(found.rows);
         ensure!(
-            rows.len() <= ROWS_MAX && empty_pages <= EMPTY_PAGES_MAX,
+            offset <= ROWS_MAX && pages_without_news <= EMPTY_PAGES_MAX,
             "the list of {what} does not end"
         );
-        // If a row disappears from an earlier page, another one moves there unseen.
-        if let (Some(before), Some(now)) = (total, found.total) {
-            ensure!(
-                before == now,
-                "the list of {what} changed from {before} to {now} entries while it was read. {ADVICE}"
-            );
-        }
-        total = total.or(found.total);
+
         match found.next {
-            Next::More if empty_pages == 0 && total != Some(rows.len()) => {}
+            Next::More if !is_empty && totals.last() != Some(&offset) => {}
             Next::More | Next::End => break,
             Next::Token(next) => {
                 let is_new = tokens.insert(next.clone());
@@ -137,7 +155,12 @@ async fn pass<T>(
             }
         }
     }
-    Ok(Pass { rows, keys, total })
+    Ok(Pass {
+        rows,
+        keys,
+        totals,
+        repeated,
+    })
 }
 
 /// Reads something for each item, several at the same time. The results have the order of the items.
@@ -163,15 +186,17 @@ mod tests {
 
     use super::*;
 
-    /// Reads a list whose requests get these pages, one after the other.
+    /// Reads a list whose requests get these pages, one after the other, and then again.
     async fn read(pages: &[(&[u8], Option<usize>, Next)]) -> String {
-        let pages = RefCell::new(pages.iter());
+        let pages = RefCell::new(pages.iter().cycle());
         let page = async |_: Position| {
             let (rows, total, next) = pages.borrow_mut().next().unwrap().clone();
             let rows = rows.to_vec();
             Ok(Page { rows, total, next })
         };
-        match all_pages("files", u8::to_string, page).await {
+        let changed = ChangedList::new();
+        match all_pages("files", &changed, u8::to_string, page).await {
+            Ok(rows) if changed.get().is_some() => format!("{rows:?}, changed"),
             Ok(rows) => format!("{rows:?}"),
             Err(error) => error.to_string().replace(&format!(". {ADVICE}"), ""),
         }
@@ -184,8 +209,9 @@ mod tests {
         assert_eq!(complete, "[1, 2, 3]");
         let short = read(&[first.clone(), (&[], Some(3), Next::More)]).await;
         insta::assert_snapshot!(short, @"the list of files ends after 2 of 3 entries");
-        let changed = read(&[first, (&[], Some(2), Next::More)]).await;
-        insta::assert_snapshot!(changed, @"the list of files changed from 3 to 2 entries while it was read");
+        let rest = (&[2, 3][..], Some(2), Next::More);
+        let shrunk = read(&[first, (&[], Some(2), Next::More), rest]).await;
+        assert_eq!(shrunk, "[2, 3], changed");
     }
 
     #[tokio::test]
@@ -193,13 +219,15 @@ mod tests {
         let all = (&[1, 2][..], None, Next::End);
         assert_eq!(read(&[all.clone(), all.clone()]).await, "[1, 2]");
         let short = read(&[(&[1], None, Next::End), all]).await;
-        insta::assert_snapshot!(short, @"the list of files was read twice, and differs: its length was 1, and then 2");
+        assert_eq!(short, "[1, 2], changed");
     }
 
     #[tokio::test]
     async fn a_list_must_not_repeat_itself() {
         let page = (&[1][..], None, Next::More);
         insta::assert_snapshot!(read(&[page.clone(), page]).await, @"the list of files repeats `1`");
+        let overlapping = [(&[1, 2][..], None, Next::More), (&[2, 3], None, Next::End)];
+        insta::assert_snapshot!(read(&overlapping).await, @"the list of files repeats `2`");
         let empty = (&[][..], None, Next::Token("a".to_owned()));
         insta::assert_snapshot!(read(&[empty.clone(), empty]).await, @"the list of files repeats a page");
     }
