@@ -199,4 +199,5 @@ async fn restored_backups_find_all_files() {
     assert_eq!(objects_in(&store), named);
     cluster.nodes[0].start_and_wait().await;
     assert!(downloads(&admin, &kept).await == before, "a file differs");
+    assert_retracted(&admin).await;
 }

@@ -144,7 +144,7 @@ async fn hidden_retractions(
     };
     let (store, stored) = (&request.app.store, StoredFile::from(&known.file));
     let mut go_mod = Vec::new();
-    // Backups leave out what was removed. The sweep only deletes such a file if it retracts nothing.
+    // The sweep deletes such a file if it retracts nothing, and backups of 0.4.0 can lack it.
     if store.has_file(stored).await? {
         let mut pieces = store.read_file(stored).await?;
         while let Some(piece) = pieces.try_next().await? {
