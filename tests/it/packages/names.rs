@@ -1,6 +1,7 @@
 //! No one can take the name of a public package, or one that belongs to a team.
 
 mod commands;
+pub(crate) mod parent_modules;
 mod real_clients;
 mod upgrades;
 pub(crate) mod versions;

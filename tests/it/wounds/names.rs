@@ -5,6 +5,7 @@ use futures::FutureExt;
 
 use super::{Detector, Stage};
 use crate::packages::all_formats::serving_all_formats;
+use crate::packages::names::parent_modules::paths_above_foreign_modules_stay_shared;
 use crate::packages::names::{
     claims_ignore_spelling, jobs_create_only_what_their_patterns_match,
     only_owners_create_modules_below, removals_do_not_redirect_clients, trusting,
@@ -31,6 +32,11 @@ pub(super) const DETECTORS: &[Detector] = &[
         wounds: &[("module-above-ignored", "web/auth")],
     },
     Detector {
+        name: "the path above a Go module",
+        scenario: |stage| path_above_a_module(stage).boxed_local(),
+        wounds: &[("modules-below-ignored", "above a foreign one")],
+    },
+    Detector {
         name: "a job that wants other names",
         scenario: |stage| greedy_job(stage).boxed_local(),
         wounds: &[("job-creates-any-name", "outside its patterns")],
@@ -51,6 +57,12 @@ async fn other_spellings(stage: Stage) {
 async fn folder_of_a_module(stage: Stage) {
     let cluster = stage.start(serving_all_formats(1)).await;
     only_owners_create_modules_below(&cluster).await;
+}
+
+async fn path_above_a_module(stage: Stage) {
+    let setup = serving_all_formats(1).set("registry.read_access", "authenticated");
+    let cluster = stage.start(setup).await;
+    paths_above_foreign_modules_stay_shared(&cluster).await;
 }
 
 async fn greedy_job(stage: Stage) {

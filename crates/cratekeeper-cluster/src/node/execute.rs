@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Event, Feature, Rejection, StreamId};
+use cratekeeper_domain::{Event, Feature, Format, PackageId, Rejection, StreamId};
 use cratekeeper_faults::point;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::Instrument;
@@ -246,12 +246,29 @@ impl Node {
         }))
     }
 
+    /// Returns the same text for new packages that can exclude each other: other spellings, and Go modules of one host. No stream position shows that
+    /// such a package was created after a decision.
+    fn lane_of(&self, id: &PackageId) -> String {
+        let exists = || {
+            self.state
+                .folded(&id.stream())
+                .is_ok_and(|it| it.position > 0)
+        };
+        match id.as_str().split_once('/') {
+            Some((host, _)) if id.format() == Format::Go && !exists() => host.to_owned(),
+            _ => id.one_spelling(),
+        }
+    }
+
     fn turn_of(&self, request: &Request) -> &tokio::sync::Mutex<()> {
         let reads = request.command.reads(&request.actor);
         let krate = reads.iter().find(|stream| stream.takes_turns());
         let mut hasher = DefaultHasher::new();
-        // Commands that are not about a crate are rare, so all of them share one lane.
-        krate.hash(&mut hasher);
+        match krate {
+            Some(StreamId::Package(id)) => self.lane_of(id).hash(&mut hasher),
+            // Commands that are not about a package are rare, so all of them share one lane.
+            other => other.hash(&mut hasher),
+        }
         &self.turns[usize::try_from(hasher.finish() % self.turns.len() as u64).unwrap_or(0)]
     }
 }

@@ -106,7 +106,7 @@ fn has_neighbors(command: &PackageCommand) -> bool {
     match command.change {
         // Names of Python packages have only one spelling, and no scope.
         PackageChange::Publish { .. } => format != Format::Pypi,
-        // An import accepts similar names in any scope. Only a Go module gets its owners from another one.
+        // An import accepts similar names in any scope. But a Go module can reserve the paths below it for pipelines.
         PackageChange::Import { .. } => format == Format::Go,
         PackageChange::Mark { .. } | PackageChange::SetTag { .. } => false,
     }
@@ -131,9 +131,11 @@ impl Neighbors {
         let above = (id.format() == Format::Go && !is_confusable)
             .then(|| chars_above(&name, &new_name))
             .flatten();
+        let new_path = without_major_version(&new_name);
+        let is_below = id.format() == Format::Go && rest_below(new_path, &name).is_some();
         let opens_scope =
             !self.shares_scope && is_in_scope_of(&id, new.id) && new.can_see(&id, &owners);
-        if !(is_confusable || above.is_some() || opens_scope) || new.is_public(&id) {
+        if !(is_confusable || above.is_some() || is_below || opens_scope) || new.is_public(&id) {
             return;
         }
         self.shares_scope |= opens_scope;
@@ -151,8 +153,11 @@ impl Neighbors {
                     module,
                     chars,
                     is_spelled_alike,
+                    is_other_version: without_major_version(&name) == new_path,
                 });
             }
+        } else if is_below {
+            self.modules_below.push(module);
         }
     }
 }
@@ -169,16 +174,26 @@ fn is_in_scope_of(id: &PackageId, other: &PackageId) -> bool {
 /// Returns the length of the ID below which everything belongs to a Go module, if the new one is there. `tool/v2` also decides about `tool` and
 /// `tool/v3`.
 fn chars_above(module: &str, new: &str) -> Option<usize> {
-    let below = |path: &str| new.strip_prefix(path)?.strip_prefix('/');
-    if below(module).is_some() {
+    if rest_below(module, new).is_some() {
         return Some(module.len());
     }
-    let (path, last) = module.rsplit_once('/')?;
-    let is_version = |part: &str| {
-        let number = part.strip_prefix('v');
-        number.is_some_and(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit()))
-    };
-    let is_other_version = new == path
-        || below(path).is_some_and(|rest| rest.split('/').next().is_some_and(is_version));
-    (is_version(last) && is_other_version).then_some(path.len())
+    let path = without_major_version(module);
+    let next = rest_below(path, new).and_then(|rest| rest.split('/').next());
+    (new == path || next.is_some_and(is_major_version)).then_some(path.len())
+}
+
+fn rest_below<'a>(path: &str, module: &'a str) -> Option<&'a str> {
+    module.strip_prefix(path)?.strip_prefix('/')
+}
+
+fn without_major_version(module: &str) -> &str {
+    match module.rsplit_once('/') {
+        Some((path, last)) if is_major_version(last) => path,
+        _ => module,
+    }
+}
+
+fn is_major_version(part: &str) -> bool {
+    let number = part.strip_prefix('v');
+    number.is_some_and(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit()))
 }

@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::new_names::{must_be_ours, owners_of_new};
+use super::new_names::{must_be_ours, owners_of_imported};
 use super::objects::must_be_new;
 use super::ownership::{each_once, existing, must_be_usable};
 use super::packages::{
@@ -78,7 +78,7 @@ fn check(uploads: &[Upload]) -> Result<(), Rejection> {
 /// The named owners replace the administrator, but not the team to which the name belongs.
 fn create(id: &PackageId, named: &[Owner], caller: &Caller<'_>, view: &View) -> Decision<Event> {
     caller.may(Scope::PublishNew, id)?;
-    let mut ownership = owners_of_new(id, caller, view)?;
+    let mut ownership = owners_of_imported(id, caller, view)?;
     if !named.is_empty() {
         let owner = Owner::Account(caller.account.login.clone());
         let own = OwnershipEvent::OwnerAdded { owner };

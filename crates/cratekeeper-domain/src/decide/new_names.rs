@@ -41,6 +41,7 @@ pub(super) fn create(
     }
     // Who could not create the package does not learn whether it exists.
     let owners = owners_of_new(package, caller, view)?;
+    must_own_modules_below(package, caller, view)?;
     if known.is_some() || confusable.is_some() {
         return is_taken(package);
     }
@@ -62,13 +63,31 @@ pub(super) fn owners_of_new(
     caller: &Caller<'_>,
     view: &View,
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
-    let namespace = view.namespace_of(package);
-    if let Some(above) = &view.neighbors.module_above
-        && namespace.is_none_or(|(pattern, owner)| is_stronger(above, pattern, owner))
-    {
-        return owners_below(&above.module, package, caller, view);
+    match deciding_module(package, view) {
+        Some(above) => owners_below(&above.module, package, caller, view),
+        None => owners_by_namespace(package, caller, view),
     }
-    match namespace {
+}
+
+/// An imported Go module inherits no owners: anyone could have published the module above it before the import.
+pub(super) fn owners_of_imported(
+    package: &PackageId,
+    caller: &Caller<'_>,
+    view: &View,
+) -> Result<Vec<OwnershipEvent>, Rejection> {
+    let mut events = owners_by_namespace(package, caller, view)?;
+    if let Some(above) = deciding_module(package, view) {
+        events.extend(only_jobs_below(&above.module.id, package, caller, view)?);
+    }
+    Ok(events)
+}
+
+fn owners_by_namespace(
+    package: &PackageId,
+    caller: &Caller<'_>,
+    view: &View,
+) -> Result<Vec<OwnershipEvent>, Rejection> {
+    match view.namespace_of(package) {
         None => owners_without_namespace(package, caller, view),
         Some((_, NameOwner::Company)) => Ok(caller.first_owners().collect()),
         Some((pattern, NameOwner::Team(team))) => {
@@ -78,11 +97,48 @@ pub(super) fn owners_of_new(
     }
 }
 
-/// Returns whether a Go module decides about the paths below it, and not this namespace. The more specific one does. A claim of exactly its path can give
-/// these paths to a team, but not to everyone: it may only have allowed the module itself.
-fn is_stronger(above: &ModuleAbove, pattern: &Pattern, owner: &NameOwner) -> bool {
+/// Returns the Go module above a new one, unless a more specific namespace decides instead.
+fn deciding_module<'a>(package: &PackageId, view: &'a View) -> Option<&'a ModuleAbove> {
+    let above = view.neighbors.module_above.as_ref()?;
+    let Some((pattern, owner)) = view.namespace_of(package) else {
+        return Some(above);
+    };
+
+    // A claim of exactly its path for the company may only have allowed the module itself. So it opens only the folders of a module without versions.
+    let module = view.package(&above.module.id);
+    let is_removed = module.is_some_and(|it| it.available_versions() == 0);
+    let wins_tie = *owner == NameOwner::Company && (!is_removed || above.is_other_version);
+
     let chars = pattern.as_str().trim_end_matches(['*', '/']).len();
-    chars < above.chars || (chars == above.chars && *owner == NameOwner::Company)
+    (chars < above.chars || (chars == above.chars && wins_tie)).then_some(above)
+}
+
+/// Rejects a Go module above the modules of others. Its owners would get all later modules next to those.
+fn must_own_modules_below(
+    package: &PackageId,
+    caller: &Caller<'_>,
+    view: &View,
+) -> Result<(), Rejection> {
+    let has_the_paths = match deciding_module(package, view) {
+        // `tool/v2` gives a right to `tool`, but not to the paths below it.
+        Some(above) => above.chars < package.as_str().len(),
+        None => matches!(view.namespace_of(package), Some((_, NameOwner::Team(_)))),
+    };
+    if has_the_paths {
+        return Ok(());
+    }
+
+    let below = view.neighbors.modules_below.iter();
+    let foreign = below.filter(|module| !caller.acts_for(module, view));
+    match foreign.min_by_key(|module| caller.hides(module)) {
+        None => Ok(()),
+        Some(module) if caller.hides(module) => is_taken(package),
+        Some(module) => forbidden(format!(
+            "cannot create `{package}` above {}, which is owned by {}; use a longer path, or ask an administrator to publish it first",
+            module.id.in_words(),
+            Owner::in_words(&module.owners),
+        )),
+    }
 }
 
 /// Rejects new versions of a package whose name was given back to a public registry.
@@ -102,6 +158,14 @@ fn is_public<T>(package: &PackageId, pattern: &Pattern) -> Result<T, Rejection> 
 impl Caller<'_> {
     fn hides(&self, neighbor: &Neighbor) -> bool {
         self.cannot_see(&neighbor.id, &neighbor.owners)
+    }
+
+    /// Returns whether the caller can create packages on behalf of the owners of this one.
+    fn acts_for(&self, neighbor: &Neighbor, view: &View) -> bool {
+        let is_owner = |account: &Account| self.access.includes(&neighbor.owners, account);
+        is_owner(self.account)
+            || self.person_behind(view).is_some_and(is_owner)
+            || self.is_administrator()
     }
 
     /// Returns the person who lets this job act as its account, if that person can publish. The job can create what this person could.
@@ -132,11 +196,7 @@ fn owners_below(
     view: &View,
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
     let owners = &module.owners;
-    let includes = |account: &Account| caller.access.includes(owners, account);
-    if includes(caller.account)
-        || caller.person_behind(view).is_some_and(includes)
-        || caller.is_administrator()
-    {
+    if caller.acts_for(module, view) {
         let mut events = caller.and_pipeline(owners.clone());
         events.extend(only_jobs_below(&module.id, package, caller, view)?);
         return Ok(events);
@@ -531,7 +591,7 @@ mod tests {
     fn the_nearest_module_decides_in_any_spelling() {
         let mut registry = registry();
         create(&mut registry, "alice", "go:example.com/acme/web");
-        create(&mut registry, "bob", "go:example.com/acme");
+        create(&mut registry, "root", "go:example.com/acme");
         assert_snapshot!(create(&mut registry, "bob", "go:example.com/acme/Web/v2"), @"Forbidden: `go:example.com/acme/Web/v2` belongs to the Go module `example.com/acme/web`, which is owned by alice; ask an owner to publish it first");
     }
 
@@ -564,6 +624,7 @@ mod tests {
         }
         assert_snapshot!(create(&mut registry, "bob", "go:example.com/acme/tool/vendor"), @r#"Account(Login("bob"))"#);
         assert_snapshot!(create(&mut registry, "alice", "go:example.com/acme/tool/v3"), @r#"Account(Login("alice"))"#);
+        assert_snapshot!(create(&mut registry, "alice", "go:example.com/acme/tool"), @"Forbidden: cannot create `go:example.com/acme/tool` above the Go module `example.com/acme/tool/vendor`, which is owned by bob; use a longer path, or ask an administrator to publish it first");
         claim(&mut registry, "go:example.com/acme/tool", "team:shop");
         assert_snapshot!(create(&mut registry, "dave", "go:example.com/acme/tool"), @r#"Team(TeamName("shop"))"#);
     }

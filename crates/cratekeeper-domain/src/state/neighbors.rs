@@ -10,6 +10,8 @@ pub struct Neighbors {
     /// A package whose name people could confuse with the new one.
     pub(crate) confusable: Option<Neighbor>,
     pub(crate) module_above: Option<ModuleAbove>,
+    /// Go modules below the path of the new one, without its major version.
+    pub(crate) modules_below: Vec<Neighbor>,
     /// True if the npm scope of the new package has another one that the caller can see.
     pub(crate) shares_scope: bool,
     /// Packages with a usable version in the namespace to be made public or released.
@@ -30,6 +32,8 @@ pub(crate) struct ModuleAbove {
     pub(crate) chars: usize,
     /// False if the paths differ in spelling. Earlier releases accepted several modules like that, and `go` does not confuse them.
     pub(crate) is_spelled_alike: bool,
+    /// True if the new module is another major version of this one.
+    pub(crate) is_other_version: bool,
 }
 
 impl Neighbors {
