@@ -206,7 +206,7 @@ impl Upstream {
             let status = answer.response.status();
             match answer.meaning {
                 Meaning::Throttled => {
-                    self.note_throttling(&answer.response, &text);
+                    self.note_throttling(resource, &answer.response, &text);
                     continue;
                 }
                 Meaning::Down => {
@@ -234,11 +234,12 @@ impl Upstream {
         &self,
         resource: Resource,
         request: &Request,
-        slot: Slot,
+        mut slot: Slot,
     ) -> Result<(Answer, String), Fault> {
         let (format, url) = (self.format(), &request.url);
         let (limit, contact) = (head_timeout(format, resource), self.health().last_contact);
-        let Ok(followed) = timeout(limit, self.follow(request)).await else {
+        let following = timeout(limit, Box::pin(self.follow(request)));
+        let Ok(followed) = slot.wait_for(following).await else {
             let cause = format!("no response within {limit:?}");
             // If others were answered in the meantime, only this path is slow.
             if self.health().last_contact != contact {
@@ -280,7 +281,11 @@ impl Upstream {
                 "requests are forbidden by the upstream's `offline`".to_owned(),
             ));
         }
-        self.check_pause(self.health().pause(), deadline)?;
+        let health = self.health();
+        let is_spared = resource == Resource::File && health.spares_layers && !health.is_outage();
+        if !is_spared {
+            self.check_pause(health.pause(), deadline)?;
+        }
 
         let slots = match resource {
             Resource::Metadata | Resource::FileHead => &self.shared.index_files,
@@ -290,6 +295,9 @@ impl Upstream {
             retry_after: PROBE_INTERVAL,
             cause: format!("{WAITING_MAX} other requests are waiting").into(),
         })?;
+        if is_spared {
+            return Ok(slot);
+        }
 
         loop {
             let admitted = self.shared.health.lock().admit(Instant::now());
@@ -338,7 +346,7 @@ impl Upstream {
                 .connections
                 .share(&url, request.send())
                 .await
-                .map_err(|error| self.not_sent(&url, error))?;
+                .map_err(|error| self.not_sent(&first.url, &url, error))?;
             match redirect_target(&url, &response)? {
                 Some(target) => url = target,
                 None => return Ok((response, with_token)),
@@ -368,9 +376,15 @@ impl Upstream {
         Ok(Some(token))
     }
 
-    fn not_sent(&self, url: &Url, error: reqwest::Error) -> Fault {
+    fn not_sent(&self, first: &Url, url: &Url, error: reqwest::Error) -> Fault {
         if is_not_public(&error) {
             return Fault::forbidden(url);
+        }
+        // The upstream itself has answered. Often a proxy refuses the other host, so the log must name it.
+        if url.origin() != first.origin()
+            && let Ok(origin) = Url::parse(&url.origin().ascii_serialization())
+        {
+            return unavailable(error.with_url(origin).into());
         }
         self.note_failure_of(url, error.without_url())
     }
@@ -396,17 +410,18 @@ impl Upstream {
         unavailable(cause.into())
     }
 
-    fn note_throttling(&self, response: &Response, explanation: &str) {
+    fn note_throttling(&self, resource: Resource, response: &Response, explanation: &str) {
         let value = response
             .headers()
             .get(RETRY_AFTER)
             .and_then(|value| value.to_str().ok());
         let wanted = value.and_then(|value| retry_after(value, OffsetDateTime::now_utc()));
-        let pause = self
-            .shared
-            .health
-            .lock()
-            .note_throttling(Instant::now(), wanted);
+
+        let mut health = self.shared.health.lock();
+        health.spares_layers = self.format() == Format::Image && resource != Resource::File;
+        let pause = health.note_throttling(Instant::now(), wanted);
+        drop(health);
+
         let host = self.host_and_port();
         tracing::warn!(
             host,
@@ -659,7 +674,7 @@ mod tests {
         let client = reqwest::Client::builder().no_proxy().dns_resolver(Private);
         let url = Url::parse("http://private.test/").unwrap();
         let error = client.build().unwrap().get(url.clone()).send().await;
-        let fault = upstream.client().not_sent(&url, error.unwrap_err());
+        let fault = upstream.client().not_sent(&url, &url, error.unwrap_err());
         assert_eq!(fault.to_string(), Fault::forbidden(&url).to_string());
     }
 
@@ -679,6 +694,38 @@ mod tests {
         upstream.answer(|_| Reply::new(200, "{}"));
         pass_time(Duration::from_secs(60)).await;
         client.index("foo", None).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_limit_for_manifests_pauses_no_layer() {
+        let upstream =
+            TestUpstream::start(|_| Reply::new(429, "").header("retry-after", "3600")).await;
+        let mut client = upstream.npm_client();
+        Arc::get_mut(&mut client.shared).unwrap().format = Format::Image;
+
+        for (resource, sent) in [
+            (Resource::Metadata, 1),
+            (Resource::Metadata, 1),
+            (Resource::File, 2),
+            (Resource::File, 2),
+        ] {
+            let url = client.shared.index.clone();
+            assert!(client.get(resource, url, HeaderMap::new()).await.is_err());
+            assert_eq!(upstream.requests().len(), sent);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_host_that_the_proxy_refuses_is_named_and_is_no_outage() {
+        let proxy = TestUpstream::start(|_| redirect("https://cdn.example.net/file?secret")).await;
+        let mut options = proxy.options();
+        options.proxy = Some(proxy.url());
+        let client = Upstream::new(&options).unwrap();
+
+        let fault = client.index("foo", None).await.unwrap_err();
+        let cause = fault.source().unwrap().to_string();
+        assert!(cause.ends_with("(https://cdn.example.net/)"), "{cause}");
+        assert_eq!(client.health().failures, 0);
     }
 
     #[tokio::test]

@@ -30,6 +30,8 @@ pub struct Health {
     failed: Vec<Url>,
     /// From a 429 until the next usable answer.
     backoff: Option<Backoff>,
+    /// Whether the last 429 was for the metadata of an image. Docker Hub limits only that (docker/hub-feedback#2093).
+    pub(crate) spares_layers: bool,
 }
 
 #[derive(Debug, Clone)]
