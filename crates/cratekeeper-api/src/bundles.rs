@@ -6,13 +6,13 @@ use utoipa::ToSchema;
 /// What a bundle can contain for one upstream.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct BundleContents {
-    /// All packages in use, except those whose names have become private.
+    /// All packages that clients have requested, except those whose names are private.
     pub packages: Vec<ExportablePackage>,
     /// Names of the records that belong to no package and have changed, such as `advisories`.
     pub records: Vec<String>,
 }
 
-/// A public package in use, or the list of plugins in its Maven group.
+/// A public package of which the registry has files or metadata.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ExportablePackage {
     pub name: String,

@@ -1,4 +1,4 @@
-//! What a read or a conditional write on a shelf returns.
+//! What a read, a list or a conditional write on a shelf returns.
 
 use bytes::Bytes;
 
@@ -11,6 +11,15 @@ pub struct Stamp(pub(crate) String);
 pub struct Entry {
     pub bytes: Bytes,
     pub stamp: Stamp,
+}
+
+/// An entry without its content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedEntry {
+    pub name: String,
+    pub bytes: u64,
+    /// By the clock of the file system or the bucket.
+    pub modified_ms: u64,
 }
 
 #[derive(Debug, PartialEq, Eq)]

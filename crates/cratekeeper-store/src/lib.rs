@@ -42,7 +42,7 @@ mod verified;
 pub use blocking::read_cached;
 pub use bucket::options::S3Options;
 pub use condition::Trouble;
-pub use entry::{Entry, Stamp};
+pub use entry::{Entry, ListedEntry, Stamp};
 pub use error::{Item, StoreError};
 pub use files::Download;
 pub use folders::{Folders, folder_of};

@@ -41,6 +41,16 @@ impl Store {
         self.records(WEBHOOK_RECORDS)
     }
 
+    /// Returns all records about public packages, for backups.
+    pub fn public_records(&self) -> Shelf {
+        self.records(PUBLIC_RECORDS)
+    }
+
+    /// Returns all folders of [`Store::document_records`], to list them.
+    pub fn all_document_records(&self, upstream: &UpstreamName) -> Shelf {
+        self.records(&format!("{PUBLIC_RECORDS}/documents/{upstream}"))
+    }
+
     /// Returns the records with the advisories about the public packages of a format. Those of npm are where releases without other formats read them.
     pub fn advisory_records(&self, format: Format) -> Shelf {
         match format {

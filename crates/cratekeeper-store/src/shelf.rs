@@ -2,6 +2,7 @@
 //! durable when a call returns. Replacing an entry is conditional, so that only one of two concurrent writers succeeds.
 
 mod directory;
+mod listing;
 
 use std::path::PathBuf;
 
@@ -12,7 +13,7 @@ use crate::blocking::Calls;
 use crate::bucket::Bucket;
 use crate::bucket::options::S3Options;
 use crate::disk::Disk;
-use crate::entry::{Entry, Replaced, Stamp};
+use crate::entry::{Entry, ListedEntry, Replaced, Stamp};
 use crate::error::Cause;
 use directory::Directory;
 
@@ -92,6 +93,32 @@ impl Shelf {
             }
             .map_err(|cause| self.unavailable(cause))
         })
+    }
+
+    /// Returns the next entries after this name, also those in folders. An empty page is the last one.
+    pub fn list<'a>(
+        &'a self,
+        after: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<ListedEntry>, ShelfError>> {
+        Box::pin(async move {
+            match &self.0 {
+                Place::Directory(directory) => directory.list(after).await,
+                Place::S3(bucket) => listing::keys(bucket, after).await,
+            }
+            .map_err(|cause| self.unavailable(cause))
+        })
+    }
+
+    /// Returns all pages of [`Shelf::list`].
+    pub async fn list_all(&self) -> Result<Vec<ListedEntry>, ShelfError> {
+        let mut all: Vec<ListedEntry> = Vec::new();
+        loop {
+            let page = self.list(all.last().map_or("", |it| &it.name)).await?;
+            if page.is_empty() {
+                return Ok(all);
+            }
+            all.extend(page);
+        }
     }
 
     /// Stores an entry. Use it only for names that always have the same content, because it overwrites an existing entry.

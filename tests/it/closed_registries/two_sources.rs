@@ -116,7 +116,7 @@ async fn a_gap_stops_only_the_import_into_an_offline_upstream() {
     let second = export(&open, "second.tar", first.until).await;
 
     for cluster in [&online, &closed] {
-        import(cluster, &unused, &[]).await;
+        import(cluster, &unused, &["--without", "npm"]).await;
         import(cluster, &first, &["--without", "npm"]).await;
     }
     assert_refused(&closed, &second.path, "upstream export --after 0").await;

@@ -1,8 +1,8 @@
-//! A closed registry gets the checksum database in excerpts, which fit together in any order.
+//! A closed registry gets the checksum database in excerpts, which fit together in any order. It also gets modules without files.
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
-use cratekeeper_tests::GoUpstream;
+use cratekeeper_tests::{GoUpstream, S3Server, Scratch};
 use reqwest::Method;
 use serde_json::json;
 
@@ -14,7 +14,10 @@ const RECORD: &str = "/api/v1/upstreams/go/bundle/record";
 #[tokio::test(flavor = "multi_thread")]
 async fn excerpts_of_the_checksum_database_fit_in_any_order() {
     let upstream = GoUpstream::start().await;
-    let open = mirroring_go(1, &upstream).start().await;
+    let scratch = Scratch::new();
+    let s3 = S3Server::start(&scratch).await;
+    let in_bucket = mirroring_go(1, &upstream).store(s3.store());
+    let open = in_bucket.start_in(scratch).await;
     let mut offline = upstream.settings();
     offline.insert("offline".to_owned(), true.into());
     let setup = mirroring_go(1, &upstream).set("upstream.go", offline);
@@ -47,4 +50,13 @@ async fn excerpts_of_the_checksum_database_fit_in_any_order() {
         let theirs = importer.get(&path).await.expect_ok(&path);
         assert_eq!(theirs.text(), exporter.get(&path).await.text());
     }
+
+    // No event names this module, so the export must find it in the bucket.
+    upstream.publish("example.net/Graph", "v0.5.2", &[]);
+    let info = "/go/example.net/!graph/@v/v0.5.2.info";
+    let expected = exporter.get(info).await.expect_ok(info);
+    let bundle = open.scratch.path().join("bundle").display().to_string();
+    open.command(&["upstream", "export", "--to", &bundle]).await;
+    closed.command(&["upstream", "import", &bundle]).await;
+    assert_eq!(importer.get(info).await.text(), expected.text());
 }

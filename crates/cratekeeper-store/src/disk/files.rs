@@ -99,9 +99,8 @@ impl Disk {
         self.is_there()?;
         self.may_write()?;
         let place = if let Some((mut found, place)) = self.find(checksum)? {
-            let (found_checksum, _) =
-                verified::copy(&mut found, &mut io::sink()).map_err(at(&place))?;
-            if found_checksum == *checksum {
+            let read = verified::copy(&mut found, &mut io::sink());
+            if read.is_ok_and(|(found_checksum, _)| found_checksum == *checksum) {
                 // The process that renamed the file may have crashed, or may still crash, before the directory was synced.
                 self.fsync(&found, &place)?;
                 return self.settle(&place);

@@ -10,9 +10,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
 
+use super::listing::add_files;
 use crate::blocking::{Calls, READ_WITHIN, WRITE_WITHIN};
 use crate::disk::Disk;
-use crate::entry::{Entry, Replaced, Stamp};
+use crate::entry::{Entry, ListedEntry, Replaced, Stamp};
 use crate::error::{At, Cause};
 use crate::leftovers::{LEFTOVER_AGE, UNFINISHED, remove_leftovers};
 
@@ -65,6 +66,18 @@ impl Directory {
             Err(error) => Err(At(path, error).into()),
         };
         self.run(READ_WITHIN, fill).await
+    }
+
+    /// A page needs many reads, so it has as much time as a write.
+    pub(super) async fn list(&self, after: &str) -> Result<Vec<ListedEntry>, Cause> {
+        let (root, start) = (self.root.clone(), after.to_owned());
+        self.run(WRITE_WITHIN, move || {
+            let mut page = Vec::new();
+            add_files(&root, "", &start, &mut page)
+                .map_err(|error| At(root.to_path_buf(), error))?;
+            Ok(page)
+        })
+        .await
     }
 
     pub(super) async fn put(&self, name: &str, bytes: Bytes) -> Result<(), Cause> {

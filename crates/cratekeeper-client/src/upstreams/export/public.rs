@@ -94,9 +94,7 @@ impl Changes {
         since_ms: u64,
     ) -> anyhow::Result<Option<BundledPackage>> {
         let key = (upstream.to_owned(), listed.name.clone());
-        // The plugins of a Maven group have no events, and their list can be much older than the first use of one.
-        let from_ms = if listed.sequence == 0 { 0 } else { since_ms };
-        let query = [("name", key.1.clone()), ("since_ms", from_ms.to_string())];
+        let query = [("name", key.1.clone()), ("since_ms", since_ms.to_string())];
         let answer = api.get_with(&bundle_path(&key.0, "package"), &query).await;
         let context = || format!("cannot export {}/{}", key.0, key.1);
         let found: BundlePackage = parse(&answer.with_context(context)?)?;
@@ -150,8 +148,11 @@ impl Plan {
                 // No earlier bundle has had this upstream, so this one needs all its records.
                 contents = contents_in_use(api, &name, 0).await?.unwrap_or(contents);
             }
-            let lookups = stream::iter(&contents.packages)
-                .map(|listed| changes.package(api, &name, listed, since_ms));
+            let lookups = stream::iter(&contents.packages).map(|listed| {
+                // Release 0.4 names the plugin list of a Maven group only after the first use of the group, which can be much later.
+                let is_whole = is_first || (format == "maven" && listed.sequence == 0);
+                changes.package(api, &name, listed, if is_whole { 0 } else { since_ms })
+            });
             let found: Vec<_> = lookups.buffered(REQUESTS_MAX).try_collect().await?;
             // It is part of the bundle even without changes, so that its position follows, and any gap is noticed.
             let upstream = BundledUpstream {

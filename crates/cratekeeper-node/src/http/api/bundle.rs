@@ -5,7 +5,7 @@ pub(crate) mod file;
 pub(crate) mod package;
 pub(crate) mod record;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
@@ -16,8 +16,8 @@ use cratekeeper_api::{BundleContents, BundlePosition, ExportablePackage};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    Checksum, Feature, Format, PolicyCommand, PolicyEvent, PublicId, Rejection, RejectionKind,
-    StreamId, UpstreamName, shown,
+    Checksum, Feature, PolicyCommand, PolicyEvent, PublicId, Rejection, RejectionKind, StreamId,
+    UpstreamName, shown,
 };
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderMap, Uri};
@@ -50,7 +50,7 @@ pub(crate) struct UpstreamPath {
         ("since_ms" = Option<u64>, Query, description = "List only records that have changed since this time, in milliseconds since 1970. Default: 0."),
     ),
     responses(
-        (status = 200, description = "The packages in use, and the records.", body = BundleContents),
+        (status = 200, description = "The packages and the records.", body = BundleContents),
         (status = 400, description = "A parameter is invalid."),
         (status = 403, description = "The token does not have the scope `admin`."),
         (status = 404, description = "There is no such upstream of public packages."),
@@ -66,16 +66,12 @@ pub(crate) async fn contents(
 ) -> Result<Json<BundleContents>, ApiError> {
     let mirror = path.mirror(&app)?;
     let since_ms = since_ms(&uri)?;
-    let reading = for_each_package(&app, &mirror.name, |cluster, id| {
-        let mut found = Vec::new();
-        for needed in plugins_of_group(id).iter().chain([id]) {
-            if is_public(cluster, needed.package())? {
-                found.push((needed.name().to_owned(), exportable(cluster, needed)?));
-            }
-        }
-        Ok(found)
+    // Builds also read the metadata of packages that they never download, and no event names those.
+    let described = mirror.documents.packages().await?;
+    let reading = for_each_package(&app, &mirror.name, described, |cluster, id| {
+        Ok(vec![exportable(cluster, id)?])
     });
-    let packages = Vec::from_iter(BTreeMap::from_iter(reading.await?).into_values());
+    let packages = reading.await?;
     // An unused upstream whose advisories cannot be read must not stop the export of others.
     let records = if packages.is_empty() {
         Vec::new()
@@ -92,15 +88,6 @@ fn exportable(cluster: &Cluster, id: &PublicId) -> Result<ExportablePackage, Rea
         sequence: cluster.public_sequence(id)?,
         first_sequence: before_second.first().map_or(0, |it| it.sequence),
     })
-}
-
-/// Returns the package whose document lists the Maven plugins in the group of an artifact. It usually has no files, so no event names it.
-fn plugins_of_group(id: &PublicId) -> Option<PublicId> {
-    let artifact = Some(id.name()).filter(|_| id.format() == Format::Maven)?;
-    let (group, _) = artifact.split_once(':')?;
-    let (parent, last) = group.rsplit_once('.')?;
-    let name = format!("{parent}:{last}");
-    PublicId::new(id.upstream().clone(), Format::Maven, &name).ok()
 }
 
 /// Begin or complete the import of an upstream's packages.
@@ -179,16 +166,17 @@ impl UpstreamPath {
     }
 }
 
-/// Joins what `read` returns for the packages of an upstream that are in use and public.
+/// Joins what `read` returns for the packages of an upstream that are in use, and for `others`. Leaves out private names.
 async fn for_each_package<T: Send + 'static>(
     app: &App,
     upstream: &UpstreamName,
+    others: Vec<PublicId>,
     read: impl Fn(&Cluster, &PublicId) -> Result<Vec<T>, ReadError> + Send + 'static,
 ) -> Result<Vec<T>, ApiError> {
     let (cluster, wanted) = (app.cluster.clone(), upstream.clone());
     let reading = spawn_blocking(move || {
         let mut all = Vec::new();
-        for id in cluster.public_packages()? {
+        for id in BTreeSet::from_iter(cluster.public_packages()?.into_iter().chain(others)) {
             if *id.upstream() == wanted && is_public(&cluster, id.package())? {
                 all.extend(read(&cluster, &id)?);
             }

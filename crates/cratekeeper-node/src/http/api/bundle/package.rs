@@ -22,7 +22,6 @@ use crate::http::request::body::{parse_json, read_up_to};
 use crate::http::request::caller::Caller;
 use crate::http::request::confirmed::Confirmed;
 use crate::http::request::extractors::Admin;
-use crate::http::time::now_ms;
 use crate::mirror::public::PublicMirror;
 use crate::mirror::public::owner::{is_public, must_be_enabled};
 use crate::mirror::public::verdicts::PublicVerdicts;
@@ -54,7 +53,7 @@ pub(crate) async fn get(
 ) -> Result<Json<BundlePackage>, ApiError> {
     let (mirror, id) = (path.mirror(&app)?, path.public_id(&app, &uri)?);
     let (since_ms, time_ms) = (since_ms(&uri)?, app.cluster.time_ms());
-    let changed_ms = mirror.documents.changed_ms(&id).await?;
+    let has_new_document = mirror.documents.has_changed(&id, since_ms).await?;
     let recorded = app.cluster.public_package(&id)?.package;
     let mut files = Vec::from_iter(recorded.files.into_values());
     files.retain(|file| file.object.is_some() && since_ms <= file.changed_ms);
@@ -69,7 +68,7 @@ pub(crate) async fn get(
     });
     Ok(Json(BundlePackage {
         time_ms,
-        has_new_document: changed_ms.is_some_and(|it| since_ms <= it),
+        has_new_document,
         removed: Vec::from_iter(recorded.removed),
         files: described.collect(),
     }))
@@ -92,7 +91,7 @@ async fn denied_versions(
     let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
     let mut versions = BTreeSet::from_iter(files.iter().map(|file| file.version.clone()));
     versions.retain(|version| {
-        let judged = verdicts.judge(listed.as_deref(), version, now_ms());
+        let judged = verdicts.judge(listed.as_deref(), version, app.cluster.time_ms());
         matches!(judged.verdict, Verdict::Denied { .. })
     });
     Ok(versions)

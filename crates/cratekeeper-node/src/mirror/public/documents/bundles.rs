@@ -12,7 +12,6 @@ use super::Documents;
 use super::checking::failed;
 use super::record::{Record, Unreadable, open, packed};
 use crate::mirror::failure::MirrorFailure;
-use crate::mirror::open_retractions::wall_clock_ms;
 use crate::mirror::public::work::heavy;
 
 /// A document in a bundle, and what is needed to import it.
@@ -34,9 +33,25 @@ struct Difference {
 }
 
 impl Documents {
-    /// Returns when the document of a package last changed, or `None` without a record. Parses no document.
-    pub(crate) async fn changed_ms(&self, id: &PublicId) -> Result<Option<u64>, MirrorFailure> {
-        self.0.checker.records.changed_ms(id).await
+    /// Returns all packages that have a record.
+    pub(crate) async fn packages(&self) -> Result<Vec<PublicId>, MirrorFailure> {
+        let checker = &self.0.checker;
+        checker.records.packages(checker.upstream.format()).await
+    }
+
+    /// Returns whether the document of a package has changed since this time, unless it only notes that the upstream lacks the package.
+    pub(crate) async fn has_changed(
+        &self,
+        id: &PublicId,
+        since_ms: u64,
+    ) -> Result<bool, MirrorFailure> {
+        let records = &self.0.checker.records;
+        if records.changed_ms(id).await? < Some(since_ms) {
+            return Ok(false);
+        }
+
+        let record = records.load(id).await?.record;
+        Ok(record.is_some_and(|it| !it.document.is_empty()))
     }
 
     /// Returns the document in the store, compressed with gzip.
@@ -66,7 +81,7 @@ impl Documents {
             bytes,
             exported_ms,
             pinned: pinned.map(|file| file.name).collect(),
-            now_ms: wall_clock_ms(),
+            now_ms: checker.cluster.time_ms(),
         };
         // The copy in memory can be older, and then seem to need no change.
         checker.records.load(id).await?;
