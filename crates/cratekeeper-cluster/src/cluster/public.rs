@@ -40,6 +40,16 @@ impl Cluster {
         Ok(self.found(is_removed.then_some(()))?.is_some())
     }
 
+    /// Returns whether the history names an advisory about a version. Reads one row.
+    pub fn is_public_version_reported(
+        &self,
+        id: &PublicId,
+        version: &str,
+    ) -> Result<bool, ReadError> {
+        let is_reported = public_queries::is_reported(&self.node.state().live(), id, version)?;
+        Ok(self.found(is_reported.then_some(()))?.is_some())
+    }
+
     /// Returns all packages about which something is recorded. Blocks for a moment if there are thousands.
     pub fn public_packages(&self) -> Result<Vec<PublicId>, ReadError> {
         self.must_have_caught_up()?;

@@ -13,7 +13,8 @@ pub use report::{ChangedReport, osv_ecosystem};
 pub use update::{AdvisoryUpdate, UpdatedAdvisories};
 pub use version::AdvisoryVersion;
 
-use crate::mirror::advisory::AdvisoryKind;
+use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
+use crate::mirror::rule::Rule;
 use crate::name::Format;
 use crate::rejection::{Rejection, invalid, shown};
 pub(crate) use version::loose_version;
@@ -87,6 +88,41 @@ impl std::fmt::Display for Severity {
 }
 
 impl PublicAdvisory {
+    /// Rebuilds a lost advisory about one version from its ID, and from the rule that has denied the version because of it. That rule matches again.
+    pub fn reconstruct(
+        format: Format,
+        id: &str,
+        version: &str,
+        rule: Option<&Rule>,
+    ) -> PublicAdvisory {
+        let pattern = rule.and_then(Rule::advisory);
+        let is_malware = id.starts_with("MAL-")
+            || pattern == Some(&AdvisoryPattern::Kind(AdvisoryKind::Malicious));
+        let (kind, severity) = if is_malware {
+            (AdvisoryKind::Malicious, Severity::Critical)
+        } else {
+            let least = rule.and_then(Rule::severity);
+            (AdvisoryKind::Vulnerable, least.unwrap_or(Severity::Low))
+        };
+        let aliases = match pattern {
+            Some(AdvisoryPattern::Id(named)) if named != id => vec![named.clone()],
+            _ => Vec::new(),
+        };
+
+        let affected = AdvisoryVersion::parse(format, version).map(AffectedRange::only);
+        PublicAdvisory {
+            format,
+            id: id.to_owned(),
+            changed_s: 0,
+            aliases,
+            kind,
+            severity: Some(severity),
+            summary: "This registry has lost the details of this advisory.".to_owned(),
+            weaknesses: Vec::new(),
+            ranges: Vec::from_iter(affected),
+        }
+    }
+
     /// Returns the severity for rules and audits. A report without a rating counts as high.
     pub fn rating(&self) -> Severity {
         self.severity.unwrap_or(Severity::High)

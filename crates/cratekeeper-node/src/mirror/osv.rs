@@ -3,6 +3,7 @@
 
 mod bundles;
 mod ecosystem;
+mod lost_reports;
 mod reader;
 mod record;
 
@@ -56,6 +57,16 @@ impl Osv {
     pub(crate) fn about_name(&self, format: Format, name: &str) -> Vec<PublicAdvisory> {
         let list = self.of(format).and_then(Ecosystem::list);
         list.map(|it| it.about(format, name)).unwrap_or_default()
+    }
+
+    /// Returns the advisories about all packages with this prefix, each with the name of its package.
+    pub(crate) fn with_prefix(
+        &self,
+        format: Format,
+        prefix: &str,
+    ) -> Vec<(String, PublicAdvisory)> {
+        let list = self.of(format).and_then(Ecosystem::list);
+        list.map_or_else(Vec::new, |it| it.with_prefix(format, prefix))
     }
 
     /// Returns a number that grows with each change, and is equal on all nodes that have the same lists. It is 0 without any list.

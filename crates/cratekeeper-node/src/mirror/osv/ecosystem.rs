@@ -2,10 +2,11 @@
 //! memory, and on its disk for a start without the store. A node only ever replaces its list with a later one.
 
 use std::path::Path;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{Format, PublicAdvisories};
+use cratekeeper_domain::{AdvisoryTimes, Format, PublicAdvisories};
 use cratekeeper_store::{Shelf, ShelfError, Store};
 use cratekeeper_upstream::OsvSource;
 use tokio::sync::watch;
@@ -35,6 +36,8 @@ pub(super) struct Ecosystem {
 
 pub(super) struct Known {
     pub(super) list: Option<PublicAdvisories>,
+    /// The reports of that list. Few requests need them, and collecting them unpacks all of it.
+    reports: OnceLock<AdvisoryTimes>,
     /// Whether the node has looked for a list on its disk and in the store.
     has_looked: bool,
     /// When the source was last read, as far as this list shows: by the clock of the reader, and when this node learned of it.
@@ -62,6 +65,7 @@ impl Ecosystem {
             copy: Record::new(Shelf::directory(data_dir.join(folder))),
             known: watch::Sender::new(Known {
                 list: None,
+                reports: OnceLock::new(),
                 has_looked: false,
                 read_ms: 0,
                 advanced: started,
@@ -160,6 +164,13 @@ impl Ecosystem {
         self.known.borrow().list.clone()
     }
 
+    /// Returns whether the list has a report with this ID, even a withdrawn one.
+    pub(super) fn has_report(&self, id: &str) -> bool {
+        let known = self.known.borrow();
+        let list = known.list.as_ref();
+        list.is_some_and(|it| known.reports.get_or_init(|| it.times()).contains(id))
+    }
+
     /// Uses a list from now on, unless the node has a later one.
     pub(super) async fn adopt(&self, list: PublicAdvisories) {
         let is_later = self.known.send_if_modified(|known| {
@@ -169,6 +180,7 @@ impl Ecosystem {
                 .is_none_or(|it| it.revision() < list.revision());
             if is_later {
                 known.list = Some(list.clone());
+                known.reports.take();
             }
             is_later
         });
