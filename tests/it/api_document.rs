@@ -717,6 +717,7 @@ async fn backups(calls: &mut Calls) {
         ("get_backup_position", ""),
         ("read_backup_records", "/records"),
         ("check_backup_tarballs", "/tarballs"),
+        ("list_backup_metadata", "/metadata"),
     ] {
         let path = format!("/api/v1/backup{path}");
         calls.call(operation, &path, 200, None).await;

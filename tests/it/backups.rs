@@ -1,5 +1,7 @@
 //! Backups restore everything after a total loss, and a backup that was changed is rejected.
 
+mod lost_files;
+
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 

@@ -3,6 +3,9 @@
 pub(crate) mod installs;
 pub(crate) mod later_bundles;
 mod mistakes;
+mod recorder;
+mod replays;
+pub(crate) mod restores;
 mod two_sources;
 
 use cratekeeper_tests::{Cluster, NpmUpstream, Outcome, Setup};

@@ -40,6 +40,22 @@ pub struct PositionAt {
     pub chain: Option<String>,
 }
 
+/// Some of the files with the metadata and the advisories of public packages.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MetadataPage {
+    /// Sorted by name. Empty on the last page.
+    pub files: Vec<MetadataFile>,
+}
+
+/// A file with metadata or advisories.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct MetadataFile {
+    pub name: String,
+    pub bytes: u64,
+    /// Time of the last change, in milliseconds since 1970.
+    pub modified_ms: u64,
+}
+
 /// Result of a check for missing tarballs.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct CheckedTarballs {

@@ -37,7 +37,9 @@ mod webhooks;
 mod withdrawal;
 
 pub use accounts::{Account, AccountList, NewAccount, NewIdentity, NewRole, Role};
-pub use backup::{CheckedTarballs, MissingTarball, PackagesAt, Position, PositionAt};
+pub use backup::{
+    CheckedTarballs, MetadataFile, MetadataPage, MissingTarball, PackagesAt, Position, PositionAt,
+};
 pub use bundles::{
     BundleContents, BundleFile, BundleOffer, BundlePackage, BundlePosition, BundleWishes,
     ExportablePackage, OfferedFile,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use bytes::Bytes;
-use cratekeeper_api::{CheckedTarballs, PackagesAt};
+use cratekeeper_api::{CheckedTarballs, MetadataFile, MetadataPage, PackagesAt};
 use cratekeeper_wire::backup::{HistoryHead, RecordFrames};
 use http::StatusCode;
 use reqwest::Response;
@@ -105,10 +105,40 @@ impl BackupApi {
 
     /// Returns a file of a package or a part of an image, whose body is still being received. `None` if the registry does not have it.
     pub async fn package(&self, id: &str) -> anyhow::Result<Option<Response>> {
-        let path = ["backup", "packages", id];
+        self.download(&["backup", "packages", id], &[]).await
+    }
+
+    /// Returns the next metadata files after this name. Releases before 0.5 list none.
+    pub async fn metadata_files(&self, after: &str) -> anyhow::Result<Vec<MetadataFile>> {
+        let query = [("after", after.to_owned())];
+        match self.0.get_with(&["backup", "metadata"], &query).await {
+            Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => Ok(Vec::new()),
+            answer => Ok(parse::<MetadataPage>(&answer?)?.files),
+        }
+    }
+
+    /// Returns the content of one of them, or `None` if the node does not have it.
+    pub async fn metadata(&self, name: &str) -> anyhow::Result<Option<Bytes>> {
+        let (path, query) = (["backup", "metadata", "file"], [("name", name.to_owned())]);
+        let Some(mut response) = self.download(&path, &query).await? else {
+            return Ok(None);
+        };
+
+        let mut content = Vec::new();
+        while let Some(chunk) = in_time(response.chunk()).await?? {
+            content.extend_from_slice(&chunk);
+        }
+        Ok(Some(content.into()))
+    }
+
+    async fn download(
+        &self,
+        path: &[&str],
+        query: &[(&str, String)],
+    ) -> anyhow::Result<Option<Response>> {
         let mut calls = 1;
         loop {
-            match in_time(self.0.download(&path, &[])).await? {
+            match in_time(self.0.download(path, query)).await? {
                 Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => return Ok(None),
                 Err(error)
                     if calls < CALLS_MAX

@@ -121,7 +121,7 @@ const MIRRORED_CHECKSUM: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{ver
 const MIRRORED_TARBALL: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{version}/tarball";
 
 #[rustfmt::skip]
-pub(super) const ROWS: [Row; 130] = [
+pub(super) const ROWS: [Row; 132] = [
     row("GET", "/", "/", Nothing, No, &[200]),
     row("GET", "/api/openapi.json", "/api/openapi.json", Nothing, No, &[200]),
     row("GET", "/me", "/me", NothingOrToken, No, &[200]),
@@ -247,6 +247,8 @@ pub(super) const ROWS: [Row; 130] = [
     row("GET", "/api/v1/events", "/api/v1/events?after=0", Admin, No, &[200]),
     row("GET", "/api/v1/backup", "/api/v1/backup", Admin, No, &[200]),
     row("GET", "/api/v1/backup/records", "/api/v1/backup/records?after=0", Admin, No, &[200]),
+    row("GET", "/api/v1/backup/metadata", "/api/v1/backup/metadata", Admin, No, &[200]),
+    row("GET", "/api/v1/backup/metadata/file", "/api/v1/backup/metadata/file?name=none", Admin, No, &[404]),
     row("GET", "/api/v1/backup/tarballs", "/api/v1/backup/tarballs", Admin, No, &[200]),
     row("GET", "/api/v1/backup/packages/{id}", "/api/v1/backup/packages/none", Admin, No, &[400]),
     row("GET", "/api/v1/webhooks", "/api/v1/webhooks", Admin, No, &[200]),

@@ -1,4 +1,4 @@
-//! The operations with which bundles carry public packages.
+//! The operations with which bundles and backups carry public packages.
 
 use std::io::Write;
 
@@ -48,6 +48,12 @@ pub(super) async fn public_bundles(calls: &mut Calls) {
             let calling = calls.call_with(operation, &path, status, body.clone(), &[]);
             calling.await;
         }
+    }
+    for (name, status) in [("advisories", 200), ("none", 404)] {
+        let path = format!("/api/v1/backup/metadata/file?name={name}");
+        calls
+            .call("read_backup_metadata", &path, status, None)
+            .await;
     }
     calls.client = admin;
 }

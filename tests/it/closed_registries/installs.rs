@@ -39,13 +39,13 @@ const BUILDS: [(&str, &str); 5] = [
     ),
 ];
 
-struct Upstreams {
-    npm: NpmUpstream,
-    pypi: PypiUpstream,
-    maven: MavenUpstream,
-    go: GoUpstream,
-    gems: GemUpstream,
-    hub: ImageUpstream,
+pub(super) struct Upstreams {
+    pub(super) npm: NpmUpstream,
+    pub(super) pypi: PypiUpstream,
+    pub(super) maven: MavenUpstream,
+    pub(super) go: GoUpstream,
+    pub(super) gems: GemUpstream,
+    pub(super) hub: ImageUpstream,
     image: ImageContent,
 }
 
@@ -100,7 +100,7 @@ pub(crate) async fn one_bundle_is_enough(start_closed: impl AsyncFnOnce(Setup) -
 }
 
 impl Upstreams {
-    async fn start() -> Upstreams {
+    pub(super) async fn start() -> Upstreams {
         let upstreams = Upstreams {
             npm: NpmUpstream::start().await,
             pypi: PypiUpstream::start().await,
@@ -143,7 +143,7 @@ impl Upstreams {
         self.gems.add(&Gem::new("left_pad", "1.1"));
     }
 
-    fn setup(&self, change: impl Fn(Table) -> Table) -> Setup {
+    pub(super) fn setup(&self, change: impl Fn(Table) -> Table) -> Setup {
         let formats = vec!["npm", "pypi", "maven", "go", "gem", "image"];
         Setup::nodes(1)
             .set("packages.formats", formats)
@@ -168,7 +168,7 @@ impl Upstreams {
     }
 
     /// Runs all clients on a new machine that reaches only this registry. Returns `None` if one is not installed.
-    async fn install(&self, cluster: &Cluster) -> Option<()> {
+    pub(super) async fn install(&self, cluster: &Cluster) -> Option<()> {
         let programs = ["npm", "uv", "mvn", "javac", "go", "bundle"];
         let created = ClientNetwork::new(&cluster.scratch, "closed registries", &programs).await?;
         let network = created.with(&cluster.public_url);

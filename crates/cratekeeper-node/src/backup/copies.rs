@@ -25,6 +25,8 @@ use crate::spool::Spool;
 const COPIES_MAX: usize = 4;
 /// How often a transfer is tried. It can break off because of the network, or because the bytes in the store are corrupt.
 const TRANSFERS_MAX: usize = 3;
+/// Estimates the space that a mirrored crate needs.
+const USUAL_CRATE_BYTES: u64 = 256 * 1024;
 const LEFTOVER_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Where packages are read.
@@ -88,12 +90,32 @@ impl Copies {
 
     /// Copies what the destination does not have yet. Packages can share a file or a layer, which is then copied once.
     pub(super) async fn copy(&self, needed: Vec<Needed>) -> anyhow::Result<Copied> {
-        let lacking = lacking(&self.to, needed).await?;
+        self.replace(lacking(&self.to, needed).await?).await
+    }
+
+    /// Like [`Copies::copy`], but also reads what the destination has, and replaces what is corrupt or unreadable.
+    pub(super) async fn repair(&self, mut needed: Vec<Needed>) -> anyhow::Result<Copied> {
+        let mut lost = lacking(&self.to, needed.clone()).await?;
+        let mut places: HashSet<Place> = lost.iter().map(|(file, _)| file.place).collect();
+        needed.retain(|file| places.insert(file.place));
+
+        let reads = stream::iter(needed).map(|file| async move {
+            let (read, bytes) = (is_intact(&self.to, &file).await, file.bytes);
+            (!matches!(read, Ok(true))).then_some((file, bytes))
+        });
+        let corrupt: Vec<_> = reads.buffered(COPIES_MAX).collect().await;
+        lost.extend(corrupt.into_iter().flatten());
+        self.replace(lost).await
+    }
+
+    async fn replace(&self, lacking: Vec<Lacking>) -> anyhow::Result<Copied> {
         let mut places = HashSet::new();
         let absent = lacking.iter().map(|(needed, _)| needed);
         let distinct = absent.filter(|needed| places.insert(needed.place));
         let once: Vec<Needed> = distinct.cloned().collect();
-        self.must_fit(&once).await?;
+        let sizes = once.iter().map(|it| it.bytes.unwrap_or(USUAL_CRATE_BYTES));
+        let total = sizes.sum();
+        self.must_fit(total).await?;
         let copies = stream::iter(once).map(async |needed| {
             let copied = Box::pin(self.copy_one(&needed)).await;
             (needed, copied)
@@ -102,15 +124,15 @@ impl Copies {
         let (mut all, mut failed) = (Copied::default(), HashMap::new());
         while let Some((needed, copied)) = copies.next().await {
             match copied {
-                Ok(()) => {
+                Ok(bytes) => {
                     all.packages += 1;
-                    all.bytes += needed.bytes;
+                    all.bytes += bytes;
                 }
                 Err(Failed::Absent) => {
                     failed.insert(needed.place, None);
                 }
                 Err(Failed::Corrupt) => {
-                    failed.insert(needed.place, Some(needed.bytes));
+                    failed.insert(needed.place, needed.bytes);
                 }
                 Err(Failed::Other(error)) => {
                     return Err(error.context(format!("cannot copy {}", needed.describe())));
@@ -133,8 +155,7 @@ impl Copies {
     }
 
     /// Fails before the disk is full. The registry itself may need it, too.
-    async fn must_fit(&self, needed: &[Needed]) -> anyhow::Result<()> {
-        let bytes: u64 = needed.iter().map(|needed| needed.bytes).sum();
+    pub(super) async fn must_fit(&self, bytes: u64) -> anyhow::Result<()> {
         let free = self.to.free_bytes().await.context("look for free space")?;
         let reserve = self.space.reserve_bytes;
         ensure!(
@@ -148,16 +169,20 @@ impl Copies {
         Ok(())
     }
 
-    async fn copy_one(&self, needed: &Needed) -> Result<(), Failed> {
+    /// Returns the size of the copy.
+    async fn copy_one(&self, needed: &Needed) -> Result<u64, Failed> {
         let mut transfers = 1;
         let copied = loop {
             let copied = match needed.place {
-                Place::Tarball(checksum) => self.copy_tarball(checksum, needed.bytes).await,
+                Place::Tarball(checksum) => self.copy_tarball(checksum).await,
                 Place::Object(object, digest) => {
-                    self.copy_object(object, digest, needed.bytes).await
+                    let bytes = needed.bytes.unwrap_or(0);
+                    self.copy_object(object, digest, bytes)
+                        .await
+                        .map(|()| bytes)
                 }
             };
-            if transfers == TRANSFERS_MAX || matches!(copied, Ok(()) | Err(Failed::Absent)) {
+            if transfers == TRANSFERS_MAX || matches!(copied, Ok(_) | Err(Failed::Absent)) {
                 break copied;
             }
             transfers += 1;
@@ -176,10 +201,11 @@ impl Copies {
         store.check().await.is_ok() && !matches!(is_intact(store, needed).await, Ok(true))
     }
 
-    async fn copy_tarball(&self, checksum: Checksum, bytes: u64) -> Result<(), Failed> {
+    async fn copy_tarball(&self, checksum: Checksum) -> Result<u64, Failed> {
         let mut pieces = match &self.from {
             Origin::Store(store) if store.is_directory() => {
                 let file = store.file(&checksum).await?.ok_or(Failed::Absent)?;
+                let bytes = store.size(&checksum).await?.ok_or(Failed::Absent)?;
                 return self.put(checksum, file, bytes).await;
             }
             Origin::Store(store) => Pieces::Store(store.read(&checksum).await?.1),
@@ -195,11 +221,13 @@ impl Copies {
             spool.write(&piece).await.map_err(failed)?;
         }
         let spooled = spool.finish().await.map_err(failed)?;
-        self.put(checksum, spooled.source.clone(), bytes).await
+        self.put(checksum, spooled.source.clone(), spooled.bytes)
+            .await
     }
 
-    async fn put(&self, checksum: Checksum, source: Source, bytes: u64) -> Result<(), Failed> {
-        Ok(self.to.put(&checksum, source, bytes).await?)
+    async fn put(&self, checksum: Checksum, source: Source, bytes: u64) -> Result<u64, Failed> {
+        self.to.put(&checksum, source, bytes).await?;
+        Ok(bytes)
     }
 
     async fn copy_object(
@@ -270,7 +298,8 @@ pub(super) async fn is_intact(store: &Store, needed: &Needed) -> Result<bool, St
                 Ok(true)
             }
             Place::Object(object, digest) => {
-                let mut pieces = store.read_object(&object, 0..needed.bytes, None).await?;
+                let whole = 0..needed.bytes.unwrap_or(0);
+                let mut pieces = store.read_object(&object, whole, None).await?;
                 let mut hasher = ContentHasher::like(&digest);
                 while let Some(piece) = pieces.try_next().await? {
                     hasher.update(&piece);

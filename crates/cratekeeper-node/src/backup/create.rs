@@ -18,6 +18,7 @@ use tokio::time::timeout;
 
 use super::archive::Archive;
 use super::copies::CopySpace;
+use super::metadata::MetadataArchive;
 use super::packages::{AddedPackages, Additions, PackageArchive};
 use super::reservation::Reservation;
 use super::source::Source;
@@ -33,6 +34,8 @@ const SEGMENTS_BETWEEN_MANIFESTS: usize = 8;
 const SAVED_EVERY: Duration = Duration::from_secs(60);
 /// Directory with the segments of a backup.
 const SEGMENTS: &str = "segments";
+/// Contains the sequence up to which the registry had all packages at the last check.
+const CHECKED_UNTIL: &str = "checked-until";
 
 /// Options for a backup.
 pub(crate) struct CreateOptions {
@@ -118,14 +121,10 @@ pub(crate) async fn create(
     backup.manifest.updated_at = OffsetDateTime::now_utc();
     backup.write_manifest().await?;
     backup.remove_replaced().await;
-    let checked_from = match options.check {
-        CheckTarballs::None => head.sequence,
-        CheckTarballs::New => known,
-        CheckTarballs::All => 0,
-    };
     let tarballs = match options.check {
         CheckTarballs::None => None,
-        _ => source.check_tarballs(checked_from, head.sequence).await?,
+        CheckTarballs::New => check_store(source, shelf, known, head.sequence).await?,
+        CheckTarballs::All => check_store(source, shelf, 0, head.sequence).await?,
     };
     Ok(Created {
         events: head.sequence - known,
@@ -136,6 +135,30 @@ pub(crate) async fn create(
         packages_at: position.packages,
         packages,
     })
+}
+
+/// Checks the packages of the events after `after` up to `until`, and those of an earlier check that has not succeeded.
+async fn check_store(
+    source: &Source,
+    shelf: &Shelf,
+    after: u64,
+    until: u64,
+) -> anyhow::Result<Option<CheckedTarballs>> {
+    let text = shelf.content(CHECKED_UNTIL).await?.unwrap_or_default();
+    let noted = String::from_utf8_lossy(&text).trim().parse().ok();
+    let start = after.min(noted.unwrap_or(after));
+
+    let checked = source.check_tarballs(start, until).await;
+    let reached = match &checked {
+        Ok(Some(result)) if result.missing.is_empty() => until,
+        _ => start,
+    };
+    if noted != Some(reached) {
+        shelf
+            .put(CHECKED_UNTIL, format!("{reached}\n").into())
+            .await?;
+    }
+    checked
 }
 
 /// Fails unless the history contains everything in the backup. Compares the chain hash, not the ID, because a restore changes the
@@ -348,6 +371,11 @@ impl Backup<'_> {
         let until = self.manifest.last_sequence;
         let mut additions =
             Additions::begin(source, packages, after, until, &options.space).await?;
+        if additions.has_import() {
+            // An import stores crates after their events, so a backup in between could not find them.
+            Box::pin(additions.copy_omitted(after)).await?;
+        }
+
         let mut saved_at = Instant::now();
         while !additions.is_complete() {
             progress.store(additions.reached(), Ordering::Relaxed);
@@ -365,7 +393,49 @@ impl Backup<'_> {
             drop(copying);
             self.manifest.set_packages_until(Some(additions.reached()));
         }
+
+        let found = MetadataArchive::open(self.shelf).await?;
+        let metadata = found.unwrap_or_else(|| MetadataArchive::empty(self.shelf));
+        if !metadata.is_saved && 0 < after {
+            // Release 0.4 may have begun this backup. Its gaps come last, so that they cannot take the space of private packages.
+            self.save(options.every).await?;
+            Box::pin(additions.copy_omitted(after)).await?;
+        }
+        Box::pin(self.copy_metadata(source, options, &additions, metadata)).await?;
         Ok(additions.finish().await)
+    }
+
+    /// Copies the records about public packages that have changed.
+    async fn copy_metadata(
+        &mut self,
+        source: &Source,
+        options: &CreateOptions,
+        additions: &Additions<'_>,
+        mut archive: MetadataArchive,
+    ) -> anyhow::Result<()> {
+        if options.check == CheckTarballs::All {
+            archive.forget_lost().await?;
+        }
+
+        let (mut after, mut saved_at) = (String::new(), Instant::now());
+        loop {
+            let mut files = source.metadata_files(&after).await?;
+            let Some(last) = files.last() else {
+                return archive.save().await;
+            };
+            after.clone_from(&last.name);
+
+            files.retain(|file| !archive.has(file));
+            let bytes = files.iter().map(|file| file.bytes).sum();
+            additions.copies.must_fit(bytes).await?;
+            archive.add(source, files).await?;
+
+            if SAVED_EVERY <= saved_at.elapsed() {
+                archive.save().await?;
+                self.save(options.every).await?;
+                saved_at = Instant::now();
+            }
+        }
     }
 
     /// Returns the packages of the backup, or begins with none.

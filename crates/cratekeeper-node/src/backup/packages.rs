@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::archive::Archive;
 use super::copies::{Copies, CopySpace, Origin, is_intact};
+use super::metadata::restore_metadata;
 use super::source::Source;
 use super::tarballs::{Lacking, Needed, Removals, lacking};
 
@@ -58,6 +59,10 @@ pub(crate) struct RestoredPackages {
     pub(crate) missing: Vec<MissingTarball>,
     /// Number of packages that were not looked for.
     pub(crate) unchecked: usize,
+    /// If the backup has not copied the packages of all restored events: the last event up to which it has.
+    complete_until: Option<u64>,
+    /// Whether some records about public packages are neither in the store nor in the backup.
+    pub(crate) lacks_metadata: bool,
 }
 
 impl RestoredPackages {
@@ -82,6 +87,12 @@ impl RestoredPackages {
                 named.join("; "),
                 if named.len() < self.missing.len() { "; …" } else { "" }
             ));
+            problems.extend(self.complete_until.map(|sequence| format!(
+                "the backup has not copied all packages after event {sequence}. To give up all later changes instead, restore to an empty data directory with `--until-sequence {sequence} --take-over-store`"
+            )));
+        }
+        if self.lacks_metadata {
+            problems.push("the backup lacks metadata or advisories of public packages. The nodes fetch them again, and reported malware stays denied. If an upstream is offline, import a bundle that was exported without `--after`".to_owned());
         }
         if 0 < self.unchecked {
             problems.push(format!(
@@ -156,7 +167,7 @@ impl PackageArchive {
             .buffer_unordered(READS_MAX);
         while let Some((intact, read)) = reads.try_next().await? {
             if !intact {
-                let bytes = read.bytes;
+                let bytes = read.bytes.unwrap_or(0);
                 all.missing.push(read.missing(Some(bytes)));
             }
         }
@@ -167,7 +178,7 @@ impl PackageArchive {
 /// Copies the packages of new events to a backup, some events at a time.
 pub(super) struct Additions<'a> {
     source: &'a Source,
-    copies: Copies,
+    pub(super) copies: Copies,
     removals: Removals,
     /// The packages of the events up to this one were copied.
     after: u64,
@@ -206,6 +217,24 @@ impl<'a> Additions<'a> {
 
     pub(super) fn is_complete(&self) -> bool {
         self.until <= self.after
+    }
+
+    pub(super) fn has_import(&self) -> bool {
+        self.removals.has_import
+    }
+
+    /// Copies what earlier backups can have omitted up to this event: mirrored crates, and the retractions of removed Go versions.
+    pub(super) async fn copy_omitted(&mut self, until: u64) -> anyhow::Result<()> {
+        let (mut files, mut batches) = (Vec::new(), self.source.records(0, until));
+        while let Some(batch) = batches.recv().await {
+            let needed = self.removals.lasting(&batch?)?.into_iter();
+            files.extend(needed.filter(|it| it.is_mirrored_crate() || it.may_retract()));
+        }
+
+        let copied = self.copies.copy(files).await?;
+        self.added.packages += copied.packages;
+        self.added.bytes += copied.bytes;
+        Ok(())
     }
 
     /// Copies the packages of the next events.
@@ -258,14 +287,20 @@ pub(crate) async fn restore_packages(
         None => None,
     };
     let (began, mut logged_at) = (Instant::now(), Instant::now());
-    let mut restored = RestoredPackages::default();
+    let copied_until = archive.manifest.packages_until;
+    let mut restored = RestoredPackages {
+        complete_until: copied_until.filter(|sequence| (1..until).contains(sequence)),
+        ..RestoredPackages::default()
+    };
+    let mut needs_metadata = false;
     for segment in archive.segments_until(until) {
         let mut needed = removals.lasting(&archive.records_until(segment, until).await?)?;
+        needs_metadata |= needed.iter().any(Needed::is_public_file);
         needed.retain(|it| copies.is_some() || !it.is_public);
         for some in needed.chunks(LOOKED_FOR_MAX) {
             match &copies {
                 Some(copies) => {
-                    let copied = copies.copy(some.to_vec()).await?;
+                    let copied = copies.repair(some.to_vec()).await?;
                     restored.copied += copied.packages;
                     restored.bytes += copied.bytes;
                     restored.note_missing(copied.lacking);
@@ -282,6 +317,10 @@ pub(crate) async fn restore_packages(
             }
         }
     }
+
+    let lost = restore_metadata(&archive.shelf, to).await?;
+    let has_none = needs_metadata && to.public_records().list("").await?.is_empty();
+    restored.lacks_metadata = has_none || !lost.is_empty();
     Ok(restored)
 }
 

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
 use bytes::Bytes;
-use cratekeeper_api::{CheckedTarballs, PackagesAt};
+use cratekeeper_api::{CheckedTarballs, MetadataFile, PackagesAt};
 use cratekeeper_client::backup_api::{BATCHES_WAITING, BackupApi, Batches, Position};
 use cratekeeper_cluster::{Cluster, StoppedNode};
 use cratekeeper_store::Store;
 use tokio::sync::mpsc;
 
+use super::metadata::list_metadata;
 use super::tarballs::{Removals, check, check_events};
 
 /// Size of a batch. At most `BATCHES_WAITING` batches wait to be stored.
@@ -67,6 +68,28 @@ impl Source {
             removals.note(&batch?)?;
         }
         Ok(removals)
+    }
+
+    /// Returns the next records about public packages after this name.
+    pub(super) async fn metadata_files(&self, after: &str) -> anyhow::Result<Vec<MetadataFile>> {
+        match self {
+            Source::Here(_, store) | Source::Stopped(_, Some(store)) => {
+                Ok(list_metadata(store, after).await?)
+            }
+            Source::Api(api) => api.metadata_files(after).await,
+            Source::Stopped(_, None) => Ok(Vec::new()),
+        }
+    }
+
+    /// Returns the content of one of them.
+    pub(super) async fn metadata(&self, name: &str) -> anyhow::Result<Option<Bytes>> {
+        match self {
+            Source::Here(_, store) | Source::Stopped(_, Some(store)) => {
+                Ok(store.public_records().content(name).await?)
+            }
+            Source::Api(api) => api.metadata(name).await,
+            Source::Stopped(_, None) => Ok(None),
+        }
     }
 
     /// Checks whether the tarballs of the events after `after` up to `until` exist. Returns `None` if this source has no store.

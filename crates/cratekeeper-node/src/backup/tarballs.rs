@@ -9,9 +9,10 @@ use clap::ValueEnum;
 use cratekeeper_api::{CheckedTarballs, MissingTarball};
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{
-    CanonicalName, Checksum, ContentDigest, CrateEvent, Event, FetchedFile, ImageEvent, ImageName,
-    Mark, ObjectId, PackageEvent, PackageFile, PackageId, PackagePart, PublicEvent, PublicId,
-    Recorded, StoredArchive, StoredDocs, StreamId, Upload, Version,
+    CanonicalName, Checksum, ContentDigest, CrateEvent, Event, FetchedFile, Format, ImageEvent,
+    ImageName, Mark, ObjectId, PackageEvent, PackageFile, PackageId, PackagePart, PolicyEvent,
+    PublicEvent, PublicId, Recorded, StoredArchive, StoredDocs, StreamId, Upload, UpstreamCrate,
+    UpstreamCrateId, UpstreamEvent, Version,
 };
 use cratekeeper_formats::maven::completion::is_completion;
 use cratekeeper_store::{Store, StoreError};
@@ -44,8 +45,10 @@ pub(super) struct Needed {
     /// For a file package.
     file: Option<String>,
     pub(super) place: Place,
-    pub(super) bytes: u64,
-    /// A file of a public package. Backups contain it, because the upstream can remove it. But its loss is no error: nodes fetch it again.
+    /// `None` for a mirrored crate, whose events name no size.
+    pub(super) bytes: Option<u64>,
+    /// A mirrored crate, or a file of a public package. Backups contain it, because the upstream can remove it. But its loss is no error: nodes fetch it again.
+    /// See also [`after_removal`].
     pub(super) is_public: bool,
 }
 
@@ -74,9 +77,27 @@ impl Needed {
             version: "1.0.0".to_owned(),
             file: None,
             place: Place::Tarball(Checksum::of(bytes)),
-            bytes: bytes.len() as u64,
+            bytes: Some(bytes.len() as u64),
             is_public: false,
         }
+    }
+
+    pub(super) fn is_mirrored_crate(&self) -> bool {
+        self.bytes.is_none()
+    }
+
+    pub(super) fn is_public_file(&self) -> bool {
+        self.is_public && matches!(self.place, Place::Object(..))
+    }
+
+    /// Returns whether this is a `go.mod` that can retract versions. Such a file is never an object.
+    pub(super) fn may_retract(&self) -> bool {
+        matches!(self.place, Place::Tarball(_))
+            && self.file == Some(format!("{}.mod", self.version))
+    }
+
+    fn has_size(&self, found: Option<u64>) -> bool {
+        found.is_some() && (self.is_mirrored_crate() || found == self.bytes)
     }
 
     /// Names the package and its version.
@@ -100,7 +121,7 @@ impl Needed {
             file: self.file,
             checksum,
             object,
-            bytes: self.bytes,
+            bytes: self.bytes.or(found).unwrap_or(0),
             found,
         }
     }
@@ -149,6 +170,8 @@ impl Part {
 pub(super) struct Removals {
     last: HashMap<Checksum, u64>,
     builds: NewestBuilds,
+    /// Whether one of the events completes the import of a bundle.
+    pub(super) has_import: bool,
 }
 
 impl Removals {
@@ -161,6 +184,10 @@ impl Removals {
     }
 
     fn add(&mut self, recorded: &Recorded) {
+        self.has_import |= matches!(
+            recorded.event,
+            Event::Policy(PolicyEvent::BundleImported { .. })
+        );
         let stream = &recorded.stream;
         for part in removed(recorded) {
             self.last.insert(part.key(stream), recorded.sequence);
@@ -192,10 +219,26 @@ impl Removals {
         };
         let lasting = needed(recorded).into_iter();
         lasting
-            .filter(|(parts, _)| parts.iter().all(lasts))
-            .map(|(_, needed)| needed)
+            .filter_map(|(parts, needed)| {
+                if parts.iter().all(lasts) {
+                    Some(needed)
+                } else {
+                    after_removal(&recorded.stream, needed)
+                }
+            })
             .collect()
     }
+}
+
+/// Keeps the `go.mod` of a removed version if it can retract others. Backups of 0.4.0 can lack it, so its loss is
+/// tolerated like that of a public file.
+fn after_removal(stream: &StreamId, needed: Needed) -> Option<Needed> {
+    let may_retract = matches!(stream, StreamId::Package(id) if id.format() == Format::Go)
+        && needed.may_retract();
+    may_retract.then_some(Needed {
+        is_public: true,
+        ..needed
+    })
 }
 
 /// Returns what an event needs in the store, and the parts of its stream that contain each.
@@ -216,7 +259,7 @@ fn needed(recorded: &Recorded) -> Vec<(Vec<Part>, Needed)> {
                 version: version.clone(),
                 file: None,
                 place: Place::Tarball(*checksum),
-                bytes: *tarball_bytes,
+                bytes: Some(*tarball_bytes),
                 is_public: false,
             };
             vec![(vec![Part::Version(version)], needed)]
@@ -240,6 +283,7 @@ fn needed(recorded: &Recorded) -> Vec<(Vec<Part>, Needed)> {
                 PublicEvent::PublicFileUsed { file } | PublicEvent::PublicFileStored { file },
             ),
         ) => needed_public(id, file).into_iter().collect(),
+        (StreamId::Upstream(krate), Event::Upstream(event)) => needed_mirrored(krate, event),
         _ => Vec::new(),
     }
 }
@@ -255,7 +299,7 @@ fn needed_docs(
         version: version.clone(),
         file: Some("documentation".to_owned()),
         place: Place::of(archive.checksum, archive.object),
-        bytes: archive.bytes,
+        bytes: Some(archive.bytes),
         is_public: false,
     };
     let archives = [&docs.pages].into_iter().chain(&docs.static_files);
@@ -270,7 +314,7 @@ fn needed_file(id: &PackageId, upload: &Upload, file: &PackageFile) -> (Vec<Part
         version: version(),
         file: Some(file.name.clone()),
         place: Place::of(file.checksum, file.object),
-        bytes: file.bytes,
+        bytes: Some(file.bytes),
         is_public: false,
     };
     let within = if upload.build.is_empty() {
@@ -287,10 +331,41 @@ fn needed_public(id: &PublicId, file: &FetchedFile) -> Option<(Vec<Part>, Needed
         version: file.version.clone(),
         file: Some(file.name.clone()),
         place: Place::of(file.checksum, Some(file.object?)),
-        bytes: file.bytes,
+        bytes: Some(file.bytes),
         is_public: true,
     };
     Some((vec![Part::PublicFile(file.name.clone())], needed))
+}
+
+/// A mirror records the license of each tarball that it stores. An import can bring all licenses of a crate with its index file.
+fn needed_mirrored(krate: &UpstreamCrateId, event: &UpstreamEvent) -> Vec<(Vec<Part>, Needed)> {
+    let needed = |version: &Version, checksum| {
+        let tarball = Needed {
+            name: krate.to_string(),
+            version: version.to_string(),
+            file: None,
+            place: Place::Tarball(checksum),
+            bytes: None,
+            is_public: true,
+        };
+        (Vec::new(), tarball)
+    };
+
+    match event {
+        UpstreamEvent::LicenseRead {
+            version, checksum, ..
+        } => vec![needed(version, *checksum)],
+        UpstreamEvent::IndexRead { seen, .. } if seen.iter().any(|it| it.license.is_some()) => {
+            let mut file = None;
+            UpstreamCrate::fold(&mut file, event);
+            let versions = file.iter().flat_map(|it| &it.versions);
+            let stored = versions.filter(|(_, known)| known.license.is_some());
+            stored
+                .map(|(version, known)| needed(version, known.line.checksum))
+                .collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Vec<Part>, Needed)> {
@@ -320,7 +395,7 @@ fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<(Vec<Part>, 
         version: digest.to_string(),
         file: None,
         place: Place::Object(*object, *digest),
-        bytes: *bytes,
+        bytes: Some(*bytes),
         is_public: false,
     };
     Some((vec![part], needed))
@@ -463,7 +538,7 @@ pub(super) async fn lacking(store: &Store, needed: Vec<Needed>) -> anyhow::Resul
     let mut looked = looks.buffered(CONCURRENT_REQUESTS_MAX);
     while let Some((some, found)) = looked.try_next().await? {
         let sized = some.into_iter().zip(found);
-        lacking.extend(sized.filter(|(needed, found)| *found != Some(needed.bytes)));
+        lacking.extend(sized.filter(|(needed, found)| !needed.has_size(*found)));
     }
     Ok(lacking)
 }

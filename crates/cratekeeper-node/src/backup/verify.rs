@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::Context;
+use anyhow::{Context, bail};
 use cratekeeper_api::CheckedTarballs;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Replay, ReplayError};
@@ -11,6 +11,7 @@ use cratekeeper_store::{Shelf, Store};
 use cratekeeper_wire::backup::{BrokenBackup, Manifest};
 
 use super::archive::Archive;
+use super::metadata::verify_metadata;
 use super::packages::PackageArchive;
 use super::tarballs::{Removals, check};
 
@@ -70,6 +71,15 @@ pub(crate) async fn verify(
             if let Some(store) = store {
                 check(store, needed, &mut in_store).await?;
             }
+        }
+    }
+    if packages.is_some() && !quick {
+        let lost = verify_metadata(shelf).await?;
+        if let Some(first) = lost.first() {
+            bail!(
+                "the events are complete, but {} metadata files are missing from the backup or corrupt there, such as {first}. Run `cratekeeper backup create --check-tarballs all`",
+                lost.len()
+            );
         }
     }
     Ok(Verified {

@@ -135,6 +135,7 @@ impl Done {
                 "missing_count": packages.missing_count,
                 "missing": packages.missing,
                 "unchecked": packages.unchecked,
+                "lacks_metadata": packages.lacks_metadata,
             },
         })
     }

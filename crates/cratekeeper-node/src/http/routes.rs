@@ -246,6 +246,8 @@ fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(backup::records))
         .routes(routes!(backup::tarballs))
         .routes(routes!(backup::package))
+        .routes(routes!(backup::metadata_files))
+        .routes(routes!(backup::metadata))
         .routes(routes!(webhooks::send_test))
         .routes(routes!(webhooks::resend_events))
         .routes(routes!(cluster::invite))

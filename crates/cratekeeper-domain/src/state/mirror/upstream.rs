@@ -90,7 +90,7 @@ impl UpstreamVersion {
 }
 
 impl UpstreamCrate {
-    pub(crate) fn fold(krate: &mut Option<UpstreamCrate>, event: &UpstreamEvent) {
+    pub fn fold(krate: &mut Option<UpstreamCrate>, event: &UpstreamEvent) {
         let krate = krate.get_or_insert_default();
         krate.events += 1;
         match event {

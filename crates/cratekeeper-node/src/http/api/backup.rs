@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::extract::{Extension, Path, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use cratekeeper_api::{CheckedTarballs, Position, PositionAt};
+use cratekeeper_api::{CheckedTarballs, MetadataPage, Position, PositionAt};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Checksum, ObjectId};
@@ -20,11 +20,13 @@ use http::header::CONTENT_TYPE;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::app::App;
-use crate::backup::{check_events, packages_at};
+use crate::backup::{check_events, is_metadata_name, list_metadata, packages_at};
 use crate::http::error::ApiError;
 use crate::http::limits::{BACKUP_BATCH_BYTES, BACKUP_STREAMS_MAX};
 use crate::http::request::extractors::Admin;
-use crate::http::request::query::number;
+use crate::http::request::query::{number, parameter};
+
+const NO_STORE: &str = "cannot read the tarball store";
 
 /// Limits the number of backups that are read at the same time.
 #[derive(Clone)]
@@ -166,9 +168,62 @@ pub(crate) async fn tarballs(
     let after = number(uri.query(), "after")?.unwrap_or(0);
     let until = number(uri.query(), "until")?.unwrap_or(u64::MAX);
     let outcome = check_events(&app.cluster, &app.store, after, until).await;
-    let checked =
-        outcome.map_err(|error| ApiError::disturbed("cannot read the tarball store", error))?;
+    let checked = outcome.map_err(|error| ApiError::disturbed(NO_STORE, error))?;
     Ok(Json(checked))
+}
+
+/// List the metadata files of public packages.
+///
+/// They contain versions, tags and advisories, which are not in the history. To continue, send the last name as `after`.
+#[utoipa::path(
+    get, path = "/api/v1/backup/metadata", operation_id = "list_backup_metadata", tag = "history",
+    params(("after" = Option<String>, Query, description = "Start after this name. Default: the beginning.")),
+    responses(
+        (status = 200, description = "Up to 1,000 files.", body = MetadataPage),
+        (status = 403, description = "The token does not have the scope `admin`."),
+    ),
+    security(("token" = [])),
+)]
+pub(crate) async fn metadata_files(
+    State(app): State<Arc<App>>,
+    _admin: Admin,
+    uri: Uri,
+) -> Result<Json<MetadataPage>, ApiError> {
+    let after = parameter(uri.query(), "after").unwrap_or_default();
+    let listed = list_metadata(&app.store, &after).await;
+    let files = listed.map_err(|error| ApiError::disturbed(NO_STORE, error))?;
+    Ok(Json(MetadataPage { files }))
+}
+
+/// Read a metadata file of public packages.
+///
+/// Only a registry can use its content.
+#[utoipa::path(
+    get, path = "/api/v1/backup/metadata/file", operation_id = "read_backup_metadata", tag = "history",
+    params(("name" = String, Query, description = "A name from the list.")),
+    responses(
+        (status = 200, description = "The file, as it is stored.", content_type = "application/octet-stream"),
+        (status = 400, description = "The name is invalid."),
+        (status = 403, description = "The token does not have the scope `admin`."),
+        (status = 404, description = "The registry does not have this file."),
+    ),
+    security(("token" = [])),
+)]
+pub(crate) async fn metadata(
+    State(app): State<Arc<App>>,
+    _admin: Admin,
+    uri: Uri,
+) -> Result<Response, ApiError> {
+    let Some(name) = parameter(uri.query(), "name").filter(|it| is_metadata_name(it)) else {
+        return Err(ApiError::invalid(
+            "invalid name: expected one from the list of metadata files",
+        ));
+    };
+
+    let read = app.store.public_records().content(&name).await;
+    let found = read.map_err(|error| ApiError::disturbed(NO_STORE, error))?;
+    let content = found.ok_or_else(|| ApiError::missing("the registry does not have this file"))?;
+    Ok(([(CONTENT_TYPE, "application/octet-stream")], content).into_response())
 }
 
 /// Read a file of a package, or a part of an image.
