@@ -147,9 +147,18 @@ fn play(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_wound_is_caught() {
+    let mut detectors = detectors();
+    if let Ok(only) = std::env::var("CRATEKEEPER_ONLY_WOUND") {
+        let is_named = |wound: &(&str, &str)| only.split(',').any(|name| name == wound.0);
+        detectors.retain(|detector| detector.name == only || detector.wounds.iter().any(is_named));
+        assert!(!detectors.is_empty(), "no wound is called {only}");
+    }
+
     // These builds take longer than a scenario may.
     wounded_cratekeeper();
-    older_release("0.3.0");
+    if detectors.iter().any(|it| it.name == packages::ROLLBACK) {
+        older_release("0.3.0");
+    }
 
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -157,12 +166,6 @@ async fn every_wound_is_caught() {
             default_hook(panic);
         }
     }));
-    let only = std::env::var("CRATEKEEPER_ONLY_WOUND").ok();
-    let mut detectors = detectors();
-    if let Some(only) = &only {
-        let plays = |wounds: &[(&str, &str)]| wounds.iter().any(|(wound, _)| wound == only);
-        detectors.retain(|detector| detector.name == only || plays(detector.wounds));
-    }
     let all: usize = detectors.iter().map(|one| one.wounds.len()).sum();
     let outcomes = futures::stream::iter(detectors).map(async |detector| {
         let examining = spawn_blocking(move || examine(detector));

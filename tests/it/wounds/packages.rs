@@ -13,6 +13,9 @@ use crate::packages::{
     with_public_index,
 };
 
+/// The only scenario that needs release 0.3.0.
+pub(super) const ROLLBACK: &str = "a file that an older release has stored";
+
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {
         name: "two wheels with one file name",
@@ -24,7 +27,7 @@ pub(super) const DETECTORS: &[Detector] = &[
         ],
     },
     Detector {
-        name: "a file that an older release has stored",
+        name: ROLLBACK,
         scenario: |stage| incomplete_rows(stage).boxed_local(),
         wounds: &[("decision-from-incomplete-rows", "other content")],
     },
