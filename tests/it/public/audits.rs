@@ -56,7 +56,10 @@ async fn audits_send_no_private_name() {
         assert!(!report.contains("secret"), "{audit}: {report}");
     }
     assert!(!upstream.has_seen("secret") && !upstream.has_seen("security"));
-    assert_eq!(osv.requests(), ["/npm/all.zip"]);
+    assert_eq!(
+        osv.requests(),
+        ["/npm/all.zip", "/%5BEMPTY%5D/modified_id.csv"]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -633,7 +633,9 @@ mod tests {
                 .map(|(_, rule)| rule.to_owned())
                 .into_iter()
                 .collect(),
-            ..allowed(&["c/a"]).expect("an exception").remove(0)
+            ..allowed(&[name.split_once(": ").map_or(name, |(mirrored, _)| mirrored)])
+                .expect("an exception")
+                .remove(0)
         });
         let ended = |mirrored: &str, rules: &[&str]| {
             let rules: Vec<String> = rules.iter().map(|rule| (*rule).to_owned()).collect();
