@@ -12,6 +12,14 @@ const PIECE_BYTES: usize = 64 * 1024;
 /// Maximum number of pieces on their way in one direction of a connection.
 const PIECES_MAX: usize = 1024;
 
+/// Returns an address at which `server` is `round_trip` away.
+pub(crate) async fn away(server: SocketAddr, round_trip: Duration) -> anyhow::Result<SocketAddr> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let address = listener.local_addr()?;
+    tokio::spawn(forward(listener, server, round_trip));
+    Ok(address)
+}
+
 /// Forwards all connections to `server`. A request and its response take `round_trip` longer, and so does opening a connection.
 pub(crate) async fn forward(listener: TcpListener, server: SocketAddr, round_trip: Duration) {
     while let Ok((client, _)) = listener.accept().await {

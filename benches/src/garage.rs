@@ -10,12 +10,14 @@ use toml::Table;
 
 use super::process::{Process, free_address, listening, output, tool};
 
+/// The round trip to a bucket at a provider.
+pub(crate) const DISTANCE: Duration = Duration::from_millis(30);
 const BUCKET: &str = "crates";
 /// Not a secret: the server runs only during a measurement.
 const RPC_SECRET: &str = "5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e";
 
 pub(crate) struct Garage {
-    s3: SocketAddr,
+    pub(crate) s3: SocketAddr,
     /// The address that serves objects without a signature, under the host name [`Garage::host`].
     pub(crate) web: SocketAddr,
     binary: PathBuf,
@@ -67,7 +69,7 @@ impl Garage {
     async fn prepare(&mut self) -> anyhow::Result<()> {
         let id = self.ask(&["node", "id", "-q"])?;
         let node = id.split('@').next().unwrap_or_default().trim();
-        self.ask(&["layout", "assign", "-z", "dc1", "-c", "4G", node])?;
+        self.ask(&["layout", "assign", "-z", "dc1", "-c", "100G", node])?;
         self.ask(&["layout", "apply", "--version", "1"])?;
         // The layout takes a moment to become active.
         for _ in 0..100 {
@@ -104,11 +106,15 @@ impl Garage {
 
     /// The settings with which a node stores its tarballs here.
     pub(crate) fn tarballs(&self) -> anyhow::Result<Table> {
+        self.tarballs_at(self.s3)
+    }
+
+    /// The same for a node that reaches this server through a proxy.
+    pub(crate) fn tarballs_at(&self, endpoint: SocketAddr) -> anyhow::Result<Table> {
         let (id, secret) = &self.key;
         Ok(toml::from_str(&format!(
-            "kind = 's3'\nbucket = '{BUCKET}'\nendpoint = 'http://{}'\nregion = 'garage'\npath_style = true\n\
-             access_key_id = '{id}'\nsecret_access_key = '{secret}'\n",
-            self.s3
+            "kind = 's3'\nbucket = '{BUCKET}'\nendpoint = 'http://{endpoint}'\nregion = 'garage'\npath_style = true\n\
+             access_key_id = '{id}'\nsecret_access_key = '{secret}'\n"
         ))?)
     }
 }

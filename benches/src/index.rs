@@ -1,6 +1,7 @@
-//! Compares reading index files from one node with nginx serving the same files. Each server runs on one processor, and the load on
-//! another.
+//! Compares reading index files from one node with nginx serving the same files, and with an older release. Each server runs on one
+//! processor, and the load on another.
 
+use std::net::SocketAddr;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
@@ -19,13 +20,29 @@ const CONNECTIONS: usize = 32;
 const SERVER: Option<&str> = Some("0");
 const LOAD: Option<&str> = Some("1");
 
+/// One node of a release without TLS, and one with it.
+struct Release {
+    open: Nodes,
+    secure: Nodes,
+}
+
+/// A server with the index files.
+struct Side {
+    name: &'static str,
+    http: SocketAddr,
+    https: SocketAddr,
+    etags: Vec<String>,
+    /// For the ratio of our rate to that of this side.
+    demand: Demand,
+}
+
 pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let scratch = tempfile::tempdir()?;
     let scratch = scratch.path();
-    let synthetic = Synthetic::write(&scratch.join("backup"), CRATES)?;
+    let synthetic = Synthetic::write_for_older(&scratch.join("backup"), CRATES)?;
     let certificate = Certificate::write(scratch)?;
     let issuer = Issuer::write(scratch)?;
-    let start = async |name: &str, authenticated, certificate| {
+    let start = async |binary: &Path, name: &str, authenticated, certificate| {
         let setup = Setup {
             nodes: 1,
             backup: Some(&synthetic.backup),
@@ -35,93 +52,125 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
             issuers: Some(issuer.settings.clone()),
             ..Setup::default()
         };
-        Nodes::start(&effort.cratekeeper, &scratch.join(name), &setup).await
+        Nodes::start(binary, &scratch.join(name), &setup).await
     };
-    let open = start("open", false, None).await?;
-    let paths: Vec<String> = (0..CRATES).map(Synthetic::path).collect();
-    let root = scratch.join("root");
-    let etags = copy_files(&open, &paths, &root).await?;
-    let nginx = Nginx::start(scratch, &root, &certificate, None, SERVER).await?;
-    let mut rows = http1(effort, scratch, &open, &nginx, &paths, &etags)?;
+    let release = async |binary: &Path, name: &str| {
+        anyhow::Ok(Release {
+            open: start(binary, &format!("{name}/open"), false, None).await?,
+            secure: start(binary, &format!("{name}/secure"), false, Some(&certificate)).await?,
+        })
+    };
 
-    let closed = start("closed", true, None).await?;
-    let registry = format!("http://{}", closed.nodes[0].http);
-    let identity_token = issuer.token(&registry)?;
+    let paths: Vec<String> = (0..CRATES).map(Synthetic::path).collect();
+    let (current, root) = (
+        release(&effort.cratekeeper, "current").await?,
+        scratch.join("root"),
+    );
+    let ours = current.side("Cratekeeper", &paths, &root).await?;
+    let nginx = Nginx::start(scratch, &root, &certificate, None, SERVER).await?;
+    let mut sides = vec![ours, nginx_side(&nginx, &paths)?];
+    let previous = match &effort.previous {
+        Some(binary) => Some(release(binary, "previous").await?),
+        None => None,
+    };
+    if let Some(older) = &previous {
+        let unused = scratch.join("previous/root");
+        sides.push(older.side("older release", &paths, &unused).await?);
+    }
+    let mut rows = reads(effort, scratch, &sides, &paths)?;
+    drop(previous);
+
+    let closed = start(&effort.cratekeeper, "closed", true, None).await?;
+    let identity_token = issuer.token(&format!("http://{}", closed.nodes[0].http))?;
+    let nodes = (&current.open, &closed);
     rows.extend(with_tokens(
         effort,
         scratch,
-        (&open, &closed),
+        nodes,
         &paths,
         &identity_token,
     )?);
-
-    let secure = start("secure", false, Some(&certificate)).await?;
-    let mut rounds = Vec::new();
-    for _ in 0..effort.rounds {
-        let ours = h2load(secure.nodes[0].http, &paths, effort.span, LOAD, scratch)?;
-        let theirs = h2load(nginx.https, &paths, effort.span, LOAD, scratch)?;
-        rounds.push((ours, theirs));
-    }
-    rows.push(Row::paired(
-        "index GET, 200, TLS and HTTP/2",
-        "/s",
-        "nginx",
-        &rounds,
-        Demand::AtLeast(1.0),
-    ));
     Ok(rows)
 }
 
-fn http1(
+impl Release {
+    /// Also copies its index files to `root`.
+    async fn side(
+        &self,
+        name: &'static str,
+        paths: &[String],
+        root: &Path,
+    ) -> anyhow::Result<Side> {
+        Ok(Side {
+            name,
+            http: self.open.nodes[0].http,
+            https: self.secure.nodes[0].http,
+            etags: copy_files(&self.open, paths, root).await?,
+            demand: Demand::AtLeast(1.0),
+        })
+    }
+}
+
+fn nginx_side(nginx: &Nginx, paths: &[String]) -> anyhow::Result<Side> {
+    let etags = paths.iter().map(|path| nginx.etag(path));
+    Ok(Side {
+        name: "nginx",
+        http: nginx.http,
+        https: nginx.https,
+        etags: etags.collect::<anyhow::Result<_>>()?,
+        demand: Demand::AtLeast(1.2),
+    })
+}
+
+fn reads(
     effort: &Effort,
     scratch: &Path,
-    open: &Nodes,
-    nginx: &Nginx,
+    sides: &[Side],
     paths: &[String],
-    etags: &[String],
 ) -> anyhow::Result<Vec<Row>> {
-    let mut rows = Vec::new();
-    let plain: Vec<RepeatedRequest> = paths
-        .iter()
-        .map(|path| RepeatedRequest {
-            path: path.clone(),
-            headers: Vec::new(),
-        })
-        .collect();
-    let holding = |etags: &[String]| -> Vec<RepeatedRequest> {
+    let http1 = |side: &Side, is_conditional: bool| {
         let one = |(path, etag): (&String, &String)| RepeatedRequest {
             path: path.clone(),
-            headers: vec![("if-none-match", etag.clone())],
+            headers: Vec::from_iter(is_conditional.then(|| ("if-none-match", etag.clone()))),
         };
-        paths.iter().zip(etags).map(one).collect()
+        let asked: Vec<_> = paths.iter().zip(&side.etags).map(one).collect();
+        wrk(side.http, &asked, CONNECTIONS, effort.span, LOAD, scratch).map(|read| read.rate)
     };
-    let theirs = nginx_etags(nginx, paths)?;
-    for (what, ours, theirs) in [
-        ("index GET, 200, HTTP/1.1", plain.clone(), plain),
-        ("index GET, 304, HTTP/1.1", holding(etags), holding(&theirs)),
-    ] {
-        let mut rounds = Vec::new();
-        for _ in 0..effort.rounds {
-            let ours = wrk(
-                open.nodes[0].http,
-                &ours,
-                CONNECTIONS,
-                effort.span,
-                LOAD,
-                scratch,
-            )?;
-            let theirs = wrk(nginx.http, &theirs, CONNECTIONS, effort.span, LOAD, scratch)?;
-            rounds.push((ours.rate, theirs.rate));
-        }
-        rows.push(Row::paired(
-            what,
-            "/s",
-            "nginx",
-            &rounds,
-            Demand::AtLeast(1.0),
-        ));
-    }
+    let http2 = |side: &Side| h2load(side.https, paths, None, effort.span, LOAD, scratch);
+
+    let mut rows = compare(effort, "200, HTTP/1.1", sides, |side| http1(side, false))?;
+    rows.extend(compare(effort, "304, HTTP/1.1", sides, |side| {
+        http1(side, true)
+    })?);
+    rows.extend(compare(effort, "200, TLS and HTTP/2", sides, http2)?);
     Ok(rows)
+}
+
+/// Measures all sides in each round, and compares the first with each of the others.
+fn compare(
+    effort: &Effort,
+    what: &str,
+    sides: &[Side],
+    rate: impl Fn(&Side) -> anyhow::Result<f64>,
+) -> anyhow::Result<Vec<Row>> {
+    let round = |_| sides.iter().map(&rate).collect();
+    let rounds: Vec<Vec<f64>> = (0..effort.rounds)
+        .map(round)
+        .collect::<anyhow::Result<_>>()?;
+    let row = |(place, side): (usize, &Side)| {
+        let pairs: Vec<_> = rounds
+            .iter()
+            .map(|rates| (rates[0], rates[place]))
+            .collect();
+        Row::paired(
+            format!("index GET, {what}"),
+            "/s",
+            side.name,
+            &pairs,
+            side.demand,
+        )
+    };
+    Ok(sides.iter().enumerate().skip(1).map(row).collect())
 }
 
 /// Reads from the node `closed` need a token, and those from `open` do not.
@@ -188,9 +237,4 @@ async fn copy_files(nodes: &Nodes, paths: &[String], root: &Path) -> anyhow::Res
         etags.push(etag.to_str()?.to_owned());
     }
     Ok(etags)
-}
-
-/// The ETags that nginx derives from the time and size of each file.
-fn nginx_etags(nginx: &Nginx, paths: &[String]) -> anyhow::Result<Vec<String>> {
-    paths.iter().map(|path| nginx.etag(path)).collect()
 }

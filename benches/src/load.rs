@@ -13,6 +13,9 @@ use futures::future::try_join_all;
 use super::client::Connection;
 use super::process::{output, pinned};
 
+/// All servers must use this cipher of TLS 1.3, so that their rates can be compared.
+const CIPHER: &str = "TLS_AES_128_GCM_SHA256";
+
 /// A request that a reader repeats.
 #[derive(Debug, Clone)]
 pub(crate) struct RepeatedRequest {
@@ -104,6 +107,7 @@ fn wrk_time(text: &str) -> anyhow::Result<Duration> {
 pub(crate) fn h2load(
     address: SocketAddr,
     paths: &[String],
+    authorization: Option<&str>,
     span: Duration,
     cpus: Option<&str>,
     scratch: &Path,
@@ -116,6 +120,8 @@ pub(crate) fn h2load(
     std::fs::write(&list, urls.join("\n"))?;
     let mut command: Command = pinned(Path::new("/usr/bin/h2load"), cpus);
     command.args(["-t1", "-c8", "-m32", "--warm-up-time", "1"]);
+    command.arg(format!("--tls13-ciphers={CIPHER}"));
+    command.args(authorization.map(|value| format!("--header=authorization: {value}")));
     command
         .arg(format!("-D{}", span.as_secs().max(1)))
         .arg("-i")
@@ -125,6 +131,7 @@ pub(crate) fn h2load(
         text.contains(" 0 failed, 0 errored") && text.contains(" 0 4xx, 0 5xx"),
         "requests failed: {text}"
     );
+    ensure!(text.contains(CIPHER), "another cipher was used: {text}");
     let finished = text.lines().find(|line| line.starts_with("finished in"));
     let rate = finished.and_then(|line| line.split(", ").nth(1)?.split_whitespace().next());
     Ok(rate.context("h2load prints a rate")?.parse()?)

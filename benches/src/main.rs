@@ -8,6 +8,7 @@ mod etcd;
 mod full_size;
 mod garage;
 mod go;
+mod haproxy;
 mod images;
 mod index;
 mod issuer;
@@ -41,7 +42,7 @@ struct Arguments {
     /// Run shorter and smaller measurements, which take a few minutes.
     #[arg(long)]
     quick: bool,
-    /// Like `--quick`, and with a company of 50 in the part `recall`. This only shows that the benchmark works.
+    /// Like `--quick`, with one short round and little data. This only shows that the benchmark works.
     #[arg(long)]
     tiny: bool,
     /// In the part `recall`, send only this many of today's downloads through HTTP, and generate the others.
@@ -53,6 +54,9 @@ struct Arguments {
     /// Measure this binary.
     #[arg(long, value_name = "FILE")]
     cratekeeper: PathBuf,
+    /// Also measure this binary of an older release, in the parts that compare releases.
+    #[arg(long, value_name = "FILE")]
+    previous: Option<PathBuf>,
     /// Measure only these parts; by default all.
     #[arg(value_enum)]
     parts: Vec<Part>,
@@ -94,6 +98,8 @@ enum Part {
 #[derive(Debug, Clone)]
 pub(crate) struct Effort {
     pub(crate) is_quick: bool,
+    /// Implies `is_quick`.
+    pub(crate) is_tiny: bool,
     pub(crate) rounds: usize,
     /// Duration of one measurement of one side.
     pub(crate) span: Duration,
@@ -104,29 +110,28 @@ pub(crate) struct Effort {
     /// Number of its downloads that use HTTP. `None` is a whole day.
     pub(crate) downloads: Option<usize>,
     pub(crate) cratekeeper: PathBuf,
+    /// The binary of an older release.
+    pub(crate) previous: Option<PathBuf>,
 }
 
 impl Effort {
     fn new(arguments: &Arguments) -> Effort {
         let is_quick = arguments.quick || arguments.tiny;
-        let company = match (arguments.tiny, is_quick) {
-            (true, _) => Size::TINY,
-            (false, true) => Size::QUICK,
-            (false, false) => Size::FULL,
-        };
-        let (rounds, seconds, crates) = if is_quick {
-            (3, 2, 25_000)
-        } else {
-            (5, 5, 250_000)
+        let (rounds, seconds, crates, company) = match (arguments.tiny, is_quick) {
+            (true, _) => (1, 1, 25_000, Size::TINY),
+            (false, true) => (3, 2, 25_000, Size::QUICK),
+            (false, false) => (5, 5, 250_000, Size::FULL),
         };
         Effort {
             is_quick,
+            is_tiny: arguments.tiny,
             company,
             downloads: arguments.downloads,
             rounds,
             span: Duration::from_secs(seconds),
             full_size_crates: crates,
             cratekeeper: arguments.cratekeeper.clone(),
+            previous: arguments.previous.clone(),
         }
     }
 

@@ -102,7 +102,7 @@ async fn cold(
         node.ready().await?;
         // The mirror is empty, but its registry has been in use: the first TLS connection of a process takes longer.
         let used = ["/index/config.json".to_owned()];
-        h2load(http, &used, Duration::from_secs(1), None, scratch)?;
+        h2load(http, &used, None, Duration::from_secs(1), None, scratch)?;
         rounds.push((mirrored.seconds()?, direct.seconds()?));
     }
     Ok(Row::paired(

@@ -72,7 +72,7 @@ impl Nginx {
                  {upstream}server {{ listen {http} backlog=4096; root {root}; {passed_on}\n\
                  location /npm/ {{ gzip_static on; default_type application/json; }} }}\n\
                  server {{ listen {https} ssl http2; root {root}; ssl_certificate {certificate}; ssl_certificate_key {key};\n\
-                 http2_max_concurrent_streams 256; }}\n}}\n",
+                 ssl_protocols TLSv1.2 TLSv1.3; http2_max_concurrent_streams 256; }}\n}}\n",
                 scratch = shown(scratch),
                 root = shown(root),
                 certificate = shown(&certificate.certificate),

@@ -35,12 +35,14 @@ pub(crate) struct Setup<'a> {
     pub(crate) issuers: Option<Table>,
     /// What the nodes serve in addition to crates, such as `image`.
     pub(crate) formats: &'a [&'a str],
+    /// Further keys of all nodes, in their sections. They override the others.
+    pub(crate) settings: Option<Table>,
 }
 
 pub(crate) struct Node {
     pub(crate) http: SocketAddr,
     peer: SocketAddr,
-    ops: SocketAddr,
+    pub(crate) ops: SocketAddr,
     pub(crate) data: PathBuf,
     config: PathBuf,
     cpus: Option<String>,
@@ -200,6 +202,7 @@ impl Node {
         if let Some(issuers) = &setup.issuers {
             config.insert("issuer".to_owned(), issuers.clone().into());
         }
+        merge(&mut config, setup.settings.clone().unwrap_or_default());
         let file = scratch.join(format!("node-{number}.toml"));
         std::fs::write(&file, config.to_string())?;
         Ok(Node {
@@ -267,5 +270,14 @@ impl Node {
         Ok(serde_json::from_slice(
             &client.get("/api/v1/cluster").await?,
         )?)
+    }
+}
+
+fn merge(config: &mut Table, settings: Table) {
+    for (key, value) in settings {
+        match (config.get_mut(&key), value) {
+            (Some(toml::Value::Table(section)), toml::Value::Table(keys)) => merge(section, keys),
+            (_, other) => drop(config.insert(key, other)),
+        }
     }
 }

@@ -12,9 +12,9 @@ use anyhow::Context;
 use bytes::Bytes;
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Actor, Checksum, Claims, CrateEvent, CrateName, Dependency,
-    DependencyKind, Event, InstallationEvent, Login, NEWEST_LEVEL, OwnershipEvent, RequestId, Role,
-    Scope, StreamId, TokenId, TokenText, TrustId, TrustedPipeline, Version, VersionFacts,
-    index_path, render_index_line,
+    DependencyKind, Event, Feature, InstallationEvent, Login, NEWEST_LEVEL, OwnershipEvent,
+    RequestId, Role, Scope, StreamId, TokenId, TokenText, TrustId, TrustedPipeline, Version,
+    VersionFacts, index_path, render_index_line,
 };
 use cratekeeper_wire::backup::{MANIFEST, Manifest, SegmentBuilder};
 use cratekeeper_wire::{Append, CHAIN_START, decode_append, encode_append, record_bytes};
@@ -77,6 +77,25 @@ impl Synthetic {
         crates: usize,
         versions_most: usize,
     ) -> anyhow::Result<Synthetic> {
+        Synthetic::write_at(directory, crates, versions_most, NEWEST_LEVEL)
+    }
+
+    /// Like `write`, but older releases can restore it, too. Each node then raises the feature level to its own.
+    pub fn write_for_older(directory: &Path, crates: usize) -> anyhow::Result<Synthetic> {
+        Synthetic::write_at(
+            directory,
+            crates,
+            VERSIONS_MOST,
+            Feature::FILE_PACKAGES.level,
+        )
+    }
+
+    fn write_at(
+        directory: &Path,
+        crates: usize,
+        versions_most: usize,
+        level: u32,
+    ) -> anyhow::Result<Synthetic> {
         let mut rng = Rng::with_seed(SEED);
         let mut order = Vec::new();
         for number in 0..crates {
@@ -93,7 +112,7 @@ impl Synthetic {
             order.extend(std::iter::repeat_n(u32::try_from(number)?, versions));
         }
         rng.shuffle(&mut order);
-        let mut history = History::new(directory, NEWEST_LEVEL)?;
+        let mut history = History::new(directory, level)?;
         history.found()?;
         let mut published = vec![0_u32; crates];
         for number in &order {
