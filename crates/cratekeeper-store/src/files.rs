@@ -4,6 +4,7 @@
 use cratekeeper_domain::Checksum;
 use futures::future::BoxFuture;
 
+use crate::cache::Presence;
 use crate::error::StoreError;
 use crate::health::SHARED_PATIENCE;
 use crate::source::Source;
@@ -55,7 +56,7 @@ impl Store {
         })
     }
 
-    /// Returns what to answer to a client that downloads the file.
+    /// Returns what to answer to a client that downloads the file. Uses the disk cache.
     pub fn get<'a>(
         &'a self,
         checksum: &'a Checksum,
@@ -67,7 +68,7 @@ impl Store {
                 let presign = Box::pin(s3.presign(checksum, validity));
                 return Ok(Download::Redirect(self.call("get", presign).await?));
             }
-            let (bytes, stream) = self.read(checksum).await?;
+            let (bytes, stream) = self.read_cached((*checksum).into(), None).await?;
             Ok(Download::Stream { bytes, stream })
         })
     }
@@ -86,22 +87,32 @@ impl Store {
                     Ok(None)
                 };
             }
-            let find = async {
-                match self.open(checksum).await {
-                    Err(StoreError::Absent(_)) => Ok(None),
-                    opened => opened.map(Some),
-                }
-            };
-            let found = self.call("find", Box::pin(find)).await?;
-            Ok(found.map(|(bytes, stream)| Download::Stream {
-                bytes,
-                stream: self.count_read(stream),
-            }))
+            let read = self.read_for_client((*checksum).into(), None, Presence::Optional);
+            match read.await {
+                Ok((bytes, stream)) => Ok(Some(Download::Stream { bytes, stream })),
+                Err(StoreError::Absent(_)) => Ok(None),
+                Err(error) => Err(error),
+            }
         })
     }
 
-    /// Returns the size of the file and a stream of its bytes, even if clients are redirected. The stream ends like
-    /// [`Download::Stream`].
+    /// Like [`Store::read`], but a missing file does not count as a loss.
+    pub(crate) async fn read_if_present(
+        &self,
+        checksum: &Checksum,
+    ) -> Result<Option<(u64, ChunkStream)>, StoreError> {
+        let find = async {
+            match self.open(checksum).await {
+                Err(StoreError::Absent(_)) => Ok(None),
+                opened => opened.map(Some),
+            }
+        };
+        let found = self.call("find", Box::pin(find)).await?;
+        Ok(found.map(|(bytes, stream)| (bytes, self.count_read(stream))))
+    }
+
+    /// Returns the size of the file and a stream of its bytes, even if clients are redirected, and never from the cache. The stream ends
+    /// like [`Download::Stream`].
     pub fn read<'a>(
         &'a self,
         checksum: &'a Checksum,

@@ -7,8 +7,10 @@
 //! | `records` | record | fixed | never; it is only replaced |
 //!
 //! `disk` and `s3` implement files, objects and the claim. Records are in a [`RecordStore`], and so are backups.
+//! A store in a bucket can have a [`DiskCache`], which serves the downloads of clients.
 
 mod bucket;
+mod cache;
 mod claim;
 mod condition;
 mod directory_calls;
@@ -42,6 +44,7 @@ mod stored_file;
 mod verified;
 
 pub use bucket::options::S3Options;
+pub use cache::DiskCache;
 pub use condition::Trouble;
 pub use entry::{Entry, ListedEntry, Stamp};
 pub use error::{Item, StoreError};

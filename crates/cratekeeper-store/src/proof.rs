@@ -65,6 +65,11 @@ impl VerifiedFiles {
         self.0.lock().put(checksum, fingerprint);
     }
 
+    /// Makes the next read compute the SHA-256.
+    pub(crate) fn forget(&self, checksum: &Checksum) {
+        self.0.lock().pop(checksum);
+    }
+
     pub(crate) fn prove(&self, checksum: Checksum) -> Proof {
         let expected = self.0.lock().get(&checksum).copied();
         Proof {

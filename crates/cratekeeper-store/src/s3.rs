@@ -17,6 +17,7 @@ use lru::LruCache;
 use parking_lot::Mutex;
 
 use crate::bucket::Bucket;
+use crate::cache::DiskCache;
 use crate::condition::Condition;
 use crate::error::{StoreError, StoreResult};
 use crate::layout::OBJECTS;
@@ -42,6 +43,7 @@ pub struct S3 {
     /// become corrupt.
     unreadable: Arc<Mutex<LruCache<Checksum, ()>>>,
     pub(crate) in_backup: bool,
+    pub(crate) cache: Option<DiskCache>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -69,6 +71,7 @@ impl S3 {
             proven: VerifiedFiles::default(),
             unreadable: Arc::new(Mutex::new(LruCache::new(UNREADABLE_MAX))),
             in_backup: false,
+            cache: None,
         }
     }
 

@@ -4,19 +4,41 @@ use cratekeeper_domain::{Checksum, ObjectId, PackageFile, StoredArchive};
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
 
-use crate::{ChunkStream, Store, StoreError};
+use crate::{ChunkStream, Item, Store, StoreError};
 
 /// The tarball of a crate, a file of a file package, or an archive with documentation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredFile {
     pub checksum: Checksum,
     /// Its object, and the size of that. `None` for a file by checksum.
-    object: Option<(ObjectId, u64)>,
+    pub(crate) object: Option<(ObjectId, u64)>,
 }
 
 impl StoredFile {
+    /// A file of `bytes` bytes that is a whole object, such as a layer.
+    pub fn in_object(checksum: Checksum, object: ObjectId, bytes: u64) -> StoredFile {
+        StoredFile {
+            checksum,
+            object: Some((object, bytes)),
+        }
+    }
+
     pub fn object(&self) -> Option<ObjectId> {
         self.object.map(|(object, _)| object)
+    }
+
+    /// Returns the size, if it is known without a request.
+    pub(crate) fn bytes(&self) -> Option<u64> {
+        self.object.map(|(_, bytes)| bytes)
+    }
+
+    pub(crate) fn can_have(&self, bytes: u64) -> bool {
+        self.bytes().is_none_or(|known| known == bytes)
+    }
+
+    pub(crate) fn item(&self) -> Item {
+        self.object()
+            .map_or(Item::File(self.checksum), Item::Object)
     }
 }
 

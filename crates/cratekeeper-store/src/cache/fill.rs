@@ -1,0 +1,256 @@
+//! Writes a missing copy. One task does that for all clients of the file, at the speed of the bucket, and they read the growing copy.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use cratekeeper_faults::system_time;
+use futures::TryStreamExt;
+use tokio::sync::{Notify, oneshot, watch};
+use tokio::time::timeout;
+use tracing::Instrument;
+
+use super::blocks::{CRC_BYTES, CopyFile};
+use super::directory::Directory;
+use super::index::Entry;
+use super::origin::{Content, Origin};
+use super::{DiskCache, State, WRITES};
+use crate::directory_calls::READ_WITHIN;
+use crate::error::{StoreError, StoreResult};
+use crate::{ChunkStream, StoredFile};
+
+/// Maximum number of fills at the same time. Each needs a file, a connection and a block of memory.
+const FILLS_MAX: usize = 128;
+/// How long the bucket may take for a block. After that, each client asks it separately.
+pub(super) const BLOCK_WITHIN: Duration = Duration::from_secs(30);
+/// How long no fill starts after a failed write, because each failure costs a second request to the bucket.
+pub(super) const PAUSE: Duration = Duration::from_secs(5);
+
+/// A running fill, as its clients see it.
+#[derive(Debug, Clone)]
+pub(super) struct Fill {
+    /// Closed when the fill has ended.
+    pub(super) progress: watch::Receiver<Progress>,
+    stop: Arc<Notify>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Progress {
+    /// `None` until the bucket has answered.
+    pub(super) copy: Option<CopyFile>,
+    /// Size of the content that clients may read.
+    pub(super) ready_bytes: u64,
+    /// What the fill has read, if that is corrupt. Another object with the same checksum may be intact.
+    pub(super) corrupt: Option<StoredFile>,
+}
+
+/// What the bucket has answered, if no copy is written from it. The client that has started the fill needs no second request then.
+pub(super) type Handover = oneshot::Receiver<StoreResult<Content>>;
+
+impl Fill {
+    /// Starts the fill, unless the cache cannot accept this file now.
+    pub(super) fn start(
+        cache: &DiskCache,
+        state: &mut State,
+        origin: &Origin,
+    ) -> Option<(Fill, Handover)> {
+        let is_paused = state.failed_at.is_some_and(|at| at.elapsed() < PAUSE);
+        let bytes_min = origin.file.bytes().unwrap_or(1);
+        if is_paused || state.fills.len() >= FILLS_MAX || !state.index.admits(bytes_min) {
+            return None;
+        }
+
+        let (sender, progress) = watch::channel(Progress::default());
+        let stop = Arc::<Notify>::default();
+        let writer = Writer {
+            cache: cache.clone(),
+            origin: origin.clone(),
+            progress: sender,
+            stop: Arc::clone(&stop),
+            reserved: None,
+        };
+        let fill = Fill { progress, stop };
+        state.fills.insert(origin.file.checksum, fill.clone());
+        let (starter, handover) = oneshot::channel();
+        tokio::spawn(writer.run(starter).in_current_span());
+        Some((fill, handover))
+    }
+
+    /// Returns when the fill has either deleted its file, or added it to the index.
+    pub(super) async fn stop(mut self) {
+        self.stop.notify_one();
+        while self.progress.changed().await.is_ok() {}
+    }
+}
+
+/// Why a fill has ended without a copy.
+enum Failure {
+    /// It was stopped or not admitted, or the bucket is slow or unreachable.
+    Abandoned,
+    Corrupt,
+    Disk(io::Error),
+}
+
+struct Writer {
+    cache: DiskCache,
+    origin: Origin,
+    progress: watch::Sender<Progress>,
+    stop: Arc<Notify>,
+    /// Size of the file, once space is reserved for it.
+    reserved: Option<u64>,
+}
+
+impl Writer {
+    async fn run(mut self, starter: oneshot::Sender<StoreResult<Content>>) {
+        let checksum = self.origin.file.checksum;
+        // A copy outlives this process, so a CRC-32C from an earlier read is not enough.
+        self.origin.store.proven().forget(&checksum);
+        let opened = tokio::select! {
+            biased;
+            () = self.stop.notified() => return self.end(Err(Failure::Abandoned)).await,
+            opened = self.origin.read(None) => opened,
+        };
+
+        let created = match &opened {
+            Ok((bytes, _)) => self.create(*bytes).await,
+            Err(_) => Err(Failure::Abandoned),
+        };
+        match (created, opened) {
+            (Ok(copy), Ok((_, stream))) => {
+                drop(starter);
+                let written = self.write(&copy, stream).await;
+                self.end(written).await;
+            }
+            (created, opened) => {
+                self.end(created.map(drop)).await;
+                drop(starter.send(opened));
+            }
+        }
+    }
+
+    async fn create(&mut self, bytes: u64) -> Result<CopyFile, Failure> {
+        let reservation = self.cache.change(|state| state.index.reserve(bytes));
+        let victims = reservation.ok_or(Failure::Abandoned)?;
+        self.reserved = Some(bytes);
+        let evictions = &self.cache.0.measures.evictions;
+        evictions.increment(victims.len() as u64);
+
+        let checksum = self.origin.file.checksum;
+        let file = self.on_disk(move |directory| {
+            directory.delete(&victims)?;
+            directory.create(&checksum)
+        });
+        let copy = CopyFile {
+            file: Arc::new(file.await?),
+            checksum,
+            bytes,
+        };
+        let announce = |progress: &mut Progress| progress.copy = Some(copy.clone());
+        self.progress.send_modify(announce);
+        Ok(copy)
+    }
+
+    /// Writes all blocks, and announces all but the last one.
+    async fn write(&self, copy: &CopyFile, mut stream: ChunkStream) -> Result<(), Failure> {
+        let mut rest = Bytes::new();
+        let mut start = 0;
+        while start < copy.bytes {
+            let bytes = copy.block_bytes(start);
+            let block = self.receive(next_block(&mut stream, &mut rest, bytes));
+            let written = copy.write(start, block.await?).await;
+            written.map_err(Failure::Disk)?;
+            start += bytes as u64;
+            if start < copy.bytes {
+                self.progress.send_modify(|it| it.ready_bytes = start);
+            }
+        }
+
+        // The stream has verified the checksum if it ends without an error.
+        let surplus = self.receive(next_chunk(&mut stream)).await?;
+        if surplus.is_some() || !rest.is_empty() {
+            return Err(Failure::Corrupt);
+        }
+        let checksum = copy.checksum;
+        self.on_disk(move |directory| directory.finish(&checksum))
+            .await
+    }
+
+    /// Makes the result known: first to new clients, and then to those that wait.
+    async fn end(self, result: Result<(), Failure>) {
+        let file = self.origin.file;
+        if let Err(Failure::Disk(error)) = &result {
+            self.cache.note_failed_write(error);
+        }
+        if result.is_err() && self.reserved.is_some() {
+            // If this fails too, the next start deletes the file.
+            let discard = self.on_disk(move |directory| directory.discard(&file.checksum));
+            drop(discard.await);
+        }
+
+        let complete = self.reserved.filter(|_| result.is_ok());
+        self.cache.change(|state| {
+            state.fills.remove(&file.checksum);
+            if let Some(bytes) = self.reserved {
+                state.index.release(bytes);
+            }
+            if let Some(bytes) = complete {
+                let entry = Entry::new(bytes, system_time());
+                state.index.insert(file.checksum, entry);
+                state.failed_at = None;
+            }
+        });
+        self.progress.send_modify(|progress| {
+            progress.ready_bytes = complete.unwrap_or(progress.ready_bytes);
+            progress.corrupt = matches!(result, Err(Failure::Corrupt)).then_some(file);
+        });
+        if complete.is_some() {
+            // The limit may have been lowered in the meantime.
+            self.cache.trim().await;
+        }
+    }
+
+    async fn receive<T>(
+        &self,
+        next: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        tokio::select! {
+            biased;
+            () = self.stop.notified() => Err(Failure::Abandoned),
+            received = timeout(BLOCK_WITHIN, next) => received.unwrap_or(Err(Failure::Abandoned)),
+        }
+    }
+
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Directory) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let cache = self.cache.clone();
+        // Clients wait for this, as for a read.
+        let done = WRITES.run(READ_WITHIN, move || work(&cache.0.directory));
+        done.await.flatten().map_err(Failure::Disk)
+    }
+}
+
+/// Returns the next `bytes` bytes. `rest` is what the stream has returned beyond the previous block.
+async fn next_block(
+    stream: &mut ChunkStream,
+    rest: &mut Bytes,
+    bytes: usize,
+) -> Result<Vec<u8>, Failure> {
+    let mut block = Vec::with_capacity(bytes + CRC_BYTES as usize);
+    while block.len() < bytes {
+        if rest.is_empty() {
+            *rest = next_chunk(stream).await?.ok_or(Failure::Corrupt)?;
+        }
+        block.extend_from_slice(&rest.split_to(rest.len().min(bytes - block.len())));
+    }
+    Ok(block)
+}
+
+async fn next_chunk(stream: &mut ChunkStream) -> Result<Option<Bytes>, Failure> {
+    stream.try_next().await.map_err(|error| match error {
+        StoreError::Corrupt(_) => Failure::Corrupt,
+        _ => Failure::Abandoned,
+    })
+}

@@ -1,0 +1,173 @@
+//! The copies that the cache has, in the order of eviction: a segmented LRU. A new copy is on probation, and its first hit protects it. Only
+//! copies on probation are evicted, so files that are read once cannot displace those in use.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use cratekeeper_domain::Checksum;
+use lru::LruCache;
+
+use super::blocks::space_for;
+
+/// Maximum number of copies. Each needs an inode, and about 100 bytes of memory.
+const COPIES_MAX: usize = 1_000_000;
+/// One part in this many is never protected. That is also the size of the largest copy.
+const PROBATION_PARTS: u64 = 4;
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Entry {
+    /// Size of the content.
+    pub(super) bytes: u64,
+    /// Modification time of the file, in seconds since 1970. It gives the order after a restart.
+    pub(super) touched: u64,
+}
+
+impl Entry {
+    pub(super) fn new(bytes: u64, touched: SystemTime) -> Entry {
+        let since = touched.duration_since(UNIX_EPOCH).unwrap_or_default();
+        Entry {
+            bytes,
+            touched: since.as_secs(),
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Index {
+    probation: Segment,
+    protected: Segment,
+    /// Space for the copies that are being written.
+    reserved_bytes: u64,
+    limit_bytes: u64,
+}
+
+impl Index {
+    pub(super) fn new(limit_bytes: u64) -> Index {
+        Index {
+            probation: Segment::new(),
+            protected: Segment::new(),
+            reserved_bytes: 0,
+            limit_bytes,
+        }
+    }
+
+    pub(super) fn used_bytes(&self) -> u64 {
+        self.probation.space + self.protected.space + self.reserved_bytes
+    }
+
+    pub(super) fn checksums(&self) -> impl Iterator<Item = &Checksum> {
+        let all = self.probation.copies.iter().chain(&self.protected.copies);
+        all.map(|(checksum, _)| checksum)
+    }
+
+    /// Does not count as a use.
+    pub(super) fn peek(&self, checksum: &Checksum) -> Option<&Entry> {
+        let protected = self.protected.copies.peek(checksum);
+        protected.or_else(|| self.probation.copies.peek(checksum))
+    }
+
+    /// Returns the entry, and makes it the last to be evicted.
+    pub(super) fn hit(&mut self, checksum: &Checksum) -> Option<&mut Entry> {
+        if let Some(entry) = self.probation.remove(checksum) {
+            self.protected.insert(*checksum, entry);
+            self.limit_protected();
+        }
+        self.protected.copies.get_mut(checksum)
+    }
+
+    pub(super) fn insert(&mut self, checksum: Checksum, entry: Entry) {
+        self.remove(&checksum);
+        self.probation.insert(checksum, entry);
+    }
+
+    /// Adds a copy of an earlier process as the first to be evicted, unless it is known.
+    pub(super) fn insert_oldest(&mut self, checksum: Checksum, entry: Entry) {
+        if self.peek(&checksum).is_none() {
+            self.probation.insert(checksum, entry);
+            self.probation.copies.demote(&checksum);
+        }
+    }
+
+    pub(super) fn remove(&mut self, checksum: &Checksum) -> Option<Entry> {
+        let protected = self.protected.remove(checksum);
+        protected.or_else(|| self.probation.remove(checksum))
+    }
+
+    /// Returns whether a file of this size gets a copy now.
+    pub(super) fn admits(&self, bytes: u64) -> bool {
+        let largest = self.limit_bytes / PROBATION_PARTS;
+        (1..=largest).contains(&bytes)
+            && self.protected.space + self.reserved_bytes + space_for(bytes) <= self.limit_bytes
+    }
+
+    /// Reserves space for a file of this size. Returns the copies that the caller must delete for it, or `None` if it is not admitted.
+    pub(super) fn reserve(&mut self, bytes: u64) -> Option<Vec<Checksum>> {
+        self.admits(bytes).then(|| {
+            self.reserved_bytes += space_for(bytes);
+            self.evict()
+        })
+    }
+
+    pub(super) fn release(&mut self, bytes: u64) {
+        self.reserved_bytes -= space_for(bytes);
+    }
+
+    pub(super) fn set_limit(&mut self, limit_bytes: u64) {
+        self.limit_bytes = limit_bytes;
+        self.limit_protected();
+    }
+
+    /// Removes what exceeds the limits, and returns the copies that the caller must delete.
+    pub(super) fn evict(&mut self) -> Vec<Checksum> {
+        let mut victims = Vec::new();
+        while (self.used_bytes() > self.limit_bytes
+            || self.probation.copies.len() + self.protected.copies.len() >= COPIES_MAX)
+            && let Some((checksum, _)) = self.probation.remove_oldest()
+        {
+            victims.push(checksum);
+        }
+        victims
+    }
+
+    fn limit_protected(&mut self) {
+        let share = |whole: u64| whole - whole / PROBATION_PARTS;
+        while (self.protected.space > share(self.limit_bytes)
+            || self.protected.copies.len() as u64 > share(COPIES_MAX as u64))
+            && let Some((checksum, entry)) = self.protected.remove_oldest()
+        {
+            self.probation.insert(checksum, entry);
+        }
+    }
+}
+
+#[derive(Debug)]
+struct Segment {
+    copies: LruCache<Checksum, Entry>,
+    /// What they occupy on the disk, in bytes.
+    space: u64,
+}
+
+impl Segment {
+    fn new() -> Segment {
+        Segment {
+            copies: LruCache::unbounded(),
+            space: 0,
+        }
+    }
+
+    fn insert(&mut self, checksum: Checksum, entry: Entry) {
+        self.space += space_for(entry.bytes);
+        self.copies.put(checksum, entry);
+    }
+
+    fn remove(&mut self, checksum: &Checksum) -> Option<Entry> {
+        let entry = self.copies.pop(checksum)?;
+        self.space -= space_for(entry.bytes);
+        Some(entry)
+    }
+
+    fn remove_oldest(&mut self) -> Option<(Checksum, Entry)> {
+        let (checksum, entry) = self.copies.pop_lru()?;
+        self.space -= space_for(entry.bytes);
+        Some((checksum, entry))
+    }
+}
