@@ -3,6 +3,7 @@
 //! | module | job |
 //! |---|---|
 //! | `downloads` | chooses between a copy, a fill and the bucket |
+//! | `named` | keeps content that is not a file of the store |
 //! | `reader` | streams a copy, and continues from the bucket if that fails |
 //! | `fill` | writes a missing copy |
 //! | `index` | knows the copies, and which to evict |
@@ -16,6 +17,7 @@ mod downloads;
 mod fill;
 mod index;
 mod measures;
+mod named;
 mod origin;
 mod reader;
 #[cfg(test)]

@@ -60,10 +60,8 @@ impl Store {
             return Box::pin(origin().read(part)).await;
         };
 
-        if !cache.0.loaded.initialized() {
-            Box::pin(cache.load_early(file.checksum)).await;
-        }
-        match cache.read_copy(file, part.clone(), origin).await {
+        cache.load_early(file.checksum).await;
+        match cache.read_hit(file, part.clone(), origin).await {
             Ok(Some(content)) => {
                 cache.0.measures.hits.increment(1);
                 return Ok(content);
@@ -86,19 +84,19 @@ enum Route {
 
 impl DiskCache {
     /// Looks for a copy that the listing may not have reached.
-    async fn load_early(&self, checksum: Checksum) {
-        if self.0.state.lock().index.peek(&checksum).is_some() {
+    pub(super) async fn load_early(&self, checksum: Checksum) {
+        if self.0.loaded.initialized() || self.0.state.lock().index.peek(&checksum).is_some() {
             return;
         }
         let cache = self.clone();
         let found = READS.run(READ_WITHIN, move || cache.0.directory.find(&checksum));
-        if let Ok(Some(entry)) = found.await {
+        if let Ok(Some(entry)) = Box::pin(found).await {
             self.change(|state| state.index.insert_oldest(checksum, entry));
         }
     }
 
     /// Reads the first block before it returns, so the size is verified.
-    async fn read_copy(
+    async fn read_hit(
         &self,
         file: StoredFile,
         part: Option<Range<u64>>,
@@ -125,7 +123,7 @@ impl DiskCache {
         Ok(Some((bytes, beginning.chain(reader.into_stream()).boxed())))
     }
 
-    async fn open_copy(&self, checksum: Checksum) -> io::Result<Option<CopyFile>> {
+    pub(super) async fn open_copy(&self, checksum: Checksum) -> io::Result<Option<CopyFile>> {
         let Some((bytes, must_touch)) = self.note_hit(&checksum) else {
             return Ok(None);
         };
@@ -184,7 +182,7 @@ impl DiskCache {
             Route::Copy | Route::Bypass => {
                 if matches!(route, Route::Copy)
                     && let Ok(Some(content)) =
-                        self.read_copy(origin.file, None, || origin.clone()).await
+                        self.read_hit(origin.file, None, || origin.clone()).await
                 {
                     measures.hits.increment(1);
                     return Ok(content);
@@ -214,7 +212,7 @@ impl DiskCache {
         if state.index.peek(&origin.file.checksum).is_some() {
             return Route::Copy;
         }
-        let started = Fill::start(self, &mut state, origin);
+        let started = Fill::start(self, &mut state, origin, None);
         started.map_or(Route::Bypass, |(fill, handover)| {
             Route::Start(fill, handover)
         })

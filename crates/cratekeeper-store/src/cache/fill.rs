@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use cratekeeper_faults::system_time;
 use futures::TryStreamExt;
+use futures::stream::iter;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::timeout;
 use tracing::Instrument;
@@ -49,11 +50,12 @@ pub(super) struct Progress {
 pub(super) type Handover = oneshot::Receiver<StoreResult<Content>>;
 
 impl Fill {
-    /// Starts the fill, unless the cache cannot accept this file now.
+    /// Starts the fill, unless the cache cannot accept this file now. With `content`, it does not read the origin.
     pub(super) fn start(
         cache: &DiskCache,
         state: &mut State,
         origin: &Origin,
+        content: Option<Bytes>,
     ) -> Option<(Fill, Handover)> {
         let is_paused = state.failed_at.is_some_and(|at| at.elapsed() < PAUSE);
         let bytes_min = origin.file.bytes().unwrap_or(1);
@@ -73,7 +75,7 @@ impl Fill {
         let fill = Fill { progress, stop };
         state.fills.insert(origin.file.checksum, fill.clone());
         let (starter, handover) = oneshot::channel();
-        tokio::spawn(writer.run(starter).in_current_span());
+        tokio::spawn(writer.run(content, starter).in_current_span());
         Some((fill, handover))
     }
 
@@ -102,14 +104,11 @@ struct Writer {
 }
 
 impl Writer {
-    async fn run(mut self, starter: oneshot::Sender<StoreResult<Content>>) {
-        let checksum = self.origin.file.checksum;
-        // A copy outlives this process, so a CRC-32C from an earlier read is not enough.
-        self.origin.store.proven().forget(&checksum);
+    async fn run(mut self, content: Option<Bytes>, starter: oneshot::Sender<StoreResult<Content>>) {
         let opened = tokio::select! {
             biased;
             () = self.stop.notified() => return self.end(Err(Failure::Abandoned)).await,
-            opened = self.origin.read(None) => opened,
+            opened = self.open(content) => opened,
         };
 
         let created = match &opened {
@@ -127,6 +126,16 @@ impl Writer {
                 drop(starter.send(opened));
             }
         }
+    }
+
+    async fn open(&self, content: Option<Bytes>) -> StoreResult<Content> {
+        if let Some(given) = content {
+            return Ok((given.len() as u64, Box::pin(iter([Ok(given)]))));
+        }
+        // A copy outlives this process, so a CRC-32C from an earlier read is not enough.
+        let checksum = self.origin.file.checksum;
+        self.origin.store.proven().forget(&checksum);
+        self.origin.read(None).await
     }
 
     async fn create(&mut self, bytes: u64) -> Result<CopyFile, Failure> {
