@@ -126,8 +126,8 @@ struct Shared {
     answered_at: Mutex<Recent<(PublicId, Question), Instant>>,
     /// Until when the upstream is not asked again for a file that it lacks.
     missing_until: Mutex<Recent<(PublicId, String), Instant>>,
-    /// When a background check last found that the record of a package has no list.
-    no_list_at: Mutex<Recent<PublicId, Instant>>,
+    /// When a background check last found no list in the record of a package, or failed because of this registry.
+    paused_at: Mutex<Recent<PublicId, Instant>>,
     /// When [`Documents::check_with_retry`] last timed out.
     timed_out_at: Mutex<Recent<PublicId, Instant>>,
     /// When this node last read a record to find changes of other nodes, and the sequence of the package then.
@@ -153,7 +153,7 @@ impl Documents {
             answer_count: AtomicU64::default(),
             answered_at: Mutex::default(),
             missing_until: Mutex::default(),
-            no_list_at: Mutex::default(),
+            paused_at: Mutex::default(),
             timed_out_at: Mutex::default(),
             reloaded_at: Mutex::default(),
         }))
@@ -320,7 +320,8 @@ impl Documents {
         let answer_count = || self.0.answer_count.load(Ordering::Relaxed);
         let (patience, count_before) = (self.0.silence.patience(), answer_count());
         let mut reports = self.join(id, Question::IfChanged);
-        if !patience.is_zero() {
+        // No client gets a new revision before the store has it.
+        if !patience.is_zero() && !self.0.checker.records.is_store_down() {
             let beginning = reports.wait_for(|it| !matches!(it, Progress::Asking));
             let has_begun = timeout(patience, beginning).await.is_ok();
             let result = if has_begun {

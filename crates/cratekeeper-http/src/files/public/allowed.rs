@@ -57,7 +57,7 @@ async fn allow_known(
     known: FetchedFile,
 ) -> Result<AllowedFile, MirrorFailure> {
     // This build uses what is recorded. Later ones notice if the upstream has removed the version.
-    mirror.documents.check_soon(id);
+    mirror.documents.check_after_download(id, &known.name);
     let (cluster, osv) = (&app.cluster, &app.mirrors.osv);
     let mut verdicts = PublicVerdicts::read_for(cluster, osv, id, &known, now_ms(mirror))?;
     let is_python = id.format() == Format::Pypi;

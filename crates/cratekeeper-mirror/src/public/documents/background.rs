@@ -1,8 +1,10 @@
 //! The checks of documents for which no client waits. Through them, the mirror notices what an upstream has removed.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Checksum, Format, PublicId};
 use tokio::time::{Instant, sleep};
 
@@ -10,20 +12,46 @@ use super::checking::Question;
 use super::{Documents, Task, WAIT_MAX};
 use crate::REPEAT_INTERVAL;
 use crate::checks::FRESH_FOR;
+use crate::failure::FailureKind;
 
 /// Number of packages in use whose answers show whether the upstream is sound, and how many of them are checked in one round.
 const SAMPLE_MAX: usize = 1_000;
 const SAMPLE_PER_ROUND_MAX: usize = 200;
 /// Maximum number of queued checks that run at the same time. A Go list can take a minute, and clients need the same connections.
 pub(super) const CONCURRENT_MAX: usize = 16;
+/// Upstreams remove most malware within days, so a file counts as old after this time in use.
+const OLD_AFTER_MS: u64 = 7 * DAY_MS;
+/// Time after which the download of an old file starts a check.
+const OLD_FRESH_FOR: Duration = Duration::from_secs(60 * 60);
 
 impl Documents {
+    /// Like [`Documents::check_soon`], but hourly for an old file. Its first use shows that without the document, and no upstream can forge it.
+    pub fn check_after_download(&self, id: &PublicId, file: &str) {
+        if self.was_answered(id, Question::IfChanged, FRESH_FOR) {
+            return;
+        }
+        let cluster = &self.0.checker.cluster;
+        let is_old = || {
+            let used = cluster.public_file(id, file).ok().flatten();
+            used.is_some_and(|it| {
+                it.first_used_ms.saturating_add(OLD_AFTER_MS) <= cluster.time_ms()
+            })
+        };
+        if !(self.was_answered(id, Question::IfChanged, OLD_FRESH_FOR) && is_old()) {
+            self.check_soon(id);
+        }
+    }
+
     /// Starts a check if one is due, and does not wait for it. Builds with a lock file read no documents, but must notice removals.
     ///
     /// A Maven list that no client has wanted is not read. Nothing can be removed from it, and a build would cause hundreds of requests. That of
     /// a Go module is, because the answer shows a takedown.
     pub fn check_soon(&self, id: &PublicId) {
-        if id.format() == Format::Image || self.was_answered(id, Question::IfChanged, FRESH_FOR) {
+        if id.format() == Format::Image
+            || self.was_answered(id, Question::IfChanged, FRESH_FOR)
+            // Nothing that the check finds could be recorded.
+            || self.0.checker.records.is_store_down()
+        {
             return;
         }
         let has_takedowns = id.format() == Format::Go;
@@ -34,21 +62,29 @@ impl Documents {
             return;
         }
 
-        let no_list_at = self.0.no_list_at.lock().get(id).copied();
-        if no_list_at.is_some_and(|at| at.elapsed() < FRESH_FOR) {
+        let paused_at = self.0.paused_at.lock().get(id).copied();
+        if paused_at.is_some_and(|at| at.elapsed() < FRESH_FOR) {
             return;
         }
         let (shared, id) = (Arc::clone(&self.0), id.clone());
         let task = (id.clone(), Task::BackgroundCheck);
         self.0.tasks.join(task, |_| async move {
+            let _permit = shared.background_permits.acquire().await;
+            if shared.checker.records.is_store_down() {
+                return;
+            }
+            let pause = || shared.paused_at.lock().insert(id.clone(), Instant::now());
             if id.format().facts().is_probed && !shared.checker.has_read_list(&id).await {
-                shared.no_list_at.lock().insert(id.clone(), Instant::now());
+                pause();
                 if !has_takedowns {
                     return;
                 }
             }
-            let _permit = shared.background_permits.acquire().await;
+
             let result = shared.checker.check_unread(&id).await;
+            if matches!(&result, Err(it) if matches!(it.kind, FailureKind::Unavailable { .. })) {
+                pause();
+            }
             shared.note(&id, Question::IfChanged, &result);
         });
     }

@@ -276,6 +276,9 @@ impl Checker {
             }
             self.follow_retractions(received, &mut next);
             let is_new = before.is_none_or(|it| !says_the_same(&it, &next));
+            if is_new {
+                self.records.must_be_up(id)?;
+            }
             Ok(is_new.then_some((next, news)))
         });
 

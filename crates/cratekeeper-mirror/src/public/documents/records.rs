@@ -7,10 +7,10 @@ use std::time::Duration;
 use cratekeeper_base::SizedCache;
 use cratekeeper_base::with_causes;
 use cratekeeper_domain::{Checksum, Format, PublicId, UpstreamName};
-use cratekeeper_store::{RecordStore, RecordStoreError, Stamp, Store};
+use cratekeeper_store::{Entry, RecordStore, RecordStoreError, Stamp, Store};
 use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, MutexGuard, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::record::{Answers, Record, changed_ms};
 use crate::checks::Silence;
@@ -20,8 +20,10 @@ use crate::shared_tasks::{SharedTasks, last_report};
 
 /// Maximum size of all records in memory. Those of a typical web application need a third of it.
 const KEPT_BYTES_MAX: usize = 96 << 20;
-/// The same for their first lines. That is enough for 50,000 packages.
-const ANSWERS_BYTES_MAX: usize = 20 << 20;
+/// The same for their first lines. That is enough for 70,000 packages.
+const ANSWERS_BYTES_MAX: usize = 40 << 20;
+/// A store that fails faster than this delays no one, so it is asked each time.
+const SLOW_FAILURE: Duration = Duration::from_millis(500);
 const TIDY_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 const NO_STORE: &str = "the tarball store of this registry does not answer";
 
@@ -37,7 +39,10 @@ struct Shared {
     kept: Mutex<SizedCache<PublicId, Arc<Record>>>,
     answers: Mutex<SizedCache<PublicId, Answers>>,
     loading: SharedTasks<PublicId, Option<Found>>,
+    /// Begins when a client has waited for a read without a result.
     silence: Silence,
+    /// Begins with a slow failure.
+    outage: Silence,
     /// One for each folder.
     turns: [Turn<()>; 256],
 }
@@ -59,6 +64,7 @@ impl Records {
             answers: Mutex::new(SizedCache::new(ANSWERS_BYTES_MAX)),
             loading: SharedTasks::default(),
             silence: Silence::default(),
+            outage: Silence::default(),
             turns: std::array::from_fn(|_| Turn::default()),
         }))
     }
@@ -73,13 +79,26 @@ impl Records {
         self.0.kept.lock().get(id)
     }
 
+    /// Returns whether a request has failed slowly in the last minute, and none has succeeded since.
+    pub(super) fn is_store_down(&self) -> bool {
+        self.0.outage.patience().is_zero()
+    }
+
+    /// Fails immediately while the store is down, for a write that a later request repeats. A read in the background notices the end of the outage.
+    pub(super) fn must_be_up(&self, id: &PublicId) -> Result<(), MirrorFailure> {
+        if !self.is_store_down() {
+            return Ok(());
+        }
+        self.start_loading(id);
+        Err(MirrorFailure::here(&NO_STORE, id.name(), id.upstream()))
+    }
+
     /// Returns the answers in a record, and parses no document. Returns `None` after any failure, which [`Records::get`] reports.
     pub(super) async fn answers(&self, id: &PublicId) -> Option<Answers> {
         if let Some(answers) = self.0.answers.lock().get(id) {
             return Some(answers);
         }
-        let (record_store, name) = self.place(id);
-        let entry = record_store.get(&name).await.ok()??;
+        let entry = self.read(id).await.ok()??;
         let answers = Answers::decode(&entry.bytes).ok()?;
         self.keep_answers(id, &answers);
         Some(answers)
@@ -118,6 +137,7 @@ impl Records {
     pub(super) async fn wait_for_loading(&self, id: &PublicId) {
         let patience = self.0.silence.patience();
         if !patience.is_zero()
+            && !self.is_store_down()
             && let Some(reports) = self.0.loading.get(id)
             && timeout(patience, last_report(reports)).await.is_err()
         {
@@ -135,13 +155,16 @@ impl Records {
         Ok(self.load(id).await?.record.or(known))
     }
 
-    /// Reads a `known` record from the store again, to get the changes of other nodes. Returns `known` if that fails.
+    /// Reads a `known` record from the store again, to get the changes of other nodes. Returns `known` if that fails, or if the store is down.
     pub(super) async fn reload(
         &self,
         id: &PublicId,
         known: Option<Arc<Record>>,
     ) -> Option<Arc<Record>> {
         let remembered = known?;
+        if self.must_be_up(id).is_err() {
+            return Some(remembered);
+        }
         let loaded = self.load(id).await.ok();
         loaded.and_then(|it| it.record).or(Some(remembered))
     }
@@ -149,8 +172,7 @@ impl Records {
     /// Reads the store.
     pub(super) async fn load(&self, id: &PublicId) -> Result<LoadedRecord, MirrorFailure> {
         let before = self.in_memory(id);
-        let (record_store, name) = self.place(id);
-        let read = record_store.get(&name).await;
+        let read = self.read(id).await;
         let Some(entry) = read.map_err(|error| failed(id, &with_causes(&error)))? else {
             return Ok(LoadedRecord::default());
         };
@@ -176,15 +198,33 @@ impl Records {
         let before = self.in_memory(id);
         let (record_store, name) = self.place(id);
         let bytes = record.encode().map_err(|error| failed(id, &error))?;
-        match record_store
-            .replace(&name, bytes, record.stamp.as_ref())
-            .await
-        {
+        let replacing = record_store.replace(&name, bytes, record.stamp.as_ref());
+        match self.observe(replacing).await {
             Ok(stamp) => record.stamp = Some(stamp),
             Err(RecordStoreError::Changed(_)) => return Ok(None),
             Err(error) => return Err(failed(id, &with_causes(&error))),
         }
         Ok(Some(self.keep(id, record, before.as_ref())))
+    }
+
+    async fn read(&self, id: &PublicId) -> Result<Option<Entry>, RecordStoreError> {
+        let (record_store, name) = self.place(id);
+        self.observe(record_store.get(&name)).await
+    }
+
+    /// Notes what a request shows about the store.
+    async fn observe<T>(
+        &self,
+        request: impl Future<Output = Result<T, RecordStoreError>>,
+    ) -> Result<T, RecordStoreError> {
+        let began = Instant::now();
+        let result = request.await;
+        if !matches!(result, Err(RecordStoreError::Unavailable { .. })) {
+            self.0.outage.end();
+        } else if began.elapsed() >= SLOW_FAILURE {
+            self.0.outage.begin();
+        }
+        result
     }
 
     /// Keeps a record in memory, unless another task has brought a newer one since `before`. Returns the one that stays.
