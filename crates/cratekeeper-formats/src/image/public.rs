@@ -90,17 +90,28 @@ impl Image {
             return Ok(());
         }
         let is_first_visit = !self.tags.contains_key(tag);
-        if is_first_visit && self.tags.len() >= PUBLIC_TAGS_MAX {
-            return Err(invalid(format!("it has {PUBLIC_TAGS_MAX} tags already")));
-        }
         self.note(digest, is_first_visit, now_ms)?.has_had_tag = true;
+        if is_first_visit && self.tags.len() >= PUBLIC_TAGS_MAX {
+            self.forget_oldest_tag();
+        }
         let history = self.tags.entry(tag.to_owned()).or_default();
         // The clocks of nodes can differ.
         let next_ms = history.values().max().map_or(0, |ms| ms.saturating_add(1));
         history.insert(digest.to_owned(), now_ms.max(next_ms));
         shorten(history);
-        self.accepted.entry(tag.to_owned()).or_default();
+        let accepted = self.accepted.entry(tag.to_owned()).or_default();
+        accepted.retain(|it| history.contains_key(it));
         Ok(())
+    }
+
+    /// Tags that have moved are forgotten last, because their next move would not wait. Versions stay, because rules and cleaning need them.
+    fn forget_oldest_tag(&mut self) {
+        let all = self.tags.iter();
+        let oldest = all.min_by_key(|&(_, history)| (history.len() > 1, history.values().max()));
+        if let Some(tag) = oldest.map(|(tag, _)| tag.clone()) {
+            self.tags.remove(&tag);
+            self.accepted.remove(&tag);
+        }
     }
 
     /// Notes a manifest that a client has requested by its digest. Only the first one of an image counts as old, because any later one could be

@@ -99,6 +99,7 @@ impl Manifest {
                 manifest.blobs.insert(digest, size);
             }
         }
+        manifest.validate()?;
         Ok(manifest)
     }
 

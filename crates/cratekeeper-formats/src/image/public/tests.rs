@@ -253,3 +253,18 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_full_record_forgets_its_oldest_tag_that_has_never_moved() {
+    let (mut image, same) = (two_versions(), digest("same"));
+    for number in 1..=PUBLIC_TAGS_MAX as u64 {
+        image
+            .note_tag(&format!("v{number}"), &same, 10 + number)
+            .unwrap();
+    }
+    assert_eq!(image.tags().count(), PUBLIC_TAGS_MAX);
+    assert_eq!(image.newest("v1"), None);
+    assert_eq!(image.newest(&format!("v{PUBLIC_TAGS_MAX}")), Some(&*same));
+    assert_eq!(image.history("latest").len(), 2);
+    assert_eq!(Image::from_json(&image.to_json()).unwrap(), image);
+}
