@@ -29,7 +29,7 @@ use parking_lot::Mutex;
 pub use reading::Reload;
 pub use record::Document;
 use record::Record;
-pub(super) use record::inventory;
+pub(super) use record::{Unreadable, inventory};
 use records::Records;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -145,6 +145,7 @@ impl Documents {
                 circuit_breaker: Mutex::default(),
                 budget: Mutex::default(),
                 asked_ms: Mutex::default(),
+                unwritten: Arc::default(),
             },
             prober: Arc::clone(prober),
             tasks: SharedTasks::default(),
@@ -320,8 +321,7 @@ impl Documents {
         let answer_count = || self.0.answer_count.load(Ordering::Relaxed);
         let (patience, count_before) = (self.0.silence.patience(), answer_count());
         let mut reports = self.join(id, Question::IfChanged);
-        // No client gets a new revision before the store has it.
-        if !patience.is_zero() && !self.0.checker.records.is_store_down() {
+        if !patience.is_zero() {
             let beginning = reports.wait_for(|it| !matches!(it, Progress::Asking));
             let has_begun = timeout(patience, beginning).await.is_ok();
             let result = if has_begun {

@@ -155,10 +155,10 @@ impl PublicMirror {
     pub(super) async fn note(&self, id: &PublicId, query: &str, version: &str) {
         let (key, value) = (query.to_owned(), version.to_owned());
         let amending = self.documents.amend(id, move |known| {
-            let mut next = known.and_then(inventory).cloned().unwrap_or_default();
+            let mut next = known.cloned().unwrap_or_default();
             let earlier = next.notes.insert(key.clone(), value.clone());
             let fits = earlier.is_some() || next.notes.len() <= NOTES_MAX || key.starts_with('@');
-            Ok((fits && earlier.as_ref() != Some(&value)).then(|| next.to_json()))
+            (fits && earlier.as_ref() != Some(&value)).then_some(next)
         });
         // The log has the reason, and this client needs no record.
         drop(Box::pin(amending).await);

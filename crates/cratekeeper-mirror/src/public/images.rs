@@ -22,7 +22,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::PublicMirror;
-use super::documents::{Document, Reload};
+use super::documents::{Document, Reload, Unreadable};
 use super::uses::FileId;
 use super::work::heavy;
 use crate::Osv;
@@ -58,6 +58,12 @@ pub(super) struct KnownImage {
     versions: Arc<PublicVersions>,
     /// What it was read from.
     document: Weak<Document>,
+}
+
+impl KnownImage {
+    fn is_from(&self, document: &Arc<Document>) -> bool {
+        self.document.ptr_eq(&Arc::downgrade(document))
+    }
 }
 
 impl Default for Images {
@@ -185,38 +191,52 @@ impl PublicMirror {
             return Ok(None);
         };
         let kept = self.images.records.lock().get(id);
-        if let Some(same) = kept.filter(|it| it.document.ptr_eq(&Arc::downgrade(&document))) {
+        if let Some(same) = kept.filter(|it| it.is_from(&document)) {
             return Ok(Some(same));
         }
         let (package, opened) = (id.clone(), Arc::clone(&document));
-        let opening = heavy(move || opened.open(&package, |it| image_in(Some(it))));
+        let opening = heavy(move || opened.open(&package, image_in));
         let failed = |why: String| MirrorFailure::here(&why, id.name(), &self.name);
         let result = opening.await.map_err(|it| failed(it.to_string()))?;
+        let image = result.map_err(|it| failed(it.to_string()))?;
+        Ok(Some(self.keep_image(id, &document, image)))
+    }
+
+    fn keep_image(&self, id: &PublicId, document: &Arc<Document>, image: Image) -> KnownImage {
         let known = KnownImage {
-            image: Arc::new(result.map_err(|it| failed(it.to_string()))?),
+            image: Arc::new(image),
             versions: Arc::clone(&document.versions),
-            document: Arc::downgrade(&document),
+            document: Arc::downgrade(document),
         };
         // The record also has the digests of platforms that no one has fetched.
         let bytes = 2 * known.versions.bytes();
         let mut records = self.images.records.lock();
         records.insert(id.clone(), known.clone(), bytes);
-        Ok(Some(known))
+        known
     }
 
-    /// Changes the record, or creates it. `change` runs again if another node was faster.
+    /// Changes the record, or creates it. `change` runs again if another node was faster. Only then is the record parsed.
     async fn amend_image(
         &self,
         id: &PublicId,
         change: impl Fn(&mut Image) -> Result<(), Rejection> + Send + Sync + 'static,
     ) -> Result<(), MirrorFailure> {
-        let amending = self.documents.amend(id, move |document| {
-            let before = image_in(document);
-            let mut after = before.clone();
-            change(&mut after)?;
-            Ok((after != before).then(|| after.to_json()))
+        let (package, kept) = (id.clone(), self.images.records.lock().get(id));
+        let revising = self.documents.revise(id, move |newest| {
+            let before = match (newest, &kept) {
+                (Some(document), Some(same)) if same.is_from(document) => Arc::clone(&same.image),
+                (Some(document), _) => Arc::new(document.open(&package, image_in)?),
+                (None, _) => Arc::default(),
+            };
+            let mut after = Image::clone(&before);
+            change(&mut after).map_err(Unreadable::of)?;
+            Ok((after != *before).then_some(PublicDocument::Image(after)))
         });
-        amending.await.map(drop)
+
+        if let Some((document, PublicDocument::Image(image))) = revising.await? {
+            self.keep_image(id, &document, image);
+        }
+        Ok(())
     }
 
     /// Returns whether the store has a manifest or a blob, as far as the history knows.
@@ -226,9 +246,9 @@ impl PublicMirror {
     }
 }
 
-fn image_in(document: Option<&PublicDocument<'_>>) -> Image {
+fn image_in(document: &PublicDocument<'_>) -> Image {
     match document {
-        Some(PublicDocument::Image(image)) => image.clone(),
+        PublicDocument::Image(image) => image.clone(),
         _ => Image::default(),
     }
 }

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{PublicId, Rejection};
-use cratekeeper_formats::public::{Integrity, PublicDocument, read_record};
+use cratekeeper_domain::PublicId;
+use cratekeeper_formats::public::{Integrity, Inventory, PublicDocument};
 use tokio::time::sleep;
 
 use super::Documents;
 use super::checking::{Checker, failed};
 use super::merging::with_accepted;
-use super::record::{Document, Record, Unreadable};
+use super::record::{Document, Record, Unreadable, inventory};
 use crate::failure::MirrorFailure;
 use crate::public::owner::must_be_public;
 use crate::public::work::heavy;
@@ -24,31 +24,49 @@ const CONTENDED: &str = "other nodes keep replacing its record";
 const AHEAD_MS_MAX: u64 = 60 * 60 * 1000;
 
 impl Documents {
-    /// Replaces the document with the JSON that `change` returns, and returns the result. If another node was faster, `change` runs again on that
-    /// node's document. Never asks the upstream.
+    /// Replaces the inventory with the one that `change` returns. If another node was faster, `change` runs again on that node's inventory. Never
+    /// asks the upstream.
     pub(crate) async fn amend(
         &self,
         id: &PublicId,
-        change: impl Fn(Option<&PublicDocument<'_>>) -> Result<Option<Vec<u8>>, Rejection>
+        change: impl Fn(Option<&Inventory>) -> Option<Inventory> + Send + Sync + 'static,
+    ) -> Result<(), MirrorFailure> {
+        let package = id.clone();
+        let revising = self.revise(id, move |known| {
+            let changed = match known {
+                Some(document) => document.open(&package, |it| change(inventory(it)))?,
+                None => change(None),
+            };
+            Ok(changed.map(|it| PublicDocument::Inventory(package.format(), it)))
+        });
+        revising.await.map(drop)
+    }
+
+    /// Like [`Documents::amend`], for a caller that may have parsed the document already. Returns the new revision with its content, unless a
+    /// later one has replaced it.
+    pub(crate) async fn revise(
+        &self,
+        id: &PublicId,
+        change: impl Fn(Option<&Arc<Document>>) -> Result<Option<PublicDocument<'static>>, Unreadable>
         + Send
         + Sync
         + 'static,
-    ) -> Result<Option<Arc<Document>>, MirrorFailure> {
+    ) -> Result<Option<(Arc<Document>, PublicDocument<'static>)>, MirrorFailure> {
         must_be_public(&self.0.checker.cluster, id)?;
-        let package = id.clone();
         let rewriting = self.0.checker.rewrite(id, move |known| {
-            let changed = match known {
-                Some(record) => record.document.open(&package, |it| change(Some(it)))?,
-                None => change(None),
-            };
-            let Some(json) = changed.map_err(Unreadable::of)? else {
+            let Some(content) = change(known.map(|it| &it.document))? else {
                 return Ok(None);
             };
-            let content = read_record(&package, &json).map_err(Unreadable::of)?;
-            Record::with_content(known, &content).map(|record| Some((record, ())))
+            let next = Record::with_content(known, &content)?;
+            let revision = next.document.revision;
+            Ok(Some((next, (revision, content))))
         });
-        let (record, _) = rewriting.await?;
-        Ok(record.map(|it| Arc::clone(&it.document)))
+
+        let (Some(newest), Some((revision, content))) = rewriting.await? else {
+            return Ok(None);
+        };
+        let document = Arc::clone(&newest.document);
+        Ok((document.revision == revision).then_some((document, content)))
     }
 
     /// Makes lists name the changed file instead of the old one, if it is still the one that was checked. Call this before the history gets the
@@ -105,10 +123,7 @@ impl Documents {
             return Box::pin(self.0.checker.records.reload(id, known)).await;
         };
 
-        let amending = self.amend(id, move |content| match content {
-            Some(PublicDocument::Inventory(_, all)) => Ok(Some(all.seen_by(now_ms).to_json())),
-            _ => Ok(None),
-        });
+        let amending = self.amend(id, move |all| Some(all?.seen_by(now_ms)));
         // The log has the reason of a failure, and the next request tries again.
         drop(Box::pin(amending).await);
         self.0.checker.records.in_memory(id).or(known)

@@ -7,6 +7,7 @@ use std::time::Duration;
 use cratekeeper_domain::{PublicId, shown};
 use cratekeeper_formats::public::{Inventory, PublicDocument, dated_file, merge};
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -26,6 +27,11 @@ use crate::public::work::heavy;
 const NOT_RELEASED_FOR: Duration = Duration::from_secs(60 * 60);
 
 type Found = Result<(Arc<Document>, Origin), MirrorFailure>;
+type Probed = Arc<PublicDocument<'static>>;
+
+/// The answers of running probes that their records still lack.
+#[derive(Default)]
+pub(super) struct Unwritten(Mutex<Vec<(PublicId, Probed)>>);
 
 impl Documents {
     /// Returns the content of the document about a package of Maven, Go or Ruby.
@@ -219,38 +225,76 @@ impl Documents {
 }
 
 impl Checker {
+    /// The probe that gets the next turn also writes those that have waited with it, because each write costs as much as the whole record.
     async fn record_probe(&self, id: &PublicId, answer: Inventory) -> CheckResult {
+        let own = Arc::new(PublicDocument::Inventory(id.format(), answer));
+        self.unwritten.0.lock().push((id.clone(), Arc::clone(&own)));
+
         let (package, now_ms) = (id.clone(), self.cluster.time_ms());
-        let content = PublicDocument::Inventory(id.format(), answer);
-        let change = move |known: Option<&Record>| with_probe(&package, known, &content, now_ms);
-        let (record, news) = self.rewrite(id, change).await?;
-        self.report(id, &news.unwrap_or_default());
+        let unwritten = Arc::clone(&self.unwritten);
+        let rewriting = self.rewrite(id, move |known| {
+            let batch = unwritten.about(&package);
+            let next = with_probes(&package, known, &batch, now_ms)?;
+            Ok(next.map(|(record, news)| (record, (news, batch))))
+        });
+        let result = rewriting.await;
+        self.unwritten.remove(&[own]);
+
+        let (record, report) = result?;
+        if let Some((news, batch)) = report {
+            self.unwritten.remove(&batch);
+            self.report(id, &news);
+        }
         let written = record.ok_or_else(|| missing(id))?;
         Ok(Arc::clone(&written.document))
     }
 }
 
-/// Returns the record after a partial answer, or `None` if that has no news. Blocks for a while.
-fn with_probe(
+impl Unwritten {
+    fn about(&self, id: &PublicId) -> Vec<Probed> {
+        let all = self.0.lock();
+        let same = all.iter().filter(|(package, _)| package == id);
+        same.map(|(_, answer)| Arc::clone(answer)).collect()
+    }
+
+    fn remove(&self, answers: &[Probed]) {
+        let mut all = self.0.lock();
+        all.retain(|(_, waiting)| !answers.iter().any(|it| Arc::ptr_eq(it, waiting)));
+    }
+}
+
+/// Returns the record after partial answers, or `None` if they have no news. Blocks for a while.
+fn with_probes(
     id: &PublicId,
     known: Option<&Record>,
-    answer: &PublicDocument<'static>,
+    answers: &[Probed],
     now_ms: u64,
 ) -> Result<Option<(Record, News)>, Unreadable> {
-    let Some(record) = known else {
-        return Ok(Some((Record::with_content(None, answer)?, News::default())));
-    };
-    record.document.open(id, |listed| {
-        let merged = merge(listed, answer, now_ms).map_err(Unreadable::of)?;
-        if !merged.is_new {
-            return Ok(None);
+    if answers.is_empty() {
+        return Ok(None);
+    }
+    let add_to = |listed: &PublicDocument<'_>| {
+        let (mut next, mut news) = (None, News::default());
+        for answer in answers {
+            let merged =
+                merge(next.as_ref().unwrap_or(listed), answer, now_ms).map_err(Unreadable::of)?;
+            if merged.is_new {
+                news.changed.extend(merged.changed);
+                next = Some(merged.document);
+            }
         }
-        let news = News {
-            changed: merged.changed,
-            gone: Vec::new(),
-        };
-        Ok(Some((Record::with_content(known, &merged.document)?, news)))
-    })?
+        let record = next
+            .map(|it| Record::with_content(known, &it))
+            .transpose()?;
+        Ok(record.map(|it| (it, news)))
+    };
+    match known {
+        Some(record) => record.document.open(id, add_to)?,
+        None => add_to(&PublicDocument::Inventory(
+            id.format(),
+            Inventory::default(),
+        )),
+    }
 }
 
 /// Names what is missing. For an unknown package, the failure is the same as for a hidden one of ours.
@@ -277,4 +321,31 @@ fn missing_for(before: Option<&Record>, file: &str) -> Duration {
 
 fn key(id: &PublicId, file: &str) -> (PublicId, String) {
     (id.clone(), file.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use cratekeeper_formats::public::InventoryVersion;
+
+    use super::*;
+
+    #[test]
+    fn probes_that_wait_together_make_one_revision() {
+        let id = PublicId::parse_stored("maven/maven:org.example:kit").unwrap();
+        let answers = ["1.0", "2.0", "3.0"].map(|version| {
+            let answer = Inventory::of(InventoryVersion::new(version));
+            Arc::new(PublicDocument::Inventory(id.format(), answer))
+        });
+        let (first, _) = with_probes(&id, None, &answers[..2], 7).unwrap().unwrap();
+        let (second, _) = with_probes(&id, Some(&first), &answers, 7)
+            .unwrap()
+            .unwrap();
+        assert_eq!(second.document.revision, 2);
+        assert_eq!(second.document.versions.versions.len(), 3);
+        assert!(
+            with_probes(&id, Some(&second), &answers, 7)
+                .unwrap()
+                .is_none()
+        );
+    }
 }

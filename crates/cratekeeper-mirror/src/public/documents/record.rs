@@ -81,7 +81,7 @@ struct FirstLine<A> {
 pub struct Unreadable(pub(super) String);
 
 impl Unreadable {
-    pub(super) fn of(error: impl std::error::Error + 'static) -> Unreadable {
+    pub(crate) fn of(error: impl std::error::Error + 'static) -> Unreadable {
         Unreadable(with_causes(&error))
     }
 }

@@ -10,7 +10,7 @@ use super::fetching::{Announcement, in_words};
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::growing_file::GrowingFile;
 use crate::public::PublicMirror;
-use crate::public::documents::{Reload, inventory};
+use crate::public::documents::Reload;
 
 /// A file that an upstream has now.
 pub struct CurrentFile {
@@ -56,11 +56,8 @@ impl PublicMirror {
         file: &CurrentFile,
     ) -> Result<(), MirrorFailure> {
         let (name, integrity) = (file.name.clone(), file.integrity);
-        let amending = self.documents.amend(id, move |known| {
-            let corrected = known.and_then(|it| inventory(it)?.with_hash(&name, integrity));
-            Ok(corrected.map(|it| it.to_json()))
-        });
-        amending.await.map(drop)
+        let amending = (self.documents).amend(id, move |known| known?.with_hash(&name, integrity));
+        amending.await
     }
 
     /// Some old files do not match their checksums, and Maven only warns about that. Two equal downloads rule out a corrupt transfer.

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::PublicId;
 use cratekeeper_formats::gem::public::examine;
-use cratekeeper_formats::public::PublicDocument;
 use cratekeeper_store::spool::SpooledFile;
 
 use crate::failure::MirrorFailure;
@@ -25,15 +24,14 @@ impl PublicMirror {
         let examined = read.ok_or_else(MirrorFailure::interrupted)?;
         if examined.has_extensions {
             let version = version.to_owned();
-            let amending = self.documents.amend(id, move |known| match known {
-                Some(PublicDocument::Inventory(_, inventory)) => {
-                    let mut changed = inventory.clone();
-                    let found = changed.versions.iter_mut().find(|it| it.version == version);
-                    let was_known =
-                        found.is_none_or(|it| std::mem::replace(&mut it.has_install_scripts, true));
-                    Ok((!was_known).then(|| changed.to_json()))
-                }
-                _ => Ok(None),
+            let amending = self.documents.amend(id, move |known| {
+                let mut changed = known?.clone();
+                let found = changed
+                    .versions
+                    .iter_mut()
+                    .find(|it| it.version == version)?;
+                let was_known = std::mem::replace(&mut found.has_install_scripts, true);
+                (!was_known).then_some(changed)
             });
             amending.await?;
         }
