@@ -25,6 +25,11 @@ impl Cluster {
         self.known_sequence(public_queries::sequence(&self.node.state().live(), id)?)
     }
 
+    /// Returns a number that changes with each event of a package, and sometimes without one. Reads no row. Call this before you read the package.
+    pub fn public_writes(&self, id: &PublicId) -> u64 {
+        self.node.state().writes(&StreamId::Public(id.clone()))
+    }
+
     /// Returns a file if a client has downloaded it. Reads one row.
     pub fn public_file(&self, id: &PublicId, name: &str) -> Result<Option<PublicFile>, ReadError> {
         self.found(public_queries::file(&self.node.state().live(), id, name)?)
@@ -38,16 +43,6 @@ impl Cluster {
     ) -> Result<bool, ReadError> {
         let is_removed = public_queries::is_removed(&self.node.state().live(), id, version)?;
         Ok(self.found(is_removed.then_some(()))?.is_some())
-    }
-
-    /// Returns whether the history names an advisory about a version. Reads one row.
-    pub fn is_public_version_reported(
-        &self,
-        id: &PublicId,
-        version: &str,
-    ) -> Result<bool, ReadError> {
-        let is_reported = public_queries::is_reported(&self.node.state().live(), id, version)?;
-        Ok(self.found(is_reported.then_some(()))?.is_some())
     }
 
     /// Returns all packages about which something is recorded. Blocks for a moment if there are thousands.

@@ -65,15 +65,6 @@ pub(crate) fn is_removed(
         .is_some())
 }
 
-pub(crate) fn is_reported(
-    database: &Database,
-    id: &PublicId,
-    version: &str,
-) -> Result<bool, StorageError> {
-    let row = database.get(Family::Meta, &public_reported(id, version))?;
-    Ok(row.is_some())
-}
-
 /// Returns all packages that have an event.
 pub(crate) fn packages(database: &Database) -> Result<Vec<PublicId>, StorageError> {
     let mut packages = Vec::new();

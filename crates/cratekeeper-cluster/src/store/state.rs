@@ -357,6 +357,11 @@ impl State {
         self.package_writes.load(Ordering::Acquire)
     }
 
+    /// Like `package_writes`, for the events of one stream. Streams share these numbers.
+    pub(crate) fn writes(&self, stream: &StreamId) -> u64 {
+        self.folded.written(stream)
+    }
+
     /// Apply calls this after the write, and after the caches are up to date.
     pub(crate) fn advance(&self, progress: Progress) {
         self.progress.send_replace(progress);

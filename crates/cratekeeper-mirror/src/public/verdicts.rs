@@ -79,32 +79,6 @@ impl PublicVerdicts {
         read.map_err(|error| unread(id, &error))
     }
 
-    /// Like [`PublicVerdicts::read`], but only good for the verdict on a file in use. A build with Go or Maven requests many versions of one
-    /// package, so its time would grow with the square of their number if each request read all of them.
-    pub fn read_for(
-        cluster: &Cluster,
-        osv: &Osv,
-        id: &PublicId,
-        file: &FetchedFile,
-        now_ms: u64,
-    ) -> Result<PublicVerdicts, MirrorFailure> {
-        let read = cluster.policy().and_then(|policy| {
-            // Other files matter for wheels, for the platforms of a gem, and for rules such as `new_package`.
-            if !id.format().facts().is_probed
-                || policy.about_public(id, []).needs_document()
-                || cluster.is_public_version_reported(id, &file.version)?
-            {
-                return PublicVerdicts::under(policy, cluster, osv, id);
-            }
-            let mut only = PublicVerdicts::with_only(policy, osv, id, Some(file.clone()), now_ms);
-            if cluster.is_public_version_removed(id, &file.version)? {
-                only.recorded.removed.insert(file.version.clone());
-            }
-            Ok(only)
-        });
-        read.map_err(|error| unread(id, &error))
-    }
-
     /// Like [`PublicVerdicts::read`], for a policy that need not be in force.
     pub fn under(
         policy: Arc<Policy>,

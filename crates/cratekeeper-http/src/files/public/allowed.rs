@@ -59,7 +59,7 @@ async fn allow_known(
     // This build uses what is recorded. Later ones notice if the upstream has removed the version.
     mirror.documents.check_after_download(id, &known.name);
     let (cluster, osv) = (&app.cluster, &app.mirrors.osv);
-    let mut verdicts = PublicVerdicts::read_for(cluster, osv, id, &known, now_ms(mirror))?;
+    let mut verdicts = PublicVerdicts::read(cluster, osv, id)?;
     let is_python = id.format() == Format::Pypi;
     note_license(mirror, id, &mut verdicts, &known)?;
     let versions = if verdicts.needs_versions(&known.version) {
