@@ -5,12 +5,17 @@ use std::net::SocketAddr;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
+use futures::future::try_join_all;
 use http::{Method, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 
+use cratekeeper_bench::synthetic::token;
+
+/// Number of connections with which a cache is filled.
+const FILLING_CONNECTIONS: usize = 16;
 /// No type is sent.
 const ANY_TYPE: &str = "";
 
@@ -112,4 +117,17 @@ impl Connection {
     pub(crate) async fn get(&mut self, path: &str) -> anyhow::Result<Bytes> {
         self.ok(Method::GET, path, Bytes::new()).await
     }
+}
+
+/// Requests each path once, with the administrator's token. Fails unless all answers are 200.
+pub(crate) async fn download_all(address: SocketAddr, paths: &[String]) -> anyhow::Result<()> {
+    let shares = paths.chunks(paths.len().div_ceil(FILLING_CONNECTIONS).max(1));
+    let downloads = shares.map(async |share| {
+        let mut client = Connection::open(address, token().as_str()).await?;
+        for path in share {
+            client.get(path).await?;
+        }
+        anyhow::Ok(())
+    });
+    try_join_all(downloads).await.map(drop)
 }

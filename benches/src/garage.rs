@@ -99,6 +99,35 @@ impl Garage {
         )
     }
 
+    /// The keys of the first thousand objects in a folder.
+    pub(crate) fn keys(&self, folder: &str) -> anyhow::Result<Vec<String>> {
+        let (id, secret) = &self.key;
+        let mut curl = Command::new("curl");
+        curl.args([
+            "--disable",
+            "--silent",
+            "--fail-with-body",
+            "--noproxy",
+            "*",
+        ])
+        .args([
+            "--aws-sigv4",
+            "aws:amz:garage:s3",
+            "--user",
+            &format!("{id}:{secret}"),
+        ])
+        .args(["--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD"])
+        .arg(format!(
+            "http://{}/{BUCKET}?list-type=2&prefix={folder}%2F",
+            self.s3
+        ));
+        let list = output(&mut curl)?;
+        let keys = list
+            .split("<Key>")
+            .filter_map(|rest| rest.split_once("</Key>"));
+        Ok(keys.map(|(key, _)| key.to_owned()).collect())
+    }
+
     /// The host name under which [`Garage::web`] serves the bucket.
     pub(crate) fn host() -> String {
         format!("{BUCKET}.web.localhost")

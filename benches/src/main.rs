@@ -9,6 +9,7 @@ mod full_size;
 mod garage;
 mod go;
 mod haproxy;
+mod hits;
 mod images;
 mod index;
 mod issuer;
@@ -24,6 +25,7 @@ mod packages;
 mod process;
 mod recall;
 mod report;
+mod rules;
 mod search;
 mod transfers;
 mod writes;
@@ -70,6 +72,8 @@ enum Part {
     Writes,
     /// Tarballs, cargo itself, many connections.
     Transfers,
+    /// Downloads from the cache of one node with a bucket.
+    Hits,
     /// Pushes and pulls of container images.
     Images,
     /// Pulls of public images through the mirror.
@@ -179,6 +183,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Index => index::measure(effort).await,
         Part::Writes => writes::measure(effort).await,
         Part::Transfers => transfers::measure(effort).await,
+        Part::Hits => hits::measure(effort).await,
         Part::Images => images::measure(effort).await,
         Part::Pulls => images::cache::measure(effort).await,
         Part::Packages => packages::measure(effort).await,

@@ -6,6 +6,14 @@ use std::path::{Path, PathBuf};
 use super::garage::Garage;
 use super::process::{Process, free_address, listening};
 
+/// What makes files a registry of npm packages, Python packages and images. Files in `npm` can have compressed copies.
+const LOCATIONS: &str = "\
+location /npm/ { gzip_static on; default_type application/json; }
+location /pypi/simple/ { index index.json; default_type application/vnd.pypi.simple.v1+json; }
+location = /v2/ { return 200; }
+location ~ ^/v2/.*/manifests/ { default_type application/vnd.oci.image.manifest.v1+json; }
+";
+
 /// A self-signed certificate for this machine, and its key.
 pub(crate) struct Certificate {
     pub(crate) certificate: PathBuf,
@@ -34,31 +42,21 @@ pub(crate) struct Nginx {
 }
 
 impl Nginx {
-    /// Serves the files in `root`, and those of `stored` under `/stored/`. Files in `npm` can have compressed copies. The access log is off, as on the other side.
+    /// Serves the files in `root`, and those of the `bucket` at a [`Garage::web`] under `/stored/`, or through a cache under `/cached/`.
+    /// The access log is off, as on the other side.
     pub(crate) async fn start(
         scratch: &Path,
         root: &Path,
         certificate: &Certificate,
-        stored: Option<&Garage>,
+        bucket: Option<SocketAddr>,
         cpus: Option<&str>,
     ) -> anyhow::Result<Nginx> {
         let (http, https) = (free_address()?, free_address()?);
         let config = scratch.join("nginx.conf");
         let shown = |path: &Path| path.display().to_string();
-        let (upstream, passed_on) = match stored {
-            None => Default::default(),
-            Some(garage) => (
-                format!(
-                    "upstream stored {{ server {}; keepalive 16; }}\n",
-                    garage.web
-                ),
-                format!(
-                    "location /stored/ {{ proxy_pass http://stored/; proxy_set_header Host {}; proxy_http_version 1.1;\n\
-                     proxy_set_header Connection \"\"; proxy_max_temp_file_size 0; }}",
-                    Garage::host()
-                ),
-            ),
-        };
+        let (upstream, passed_on) = bucket
+            .map(|web| before_bucket(scratch, web))
+            .unwrap_or_default();
         std::fs::write(
             &config,
             format!(
@@ -69,10 +67,9 @@ impl Nginx {
                  keepalive_timeout 75; keepalive_requests 1000000000; default_type text/plain; types {{ }}\n\
                  client_body_temp_path {scratch}/body; proxy_temp_path {scratch}/proxy; fastcgi_temp_path {scratch}/fastcgi;\n\
                  uwsgi_temp_path {scratch}/uwsgi; scgi_temp_path {scratch}/scgi;\n\
-                 {upstream}server {{ listen {http} backlog=4096; root {root}; {passed_on}\n\
-                 location /npm/ {{ gzip_static on; default_type application/json; }} }}\n\
-                 server {{ listen {https} ssl http2; root {root}; ssl_certificate {certificate}; ssl_certificate_key {key};\n\
-                 ssl_protocols TLSv1.2 TLSv1.3; http2_max_concurrent_streams 256; }}\n}}\n",
+                 {upstream}server {{ listen {http} backlog=4096; listen {https} ssl http2; root {root};\n\
+                 ssl_certificate {certificate}; ssl_certificate_key {key}; ssl_protocols TLSv1.2 TLSv1.3;\n\
+                 http2_max_concurrent_streams 256;\n{LOCATIONS}{passed_on}}}\n}}\n",
                 scratch = shown(scratch),
                 root = shown(root),
                 certificate = shown(&certificate.certificate),
@@ -100,4 +97,22 @@ impl Nginx {
         let metadata = std::fs::metadata(self.root.join(path.trim_start_matches('/')))?;
         Ok(format!("\"{:x}-{:x}\"", metadata.mtime(), metadata.len()))
     }
+}
+
+/// Returns the lines for `http` and for `server` with which nginx serves a bucket.
+fn before_bucket(scratch: &Path, web: SocketAddr) -> (String, String) {
+    let (cache, host) = (scratch.join("nginx-cache"), Garage::host());
+    let upstream = format!(
+        "upstream stored {{ server {web}; keepalive 16; }}\n\
+         proxy_cache_path {} levels=1:2 keys_zone=bucket:10m inactive=1d use_temp_path=off;\n",
+        cache.display()
+    );
+    let locations = format!(
+        "proxy_set_header Host {host}; proxy_http_version 1.1; proxy_set_header Connection \"\";\n\
+         proxy_set_header Authorization \"\";\n\
+         location /stored/ {{ proxy_pass http://stored/; proxy_max_temp_file_size 0; }}\n\
+         location /cached/ {{ proxy_pass http://stored/; proxy_cache bucket; proxy_cache_valid 200 1d; proxy_cache_lock on;\n\
+         proxy_ignore_headers Cache-Control Expires Vary; open_file_cache max=10000 inactive=1h; }}\n"
+    );
+    (upstream, locations)
 }

@@ -102,7 +102,7 @@ impl Row {
 
     /// Prints the row immediately, because the table is printed only at the very end.
     fn tell(self) -> Row {
-        eprintln_row(&self.line());
+        progress(&self.line());
         self
     }
 
@@ -128,7 +128,7 @@ impl Row {
     clippy::print_stderr,
     reason = "who waits for a benchmark wants to see how far it is"
 )]
-fn eprintln_row(line: &str) {
+pub(crate) fn progress(line: &str) {
     eprintln!("{line}");
 }
 

@@ -44,7 +44,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let root = scratch.join("root");
     std::fs::create_dir_all(&root)?;
     let garage = Garage::start(scratch, LOAD).await?;
-    let nginx = Nginx::start(scratch, &root, &certificate, Some(&garage), SERVER).await?;
+    let nginx = Nginx::start(scratch, &root, &certificate, Some(garage.web), SERVER).await?;
     let mut rows = downloads(effort, scratch, &nodes, &nginx, &root).await?;
     rows.extend(stored_downloads(effort, scratch, &garage, &nginx).await?);
     rows.push(fetch(effort, scratch, &nodes, &nginx, &root).await?);

@@ -1,0 +1,186 @@
+//! Compares downloads of public files that a node has in its cache with nginx as a cache before the same bucket. The node checks a token
+//! and rules, and records each download. Each server runs on one processor, and the load on another.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::bail;
+
+use super::client::download_all;
+use super::distance::away;
+use super::garage::{DISTANCE, Garage};
+use super::load::{RepeatedRequest, h2load, wrk};
+use super::nginx::{Certificate, Nginx};
+use super::node::{Nodes, Setup};
+use super::report::{Demand, Row, progress};
+use super::{Effort, rules};
+use cratekeeper_bench::public_files::PublicFiles;
+use cratekeeper_bench::synthetic::token;
+
+const FILE_BYTES: usize = 50 * 1024;
+const PACKAGES: usize = 100;
+const VERSIONS: usize = 3;
+const CONNECTIONS: usize = 32;
+const SERVER: Option<&str> = Some("0");
+const LOAD: Option<&str> = Some("1");
+/// The node stores public files under this prefix, in the background.
+const OBJECTS: &str = "images";
+const STORED_WITHIN: Duration = Duration::from_secs(120);
+
+pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
+    let directory = tempfile::tempdir()?;
+    let scratch = directory.path();
+    let (certificate, root) = (Certificate::write(scratch)?, scratch.join("root"));
+    let garage = Garage::start(scratch, LOAD).await?;
+    let bucket = Some(away(garage.web, DISTANCE).await?);
+    let nginx = Nginx::start(scratch, &root, &certificate, bucket, SERVER).await?;
+    let public = PublicFiles {
+        root,
+        url: format!("http://{}", nginx.http),
+    };
+    let ours = add_packages(&public, if effort.is_tiny { 5 } else { PACKAGES })?;
+
+    let mut setup = Setup {
+        nodes: 1,
+        cpus: SERVER,
+        authenticated: true,
+        formats: &["npm"],
+        tarballs: Some(garage.tarballs_at(away(garage.s3, DISTANCE).await?)?),
+        upstreams: Some(public.upstreams(&["npm"], &certificate.certificate)),
+        ..Setup::default()
+    };
+    let place = scratch.join("nodes");
+    let mut plain = Nodes::start(&effort.cratekeeper, &place, &setup).await?;
+    rules::apply(&effort.cratekeeper, &plain.nodes[0])?;
+    download_all(plain.nodes[0].http, &ours).await?;
+    let theirs = cached_paths(&garage, ours.len()).await?;
+    // From now on, both sides can get the files only from the bucket.
+    std::fs::remove_dir_all(public.root.join("files"))?;
+    download_all(plain.nodes[0].http, &ours).await?;
+    download_all(nginx.http, &theirs).await?;
+
+    let race = Race {
+        effort,
+        scratch,
+        ours,
+        theirs,
+    };
+    let without_tls = race
+        .row("HTTP/1.1", &plain, nginx.http, Race::http1)
+        .await?;
+    plain.nodes[0].stop()?;
+    setup.certificate = Some(&certificate);
+    let secure = Nodes::start(&effort.cratekeeper, &place, &setup).await?;
+    let with_tls = race
+        .row("TLS and HTTP/2", &secure, nginx.https, Race::http2)
+        .await?;
+    Ok(vec![without_tls, with_tls])
+}
+
+/// Returns the paths of their files at the node.
+fn add_packages(public: &PublicFiles, count: usize) -> anyhow::Result<Vec<String>> {
+    let mut paths = Vec::new();
+    for name in (0..count).map(|number| format!("public{number}")) {
+        let files = public.add_npm(&name, VERSIONS, FILE_BYTES)?;
+        paths.extend(
+            files
+                .iter()
+                .map(|file| format!("/npm/{name}/-/{}", file.name)),
+        );
+    }
+    Ok(paths)
+}
+
+/// Waits until the node has stored all files. Returns the paths of these objects at nginx.
+async fn cached_paths(garage: &Garage, count: usize) -> anyhow::Result<Vec<String>> {
+    let began = Instant::now();
+    while began.elapsed() < STORED_WITHIN {
+        let keys = garage.keys(OBJECTS)?;
+        if keys.len() == count {
+            return Ok(keys.iter().map(|key| format!("/cached/{key}")).collect());
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+    bail!(
+        "the bucket has {} objects instead of {count}",
+        garage.keys(OBJECTS)?.len()
+    )
+}
+
+/// The paths of the same files on both sides.
+struct Race<'a> {
+    effort: &'a Effort,
+    scratch: &'a Path,
+    ours: Vec<String>,
+    theirs: Vec<String>,
+}
+
+impl Race<'_> {
+    async fn row(
+        &self,
+        protocol: &str,
+        nodes: &Nodes,
+        nginx: SocketAddr,
+        rate: fn(&Self, SocketAddr, &[String]) -> anyhow::Result<f64>,
+    ) -> anyhow::Result<Row> {
+        let node = &nodes.nodes[0];
+        // This fills what the node keeps in memory.
+        rate(self, node.http, &self.ours)?;
+        node.process()?.idle().await?;
+        progress(&format!(
+            "{protocol}: the node has the PID {}",
+            node.process()?.id()
+        ));
+
+        let mut rounds = Vec::new();
+        for _ in 0..self.effort.rounds {
+            rounds.push((
+                rate(self, node.http, &self.ours)?,
+                rate(self, nginx, &self.theirs)?,
+            ));
+        }
+        let what =
+            format!("download of 50 KiB with a bucket, a token, rules and records, {protocol}");
+        Ok(Row::paired(
+            what,
+            "/s",
+            "nginx as a cache",
+            &rounds,
+            Demand::AtLeast(1.2),
+        ))
+    }
+
+    fn http1(&self, address: SocketAddr, paths: &[String]) -> anyhow::Result<f64> {
+        let one = |path: &String| RepeatedRequest {
+            path: path.clone(),
+            headers: vec![("authorization", bearer())],
+        };
+        let asked: Vec<RepeatedRequest> = paths.iter().map(one).collect();
+        Ok(wrk(
+            address,
+            &asked,
+            CONNECTIONS,
+            self.effort.span,
+            LOAD,
+            self.scratch,
+        )?
+        .rate)
+    }
+
+    fn http2(&self, address: SocketAddr, paths: &[String]) -> anyhow::Result<f64> {
+        h2load(
+            address,
+            paths,
+            Some(&bearer()),
+            self.effort.span,
+            LOAD,
+            self.scratch,
+        )
+    }
+}
+
+/// nginx gets this header, too, and ignores it.
+fn bearer() -> String {
+    format!("Bearer {}", token().as_str())
+}
