@@ -194,12 +194,12 @@ impl DiskCache {
 
         let begun = fill.progress.wait_for(|progress| progress.copy.is_some());
         let growing = begun.await.ok().and_then(|progress| progress.copy.clone());
-        match growing.filter(|copy| origin.file.can_have(copy.bytes)) {
+        match growing {
             Some(copy) => Ok((
                 copy.bytes,
                 Reader::of_fill(self, origin, copy, fill).into_stream(),
             )),
-            // The fill may have asked for another object, or before this file was stored.
+            // The fill may have asked before this file was stored.
             None => origin.read(None).await,
         }
     }
@@ -207,7 +207,12 @@ impl DiskCache {
     fn route(&self, origin: &Origin) -> Route {
         let mut state = self.0.state.lock();
         if let Some(fill) = state.fills.get(&origin.file.checksum) {
-            return Route::Join(fill.clone());
+            // Another object with the same checksum may be corrupt, although this one is intact.
+            return if fill.file == origin.file {
+                Route::Join(fill.clone())
+            } else {
+                Route::Bypass
+            };
         }
         if state.index.peek(&origin.file.checksum).is_some() {
             return Route::Copy;

@@ -24,13 +24,14 @@ use crate::{ChunkStream, StoredFile};
 /// Maximum number of fills at the same time. Each needs a file, a connection and a block of memory.
 const FILLS_MAX: usize = 128;
 /// How long the bucket may take for a block. After that, each client asks it separately.
-pub(super) const BLOCK_WITHIN: Duration = Duration::from_secs(30);
+const BLOCK_WITHIN: Duration = Duration::from_secs(30);
 /// How long no fill starts after a failed write, because each failure costs a second request to the bucket.
 pub(super) const PAUSE: Duration = Duration::from_secs(5);
 
 /// A running fill, as its clients see it.
 #[derive(Debug, Clone)]
 pub(super) struct Fill {
+    pub(super) file: StoredFile,
     /// Closed when the fill has ended.
     pub(super) progress: watch::Receiver<Progress>,
     stop: Arc<Notify>,
@@ -42,8 +43,8 @@ pub(super) struct Progress {
     pub(super) copy: Option<CopyFile>,
     /// Size of the content that clients may read.
     pub(super) ready_bytes: u64,
-    /// What the fill has read, if that is corrupt. Another object with the same checksum may be intact.
-    pub(super) corrupt: Option<StoredFile>,
+    /// Whether the bytes in the bucket do not match the checksum.
+    pub(super) is_corrupt: bool,
 }
 
 /// What the bucket has answered, if no copy is written from it. The client that has started the fill needs no second request then.
@@ -72,7 +73,11 @@ impl Fill {
             stop: Arc::clone(&stop),
             reserved: None,
         };
-        let fill = Fill { progress, stop };
+        let fill = Fill {
+            file: origin.file,
+            progress,
+            stop,
+        };
         state.fills.insert(origin.file.checksum, fill.clone());
         let (starter, handover) = oneshot::channel();
         tokio::spawn(writer.run(content, starter).in_current_span());
@@ -211,7 +216,7 @@ impl Writer {
         });
         self.progress.send_modify(|progress| {
             progress.ready_bytes = complete.unwrap_or(progress.ready_bytes);
-            progress.corrupt = matches!(result, Err(Failure::Corrupt)).then_some(file);
+            progress.is_corrupt = matches!(result, Err(Failure::Corrupt));
         });
         if complete.is_some() {
             // The limit may have been lowered in the meantime.

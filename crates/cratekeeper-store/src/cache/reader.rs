@@ -99,7 +99,7 @@ impl Reader {
         if written.await.is_ok() {
             return Ok(true);
         }
-        if fill.progress.borrow().corrupt == Some(file) {
+        if fill.progress.borrow().is_corrupt {
             return Err(StoreError::Corrupt(file.item()));
         }
         Ok(false)
