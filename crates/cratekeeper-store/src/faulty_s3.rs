@@ -13,13 +13,19 @@ use aws_smithy_runtime_api::client::orchestrator::{HttpRequest, HttpResponse};
 use aws_smithy_runtime_api::client::result::ConnectorError;
 use aws_smithy_runtime_api::http::StatusCode;
 use aws_smithy_types::body::SdkBody;
+use aws_smithy_types::byte_stream::ByteStream;
+use bytes::Bytes;
+use futures::StreamExt;
 use futures::future::pending;
+use futures::stream::{iter, once};
 use parking_lot::Mutex;
 use s3s::Body;
 use s3s::auth::SimpleAuth;
+use s3s::dto::StreamingBlob;
 use s3s::service::{S3Service, S3ServiceBuilder};
 use s3s_fs::FileSystem;
 use tempfile::TempDir;
+use tokio::sync::Notify;
 
 use crate::bucket::Bucket;
 use crate::bucket::client::configured;
@@ -52,6 +58,8 @@ pub(crate) enum Fault {
     LosesAnswer,
     /// The server does what it should, but the answer never arrives.
     LateAnswer,
+    /// The body of the answer stops after this many bytes, until the test notifies it.
+    PausesAfter(usize, Arc<Notify>),
 }
 
 impl Fault {
@@ -170,6 +178,12 @@ impl FaultyS3 {
                 self.pass(request).await?;
                 pending().await
             }
+            Some(Fault::PausesAfter(bytes, resume)) => {
+                let mut answer = self.pass(request).await?;
+                let whole = ByteStream::new(answer.take_body()).collect().await;
+                *answer.body_mut() = paused(whole.unwrap().into_bytes(), bytes, resume);
+                Ok(answer)
+            }
         }
     }
 
@@ -199,6 +213,15 @@ impl FaultyS3 {
             });
         Ok(HttpResponse::try_from(answer).unwrap())
     }
+}
+
+fn paused(mut body: Bytes, bytes: usize, resume: Arc<Notify>) -> SdkBody {
+    let beginning = iter([Ok::<_, std::io::Error>(body.split_to(bytes))]);
+    let rest = once(async move {
+        resume.notified().await;
+        Ok(body)
+    });
+    SdkBody::from_body_1_x(Body::from(StreamingBlob::wrap(beginning.chain(rest))))
 }
 
 fn call_of(request: &HttpRequest) -> Call {
