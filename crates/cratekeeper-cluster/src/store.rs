@@ -1,6 +1,7 @@
 //! The state of a node in its own RocksDB: events, projections, and what is applied. See `families.rs` for the schema.
 
 mod access;
+pub(crate) mod administrators;
 mod append;
 mod crate_package;
 mod current_policy;
@@ -54,6 +55,7 @@ mod values;
 pub(crate) mod version_changes;
 mod version_log;
 
+pub(crate) use administrators::catch_up as catch_up_administrators;
 pub(crate) use append::{AppendOutcome, append};
 pub(crate) use crate_package::crate_as_package;
 pub(crate) use database::{Database, background_error, chain_hash_at, opening_error};

@@ -1,4 +1,4 @@
-//! Finds the administrators whom others can ask for an invitation. There is no index of roles, so this reads the accounts, at most once a minute.
+//! Finds the administrators whom others can ask for an invitation. This reads the accounts that have ever had the role, at most once a minute.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use cratekeeper_base::random_bytes;
 use cratekeeper_domain::{Account, Login, Role, Scope, TokenId};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::Caller;
-use cratekeeper_http::request::read_blocking::read_blocking;
+use cratekeeper_http::request::read_blocking::{not_prepared, read_blocking};
 use cratekeeper_pages::{Administrator, InvitationOptions};
 use cratekeeper_services::app::App;
 use tokio::sync::Mutex;
@@ -17,7 +17,6 @@ use super::visit::Visit;
 
 const NAMED_MAX: usize = 3;
 const KEPT_FOR: Duration = Duration::from_secs(60);
-const ACCOUNTS_AT_ONCE: usize = 500;
 
 /// The administrators that the last search has found, with its time.
 #[derive(Default)]
@@ -70,15 +69,17 @@ impl Administrators {
 }
 
 fn search(app: &App, now_ms: u64) -> Result<Vec<Login>, ApiError> {
-    let (mut found, mut after) = (Vec::new(), None);
-    while found.len() < NAMED_MAX {
-        let accounts = app.cluster.accounts(after.as_ref(), ACCOUNTS_AT_ONCE)?;
-        let Some(last) = accounts.last() else { break };
-        after = Some(last.login.clone());
-        let able = accounts.iter().filter(|it| can_invite(app, it, now_ms));
-        found.extend(able.map(|account| account.login.clone()));
+    let logins = app.cluster.administrators_ever()?;
+    let mut found = Vec::new();
+    for login in logins.ok_or_else(not_prepared)? {
+        if found.len() == NAMED_MAX {
+            break;
+        }
+        let account = app.cluster.account(&login)?;
+        if account.is_some_and(|it| can_invite(app, &it, now_ms)) {
+            found.push(login);
+        }
     }
-    found.truncate(NAMED_MAX);
     Ok(found)
 }
 

@@ -10,7 +10,7 @@ use cratekeeper_domain::{
 
 use super::Cluster;
 use crate::api::{PresentedCredential, ReadError};
-use crate::store::queries;
+use crate::store::{administrators, queries};
 
 impl Cluster {
     /// Returns teams, trusted pipelines and reading limits, as applied on this node. They are always in memory.
@@ -35,6 +35,12 @@ impl Cluster {
             StreamState::Identity(login) => self.found(login.clone()),
             _ => self.found(None),
         }
+    }
+
+    /// Returns the accounts that are administrators or have ever been, in order. `None` while this node still adds missing rows.
+    pub fn administrators_ever(&self) -> Result<Option<Vec<Login>>, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(administrators::logins(&self.node.state().live())?)
     }
 
     /// Also returns a session that has ended.

@@ -1,5 +1,5 @@
-//! Keeps the rows of search, packages and projects complete. Apply does that, except for what a release without these rows has stored: on this disk
-//! before an upgrade, or in a snapshot of a node that is not upgraded yet.
+//! Keeps the rows of search, packages, projects and administrators complete. Apply does that, except for what a release without these rows has
+//! stored: on this disk before an upgrade, or in a snapshot of a node that is not upgraded yet.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,7 +10,8 @@ use tokio::time::sleep;
 
 use crate::node::Node;
 use crate::store::{
-    Database, Generation, StorageError, catch_up_packages, catch_up_projects, catch_up_search,
+    Database, Generation, StorageError, catch_up_administrators, catch_up_packages,
+    catch_up_projects, catch_up_search,
 };
 
 /// Time between two looks for another generation of the state.
@@ -51,6 +52,12 @@ impl Node {
         }
         if let Some(time) = self.add_missing(live, catch_up_projects)? {
             tracing::info!(ms = time.as_millis(), "added missing rows of projects");
+        }
+        if let Some(time) = self.add_missing(live, catch_up_administrators)? {
+            tracing::info!(
+                ms = time.as_millis(),
+                "added missing rows of administrators"
+            );
         }
         Ok(())
     }

@@ -9,6 +9,7 @@ use cratekeeper_wire::pb::{event as pb, state};
 use cratekeeper_wire::{chain_hash, decode_event, encode_docs, leaf_hash, record_bytes};
 use prost::Message;
 
+use super::administrators;
 use super::error::{StorageError, too_new};
 use super::families::{Family, META_FORMAT, META_HEAD, format_of_level, numbered, version_key};
 use super::image_rows::project_image;
@@ -120,6 +121,7 @@ fn derive(
 ) -> Result<(), StorageError> {
     project(staged, stream, event, place)?;
     search_rows::follow(staged, place.sequence, stream, event)?;
+    administrators::follow(staged, place.sequence, stream, event)?;
     let origin = Origin {
         sequence: place.sequence,
         position: place.position,

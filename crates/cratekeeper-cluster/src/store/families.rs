@@ -52,6 +52,9 @@ pub(crate) enum Family {
     /// `project` → sequence of the newest event that these rows include · `project-release` ‖ 0 ‖ inverted time ‖ inverted sequence →
     /// `state.v1.ProjectReleaseRow` · `project-blob` ‖ 0 ‖ digest → time at which any image first had it · `project-issuer` ‖ 0 ‖ ID of a
     /// trusted pipeline → URL of its issuer. See `projects.rs`.
+    ///
+    /// `administrator` → sequence of the newest event that these rows include · `administrator` ‖ 0 ‖ login of an account that has ever had this
+    /// role → nothing. See `administrators.rs`.
     Meta,
     /// sequence → record, the bytes that are hashed. Never changed, never deleted.
     Events,
@@ -93,7 +96,7 @@ impl Family {
     ///
     /// To add rows to [`Family::Meta`], add their prefix here. If the history can already contain events for them, because older releases
     /// store these events, too, also add the missing rows in the background, as `catch_up` in `search_rows.rs` does.
-    pub(crate) const DERIVED: [(Family, &[u8]); 13] = [
+    pub(crate) const DERIVED: [(Family, &[u8]); 14] = [
         (Family::Chain, b""),
         (Family::Streams, b""),
         (Family::Heads, b""),
@@ -107,6 +110,7 @@ impl Family {
         (Family::Meta, META_PACKAGES),
         (Family::Meta, META_PUBLIC),
         (Family::Meta, META_PROJECTS),
+        (Family::Meta, META_ADMINISTRATORS),
     ];
 
     /// Returns whether the row with this key is in [`Family::DERIVED`].
@@ -155,6 +159,9 @@ pub(crate) const META_PUBLIC: &[u8] = b"public";
 
 /// This key is also the prefix of all keys of rows about projects.
 pub(crate) const META_PROJECTS: &[u8] = b"project";
+
+/// This key is also the prefix of all keys of rows about administrators.
+pub(crate) const META_ADMINISTRATORS: &[u8] = b"administrator";
 
 pub(crate) const PROJECT_RELEASES: &str = "project-release";
 pub(crate) const IMAGE_BLOBS: &str = "image-blob";
@@ -318,6 +325,11 @@ pub(crate) fn project_blob(digest: &ContentDigest) -> Vec<u8> {
 /// Key in [`Family::Meta`].
 pub(crate) fn project_issuer(trust: impl Display) -> Vec<u8> {
     named("project-issuer", &trust.to_string())
+}
+
+/// Key in [`Family::Meta`]. With an empty `login`, it is the prefix of all these keys.
+pub(crate) fn administrator(login: &str) -> Vec<u8> {
+    named("administrator", login)
 }
 
 /// Key in [`Family::Meta`].
