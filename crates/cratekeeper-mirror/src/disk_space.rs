@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_store::Store;
+use cratekeeper_store::{DiskCache, Store};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
@@ -27,6 +27,8 @@ pub struct DiskSpace {
     store: Store,
     /// With less free space, the node is not ready.
     reserve_bytes: u64,
+    /// A disk cache on the node's volume. It shrinks while other files grow, so its space counts as free.
+    yielding_cache: Option<DiskCache>,
     ledger: Mutex<Ledger>,
 }
 
@@ -74,12 +76,14 @@ impl DiskSpace {
         spool_dir: &Path,
         store: &Store,
         reserve_bytes: u64,
+        yielding_cache: Option<DiskCache>,
     ) -> Arc<DiskSpace> {
         Arc::new(DiskSpace {
             data_dir: data_dir.to_owned(),
             spool_dir: spool_dir.to_owned(),
             store: store.clone(),
             reserve_bytes,
+            yielding_cache,
             ledger: Mutex::default(),
         })
     }
@@ -200,7 +204,12 @@ impl DiskSpace {
     fn free_bytes(&self) -> u64 {
         let stats = rustix::fs::statvfs(&self.data_dir).ok();
         let known = stats.filter(|it| it.f_blocks > 0);
-        known.map_or(u64::MAX, |it| it.f_bavail.saturating_mul(it.f_frsize))
+        let free = known.map_or(u64::MAX, |it| it.f_bavail.saturating_mul(it.f_frsize));
+        free.saturating_add(
+            self.yielding_cache
+                .as_ref()
+                .map_or(0, DiskCache::used_bytes),
+        )
     }
 }
 

@@ -216,7 +216,7 @@ mod tests {
         let store = Store::disk(directory.join("store")).await;
         move || {
             let records = RecordStore::directory(directory.to_owned());
-            let disk = DiskSpace::new(directory, directory, &store, 0);
+            let disk = DiskSpace::new(directory, directory, &store, 0, None);
             StoredBytes::new(
                 records,
                 &UpstreamName::parse("x").unwrap(),

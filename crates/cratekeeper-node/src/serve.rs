@@ -1,6 +1,7 @@
 //! Runs one node: starts all its parts in order, owns every task, and stops them in reverse order.
 
 mod advisory_watch;
+mod cache;
 mod drain;
 mod founding;
 mod in_use;
@@ -38,7 +39,7 @@ use cratekeeper_services::problems::{FaultyCrates, KnownChoices};
 use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::running_requests::RunningRequests;
 use cratekeeper_services::webhooks::keep_delivering;
-use cratekeeper_store::Store;
+use cratekeeper_store::{DiskCache, Store};
 use cratekeeper_upstream::AdvisorySource;
 use cratekeeper_upstream::Upstream;
 use metrics_exporter_prometheus::PrometheusHandle;
@@ -51,6 +52,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use self::cache::CacheSpace;
 use self::drain::Drain;
 use self::ops::Ops;
 use self::removal::Removal;
@@ -118,7 +120,8 @@ impl Node {
             .with_context(|| {
                 format!("create the data directory {}", settings.data_dir.display())
             })?;
-        let store = open_store(&settings.tarballs).await?;
+        let uncached = open_store(&settings.tarballs).await?;
+        let (store, cache) = CacheSpace::open(&settings, uncached).await?;
         let restore = restoring::configured(&settings, &store).await?;
         let generates_token = restore.is_none() && founds_without_token(&settings.start);
         let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
@@ -137,11 +140,13 @@ impl Node {
         );
 
         let backup_status = BackupStatusCache::new(settings.backup.as_ref());
-        let app = new_app(&settings, &cluster, store);
+        let yielding_cache = cache.as_deref().and_then(CacheSpace::on_data_volume);
+        let app = new_app(&settings, &cluster, store, yielding_cache.clone());
         let drain = Arc::new(Drain::new(cluster.clone(), settings.drain));
         let ops = ops::router(Ops {
             cluster: cluster.clone(),
             store: app.store.clone(),
+            yielding_cache,
             metrics: metrics.clone(),
             drain: drain.clone(),
             data_dir: settings.data_dir.clone(),
@@ -159,6 +164,7 @@ impl Node {
             reconnect: listener.reconnect_signal(),
         };
         background.push(tokio::spawn(removal.watch()));
+        background.extend(cache.map(|it| tokio::spawn(it.keep_adjusting(cluster.clone()))));
         if generates_token {
             let (cluster, data_dir) = (cluster.clone(), settings.data_dir.clone());
             background.push(tokio::spawn(async move {
@@ -293,7 +299,7 @@ pub(crate) async fn simulate(
     let store = open_store(&settings.tarballs).await?;
     let restore = restore(&store);
     let cluster = Cluster::start(node_options(&settings, &store, restore)?).await?;
-    let app = new_app(&settings, &cluster, store);
+    let app = new_app(&settings, &cluster, store, None);
     let (freeing, stopped) = (Box::pin(sweep::free_space(Arc::clone(&app))), stop.clone());
     tokio::spawn(async move { stopped.run_until_cancelled(freeing).await });
     let router = router(app, BackupStatusCache::new(None), stop.clone());
@@ -302,7 +308,12 @@ pub(crate) async fn simulate(
     Ok(cluster)
 }
 
-fn new_app(settings: &Settings, cluster: &Cluster, store: Store) -> Arc<App> {
+fn new_app(
+    settings: &Settings,
+    cluster: &Cluster,
+    store: Store,
+    yielding_cache: Option<DiskCache>,
+) -> Arc<App> {
     let http = settings.http.clone();
     let downloads = Arc::new(Downloads::new(store.download_records()));
     downloads.answer_nodes(cluster);
@@ -324,6 +335,7 @@ fn new_app(settings: &Settings, cluster: &Cluster, store: Store) -> Arc<App> {
                 &http.spool_dir,
                 &store,
                 settings.disk_reserve_bytes,
+                yielding_cache,
             ),
             &http.registry_name,
             known_advisories(settings, &store),

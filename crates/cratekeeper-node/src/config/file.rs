@@ -17,6 +17,7 @@ pub(crate) struct ConfigFile {
     pub(super) ops: Ops,
     pub(super) cluster: Cluster,
     pub(super) tarballs: Tarballs,
+    pub(super) cache: Cache,
     pub(super) backup: Backup,
     pub(super) registry: Registry,
     pub(super) old_tokens: OldTokens,
@@ -324,6 +325,17 @@ impl Default for Tarballs {
             redirect_seconds: None,
         }
     }
+}
+
+/// Copies of downloaded files on the disk of this node. Only nodes with a bucket keep them.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Cache {
+    /// Directory for the copies, as an absolute path. No other node or program may use it. Default: `<data_dir>/cache`.
+    pub(super) directory: Option<String>,
+    /// Maximum size of the copies, in bytes. 0 turns the cache off. It shrinks if its volume runs short of space. Default: half of
+    /// the space that the volume can spare, up to 50 GiB.
+    pub(super) bytes_max: Option<u64>,
 }
 
 /// Automatic backups. The leader creates them.

@@ -41,6 +41,7 @@ pub(crate) struct Settings {
     /// How long a node without contact to a majority accepts tokens for reads.
     pub(crate) token_trust: Duration,
     pub(crate) tarballs: TarballSettings,
+    pub(crate) cache: CacheSettings,
     /// Registries that this one mirrors.
     pub(crate) upstreams: BTreeMap<UpstreamName, Upstream>,
     /// Where the leader reads advisories. `None` means that there are none.
@@ -99,6 +100,14 @@ pub(crate) enum StartSettings {
 pub(crate) enum TarballSettings {
     Disk(PathBuf),
     S3(S3Options),
+}
+
+/// The disk cache, which only a store in a bucket has.
+pub(crate) struct CacheSettings {
+    pub(crate) directory: PathBuf,
+    pub(crate) is_default_directory: bool,
+    /// `None` means that the size follows from the volume.
+    pub(crate) bytes_max: Option<u64>,
 }
 
 #[derive(Debug, Clone)]

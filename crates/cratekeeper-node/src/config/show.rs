@@ -37,7 +37,7 @@ fn add_words(name: &str, value: &Value, words: &mut Vec<String>) {
 }
 
 /// Keys that may differ between nodes, because they concern one node or only how it joined the cluster.
-const NODE_SPECIFIC_KEYS: [(&str, &[&str]); 5] = [
+const NODE_SPECIFIC_KEYS: [(&str, &[&str]); 6] = [
     ("node", &["data_dir", "name", "role"]),
     ("http", &["listen", "tls_certificate", "tls_key"]),
     (
@@ -51,6 +51,7 @@ const NODE_SPECIFIC_KEYS: [(&str, &[&str]); 5] = [
         ],
     ),
     ("ops", &["listen"]),
+    ("cache", &["directory", "bytes_max"]),
     (
         "cluster",
         &[

@@ -1,6 +1,7 @@
 //! Validates a configuration once. Every error names the key, its value and what is expected.
 
 mod backup;
+mod cache;
 mod cluster;
 mod docs;
 mod http;
@@ -57,6 +58,7 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
     let role = node::role(&config.node)?;
     let tarballs = tarballs::settings(&config.tarballs)?;
     let http = http::settings(config, &data_dir)?;
+    let backup = backup::settings(config, &tarballs)?;
     Ok(Settings {
         start: cluster::start(&config.cluster, &name, role)?,
         name,
@@ -82,7 +84,8 @@ fn settings(config: &ConfigFile) -> anyhow::Result<Settings> {
         ops_listen: address("ops.listen", &config.ops.listen)?,
         raft: cluster::raft(&config.cluster)?,
         token_trust: registry::token_trust(&config.registry)?,
-        backup: backup::settings(config, &tarballs)?,
+        cache: cache::settings(&config.cache, &data_dir, backup.as_ref())?,
+        backup,
         restore: backup::restore(config, &tarballs)?,
         tarballs,
         log: log::settings(&config.log)?,

@@ -83,6 +83,7 @@ const LEADER: &str = "on the leader";
 const TRACES: &str = "where traces are exported";
 const TLS: &str = "where TLS is on";
 const BACKUP: &str = "where backups are scheduled";
+const CACHE: &str = "on nodes with a disk cache";
 const WEBHOOKS: &str = "where webhooks are configured";
 const LIMIT: &str = "where requests are limited";
 const MIRROR: &str = "where other registries are mirrored";
@@ -486,7 +487,7 @@ const STORAGE: &[Metric] = &[
     gauge(
         "cratekeeper_data_disk_free_bytes",
         &[],
-        "Free space on the file system that holds the data directory.",
+        "Free space on the file system that holds the data directory. The space of a disk cache there counts as free.",
     ),
     gauge(
         "cratekeeper_data_bytes",
@@ -572,6 +573,42 @@ const TARBALLS: &[Metric] = &[
         &["outcome"],
         "Tarballs that could not be read completely: `corrupt` (checksum mismatch), `broken` (read error).",
     ),
+    counter(
+        "cratekeeper_disk_cache_requests_total",
+        &["outcome"],
+        "Reads through the disk cache: `hit`, `miss`, `shared` (the file was already being fetched), `bypass` (read from the bucket without a copy).",
+    )
+    .only(CACHE),
+    gauge(
+        "cratekeeper_disk_cache_used_bytes",
+        &[],
+        "Size of the copies in the disk cache.",
+    )
+    .only(CACHE),
+    gauge(
+        "cratekeeper_disk_cache_limit_bytes",
+        &[],
+        "Current limit of the disk cache. It falls when the volume runs short of space.",
+    )
+    .only(CACHE),
+    counter(
+        "cratekeeper_disk_cache_evictions_total",
+        &[],
+        "Copies that were deleted to keep the disk cache within its limit.",
+    )
+    .only(CACHE),
+    counter(
+        "cratekeeper_disk_cache_corrupt_copies_total",
+        &[],
+        "Corrupt copies that were found and deleted. Clients got the file from the bucket instead.",
+    )
+    .only(CACHE),
+    counter(
+        "cratekeeper_disk_cache_write_failures_total",
+        &[],
+        "Copies that could not be written to the disk.",
+    )
+    .only(CACHE),
     gauge(
         "cratekeeper_image_stored_bytes",
         &[],

@@ -6,11 +6,12 @@ use metrics_exporter_prometheus::PrometheusHandle;
 
 use super::samples::Samples;
 
-/// Returns all metrics as text.
+/// Returns all metrics as text. `cache_bytes` is the size of a disk cache on the volume of the data directory.
 pub(crate) async fn scrape(
     recorded: &PrometheusHandle,
     cluster: &Cluster,
     store: &Store,
+    cache_bytes: Option<u64>,
 ) -> String {
     let mut samples = Samples::default();
     let readiness = cluster.readiness();
@@ -21,7 +22,9 @@ pub(crate) async fn scrape(
     if let Ok(level) = cluster.feature_level() {
         samples.put("cratekeeper_feature_level", f64::from(level));
     }
-    node(&mut samples, &cluster.gauges().await);
+    let gauges = cluster.gauges().await;
+    node(&mut samples, &gauges);
+    data_volume(&mut samples, &gauges, cache_bytes);
     process(&mut samples);
     let mut text = recorded.render();
     samples.render(&mut text);
@@ -37,11 +40,17 @@ fn node(samples: &mut Samples, gauges: &Gauges) {
     for gauges in &gauges.databases {
         database(samples, gauges);
     }
+}
+
+fn data_volume(samples: &mut Samples, gauges: &Gauges, cache_bytes: Option<u64>) {
     if let Some(disk) = gauges.disk {
+        // The cache yields its space, so it must not fire alerts.
+        let free_bytes = disk.free_bytes.saturating_add(cache_bytes.unwrap_or(0));
         samples.put("cratekeeper_data_disk_size_bytes", disk.size_bytes as f64);
-        samples.put("cratekeeper_data_disk_free_bytes", disk.free_bytes as f64);
+        samples.put("cratekeeper_data_disk_free_bytes", free_bytes as f64);
     }
-    for (part, bytes) in &gauges.directories {
+    let cache = cache_bytes.map(|bytes| ("cache", bytes));
+    for (part, bytes) in gauges.directories.iter().chain(&cache) {
         samples.put_with("cratekeeper_data_bytes", &[("part", part)], *bytes as f64);
     }
 }

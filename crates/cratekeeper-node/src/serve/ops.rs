@@ -13,7 +13,7 @@ use axum::routing::{get, post};
 use cratekeeper_cluster::{Check, Cluster, RELEASE};
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_http::request::browser::is_from_page;
-use cratekeeper_store::Store;
+use cratekeeper_store::{DiskCache, Store};
 use metrics_exporter_prometheus::PrometheusHandle;
 use serde::Deserialize;
 use serde_json::json;
@@ -32,6 +32,8 @@ const DRAIN_SECONDS_MAX: u64 = 3600;
 pub(crate) struct Ops {
     pub(crate) cluster: Cluster,
     pub(crate) store: Store,
+    /// The disk cache, if it is on the volume of the data directory.
+    pub(crate) yielding_cache: Option<DiskCache>,
     pub(crate) metrics: PrometheusHandle,
     pub(crate) drain: Arc<Drain>,
     pub(crate) data_dir: PathBuf,
@@ -135,7 +137,8 @@ async fn version() -> Response {
 }
 
 async fn metrics(State(ops): State<Ops>) -> Response {
-    let text = scrape(&ops.metrics, &ops.cluster, &ops.store).await;
+    let cache_bytes = ops.yielding_cache.as_ref().map(DiskCache::used_bytes);
+    let text = scrape(&ops.metrics, &ops.cluster, &ops.store, cache_bytes).await;
     let content_type = "text/plain; version=0.0.4; charset=utf-8";
     ([(header::CONTENT_TYPE, content_type)], text).into_response()
 }

@@ -12,6 +12,7 @@ const PARTS: [Part; 10] = [
         part.node = all.node;
         part.cluster = all.cluster;
         part.peer = all.peer;
+        part.cache = all.cache;
     },
     |part, all| {
         part.http = all.http;
