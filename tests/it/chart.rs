@@ -1,6 +1,7 @@
 //! The Helm chart. Helm 3 and 4 render every scenario, and the result is checked as a whole. Invalid values are refused, and upgrades
 //! keep what must not change.
 
+mod cache;
 mod old_addresses;
 mod parents;
 mod rollback;

@@ -250,6 +250,13 @@ persistence:
     # -- What happens to the claims of removed replicas: `Retain` or `Delete`.
     whenScaled: Retain
 
+cache:
+  # -- Maximum size of the disk cache of each node, such as `40Gi`. `0` turns it off. Empty: half of what its volume can spare, up to 50Gi. In an emptyDir:
+  # 90 % of its `sizeLimit`, or else 2Gi.
+  size: ""
+  # -- Source of a separate volume for the cache, such as `ephemeral` or `emptyDir` (README, "Disk cache"). Empty: the volume of the node.
+  volume: {}
+
 # -- Resource requests and limits of a node. If you set a memory limit, use 1Gi or more.
 resources:
   requests:

@@ -14,6 +14,8 @@ metadata:
     helm.sh/chart: cratekeeper-VERSION
 data:
   cratekeeper.toml: |
+    [cache]
+    bytes_max = 2147483648
     [cluster]
     admin_login = "admin"
     admin_token_file = "/run/cratekeeper/admin/token"
@@ -211,6 +213,8 @@ spec:
         cratekeeper/role: voter
       annotations:
         cratekeeper/config: |
+          [cache]
+          bytes_max = 2147483648
           [cluster]
           admin_login = "admin"
           admin_token_file = "/run/cratekeeper/admin/token"

@@ -69,6 +69,7 @@ because other names would mean another CA. */}}
 {{- $_ := set $config "ops" (dict "listen" (printf "%s:9090" $listen)) -}}
 {{- $_ := set $config "log" (dict "format" .Values.log.format "level" .Values.log.level) -}}
 {{- $_ := set $config "tarballs" (include "cratekeeper.tarballsConfig" . | fromJson) -}}
+{{- with include "cratekeeper.cacheConfig" . | fromJson }}{{ $_ := set $config "cache" . }}{{ end -}}
 {{- with .Values.oldAddresses }}{{ $_ := set $config "registry" (dict "old_addresses" .) }}{{ end -}}
 {{- range $name, $keys := .Values.upstreams }}{{ $_ := set $config (printf "upstream.%s" $name) $keys }}{{ end -}}
 {{- range include "cratekeeper.identitySections" . | fromJsonArray }}{{ $_ := set $config .section .keys }}{{ end -}}

@@ -113,6 +113,10 @@ cratekeeper/role: {{ .role }}
 - name: data-ephemeral
   emptyDir: {}
 {{- end }}
+{{- with include "cratekeeper.cacheVolume" $root }}
+- name: cache
+  {{- . | nindent 2 }}
+{{- end }}
 {{- with $root.Values.extraVolumes }}
 {{ toYaml . }}
 {{- end }}
@@ -155,6 +159,10 @@ cratekeeper/role: {{ .role }}
 {{- if eq (include "cratekeeper.sharedDisk" $root) "yes" }}
 - name: tarballs
   mountPath: /var/lib/cratekeeper-tarballs
+{{- end }}
+{{- if include "cratekeeper.cacheVolume" $root }}
+- name: cache
+  mountPath: /var/cache/cratekeeper
 {{- end }}
 {{- with $root.Values.extraVolumeMounts }}
 {{ toYaml . }}
