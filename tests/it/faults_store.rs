@@ -71,14 +71,22 @@ async fn no_version_is_visible_without_its_tarball() {
     let mut slowest = Duration::ZERO;
     for round in rounds(1) {
         for (number, (kind, fault)) in FAULTS.into_iter().enumerate() {
+            // No node has a copy of these yet.
+            let unread = [&small, &large].map(|it| {
+                let mut package = it.clone();
+                package.name = format!("{}-{round}-{number}", it.name);
+                package
+            });
+            for package in &unread {
+                ground.publisher.publish(package).await.expect_ok(kind);
+            }
             faulty.harmed();
             faulty.fails(fault);
             let begun = format!("fault-{round}-{number}");
             let publishing = publish_many(&ground.publisher, &begun);
-            let readers = [
-                tokio::spawn(read_under_fault(ground.publisher.clone(), small.clone())),
-                tokio::spawn(read_under_fault(ground.publisher.clone(), large.clone())),
-            ];
+            let readers = unread
+                .clone()
+                .map(|package| tokio::spawn(read_under_fault(ground.publisher.clone(), package)));
             slowest = slowest.max(what_needs_no_tarball(&ground.publisher, round, number).await);
             for reader in readers {
                 reader.await.expect("no client gets wrong bytes");
@@ -90,6 +98,7 @@ async fn no_version_is_visible_without_its_tarball() {
             coverage.injected(kind);
             the_next_try_succeeds(&ground, &begun).await;
             ground.heals(3).await;
+            no_node_keeps_a_wrong_copy(&ground, &unread).await;
         }
     }
     ground.sound().await;
@@ -160,6 +169,17 @@ async fn read_under_fault(client: Client, package: Package) {
             && answer.status == 200
         {
             assert_eq!(answer.body, package.tarball(), "wrong bytes as if whole");
+        }
+    }
+}
+
+async fn no_node_keeps_a_wrong_copy(ground: &Ground, packages: &[Package]) {
+    for package in packages {
+        let tarball = package.tarball();
+        for place in 0..3 {
+            let node = ground.cluster.admin_at(place);
+            let read = node.download(&package.name, "1.0.0").await;
+            assert!(read.expect_ok(&package.name).body == tarball);
         }
     }
 }

@@ -17,6 +17,7 @@ mod connected_clients;
 mod containers;
 mod copied_nodes;
 mod debian_package;
+mod disk_cache;
 mod docs;
 mod docs_command;
 mod documentation;

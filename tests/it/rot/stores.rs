@@ -100,7 +100,9 @@ async fn a_corrupt_tarball_in_s3_is_never_delivered() {
     let mut dice = Rng::with_seed(seed("rot of tarballs in S3"));
     let scratch = Scratch::new();
     let (s3, store) = s3_store(&scratch).await;
-    let cluster = Setup::nodes(1).store(store).start_in(scratch).await;
+    // Copies on the node would hide the corruption.
+    let setup = Setup::nodes(1).set("cache.bytes_max", 0);
+    let cluster = setup.store(store).start_in(scratch).await;
     let packages = packages(8, &mut dice);
     publish_all(&cluster, &packages).await;
     let blocks = files_below(&s3.data());

@@ -55,6 +55,8 @@ pub enum StoreFault {
     FlippedBit,
     /// Returns another object: the last one that was read without a fault.
     AnotherObject,
+    /// Sends half of each tarball, and then nothing more.
+    StalledTarballs,
     /// Delays each upload of a tarball by this time.
     SlowUploads(Duration),
     /// This happens to the next call of this kind. After that there is no fault.
@@ -346,6 +348,12 @@ impl Shared {
                 let half = body.slice(..body.len() / 2);
                 let pieces = [Ok(Frame::data(half)), Err(broken("reset in a download"))];
                 let pieces = futures::stream::iter(pieces).boxed();
+                return Response::from_parts(parts, StreamBody::new(pieces).boxed_unsync());
+            }
+            StoreFault::StalledTarballs if path.ends_with(".crate") => {
+                self.count("stalled");
+                let half = futures::stream::iter([Ok(Frame::data(body.slice(..body.len() / 2)))]);
+                let pieces = half.chain(futures::stream::pending()).boxed();
                 return Response::from_parts(parts, StreamBody::new(pieces).boxed_unsync());
             }
             _ => {
