@@ -208,7 +208,7 @@ impl DiskSpace {
         free.saturating_add(
             self.yielding_cache
                 .as_ref()
-                .map_or(0, DiskCache::used_bytes),
+                .map_or(0, DiskCache::written_bytes),
         )
     }
 }

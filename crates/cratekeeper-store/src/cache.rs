@@ -49,6 +49,8 @@ static READS: Calls = Calls::new();
 static WRITES: Calls = Calls::new();
 /// Number of listed copies that are added to the index before hits get their turn.
 const LOAD_STEP: usize = 1024;
+/// How far running fills may exceed a limit that was lowered after their start.
+const EXCESS_BYTES_MAX: u64 = 64 << 20;
 
 /// The disk cache of a store in a bucket.
 #[derive(Debug, Clone)]
@@ -120,12 +122,25 @@ impl DiskCache {
         self.0.state.lock().index.used_bytes()
     }
 
+    /// Returns the space that the volume reports as used: without what unfinished copies have yet to write.
+    pub fn written_bytes(&self) -> u64 {
+        let state = self.0.state.lock();
+        let fills = state.fills.values();
+        let unfinished: u64 = fills.map(|fill| fill.progress.borrow().ready_bytes).sum();
+        state.index.complete_bytes() + unfinished
+    }
+
     /// Changes the limit, and evicts what exceeds it.
     pub fn set_limit(&self, limit_bytes: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.0.measures.limit_bytes.set(limit_bytes as f64);
             self.change(|state| state.index.set_limit(limit_bytes));
             self.trim().await;
+
+            let state = self.0.state.lock();
+            if state.index.used_bytes() > limit_bytes.saturating_add(EXCESS_BYTES_MAX) {
+                state.fills.values().for_each(Fill::ask_to_stop);
+            }
         })
     }
 

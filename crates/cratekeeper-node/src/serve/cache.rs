@@ -105,8 +105,8 @@ impl CacheSpace {
 
     async fn adjust(&self, state_bytes: u64) {
         if let Some(volume) = self.volume().await {
-            let used_bytes = self.cache.used_bytes();
-            let limit = self.rule.limit(volume, used_bytes, state_bytes);
+            let written_bytes = self.cache.written_bytes();
+            let limit = self.rule.limit(volume, written_bytes, state_bytes);
             self.cache.set_limit(limit).await;
         }
     }

@@ -137,7 +137,7 @@ async fn version() -> Response {
 }
 
 async fn metrics(State(ops): State<Ops>) -> Response {
-    let cache_bytes = ops.yielding_cache.as_ref().map(DiskCache::used_bytes);
+    let cache_bytes = ops.yielding_cache.as_ref().map(DiskCache::written_bytes);
     let text = scrape(&ops.metrics, &ops.cluster, &ops.store, cache_bytes).await;
     let content_type = "text/plain; version=0.0.4; charset=utf-8";
     ([(header::CONTENT_TYPE, content_type)], text).into_response()

@@ -84,9 +84,13 @@ impl Fill {
         Some((fill, handover))
     }
 
+    pub(super) fn ask_to_stop(&self) {
+        self.stop.notify_one();
+    }
+
     /// Returns when the fill has either deleted its file, or added it to the index.
     pub(super) async fn stop(mut self) {
-        self.stop.notify_one();
+        self.ask_to_stop();
         while self.progress.changed().await.is_ok() {}
     }
 }

@@ -51,7 +51,11 @@ impl Index {
     }
 
     pub(super) fn used_bytes(&self) -> u64 {
-        self.probation.space + self.protected.space + self.reserved_bytes
+        self.complete_bytes() + self.reserved_bytes
+    }
+
+    pub(super) fn complete_bytes(&self) -> u64 {
+        self.probation.space + self.protected.space
     }
 
     pub(super) fn checksums(&self) -> impl Iterator<Item = &Checksum> {

@@ -68,7 +68,7 @@ pub(super) fn lock(directory: &Path) -> Result<File, DirectoryError> {
 /// A cache has lost its mark if it was deleted while the node was running.
 fn is_part_of_cache(name: &str) -> bool {
     let is_folder_of_copies = name.len() == 2 && name.bytes().all(|it| it.is_ascii_hexdigit());
-    is_folder_of_copies || name.starts_with("PURGED") || [TAG_FILE, "lost+found"].contains(&name)
+    is_folder_of_copies || [TAG_FILE, "PURGED", "lost+found"].contains(&name)
 }
 
 #[cfg(test)]
