@@ -23,6 +23,7 @@ use super::process::{Process, free_address, listening};
 use super::report::{Demand, Row};
 use super::transfers::memory_of_transfers;
 use cratekeeper_bench::package::frame;
+use cratekeeper_bench::public_files::PublicFiles;
 use cratekeeper_bench::synthetic::token;
 
 const LAYERS: usize = 10;
@@ -92,8 +93,9 @@ struct Layer {
 }
 
 /// An image whose layers no registry has.
-struct Image {
+pub(crate) struct Image {
     name: String,
+    pub(crate) tag: String,
     layers: Vec<Layer>,
 }
 
@@ -102,7 +104,7 @@ impl Image {
         Image::with_layers_of(LAYER_BYTES, name, number)
     }
 
-    fn with_layers_of(layer_bytes: usize, name: &str, number: usize) -> Image {
+    pub(crate) fn with_layers_of(layer_bytes: usize, name: &str, number: usize) -> Image {
         let mut random = fastrand::Rng::with_seed(number as u64);
         let layers = (0..LAYERS).map(|_| {
             let mut bytes = vec![0; layer_bytes];
@@ -114,6 +116,7 @@ impl Image {
         });
         Image {
             name: name.to_owned(),
+            tag: "latest".to_owned(),
             layers: layers.collect(),
         }
     }
@@ -138,6 +141,24 @@ impl Image {
         Ok(())
     }
 
+    /// Adds it to a public registry, with and without the name of the upstream at the beginning of its own. Returns the paths of its blobs.
+    pub(crate) fn lay_out(&self, public: &PublicFiles) -> anyhow::Result<Vec<String>> {
+        let (_, at_upstream) = self.name.split_once('/').context("it has an upstream")?;
+        let (manifest, config) = (self.manifest_bytes(), config());
+        let blobs = || self.layers.iter().chain([&config]);
+        for name in [&self.name, at_upstream] {
+            for reference in [&self.tag, &digest(&manifest)] {
+                public.write(&format!("v2/{name}/manifests/{reference}"), &manifest)?;
+            }
+            for blob in blobs() {
+                public.write(&format!("v2/{name}/blobs/{}", blob.digest), &blob.bytes)?;
+            }
+        }
+        Ok(blobs()
+            .map(|blob| format!("/v2/{}/blobs/{}", self.name, blob.digest))
+            .collect())
+    }
+
     fn manifest_bytes(&self) -> Bytes {
         let described = |layer: &Layer, kind: &str| {
             serde_json::json!({
@@ -156,7 +177,7 @@ impl Image {
         manifest.to_string().into()
     }
 
-    async fn pull(&self, client: &mut Connection) -> anyhow::Result<()> {
+    pub(crate) async fn pull(&self, client: &mut Connection) -> anyhow::Result<()> {
         let accept = self.manifest();
         let (head, _) = client
             .send_typed(Method::GET, &accept, MANIFEST, Bytes::new())
@@ -171,7 +192,7 @@ impl Image {
     }
 
     fn manifest(&self) -> String {
-        format!("/v2/{}/manifests/latest", self.name)
+        format!("/v2/{}/manifests/{}", self.name, self.tag)
     }
 }
 

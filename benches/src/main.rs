@@ -1,6 +1,7 @@
 //! Compares Cratekeeper with its baselines and prints ratios. Both sides are measured alternately in one run, so that any
 //! disturbance affects both. See `benches/README.md`.
 
+mod bucket;
 mod client;
 mod distance;
 mod downloads;
@@ -8,6 +9,7 @@ mod etcd;
 mod full_size;
 mod garage;
 mod go;
+mod growth;
 mod haproxy;
 mod hits;
 mod images;
@@ -74,6 +76,10 @@ enum Part {
     Transfers,
     /// Downloads from the cache of one node with a bucket.
     Hits,
+    /// Real clients of five formats at three nodes with a bucket.
+    Bucket,
+    /// Downloads and searches of packages with very many versions.
+    Growth,
     /// Pushes and pulls of container images.
     Images,
     /// Pulls of public images through the mirror.
@@ -152,8 +158,17 @@ impl Effort {
         ours: impl Fn() -> anyhow::Result<f64>,
         theirs: impl Fn() -> anyhow::Result<f64>,
     ) -> anyhow::Result<Vec<(f64, f64)>> {
+        Effort::alternate_for(2 * self.rounds, ours, theirs)
+    }
+
+    /// Like [`Effort::alternate`], with this many pairs of rounds.
+    pub(crate) fn alternate_for(
+        pairs: usize,
+        ours: impl Fn() -> anyhow::Result<f64>,
+        theirs: impl Fn() -> anyhow::Result<f64>,
+    ) -> anyhow::Result<Vec<(f64, f64)>> {
         let mut rounds = Vec::new();
-        for _ in 0..2 * self.rounds {
+        for _ in 0..pairs {
             rounds.push((ours()?, theirs()?));
             let other = theirs()?;
             rounds.push((ours()?, other));
@@ -184,6 +199,8 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Writes => writes::measure(effort).await,
         Part::Transfers => transfers::measure(effort).await,
         Part::Hits => hits::measure(effort).await,
+        Part::Bucket => bucket::measure(effort).await,
+        Part::Growth => growth::measure(effort).await,
         Part::Images => images::measure(effort).await,
         Part::Pulls => images::cache::measure(effort).await,
         Part::Packages => packages::measure(effort).await,

@@ -4,6 +4,7 @@
 
 mod artifacts;
 pub mod company;
+pub mod past;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,9 +13,9 @@ use anyhow::Context;
 use bytes::Bytes;
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, Actor, Checksum, Claims, CrateEvent, CrateName, Dependency,
-    DependencyKind, Event, Feature, InstallationEvent, Login, NEWEST_LEVEL, OwnershipEvent,
-    RequestId, Role, Scope, StreamId, TokenId, TokenText, TrustId, TrustedPipeline, Version,
-    VersionFacts, index_path, render_index_line,
+    DependencyKind, Event, Feature, InstallationEvent, Login, NEWEST_LEVEL, ObjectId,
+    OwnershipEvent, RequestId, Role, Scope, StreamId, TokenId, TokenText, TrustId, TrustedPipeline,
+    Version, VersionFacts, index_path, render_index_line,
 };
 use cratekeeper_wire::backup::{MANIFEST, Manifest, SegmentBuilder};
 use cratekeeper_wire::{Append, CHAIN_START, decode_append, encode_append, record_bytes};
@@ -264,6 +265,14 @@ impl History {
             index_bytes,
         })
     }
+}
+
+/// Puts an object into a store that is a directory.
+fn store_object(store: &Path, object: ObjectId, bytes: &[u8]) -> anyhow::Result<()> {
+    let id = object.to_string();
+    let folder = store.join("images").join(&id[30..]);
+    std::fs::create_dir_all(&folder)?;
+    Ok(std::fs::write(folder.join(id), bytes)?)
 }
 
 /// Generates a version that is similar to the one before it, like in real crates: about six dependencies and a few features.

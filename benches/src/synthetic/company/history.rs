@@ -13,7 +13,7 @@ use cratekeeper_domain::{
 use fastrand::Rng;
 
 use super::{Company, DAYS, Dependency, client_name, is_project, random, repository, token_of};
-use crate::synthetic::{History, SEED};
+use crate::synthetic::{History, SEED, store_object};
 
 /// Content of all public files, and the one object that has it.
 const TARBALL: [u8; 1024] = [b't'; 1024];
@@ -66,10 +66,7 @@ impl Company {
 
     /// Puts the file of all public versions into a store that is a directory.
     pub fn store_tarball(store: &Path) -> anyhow::Result<()> {
-        let id = OBJECT.to_string();
-        let folder = store.join("images").join(&id[30..]);
-        std::fs::create_dir_all(&folder)?;
-        Ok(std::fs::write(folder.join(id), TARBALL)?)
+        store_object(store, OBJECT, &TARBALL)
     }
 
     /// Returns the versions by the day of their first download. For older ones, that is the day before the records begin.
