@@ -6,6 +6,7 @@ pub(crate) mod bad_files;
 mod bad_input;
 mod bad_lists;
 pub(crate) mod clients;
+mod copied_records;
 mod files;
 mod format;
 pub(crate) mod history;

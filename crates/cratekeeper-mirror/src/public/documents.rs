@@ -7,6 +7,7 @@ mod background;
 mod bundles;
 mod checking;
 mod circuit_breaker;
+mod copies;
 mod merging;
 mod probing;
 mod reading;

@@ -118,6 +118,9 @@ impl Checksums {
             return Ok(None);
         };
         let is_right = self.contains(&head, &record, Source::Upstream).await?;
+        if is_right {
+            self.storage.keep_copy(path, &stored);
+        }
         Ok(is_right.then_some((record, head)))
     }
 
@@ -182,6 +185,7 @@ impl Checksums {
         let path = tile.path(Tile::FULL);
         let stored = self.storage.get(&path).await?;
         if let Some(content) = stored.filter(|it| tile.is_in(parent, it)) {
+            self.storage.keep_copy(&path, &content);
             return Ok(content);
         }
         let content = self.required(&path, source).await?;

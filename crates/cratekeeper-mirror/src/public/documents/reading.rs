@@ -35,7 +35,7 @@ impl Documents {
         Box::pin(async move {
             let records = &self.0.checker.records;
             if let Reload::After(fresh_for) = reload
-                && records.in_memory(id).is_some()
+                && records.is_kept(id)
             {
                 if self.is_reload_due(id, fresh_for) {
                     records.start_loading(id);

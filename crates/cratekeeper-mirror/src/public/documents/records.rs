@@ -1,4 +1,4 @@
-//! Reads and writes the records of an upstream, which all nodes share. Those that were used last stay in memory.
+//! Reads and writes the records of an upstream, which all nodes share. Those that were used last stay in memory, and others on the disk.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, MutexGuard, watch};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::copies::{Copies, NamedEntry};
 use super::record::{Answers, Record, changed_ms};
 use crate::checks::Silence;
 use crate::failure::MirrorFailure;
@@ -38,7 +39,9 @@ struct Shared {
     store: Store,
     kept: Mutex<SizedCache<PublicId, Arc<Record>>>,
     answers: Mutex<SizedCache<PublicId, Answers>>,
+    copies: Copies,
     loading: SharedTasks<PublicId, Option<Found>>,
+    reading_copies: SharedTasks<PublicId, Option<Arc<Record>>>,
     /// Begins when a client has waited for a read without a result.
     silence: Silence,
     /// Begins with a slow failure.
@@ -62,7 +65,9 @@ impl Records {
             store: store.clone(),
             kept: Mutex::new(SizedCache::new(KEPT_BYTES_MAX)),
             answers: Mutex::new(SizedCache::new(ANSWERS_BYTES_MAX)),
+            copies: Copies::new(store),
             loading: SharedTasks::default(),
+            reading_copies: SharedTasks::default(),
             silence: Silence::default(),
             outage: Silence::default(),
             turns: std::array::from_fn(|_| Turn::default()),
@@ -77,6 +82,11 @@ impl Records {
 
     pub(super) fn in_memory(&self, id: &PublicId) -> Option<Arc<Record>> {
         self.0.kept.lock().get(id)
+    }
+
+    /// Returns whether [`Records::get`] may answer without the store.
+    pub(super) fn is_kept(&self, id: &PublicId) -> bool {
+        self.in_memory(id).is_some() || self.0.copies.has(id)
     }
 
     /// Returns whether a request has failed slowly in the last minute, and none has succeeded since.
@@ -112,13 +122,44 @@ impl Records {
         Ok(record.and_then(|bytes| changed_ms(&bytes).ok()))
     }
 
-    /// Returns the record from memory, or else from the store.
+    /// Returns the record from memory or the disk, or else from the store.
     pub(super) async fn get(&self, id: &PublicId) -> Found {
         if let Some(record) = self.in_memory(id) {
             return Ok(Some(record));
         }
+        if self.0.copies.has(id) {
+            let (records, wanted) = (self.clone(), id.clone());
+            let reports = self
+                .0
+                .reading_copies
+                .join(id.clone(), |reports| async move {
+                    reports.send_replace(records.read_copy(&wanted).await);
+                });
+            if let Some(record) = last_report(reports).await {
+                return Ok(Some(record));
+            }
+        }
+
         let found = last_report(self.start_loading(id)).await;
         found.unwrap_or_else(|| Err(failed(id, &"the task has ended")))
+    }
+
+    /// Brings a record back from the disk.
+    async fn read_copy(&self, id: &PublicId) -> Option<Arc<Record>> {
+        let (Entry { bytes, stamp }, wanted) = (self.0.copies.read(id).await?, id.clone());
+        let decoding = heavy(move || Record::decode(&wanted, &bytes, None));
+        let record = Arc::new(Record {
+            stamp: Some(stamp),
+            ..decoding.await.ok()?.ok()?
+        });
+
+        // What has arrived in the meantime is at least as new.
+        let (bytes, mut kept) = (record.bytes(), self.0.kept.lock());
+        kept.get(id).or_else(|| {
+            self.keep_answers(id, &record.answers);
+            kept.insert(id.clone(), Arc::clone(&record), bytes);
+            Some(record)
+        })
     }
 
     /// Reads the store in a task that all clients share.
@@ -176,14 +217,17 @@ impl Records {
         let Some(entry) = read.map_err(|error| failed(id, &with_causes(&error)))? else {
             return Ok(LoadedRecord::default());
         };
-        let stamp = Some(entry.stamp);
+        let stamp = Some(entry.stamp.clone());
         let known = before.as_ref().map(|it| Arc::clone(&it.document));
         let wanted = id.clone();
-        let decoding = heavy(move || Record::decode(&wanted, &entry.bytes, known));
+        let decoding = heavy(move || {
+            let decoded = Record::decode(&wanted, &entry.bytes, known);
+            decoded.map(|record| (record, NamedEntry::new(entry.bytes, entry.stamp)))
+        });
         let record = match decoding.await.map_err(|error| failed(id, &error))? {
-            Ok(mut record) => {
+            Ok((mut record, named)) => {
                 record.stamp.clone_from(&stamp);
-                Some(self.keep(id, record, before.as_ref()))
+                Some(self.keep(id, record, named, before.as_ref()))
             }
             Err(reason) => {
                 tracing::error!(%id, %reason, "the record of a public package is corrupt; the next answer of the upstream replaces it");
@@ -198,13 +242,16 @@ impl Records {
         let before = self.in_memory(id);
         let (record_store, name) = self.place(id);
         let bytes = record.encode().map_err(|error| failed(id, &error))?;
-        let replacing = record_store.replace(&name, bytes, record.stamp.as_ref());
-        match self.observe(replacing).await {
-            Ok(stamp) => record.stamp = Some(stamp),
+        let replacing = record_store.replace(&name, bytes.clone(), record.stamp.as_ref());
+        let stamp = match self.observe(replacing).await {
+            Ok(stamp) => stamp,
             Err(RecordStoreError::Changed(_)) => return Ok(None),
             Err(error) => return Err(failed(id, &with_causes(&error))),
-        }
-        Ok(Some(self.keep(id, record, before.as_ref())))
+        };
+
+        record.stamp = Some(stamp.clone());
+        let named = NamedEntry::new(bytes, stamp);
+        Ok(Some(self.keep(id, record, named, before.as_ref())))
     }
 
     async fn read(&self, id: &PublicId) -> Result<Option<Entry>, RecordStoreError> {
@@ -228,7 +275,13 @@ impl Records {
     }
 
     /// Keeps a record in memory, unless another task has brought a newer one since `before`. Returns the one that stays.
-    fn keep(&self, id: &PublicId, record: Record, before: Option<&Arc<Record>>) -> Arc<Record> {
+    fn keep(
+        &self,
+        id: &PublicId,
+        record: Record,
+        named: NamedEntry,
+        before: Option<&Arc<Record>>,
+    ) -> Arc<Record> {
         let bytes = record.bytes();
         let mut kept = self.0.kept.lock();
         let is_newer = |other: &Arc<Record>| {
@@ -237,6 +290,7 @@ impl Records {
         };
         kept.get(id).filter(is_newer).unwrap_or_else(|| {
             self.keep_answers(id, &record.answers);
+            self.0.copies.replace(id, named);
             let shared = Arc::new(record);
             kept.insert(id.clone(), Arc::clone(&shared), bytes);
             shared

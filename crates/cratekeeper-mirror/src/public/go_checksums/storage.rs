@@ -43,6 +43,11 @@ impl Storage {
         if let Some(content) = self.kept.lock().get(&path.to_owned()) {
             return Ok(Some(content));
         }
+        if let Some(content) = self.store.read_copy(self.key(path)).await {
+            self.remember(path, &content);
+            return Ok(Some(content));
+        }
+
         let (record_store, name) = self.place(path);
         let stored = record_store
             .content(&name)
@@ -51,11 +56,17 @@ impl Storage {
         Ok(stored.inspect(|content| self.remember(path, content)))
     }
 
+    /// Gives verified content to the disk cache. A corrupt copy would hide the repair of its record.
+    pub(super) fn keep_copy(&self, path: &str, content: &Bytes) {
+        self.store.keep_copy(self.key(path), content.clone());
+    }
+
     pub(super) async fn put(&self, path: &str, content: Bytes) -> Result<(), MirrorFailure> {
         let (record_store, name) = self.place(path);
         let written = record_store.put(&name, content.clone()).await;
         written.map_err(|error| self.failed(&error))?;
         self.remember(path, &content);
+        self.keep_copy(path, &content);
         Ok(())
     }
 
@@ -126,8 +137,12 @@ impl Storage {
         self.kept.lock().insert(path.to_owned(), exact, bytes);
     }
 
+    fn key(&self, path: &str) -> Checksum {
+        Checksum::of(format!("{:08x}/{path}", self.database).as_bytes())
+    }
+
     fn place(&self, path: &str) -> (RecordStore, String) {
-        let key = Checksum::of(format!("{:08x}/{path}", self.database).as_bytes());
+        let key = self.key(path);
         let record_store = self.store.metadata_records(&self.upstream, key.0[0]);
         (record_store, key.to_string())
     }

@@ -1,5 +1,5 @@
 //! Keeps the metadata of wheels, so that clients can lock while the upstream is down. They also read that of wheels which no one downloads.
-//! A record is the SHA-256 of the metadata, and then the metadata.
+//! A record is the SHA-256 of the metadata, and then the metadata. It never changes, so the disk cache can have a copy.
 
 use std::sync::Arc;
 
@@ -38,11 +38,19 @@ impl Records {
 
     /// Also returns `None` if the record is corrupt or the store fails, because the wheel has the same content.
     pub(super) async fn load(&self, key: Checksum) -> Option<Bytes> {
+        let copy = self.store.read_copy(key).await;
+        if let Some(metadata) = copy.and_then(|it| decode(&it)) {
+            self.remember(key, &metadata);
+            return Some(metadata);
+        }
+
         let read = self.record_store(key).get(&key.to_string()).await;
         let entry = read.inspect_err(|error| {
             tracing::warn!(upstream = %self.upstream, error = with_causes(error), "cannot read the metadata of a wheel from the store");
         });
-        let metadata = decode(&entry.ok()??.bytes)?;
+        let record = entry.ok()??.bytes;
+        let metadata = decode(&record)?;
+        self.store.keep_copy(key, record);
         self.remember(key, &metadata);
         Some(metadata)
     }
@@ -55,8 +63,12 @@ impl Records {
             return;
         }
         let (record_store, name) = (self.record_store(key), key.to_string());
-        match record_store.put(&name, encode(metadata)).await {
-            Ok(()) => self.stored.add(bytes),
+        let record = encode(metadata);
+        match record_store.put(&name, record.clone()).await {
+            Ok(()) => {
+                self.stored.add(bytes);
+                self.store.keep_copy(key, record);
+            }
             Err(error) => {
                 tracing::warn!(upstream = %self.upstream, error = with_causes(&error), "cannot store the metadata of a wheel");
             }
