@@ -2,6 +2,7 @@
 //! connections and their idle time, and closes them gracefully when the node stops.
 
 mod aliases;
+mod batching;
 mod connection;
 mod net;
 mod old_addresses;

@@ -17,11 +17,13 @@ use hyper_util::server::conn::auto;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_io_timeout::TimeoutWriter;
 use tokio_rustls::TlsAcceptor;
+use tokio_util::either::Either as EitherStream;
 use tokio_util::io::{InspectReader, InspectWriter};
 use tower::ServiceExt;
 
 use super::FastPath;
 use super::aliases::{IndexAliases, set_path};
+use super::batching::BatchingStream;
 use super::net::TcpStream;
 use super::old_addresses::OldAddresses;
 use super::open::Activity;
@@ -50,10 +52,18 @@ impl Connection {
         // Answers are small and written in one piece, so waiting for more data would only delay them.
         let _ = stream.set_nodelay(true);
         let Some(tls) = tls else {
-            return self.drive(stream).await;
+            return self.drive(stream, false).await;
         };
         match tokio::time::timeout(TLS_HANDSHAKE_TIMEOUT, tls.accept(stream)).await {
-            Ok(Ok(stream)) => self.drive(stream).await,
+            Ok(Ok(stream)) => {
+                let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
+                let secured = if is_http2 {
+                    EitherStream::Left(BatchingStream::new(stream))
+                } else {
+                    EitherStream::Right(stream)
+                };
+                self.drive(secured, is_http2).await;
+            }
             Ok(Err(error)) => {
                 tracing::debug!(peer = %self.peer, %error, "a TLS handshake failed");
             }
@@ -62,7 +72,7 @@ impl Connection {
     }
 
     /// Serves requests until the client is finished, the listener closes the connection, or the first request does not arrive in time.
-    async fn drive<S>(self, stream: S)
+    async fn drive<S>(self, stream: S, is_http2: bool)
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
@@ -101,7 +111,7 @@ impl Connection {
         let stream = InspectReader::new(Box::pin(stream), move |bytes| receiving.transfer(bytes));
         let stream = InspectWriter::new(stream, move |bytes| sending.transfer(bytes));
         // Upgrades are off: cargo offers `Upgrade: h2c` on plain text, and servers may ignore it.
-        let connection = builder(header_timeout)
+        let connection = builder(header_timeout, is_http2)
             .serve_connection(TokioIo::new(stream), service)
             .into_owned();
         let mut connection = Box::pin(connection);
@@ -134,7 +144,8 @@ fn simplify(uri: &mut Uri) {
     set_path(uri, &simple);
 }
 
-fn builder(header_timeout: Duration) -> auto::Builder<TokioExecutor> {
+/// Unless TLS has chosen HTTP/2, the first bytes of the client decide.
+fn builder(header_timeout: Duration, is_http2: bool) -> auto::Builder<TokioExecutor> {
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder
         .http1()
@@ -150,7 +161,11 @@ fn builder(header_timeout: Duration) -> auto::Builder<TokioExecutor> {
         // The default is too small for large identity tokens.
         .max_header_list_size(BUFFER_BYTES as u32)
         .adaptive_window(true);
-    builder
+    if is_http2 {
+        builder.http2_only()
+    } else {
+        builder
+    }
 }
 
 /// Resolves if no request arrived within `timeout`. The HTTP/1 header timeout only starts once the protocol is known. A client that
