@@ -7,7 +7,7 @@ mod history;
 mod large_layers;
 mod lost_answers;
 mod management;
-mod missing_objects;
+pub(crate) mod missing_objects;
 mod official_suite;
 mod pages;
 pub(crate) mod passing_time;

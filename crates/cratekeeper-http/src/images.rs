@@ -19,18 +19,14 @@ use axum::extract::{Extension, Path, Request, State};
 use axum::middleware::map_response;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
-use bytes::Bytes;
-use cratekeeper_base::SizedCache;
-use cratekeeper_domain::{ContentDigest, ImageName, ObjectId};
+use cratekeeper_domain::{ContentDigest, ImageName};
 use cratekeeper_formats::image::path::{self, Part};
 use cratekeeper_services::app::{App, ImageSettings};
 use http::header::ALLOW;
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method, StatusCode};
-use parking_lot::Mutex;
 
 use crate::error::ApiError;
-use crate::limits::IMAGE_MANIFESTS_KEPT_BYTES_MAX;
 use crate::response::package_requests::measured;
 use crate::response::set_header;
 use crate::uploads::{Turns, UploadSpace};
@@ -41,7 +37,6 @@ const CONTENT_DIGEST: HeaderName = HeaderName::from_static("docker-content-diges
 struct Images {
     settings: ImageSettings,
     space: UploadSpace,
-    manifests: Mutex<SizedCache<ObjectId, Bytes>>,
     /// Of blobs that are being joined from their parts.
     joined: Turns<(ImageName, ContentDigest)>,
 }
@@ -50,7 +45,6 @@ pub fn routes(settings: ImageSettings, space: UploadSpace) -> Router<Arc<App>> {
     let images = Images {
         settings,
         space,
-        manifests: Mutex::new(SizedCache::new(IMAGE_MANIFESTS_KEPT_BYTES_MAX)),
         joined: Turns::default(),
     };
     Router::new()

@@ -77,8 +77,6 @@ pub const IMAGE_UPLOADS_MAX: usize = (UPLOADS_MIB_MAX / IMAGE_UPLOAD_MIB) as usi
 pub(crate) const UPLOAD_SPACE_WAIT_MAX: Duration = Duration::from_secs(30);
 /// Clients should send parts of at least this size, in bytes.
 pub(crate) const IMAGE_PART_BYTES_MIN: u64 = 1024 * 1024;
-/// Maximum size of all manifests of images that stay in memory.
-pub(crate) const IMAGE_MANIFESTS_KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Maximum number of images whose blob a client gets without naming one of them. Reading limits can hide the first ones.
 pub(crate) const MOUNTED_FROM_MAX: usize = 100;
 /// Maximum number of images in which an upload looks for lost copies of its blob.
@@ -87,8 +85,8 @@ pub(crate) const REPAIRED_IMAGES_MAX: usize = 1000;
 pub(crate) const SAMPLED_IMAGES_MAX: usize = 8;
 /// Maximum number of objects about which one request asks the store at the same time.
 pub(crate) const OBJECT_CHECKS_MAX: usize = 16;
-/// How long `HEAD` for a manifest waits for the store.
-pub(crate) const MANIFEST_CHECK_TIME_MAX: Duration = Duration::from_secs(2);
+/// How long `HEAD` for a manifest or a cached blob waits for the store.
+pub(crate) const OBJECT_CHECK_TIME_MAX: Duration = Duration::from_secs(2);
 /// Maximum size of the annotations in a list of referrers. More follow on the next page.
 pub(crate) const REFERRERS_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum number of manifests that are read for such a list at the same time.

@@ -16,6 +16,7 @@ pub mod lookup;
 pub mod old_address;
 pub mod owners;
 pub mod paging;
+pub(crate) mod prefetch;
 pub(crate) mod probe;
 pub mod query;
 pub mod rate_limit;

@@ -1,5 +1,7 @@
 //! The store loses objects of images. Clients learn that they must send them again, and that repairs all images.
 
+use std::fs;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +15,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use super::{assert_explained, serving_images, small_image, small_index, token_for};
+use crate::packages::cached::copies;
 
 const BASE: &str = "team/base";
 /// Two hidden images. The first one shares the objects of [`BASE`], and the second one has its own.
@@ -43,19 +46,22 @@ async fn manifests_are_found_while_the_store_is_down() {
     let content = small_image(1);
     let pushed = registry.cluster.admin_at(0).image(BASE);
     pushed.push("1", &content).await;
-    registry.s3.as_mut().expect("a bucket").kill();
-    // This node has never asked the store about the image.
+    // This node has never asked the store whether the image exists.
     let image = registry.cluster.admin_at(1).image(BASE);
+    let cached = format!("blobs/{}", digest_of(&content.blobs[2]));
+    image.get(&cached).await.expect_ok("a layer");
+    registry.s3.as_mut().expect("a bucket").kill();
     let layer = digest_of(&content.blobs[1]);
     let path = format!("blobs/{layer}");
-    let (manifest, blob, mounted, tagged) = tokio::join!(
+    let (manifest, found, blob, mounted, tagged) = tokio::join!(
         image.head("manifests/1"),
+        image.head(&cached),
         image.head(&path),
         image.mount(&layer, Some(BASE)),
         image.push_manifest("2", &content),
     );
-    let statuses = [manifest, blob, mounted, tagged].map(|answer| answer.status);
-    assert_eq!(statuses, [200, 503, 503, 503]);
+    let statuses = [manifest, found, blob, mounted, tagged].map(|answer| answer.status);
+    assert_eq!(statuses, [200, 200, 503, 503, 503]);
 }
 
 /// The first node receives all images, and so remembers that their objects exist. Each case loses another layer.
@@ -77,7 +83,24 @@ async fn lost_objects(in_s3: bool) {
     a_new_image_repairs_its_base(&registry, &nodes[1], &content).await;
     every_kind_of_upload_repairs(&registry, &nodes, &content).await;
     a_push_repairs_a_manifest(&registry, &nodes).await;
+    if in_s3 {
+        a_push_repairs_a_cached_layer(&registry, &nodes).await;
+    }
     assert_explained(&registry.cluster).await;
+}
+
+async fn a_push_repairs_a_cached_layer(registry: &Registry, nodes: &[Client; 2]) {
+    let [pushed, cached] = nodes.each_ref().map(|node| node.image("team/cached"));
+    let content = small_image(77);
+    pushed.push("1", &content).await;
+    cached.assert_has("1", &content).await;
+    let layer = digest_of(&content.blobs[1]);
+    let lost = registry.delete_objects(&layer).await;
+    cached.assert_has("1", &content).await;
+
+    push_like_docker(&cached, &content).await;
+    let bytes = registry.store.object_bytes(&lost[0]).await;
+    assert!(bytes.expect("the bucket answers").is_some());
 }
 
 async fn a_push_repairs_hidden_images(
@@ -214,6 +237,22 @@ async fn restored_image(in_s3: bool) {
     image.assert_has("1", &content).await;
 }
 
+/// Returns direct access to the store in this bucket.
+pub(crate) async fn bucket(s3: &S3Server) -> Store {
+    let opening = Store::s3(S3Options {
+        bucket: s3.bucket(),
+        prefix: String::new(),
+        region: Some(s3.region()),
+        endpoint: Some(s3.endpoint()),
+        path_style: true,
+        credentials: Some((s3.key_id(), s3.secret())),
+        checksums: true,
+        timeout: TIMEOUT,
+        redirect: None,
+    });
+    opening.await.expect("a client")
+}
+
 impl Registry {
     async fn start(nodes: usize, in_s3: bool) -> Registry {
         let scratch = Scratch::new();
@@ -228,19 +267,8 @@ impl Registry {
             };
         }
         let s3 = S3Server::start(&scratch).await;
-        let opening = Store::s3(S3Options {
-            bucket: s3.bucket(),
-            prefix: String::new(),
-            region: Some(s3.region()),
-            endpoint: Some(s3.endpoint()),
-            path_style: true,
-            credentials: Some((s3.key_id(), s3.secret())),
-            checksums: true,
-            timeout: TIMEOUT,
-            redirect: None,
-        });
         Registry {
-            store: opening.await.expect("a client"),
+            store: bucket(&s3).await,
             cluster: setup.store(s3.store()).start_in(scratch).await,
             s3: Some(s3),
         }
@@ -263,8 +291,18 @@ impl Registry {
         objects
     }
 
-    /// Deletes the objects with this digest, and returns them.
+    /// Deletes the objects with this digest and their cached copies, and returns the objects.
     async fn lose(&self, digest: &str) -> Vec<ObjectId> {
+        let is_copy = |file: &PathBuf| {
+            file.file_stem().and_then(|it| it.to_str()) == digest.strip_prefix("sha256:")
+        };
+        for copy in self.cluster.nodes.iter().flat_map(copies).filter(is_copy) {
+            fs::remove_file(copy).expect("the cache is writable");
+        }
+        self.delete_objects(digest).await
+    }
+
+    async fn delete_objects(&self, digest: &str) -> Vec<ObjectId> {
         let objects = self.objects_of(digest).await;
         assert!(!objects.is_empty(), "no event names {digest}");
         for object in &objects {

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use cratekeeper_formats::maven::hash;
 use cratekeeper_formats::public::Algorithm;
 use cratekeeper_tests::{
-    BEFORE_FALLBACK, Client, Cluster, MavenUpstream, Reply, UpstreamFault, wait_until,
-    wait_until_within,
+    BEFORE_FALLBACK, Client, Cluster, MavenUpstream, Reply, S3Server, Scratch, UpstreamFault,
+    wait_until, wait_until_within,
 };
 use reqwest::Method;
 use tokio::sync::Notify;
 
 use super::{get, listed, mirroring_maven, path};
-use crate::packages::{objects_in, store_of};
+use crate::images::missing_objects::bucket;
 use crate::public::recorded;
 
 const FOLDER: &str = "org/example/Lib";
@@ -73,10 +73,14 @@ async fn maven_files_are_verified_and_outlast_the_upstream() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn prefetch_repairs_lost_files_that_builds_get_from_memory() {
-    let upstream = MavenUpstream::start().await;
+async fn prefetch_repairs_lost_files_that_builds_get_from_the_cache() {
+    let (upstream, scratch) = (MavenUpstream::start().await, Scratch::new());
+    let s3 = S3Server::start(&scratch).await;
     upstream.publish(LIB, &[]);
-    let mut cluster = mirroring_maven(1, &upstream).start().await;
+    let mut cluster = mirroring_maven(1, &upstream)
+        .store(s3.store())
+        .start_in(scratch)
+        .await;
     let jars = [
         ("-small.jar", vec![1; 3_000]),
         ("-large.jar", vec![2; 600_000]),
@@ -88,7 +92,7 @@ async fn prefetch_repairs_lost_files_that_builds_get_from_memory() {
     });
     let lock = cluster.scratch.path().join("checksums-central.sha256");
     fs::write(&lock, lines.concat()).expect("the directory is writable");
-    let (admin, store) = (cluster.admin(), store_of(&cluster));
+    let (admin, store) = (cluster.admin(), bucket(&s3).await);
     let download = async || {
         for (ending, bytes) in &jars {
             assert!(get(&admin, LIB, ending).await.body == *bytes, "{ending}");
@@ -99,10 +103,11 @@ async fn prefetch_repairs_lost_files_that_builds_get_from_memory() {
     restart(&mut cluster).await;
     download().await;
 
-    let objects = objects_in(&store);
+    let stored = async || store.list_objects(None).await.expect("the bucket answers");
+    let objects = stored().await;
     assert_eq!(objects.len(), jars.len());
     for object in &objects {
-        fs::remove_file(store.join("images").join(object)).expect("the store is writable");
+        store.delete_object(object).await.expect("a deletion");
     }
     let requests = || upstream.files.count(|it| it.ends_with(".jar"));
     let before = requests();
@@ -111,7 +116,10 @@ async fn prefetch_repairs_lost_files_that_builds_get_from_memory() {
     cluster
         .command(&["upstream", "prefetch", &lock.to_string_lossy()])
         .await;
-    let are_back = async || objects_in(&store).is_superset(&objects);
+    let are_back = async || {
+        let now = stored().await;
+        objects.iter().all(|object| now.contains(object))
+    };
     wait_until("the lost objects are back", are_back).await;
 }
 

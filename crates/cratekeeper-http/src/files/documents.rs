@@ -3,7 +3,6 @@
 //! A document is rendered for the first client that asks for it after a change, and stays in memory. Its ETag contains the position of the package, as
 //! for index files. So a client never gets an older document than one that it has seen: a node that is behind waits for the newer one.
 
-use std::ops::Range;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use axum::body::Body;
@@ -15,7 +14,7 @@ use cratekeeper_domain::{Checksum, Format, PackageId, PackagePart, PublishedFile
 use cratekeeper_formats::image::range::RangeRequest;
 use cratekeeper_formats::package::PackageListing;
 use cratekeeper_services::app::ReadAccess;
-use futures::{StreamExt, TryStreamExt, future};
+use futures::TryStreamExt;
 use http::header::{
     ACCEPT_RANGES, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED, VARY,
 };
@@ -341,16 +340,11 @@ async fn send(
             RangeRequest::Nothing => return Ok(no_such_part(bytes)),
         };
         // These clients were not tested with redirects to the store.
-        let stream = app.store.read_file(file.into()).await?;
+        let (_, stream) = app.store.read_cached(file.into(), part.clone()).await?;
         let checksum = file.checksum;
         let stream = stream.inspect_err(move |error| {
             // The status is already sent. The connection closes before the announced length, and clients try again.
             tracing::error!(%checksum, %error, "a download broke off");
-        });
-        let wanted = part.clone().unwrap_or(0..bytes);
-        let stream = stream.scan(wanted, |wanted, piece| {
-            let is_done = wanted.end == 0;
-            future::ready((!is_done).then(|| piece.map(|piece| cut(wanted, &piece))))
         });
         content(Body::from_stream(stream), part, bytes)
     };
@@ -366,35 +360,9 @@ async fn send(
     Ok(response)
 }
 
-/// Returns the wanted part of the next piece of a file. `wanted` begins at this piece, and afterwards at the one after it.
-fn cut(wanted: &mut Range<u64>, piece: &Bytes) -> Bytes {
-    let bytes = piece.len() as u64;
-    let place = |at: u64| usize::try_from(at.min(bytes)).unwrap_or(piece.len());
-    let part = piece.slice(place(wanted.start)..place(wanted.end));
-    *wanted = wanted.start.saturating_sub(bytes)..wanted.end.saturating_sub(bytes);
-    part
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_part_of_a_file_can_begin_and_end_in_any_piece() {
-        let file = Bytes::from_static(b"0123456789");
-        for pieces in [1, 3, 10] {
-            for wanted in [0..10, 0..1, 2..7, 9..10, 3..6] {
-                let (mut left, mut sent) = (wanted.clone(), Vec::new());
-                for piece in file.chunks(pieces) {
-                    sent.extend(cut(&mut left, &Bytes::copy_from_slice(piece)));
-                }
-                let expected =
-                    usize::try_from(wanted.start).unwrap()..usize::try_from(wanted.end).unwrap();
-                assert_eq!(sent, file[expected], "{wanted:?}");
-                assert_eq!(left.end, 0);
-            }
-        }
-    }
 
     #[test]
     fn the_same_document_has_the_same_hash_at_every_position() {

@@ -145,8 +145,8 @@ async fn hidden_retractions(
     let (store, stored) = (&request.app.store, StoredFile::from(&known.file));
     let mut go_mod = Vec::new();
     // The sweep deletes such a file if it retracts nothing, and backups of 0.4.0 can lack it.
-    if store.has_file(stored).await? {
-        let mut pieces = store.read_file(stored).await?;
+    if store.cached_bytes(stored).is_some() || store.has_file(stored).await? {
+        let (_, mut pieces) = store.read_cached(stored, None).await?;
         while let Some(piece) = pieces.try_next().await? {
             go_mod.extend_from_slice(&piece);
         }

@@ -9,8 +9,8 @@ use futures::StreamExt;
 use http::header::{ACCEPT_RANGES, CONTENT_TYPE, ETAG};
 use http::{HeaderMap, Method};
 
-use super::content::read;
-use super::repair::lost;
+use super::content::read_cached;
+use super::repair::must_have_content;
 use super::{CONTENT_DIGEST, ImageRequest, manifests};
 use crate::error::{ApiError, accepted, not_modified, temporarily_at};
 use crate::request::lookup;
@@ -18,7 +18,6 @@ use crate::request::lookup::images::find_in;
 use crate::response::caching::revalidated;
 use crate::response::ranges::{content, no_such_part, wanted_part};
 use crate::response::{etag, set_header};
-use crate::uploads::missing::is_missing;
 
 pub(super) async fn pull(mut request: ImageRequest, digest: &str) -> Result<Response, ApiError> {
     let reader = request.reader().await?;
@@ -38,8 +37,8 @@ pub(super) async fn pull(mut request: ImageRequest, digest: &str) -> Result<Resp
     let found = found.filter(|blob| !is_head || blob.is_offered(app.cluster.time_ms()));
     let blob = found
         .ok_or_else(|| ApiError::missing(format!("the image `{image}` has no blob {digest}")))?;
-    if is_head && is_missing(app, blob.object, blob.bytes).await? {
-        return Err(lost("blob", &digest));
+    if is_head {
+        must_have_content(app, &digest, &blob).await?;
     }
     let etag = format!("\"{digest}\"");
     let mut response = if etag::matches(&head.headers, &etag) {
@@ -97,11 +96,8 @@ async fn send(
         RangeRequest::Part(part) => Some(part),
         RangeRequest::Nothing => return Ok(no_such_part(bytes)),
     };
-    // Clients verify what they put together.
-    let checksum = digest.checksum().filter(|_| part.is_none());
     let object = blob.object;
-    let range = part.clone().unwrap_or(0..bytes);
-    let pieces = read(app, object, range, checksum).await?;
+    let pieces = read_cached(app, object, bytes, digest, part.clone()).await?;
     let stream = pieces.inspect(move |piece| {
         if let Err(error) = piece {
             // The status is already sent. The connection closes before the announced length, and clients try again.

@@ -8,7 +8,7 @@ use cratekeeper_domain::{
 };
 use cratekeeper_formats::image::hash::{ContentHasher, matches};
 use cratekeeper_services::app::App;
-use cratekeeper_store::{ChunkStream, Item, ObjectWriter, StoreError};
+use cratekeeper_store::{ChunkStream, Item, ObjectWriter, StoreError, StoredFile};
 use futures::TryStreamExt;
 
 use super::Images;
@@ -96,7 +96,7 @@ impl NewContent {
 
     /// Adds the bytes of a blob. Does not verify them, because the client has sent the digest of the whole.
     pub(super) async fn copy(&mut self, app: &App, blob: &StoredBlob) -> Result<(), ApiError> {
-        let mut pieces = read(app, blob.object, 0..blob.bytes, None).await?;
+        let mut pieces = read(app, blob.object, 0..blob.bytes).await?;
         while let Some(piece) = pieces.try_next().await? {
             self.write(piece).await?;
         }
@@ -137,18 +137,44 @@ pub(super) fn must_fit(bytes: u64, bytes_max: u64) -> Result<(), ApiError> {
     Err(Rejection::new(RejectionKind::TooLarge, sentence).into())
 }
 
-/// Reads a range of an object. If the store has lost it, the node no longer reports that it exists.
+/// Reads a range of an object from the store itself, and does not verify it.
 pub(super) async fn read(
     app: &App,
     object: ObjectId,
     range: Range<u64>,
-    checksum: Option<Checksum>,
 ) -> Result<ChunkStream, StoreError> {
-    let opened = app.store.read_object(&object, range, checksum).await;
-    if matches!(opened, Err(StoreError::Absent(_) | StoreError::Corrupt(_))) {
+    let opened = app.store.read_object(&object, range, None).await;
+    opened.inspect_err(|error| note_loss(app, object, error))
+}
+
+/// Reads a blob or a manifest for a client, or a part of it. The disk cache only has content whose digest is a SHA-256.
+pub(super) async fn read_cached(
+    app: &App,
+    object: ObjectId,
+    bytes: u64,
+    digest: &ContentDigest,
+    part: Option<Range<u64>>,
+) -> Result<ChunkStream, StoreError> {
+    let Some(checksum) = digest.checksum() else {
+        return read(app, object, part.unwrap_or(0..bytes)).await;
+    };
+    let file = StoredFile::in_object(checksum, object, bytes);
+    let opened = app.store.read_cached(file, part).await;
+    let (_, pieces) = opened.inspect_err(|error| note_loss(app, object, error))?;
+    Ok(pieces)
+}
+
+/// If the store has lost an object, the node no longer reports that it exists.
+fn note_loss(app: &App, object: ObjectId, error: &StoreError) {
+    if matches!(error, StoreError::Absent(_) | StoreError::Corrupt(_)) {
         forget(app, object);
     }
-    opened
+}
+
+/// Returns the checksum by which caches in memory know the content with this digest.
+pub fn cache_key(digest: &ContentDigest) -> Checksum {
+    let hashed = || Checksum::of(digest.as_bytes());
+    digest.checksum().unwrap_or_else(hashed)
 }
 
 /// Reads a whole object into memory, and verifies it.
@@ -158,7 +184,7 @@ pub async fn read_small(
     bytes: u64,
     digest: &ContentDigest,
 ) -> Result<Bytes, ApiError> {
-    let mut pieces = read(app, object, 0..bytes, None).await?;
+    let mut pieces = read_cached(app, object, bytes, digest, None).await?;
     let mut whole = BytesMut::new();
     while let Some(piece) = pieces.try_next().await? {
         whole.extend_from_slice(&piece);

@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use url::form_urlencoded;
 
 use super::client::Reader;
+use super::manifests::text_of;
 use super::{ImageRequest, measured};
 use crate::error::ApiError;
 use crate::limits::{LIST_ITEMS_MAX, MANIFESTS_READ_MAX, REFERRERS_BYTES_MAX, REFERRERS_READ_MAX};
@@ -187,7 +188,7 @@ async fn describe_one(
     request: &ImageRequest,
     StoredManifest { manifest, .. }: StoredManifest,
 ) -> Result<(ContentDigest, Value), ApiError> {
-    let text = request.images.text_of(&request.app, &manifest).await?;
+    let text = text_of(&request.app, &manifest).await?;
     let mut descriptor = json!({
         "mediaType": manifest.media_type.as_str(),
         "digest": manifest.digest.to_string(),

@@ -21,7 +21,7 @@ use http::{HeaderName, HeaderValue, Method};
 
 use super::content::read_small;
 use super::repair::{must_have_parts, must_have_text, repair_manifest};
-use super::{CONTENT_DIGEST, ImageRequest, Images};
+use super::{CONTENT_DIGEST, ImageRequest};
 use crate::error::{ApiError, accepted, created, not_modified};
 use crate::limits::MANIFESTS_READ_MAX;
 use crate::request::body::IncomingBody;
@@ -42,11 +42,7 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
     let reader = request.reader().await?;
     let reference = Reference::parse(reference)?;
     let ImageRequest {
-        app,
-        images,
-        image,
-        head,
-        ..
+        app, image, head, ..
     } = &request;
     let find = |cluster: &Cluster| find(cluster, image, &reference);
     let found = find_in(app, &reader.visibility, image, find).await?;
@@ -77,7 +73,7 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
         let body = if is_head {
             Body::empty()
         } else {
-            images.text_of(app, &known.manifest).await?.into()
+            text_of(app, &known.manifest).await?.into()
         };
         let mut response = Response::new(body);
         let bytes = HeaderValue::from(known.manifest.bytes);
@@ -138,23 +134,9 @@ fn find(
     cluster.image_manifest(image, &digest)
 }
 
-impl Images {
-    /// Returns the text of a manifest, exactly as it was pushed.
-    pub(super) async fn text_of(
-        &self,
-        app: &App,
-        manifest: &ImageManifest,
-    ) -> Result<Bytes, ApiError> {
-        let object = manifest.object;
-        let kept = self.manifests.lock().get(&object);
-        if let Some(text) = kept {
-            return Ok(text);
-        }
-        let text = read_small(app, object, manifest.bytes, &manifest.digest).await?;
-        let mut kept = self.manifests.lock();
-        kept.insert(object, text.clone(), text.len());
-        Ok(text)
-    }
+/// Returns the text of a manifest, exactly as it was pushed.
+pub(super) async fn text_of(app: &App, manifest: &ImageManifest) -> Result<Bytes, ApiError> {
+    read_small(app, manifest.object, manifest.bytes, &manifest.digest).await
 }
 
 pub(super) async fn push(

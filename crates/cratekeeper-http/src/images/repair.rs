@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_domain::{ContentDigest, ImageManifest, ImageName, ObjectId};
+use cratekeeper_domain::{ContentDigest, ImageManifest, ImageName, ObjectId, StoredBlob};
 use cratekeeper_formats::image::hash::ContentHasher;
 use cratekeeper_services::app::App;
-use cratekeeper_store::{Item, ObjectWriter, StoreError};
+use cratekeeper_store::{Item, ObjectWriter, StoreError, StoredFile};
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::task::yield_now;
 use tokio::time::timeout;
@@ -18,13 +18,13 @@ use super::ImageRequest;
 use super::content::{NewBlob, read};
 use crate::error::ApiError;
 use crate::limits::{
-    MANIFEST_CHECK_TIME_MAX, OBJECT_CHECKS_MAX, REPAIRED_IMAGES_MAX, SAMPLED_IMAGES_MAX,
+    OBJECT_CHECK_TIME_MAX, OBJECT_CHECKS_MAX, REPAIRED_IMAGES_MAX, SAMPLED_IMAGES_MAX,
 };
 use crate::uploads::missing::{forget, is_missing};
 use crate::uploads::stopped;
 
 /// Returns the answer for a blob or manifest whose object is missing.
-pub(super) fn lost(what: &str, digest: &ContentDigest) -> ApiError {
+fn lost(what: &str, digest: &ContentDigest) -> ApiError {
     ApiError::missing(format!(
         "the {what} {digest} is missing from the registry's store; push it again"
     ))
@@ -34,10 +34,33 @@ pub(super) fn lost(what: &str, digest: &ContentDigest) -> ApiError {
 /// its manifest, and must still start pods then.
 pub(super) async fn must_have_text(app: &App, manifest: &ImageManifest) -> Result<(), ApiError> {
     let asked = is_missing(app, manifest.object, manifest.bytes);
-    match timeout(MANIFEST_CHECK_TIME_MAX, asked).await {
+    match timeout(OBJECT_CHECK_TIME_MAX, asked).await {
         Ok(Ok(true)) => Err(lost("manifest", &manifest.digest)),
         Ok(Ok(false) | Err(_)) | Err(_) => Ok(()),
     }
+}
+
+/// Fails if the store lacks a blob, even one in the disk cache, because a push skips the blobs that it finds. The copy only counts while the
+/// store does not answer. No push can succeed then.
+pub(super) async fn must_have_content(
+    app: &App,
+    digest: &ContentDigest,
+    blob: &StoredBlob,
+) -> Result<(), ApiError> {
+    let is_cached = digest.checksum().is_some_and(|checksum| {
+        let file = StoredFile::in_object(checksum, blob.object, blob.bytes);
+        app.store.cached_bytes(file).is_some()
+    });
+    let asked = is_missing(app, blob.object, blob.bytes);
+    let is_lost = if is_cached {
+        matches!(timeout(OBJECT_CHECK_TIME_MAX, asked).await, Ok(Ok(true)))
+    } else {
+        asked.await?
+    };
+    if is_lost {
+        return Err(lost("blob", digest));
+    }
+    Ok(())
 }
 
 /// Fails if the store lacks a blob or manifest that this manifest names. The leader decides about those that the image does not have.
@@ -208,7 +231,7 @@ async fn missing_among(
 async fn copy(app: &App, blob: &NewBlob, to: ObjectId) -> Result<(), ApiError> {
     let mut writer = app.store.copy_object(to, &app.settings.spool_dir).await?;
     let mut hasher = ContentHasher::like(&blob.digest);
-    let mut pieces = read(app, blob.object, 0..blob.bytes, None).await?;
+    let mut pieces = read(app, blob.object, 0..blob.bytes).await?;
     while let Some(piece) = pieces.try_next().await? {
         hasher.update(&piece);
         writer.write(piece).await?;

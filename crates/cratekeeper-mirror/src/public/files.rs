@@ -1,7 +1,6 @@
 //! Finds the files of public packages: in the store, or else in the upstream. All clients that need the same file share one fetch.
 
 mod accepting;
-mod archives;
 mod fetching;
 mod gem;
 mod hashes;
@@ -14,11 +13,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub use accepting::CurrentFile;
-use archives::Archives;
 use bytes::Bytes;
 use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::{Cluster, ExecuteError};
-use cratekeeper_domain::{Checksum, FetchedFile, Format, ObjectId, PublicFile, PublicId};
+use cratekeeper_domain::{Checksum, FetchedFile, Format, PublicFile, PublicId};
 use cratekeeper_formats::public::Algorithm;
 use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
@@ -26,7 +24,8 @@ use fetching::FileRequest;
 use futures::future::BoxFuture;
 use hashes::HASHES_BYTES_MAX;
 use parking_lot::Mutex;
-use stored::{Lack, SMALL_FILES_BYTES_MAX};
+use stored::Lack;
+pub use stored::ReadFrom;
 
 use super::PublicMirror;
 use super::probes::Prober;
@@ -52,9 +51,6 @@ pub struct Files {
     running_metadata: SharedTasks<Checksum, Option<Result<Bytes, MirrorFailure>>>,
     /// By the SHA-256 of the file, so no entry can be outdated.
     hashes: Mutex<SizedCache<(Checksum, Algorithm), String>>,
-    /// The verified content of small objects.
-    small: Mutex<SizedCache<ObjectId, Bytes>>,
-    archives: Archives,
 }
 
 /// The wanted bytes of a file, and its whole size if that is known.
@@ -77,8 +73,6 @@ impl Files {
             running: SharedTasks::default(),
             storing: StoreScheduler::default(),
             hashes: Mutex::new(SizedCache::new(HASHES_BYTES_MAX)),
-            small: Mutex::new(SizedCache::new(SMALL_FILES_BYTES_MAX)),
-            archives: Archives::default(),
             uses: Uses::new(cluster.clone(), Arc::clone(&stored)),
             metadata: metadata::Records::new(name, store, Arc::clone(&stored)),
             running_metadata: SharedTasks::default(),
@@ -133,7 +127,7 @@ impl Files {
         self.stored.add(bytes);
     }
 
-    /// Records uses and used space, and frees memory. Never returns.
+    /// Records uses and used space. Never returns.
     pub(super) async fn maintain(&self) {
         let sharing = async {
             loop {
@@ -141,11 +135,7 @@ impl Files {
                 tokio::time::sleep(SHARE_INTERVAL).await;
             }
         };
-        tokio::join!(
-            sharing,
-            self.uses.keep_recording(),
-            self.archives.keep_clearing()
-        );
+        tokio::join!(sharing, self.uses.keep_recording());
     }
 
     /// Records the files that this node has fetched and stored.
@@ -172,6 +162,7 @@ impl PublicMirror {
         id: &'a PublicId,
         name: &'a str,
         part: Option<Range<u64>>,
+        from: ReadFrom,
     ) -> BoxFuture<'a, Result<OpenFile, MirrorFailure>> {
         Box::pin(async move {
             // A fetch makes its file known before it ends. In this order, no client misses both.
@@ -181,7 +172,7 @@ impl PublicMirror {
                 None => {
                     let known = self.files.known(id, name)?;
                     let lack = match &known {
-                        Some(file) => match self.read_stored(id, file, part.clone()).await {
+                        Some(file) => match self.read_stored(id, file, part.clone(), from).await {
                             Ok(open) => return Ok(open),
                             Err(lack) => lack,
                         },

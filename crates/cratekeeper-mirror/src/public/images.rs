@@ -39,6 +39,7 @@ const LIBRARY: &str = "library";
 /// What the requests for the images of one upstream share on this node.
 pub(super) struct Images {
     records: Mutex<SizedCache<PublicId, KnownImage>>,
+    /// A full mirror stores no manifests, and upstreams limit how often they can be fetched.
     texts: Mutex<SizedCache<FileId, Bytes>>,
     /// As the upstream has last listed them.
     tags: Mutex<SizedCache<PublicId, Arc<[String]>>>,

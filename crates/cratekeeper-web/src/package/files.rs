@@ -58,7 +58,7 @@ pub(super) async fn download(
         let what = id.in_words();
         ApiError::missing(format!("{what} has no file `{name}` in this version"))
     })?;
-    let stream = app.store.read_file((&file.file).into()).await?;
+    let (_, stream) = app.store.read_cached((&file.file).into(), None).await?;
     let by_job = visitor.is_some_and(Caller::is_job);
     app.downloads.count(id, &version, by_job);
     note_download(app, visitor, id, &version);

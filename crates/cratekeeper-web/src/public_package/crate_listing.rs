@@ -104,7 +104,8 @@ pub(super) async fn stored_package(
             checksum: *checksum,
         };
         // If the store does not answer, the page has no readme.
-        if let Ok(true) = app.store.contains(checksum).await
+        let is_cached = app.store.cached_bytes((*checksum).into()).is_some();
+        if (is_cached || matches!(app.store.contains(checksum).await, Ok(true)))
             && let Ok(true) = mirror.fetches.is_verified(&tarball).await
         {
             let tarball = Tarball {

@@ -14,7 +14,7 @@ use cratekeeper_formats::pypi::wheel::WHEEL_ENDING;
 use cratekeeper_mirror::MirrorFailure;
 use cratekeeper_mirror::public::PublicMirror;
 use futures::stream;
-use http::header::{CONTENT_TYPE, ETAG, LAST_MODIFIED, RANGE, USER_AGENT};
+use http::header::{CONTENT_TYPE, ETAG, LAST_MODIFIED, RANGE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 
 use super::allowed::{AllowedFile, Purpose, allow};
@@ -23,6 +23,7 @@ use crate::error::{ApiError, not_modified};
 use crate::files::documents::{self, Document};
 use crate::files::request::PackageRequest;
 use crate::request::downloader::note_download;
+use crate::request::prefetch::read_from;
 use crate::response::caching::{freshness, shared_access};
 use crate::response::etag;
 use crate::response::ranges::{content, no_such_part, wanted_part};
@@ -152,10 +153,7 @@ async fn send(
     allowed: &AllowedFile,
     etag: Option<&str>,
 ) -> Result<Response, MirrorFailure> {
-    if let Some(known) = allowed.known.as_ref().filter(|_| is_prefetch(request)) {
-        mirror.remove_from_memory(known);
-    }
-    let name = &allowed.name;
+    let (name, from) = (&allowed.name, read_from(&request.headers));
     if request.headers.contains_key(RANGE)
         && let Some(bytes) = size(mirror, id, allowed).await?
     {
@@ -163,7 +161,7 @@ async fn send(
             RangeRequest::Everything => {}
             RangeRequest::Nothing => return Ok(no_such_part(bytes)),
             RangeRequest::Part(part) => {
-                let (actual, chunks) = mirror.open(id, name, Some(part.clone())).await?;
+                let (actual, chunks) = mirror.open(id, name, Some(part.clone()), from).await?;
                 // Otherwise, the document is wrong.
                 if actual.is_none_or(|actual| actual == bytes) {
                     return Ok(content(Body::from_stream(chunks), Some(part), bytes));
@@ -171,15 +169,8 @@ async fn send(
             }
         }
     }
-    let (bytes, chunks) = mirror.open(id, name, None).await?;
+    let (bytes, chunks) = mirror.open(id, name, None, from).await?;
     Ok(whole(Body::from_stream(chunks), bytes))
-}
-
-/// `prefetch` promises that the store has a file. It cannot ask for that with `Cache-Control: no-cache`, because Maven always sends this.
-fn is_prefetch(request: &PackageRequest) -> bool {
-    let agent = request.headers.get(USER_AGENT).map(HeaderValue::as_bytes);
-    // Another mirror adds its contact after a space.
-    agent.is_some_and(|it| it.starts_with(b"cratekeeper/") && !it.contains(&b' '))
 }
 
 /// Clients of Python packages need the size of a new file: they read the end of a wheel. Gradle compares it with that of its copy.

@@ -19,6 +19,7 @@ use crate::images::client::Reader;
 use crate::images::lists::{FILTERS, first, linked, page, referrers_index};
 use crate::images::{CONTENT_DIGEST, ImageRequest};
 use crate::request::downloader::note_download;
+use crate::request::prefetch::read_from;
 use crate::request::query::parameter;
 use crate::request::refusal::Requester;
 use crate::response::caching::{revalidated, shared_access};
@@ -111,7 +112,11 @@ impl<'a> Pull<'a> {
                 RangeRequest::Nothing => return Ok(no_such_part(bytes)),
             };
             let is_cached = self.mirror.files.is_stored(id, digest);
-            let chunks = self.mirror.open_blob(id, digest, part.clone()).await?;
+            let from = read_from(&head.headers);
+            let chunks = self
+                .mirror
+                .open_blob(id, digest, part.clone(), from)
+                .await?;
             if part.is_none() {
                 let downloads = &self.request.app.downloads;
                 downloads.count_mirrored(&self.mirror.name, is_cached);

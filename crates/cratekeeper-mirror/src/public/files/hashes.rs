@@ -8,6 +8,7 @@ use cratekeeper_formats::public::Algorithm;
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
 
+use super::ReadFrom;
 use crate::failure::MirrorFailure;
 use crate::public::PublicMirror;
 use crate::public::documents::Need;
@@ -48,7 +49,7 @@ impl PublicMirror {
     ) -> BoxFuture<'a, Result<String, MirrorFailure>> {
         Box::pin(async move {
             let before = self.files.known(id, name)?.map(|it| it.checksum);
-            let (_, mut chunks) = self.open(id, name, None).await?;
+            let (_, mut chunks) = self.open(id, name, None, ReadFrom::Cache).await?;
             let mut hasher = algorithm.hasher();
             while let Some(chunk) = chunks.try_next().await? {
                 if chunk.len() < THREAD_BYTES_MIN {

@@ -17,7 +17,7 @@ use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use super::fetching::FileRequest;
-use super::stored::Lack;
+use super::stored::{Lack, ReadFrom};
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::growing_file::{GrowingFile, TarballBytes};
 use crate::public::PublicMirror;
@@ -48,12 +48,13 @@ impl PublicMirror {
         id: &'a PublicId,
         name: &'a str,
         part: Option<Range<u64>>,
+        from: ReadFrom,
     ) -> BoxFuture<'a, Result<TarballBytes, MirrorFailure>> {
         Box::pin(async move {
             if !self.upstream.is_offline() && !self.is_stored(id, name) {
                 self.complete_soon(id, name).await;
             }
-            self.open_or_relay(id, name, part).await
+            self.open_or_relay(id, name, part, from).await
         })
     }
 
@@ -76,8 +77,9 @@ impl PublicMirror {
         id: &PublicId,
         name: &str,
         part: Option<Range<u64>>,
+        from: ReadFrom,
     ) -> Result<TarballBytes, MirrorFailure> {
-        match self.open(id, name, part.clone()).await {
+        match self.open(id, name, part.clone(), from).await {
             Err(failure) if failure.kind == FailureKind::NoSpace => {
                 Box::pin(self.relay(id, name, part)).await
             }
@@ -117,7 +119,7 @@ impl PublicMirror {
             let content = self.content(id, name).await.ok();
             let bytes = content.and_then(|it| it.blob_bytes);
             if bytes.is_some_and(|it| self.files.stored.has_room(it))
-                && let Ok(chunks) = self.open_or_relay(id, name, None).await
+                && let Ok(chunks) = self.open_or_relay(id, name, None, ReadFrom::Store).await
             {
                 chunks.count().await;
             }

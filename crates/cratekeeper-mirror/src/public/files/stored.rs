@@ -3,10 +3,9 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use cratekeeper_base::with_causes;
 use cratekeeper_domain::{FetchedFile, ObjectId, PublicId};
-use cratekeeper_store::{ChunkStream, StoreError};
+use cratekeeper_store::{StoreError, StoredFile};
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::OpenFile;
@@ -18,9 +17,14 @@ use crate::public::PublicMirror;
 /// npm does not repeat a download that breaks off.
 const READ_AHEAD_BYTES: usize = 256 * 1024;
 
-/// Maximum size of a POM or another small file that stays in memory, and of all of them. A build with Maven or Go reads hundreds, one after another.
-const SMALL_BYTES_MAX: u64 = 64 << 10;
-pub(super) const SMALL_FILES_BYTES_MAX: usize = 16 << 20;
+/// Where a stored file is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReadFrom {
+    /// The disk cache, or else the store.
+    Cache,
+    /// The store itself, so that a lost or corrupt object is repaired.
+    Store,
+}
 
 /// Why a file cannot be read from the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,21 +53,16 @@ impl PublicMirror {
         id: &PublicId,
         file: &FetchedFile,
         part: Option<Range<u64>>,
+        from: ReadFrom,
     ) -> Result<OpenFile, Lack> {
         let object = file.object.ok_or(Lack::NoObject)?;
         let store = &self.files.store;
-        let range = part.unwrap_or(0..file.bytes);
-        let checksum = (range == (0..file.bytes)).then_some(file.checksum);
-        let can_keep = checksum.is_some() && id.format().facts().is_probed;
-        if can_keep && file.bytes <= SMALL_BYTES_MAX {
-            let content = self.read_small(file, object).await;
-            return content.map_err(|error| Lack::after(&error, id, file, object));
-        }
+        let stored = StoredFile::in_object(file.checksum, object, file.bytes);
         let beginning = async {
-            let mut rest = if can_keep {
-                self.read_archive(file, object).await?.fuse()
-            } else {
-                store.read_object(&object, range, checksum).await?.fuse()
+            // A part proves nothing about the whole object.
+            let mut rest = match (from, part) {
+                (ReadFrom::Store, None) => store.read_file(stored).await?.fuse(),
+                (_, part) => store.read_cached(stored, part).await?.1.fuse(),
             };
             let (mut first, mut bytes) = (Vec::new(), 0);
             while bytes < READ_AHEAD_BYTES
@@ -93,49 +92,5 @@ impl PublicMirror {
             }
         });
         Ok((Some(file.bytes), Box::pin(counted)))
-    }
-
-    /// Makes the next download read the store, so that it repairs a lost object.
-    pub fn remove_from_memory(&self, file: &FetchedFile) {
-        if let Some(object) = file.object {
-            self.files.small.lock().remove(&object);
-            self.files.archives.remove(object);
-        }
-    }
-
-    async fn read_archive(
-        &self,
-        file: &FetchedFile,
-        object: ObjectId,
-    ) -> Result<ChunkStream, StoreError> {
-        let (store, archives) = (&self.files.store, &self.files.archives);
-        if let Some(kept) = archives.get(object) {
-            return Ok(kept);
-        }
-        let reading = store.read_object(&object, 0..file.bytes, Some(file.checksum));
-        Ok(archives.keep(object, file.bytes, reading.await?))
-    }
-
-    async fn read_small(
-        &self,
-        file: &FetchedFile,
-        object: ObjectId,
-    ) -> Result<OpenFile, StoreError> {
-        let (store, small) = (&self.files.store, &self.files.small);
-        let kept = small.lock().get(&object);
-        let content = match kept {
-            Some(content) => content,
-            None => {
-                let reading = store.read_object(&object, 0..file.bytes, Some(file.checksum));
-                let chunks: Vec<Bytes> = reading.await?.try_collect().await?;
-                let content = Bytes::from(chunks.concat());
-                small.lock().insert(object, content.clone(), content.len());
-                content
-            }
-        };
-
-        self.measures.tarballs.count(Origin::Cache);
-        self.measures.cached_bytes.increment(file.bytes);
-        Ok((Some(file.bytes), Box::pin(stream::iter([Ok(content)]))))
     }
 }

@@ -19,6 +19,7 @@ use crate::checks::MISSING_FOR;
 use crate::failure::MirrorFailure;
 use crate::measures::Origin;
 use crate::public::PublicMirror;
+use crate::public::files::ReadFrom;
 use crate::public::work::heavy;
 
 /// Maximum number of indexes for which the download of a platform counts. An index changes with each of its platforms.
@@ -193,7 +194,7 @@ impl PublicMirror {
             self.store_again(id, digest)?;
             return Ok(text);
         }
-        let (_, mut chunks) = self.open(id, digest, None).await?;
+        let (_, mut chunks) = self.open(id, digest, None, ReadFrom::Cache).await?;
         let mut whole = BytesMut::new();
         while let Some(chunk) = chunks.try_next().await? {
             whole.extend_from_slice(&chunk);

@@ -5,8 +5,8 @@ use std::ops::Range;
 use bytes::Bytes;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::with_causes;
-use cratekeeper_domain::ObjectId;
 use cratekeeper_formats::pypi::wheel::metadata;
+use cratekeeper_store::StoredFile;
 use cratekeeper_upstream::{Fault, FilePart, Transfer};
 use futures::TryStreamExt;
 use tokio::sync::Semaphore;
@@ -28,9 +28,10 @@ impl PublicMirror {
     pub(super) async fn extract_stored(&self, wheel: &Wheel) -> Option<Bytes> {
         let known = wheel.known.as_ref()?;
         let (object, blocks) = (known.object?, Blocks::new(known.bytes, None));
+        let stored = StoredFile::in_object(known.checksum, object, known.bytes);
         let _turn = STORE_TURNS.acquire().await;
         let found = blocks
-            .search(|range| self.stored_block(object, range))
+            .search(|range| self.stored_block(stored, range))
             .await;
         let logged = found.inspect_err(|error| {
             tracing::warn!(%object, file = known.name, %error, "cannot read the metadata of a stored wheel");
@@ -38,9 +39,9 @@ impl PublicMirror {
         logged.ok()
     }
 
-    async fn stored_block(&self, object: ObjectId, range: Range<u64>) -> Result<Bytes, Fault> {
+    async fn stored_block(&self, file: StoredFile, range: Range<u64>) -> Result<Bytes, Fault> {
         let reading = async {
-            let chunks = self.files.store.read_object(&object, range, None).await?;
+            let (_, chunks) = self.files.store.read_cached(file, Some(range)).await?;
             chunks.try_collect::<Vec<Bytes>>().await
         };
         match reading.await {
