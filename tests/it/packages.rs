@@ -1,6 +1,7 @@
 //! Packages of other languages, with the programs that people use for them.
 
 pub(crate) mod all_formats;
+pub(crate) mod cached;
 mod commands;
 mod copies;
 mod crates;

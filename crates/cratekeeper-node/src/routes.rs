@@ -33,9 +33,21 @@ use utoipa_axum::routes;
 
 use crate::openapi;
 
+/// What pages keep in memory from inside of packages.
+#[derive(Default, Clone)]
+pub(crate) struct PageCaches {
+    pub(crate) readmes: Arc<Inspector>,
+    pub(crate) documentation: Arc<docs::Archives>,
+}
+
 /// Returns the router of the public port. Open streams end when `stop` is cancelled. Call it only once, at the start, because it deletes the
 /// uploads of an earlier process.
-pub(crate) fn router(app: Arc<App>, backups: BackupStatusCache, stop: CancellationToken) -> Router {
+pub(crate) fn router(
+    app: Arc<App>,
+    backups: BackupStatusCache,
+    caches: PageCaches,
+    stop: CancellationToken,
+) -> Router {
     let backups = Arc::new(backups);
     let watch = Extension(Arc::new(pages::ClusterWatch::new(Arc::clone(&backups))));
     if let Err(error) = spool::prepare(&app.settings.spool_dir) {
@@ -45,7 +57,7 @@ pub(crate) fn router(app: Arc<App>, backups: BackupStatusCache, stop: Cancellati
     let uploads = Uploads::new(app.settings.publish_in_flight_max);
     let space = UploadSpace::default();
     let request_timeout = app.settings.request_timeout;
-    let inspector = Arc::new(Inspector::default());
+    let inspector = caches.readmes;
     let findings = Arc::new(KnownFindings::default());
     let quick = quick_routes()
         .layer(Extension(StartLists::default()))
@@ -68,7 +80,8 @@ pub(crate) fn router(app: Arc<App>, backups: BackupStatusCache, stop: Cancellati
         .layer(watch.clone())
         .layer(from_fn_with_state(request_timeout, bounded))
         .layer(from_fn(compress_texts));
-    let docs = docs::routes().layer(from_fn_with_state(request_timeout, bounded));
+    let docs =
+        docs::routes(caches.documentation).layer(from_fn_with_state(request_timeout, bounded));
     let mut routes = routes.merge(pages).merge(docs);
     routes = routes.fallback(pages::no_route.layer(watch));
     if let Some(settings) = app.settings.images {

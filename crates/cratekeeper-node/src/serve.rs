@@ -7,6 +7,7 @@ mod founding;
 mod in_use;
 pub(crate) mod open_files;
 mod ops;
+mod purge;
 mod removal;
 mod restoring;
 mod signals;
@@ -58,7 +59,7 @@ use self::ops::Ops;
 use self::removal::Removal;
 use crate::config::{Settings, StartSettings, TarballSettings};
 use crate::observe::LevelSwitch;
-use crate::routes::router;
+use crate::routes::{PageCaches, router};
 
 /// How long running requests may take to finish if no other node serves clients meanwhile: this is the only one, or all stop together.
 const LAST_NODE_GRACE: Duration = Duration::from_secs(20);
@@ -165,6 +166,8 @@ impl Node {
         };
         background.push(tokio::spawn(removal.watch()));
         background.extend(cache.map(|it| tokio::spawn(it.keep_adjusting(cluster.clone()))));
+        let caches = PageCaches::default();
+        background.push(tokio::spawn(purge::follow(app.clone(), caches.clone())));
         if generates_token {
             let (cluster, data_dir) = (cluster.clone(), settings.data_dir.clone());
             background.push(tokio::spawn(async move {
@@ -182,7 +185,7 @@ impl Node {
                 listener.answering(Arc::new(move |peer, request| {
                     index_file_at_once(&asked, peer, request)
                 })),
-                router(app, backup_status, stop.clone()),
+                router(app, backup_status, caches, stop.clone()),
                 stop,
             ),
             cluster,
@@ -302,7 +305,12 @@ pub(crate) async fn simulate(
     let app = new_app(&settings, &cluster, store, None);
     let (freeing, stopped) = (Box::pin(sweep::free_space(Arc::clone(&app))), stop.clone());
     tokio::spawn(async move { stopped.run_until_cancelled(freeing).await });
-    let router = router(app, BackupStatusCache::new(None), stop.clone());
+    let router = router(
+        app,
+        BackupStatusCache::new(None),
+        PageCaches::default(),
+        stop.clone(),
+    );
     let serving = listener.serve(router, stop);
     tokio::spawn(async move { serving.await.close(LAST_NODE_GRACE).await });
     Ok(cluster)

@@ -15,6 +15,7 @@ use cratekeeper_domain::{
 use cratekeeper_formats::about::About;
 use cratekeeper_http::api::package::known_needs::KnownNeeds;
 use cratekeeper_http::error::ApiError;
+use cratekeeper_http::images::content::cache_key;
 use cratekeeper_http::limits::{README_WAIT_MAX, READMES_KEPT_BYTES_MAX, READMES_WAITING_MAX};
 use cratekeeper_pages::{News, Readme, VersionUrl};
 use cratekeeper_services::app::App;
@@ -49,7 +50,7 @@ pub struct Tarball {
 }
 
 /// Where the links of a readme lead, and the file with the readme. A mirrored crate can have the same tarball as a private one, and its page must not
-/// lead to that.
+/// lead to that. The file alone finds the entry in the cache, so that its removal does, too.
 type Key = (String, Checksum);
 
 /// `None` until the tarball was read.
@@ -63,7 +64,7 @@ pub struct Inspector {
 }
 
 struct State {
-    cache: SizedCache<Key, Arc<Contents>>,
+    cache: SizedCache<Checksum, (Arc<str>, Arc<Contents>)>,
     reading: HashMap<Key, Reading>,
     /// When something could last not be read.
     failed_at: Option<Instant>,
@@ -76,6 +77,13 @@ impl Default for State {
             reading: HashMap::new(),
             failed_at: None,
         }
+    }
+}
+
+impl State {
+    fn get(&mut self, (address, checksum): &Key) -> Option<Arc<Contents>> {
+        let (known, contents) = self.cache.get(checksum)?;
+        (*known == **address).then_some(contents)
     }
 }
 
@@ -106,10 +114,19 @@ impl Inspector {
         manifest: ImageManifest,
     ) -> Arc<Contents> {
         let digest = manifest.digest;
-        let key = (digest.to_string(), Checksum::of(digest.as_bytes()));
+        let key = (digest.to_string(), cache_key(&digest));
         let (app, image) = (Arc::clone(app), image.clone());
         let reading = async move { read_image(&app, &image, &manifest).await };
         self.find(key, reading).await
+    }
+
+    /// Drops what was read from this file.
+    pub fn remove(&self, checksum: &Checksum) {
+        self.state.lock().cache.remove(checksum);
+    }
+
+    pub fn clear(&self) {
+        self.state.lock().cache.clear();
     }
 
     async fn find(
@@ -117,7 +134,7 @@ impl Inspector {
         key: Key,
         reading: impl Future<Output = Result<Contents, ApiError>> + Send + 'static,
     ) -> Arc<Contents> {
-        let kept = self.state.lock().cache.get(&key);
+        let kept = self.state.lock().get(&key);
         if let Some(contents) = kept {
             count("cached");
             return contents;
@@ -164,9 +181,9 @@ impl Inspector {
         match read {
             Ok(contents) => {
                 let contents = Arc::new(contents);
-                state
-                    .cache
-                    .insert(key, Arc::clone(&contents), contents.text_bytes());
+                let (address, checksum) = key;
+                let entry = (address.into(), Arc::clone(&contents));
+                state.cache.insert(checksum, entry, contents.text_bytes());
                 contents
             }
             Err(error) => {

@@ -12,7 +12,7 @@ mod view;
 
 use std::sync::Arc;
 
-use archives::Archives;
+pub use archives::Archives;
 use axum::Router;
 use axum::extract::Extension;
 use axum::routing::get;
@@ -27,10 +27,10 @@ pub fn upload_routes() -> OpenApiRouter<Arc<App>> {
 }
 
 /// Returns the routes for browsers.
-pub fn routes() -> Router<Arc<App>> {
+pub fn routes(archives: Arc<Archives>) -> Router<Arc<App>> {
     Router::new()
         .route("/docs/{name}", get(view::newest))
         .route("/docs/{name}/{version}", get(view::version))
         .route("/docs/{name}/{version}/{*path}", get(view::file))
-        .layer(Extension(Arc::new(Archives::default())))
+        .layer(Extension(archives))
 }

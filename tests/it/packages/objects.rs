@@ -19,8 +19,8 @@ use crate::hostile_input::files_below;
 use crate::images::passing_time::{DAY, Registry};
 use crate::images::small_image;
 
-const DOCS: &str = "/docs/anvils/1.0.0/anvils/forge.js";
-const SNAPSHOT: &str = "/maven/com/acme/nightly/1.0-SNAPSHOT/nightly-1.0";
+pub(super) const DOCS: &str = "/docs/anvils/1.0.0/anvils/forge.js";
+pub(super) const SNAPSHOT: &str = "/maven/com/acme/nightly/1.0-SNAPSHOT/nightly-1.0";
 const MODULE: &str = "/go/example.com/acme/old/@v";
 
 /// Publishes `kit` in all formats, and a crate with documentation. Can be repeated.
@@ -34,7 +34,7 @@ async fn publish_everything(admin: &Client) {
     document(admin, "current").await;
 }
 
-async fn document(admin: &Client, text: &str) {
+pub(super) async fn document(admin: &Client, text: &str) {
     let archive = documentation(&[("anvils/forge.js", text)]);
     let stored = store(admin, "anvils/1.0.0", archive).await;
     stored.expect_ok("documentation");
@@ -121,12 +121,12 @@ async fn files_by_checksum_are_served_after_the_level_rises() {
     assert_eq!(objects_in(&store).len(), 1);
 }
 
-async fn put(admin: &Client, path: &str, body: impl Into<Bytes>) {
+pub(super) async fn put(admin: &Client, path: &str, body: impl Into<Bytes>) {
     let answer = admin.send(Method::PUT, path, Some(body.into())).await;
     assert!(answer.status < 300, "{path}: {}", answer.text());
 }
 
-async fn remove(admin: &Client, id: &str, version: &str) {
+pub(super) async fn remove(admin: &Client, id: &str, version: &str) {
     let path = format!("/api/v1/package/version?id={id}&version={version}");
     let reason = json!({"reason": "a mistake"}).to_string();
     let removed = admin.send(Method::DELETE, &path, Some(reason.into())).await;

@@ -44,7 +44,7 @@ impl Inspector {
         let key = source.key();
         {
             let mut state = self.state.lock();
-            let kept = state.cache.get(&key);
+            let kept = state.get(&key);
             let has_failed = state
                 .failed_at
                 .is_some_and(|at| at.elapsed() < HEADLINE_PAUSE);

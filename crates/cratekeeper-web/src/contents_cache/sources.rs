@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use cratekeeper_domain::format::without_platform;
 use cratekeeper_domain::{
-    Checksum, Format, ImageManifest, ImageName, PackageFile, PackageId, PackageVersion,
+    Format, ImageManifest, ImageName, PackageFile, PackageId, PackageVersion,
 };
 use cratekeeper_formats::contents::Collector;
 use cratekeeper_formats::contents::archives::Archives;
@@ -33,6 +33,7 @@ pub(super) enum Source {
 
 /// The files of a version that say most about it to people.
 pub(super) struct Files {
+    key: Key,
     format: Format,
     url: VersionUrl,
     manifest: Option<PackageFile>,
@@ -47,22 +48,34 @@ impl Source {
         known: &PackageVersion,
     ) -> Option<Source> {
         let format = id.format();
-        let files = Files {
-            format,
-            url: VersionUrl::of_package(id, version),
-            manifest: separate_manifest(format, known).cloned(),
-            archive: Archives::of(format, version, known)
-                .best()
-                .map(Archive::of_file),
+        let url = VersionUrl::of_package(id, version);
+        let manifest = separate_manifest(format, known).cloned();
+        let archives = Archives::of(format, version, known);
+        let archive = archives.best().map(Archive::of_file);
+
+        // Versions often have the same archive, but not the same manifest. A version can get its archive after the manifest was read.
+        let of_manifest = manifest.as_ref().map(|it| it.checksum);
+        let mut checksums = of_manifest
+            .into_iter()
+            .chain(archive.map(Archive::checksum));
+        let first = checksums.next()?;
+        let address = match checksums.next() {
+            Some(second) => format!("{} {second}", url.code("")),
+            None => url.code(""),
         };
-        (files.manifest.is_some() || files.archive.is_some())
-            .then(|| Source::Files(Box::new(files)))
+        Some(Source::Files(Box::new(Files {
+            key: (address, first),
+            format,
+            url,
+            manifest,
+            archive,
+        })))
     }
 
     pub(super) fn key(&self) -> Key {
         match self {
             Source::Crate(tarball) => (tarball.url.code(""), tarball.checksum),
-            Source::Files(files) => files.key(),
+            Source::Files(files) => files.key.clone(),
         }
     }
 
@@ -85,14 +98,6 @@ impl Source {
 }
 
 impl Files {
-    /// A version can get more files after it was read.
-    fn key(&self) -> Key {
-        let manifest = self.manifest.iter().map(|it| it.checksum);
-        let checksums = manifest.chain(self.archive.map(Archive::checksum));
-        let both: Vec<u8> = checksums.flat_map(|it| it.0).collect();
-        (self.url.code(""), Checksum::of(&both))
-    }
-
     async fn read(&self, app: &App) -> Result<Contents, ApiError> {
         let inside = self.read_archive(app).await?;
         let Some(file) = &self.manifest else {

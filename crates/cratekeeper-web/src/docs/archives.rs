@@ -22,7 +22,7 @@ static READING: Semaphore = Semaphore::const_new(DOCS_READ_MAX);
 type Opened = Arc<OnceCell<Arc<DocsArchive>>>;
 
 /// Archives by checksum. Each is read only once, however many requests need it.
-pub(super) struct Archives(Mutex<SizedCache<Checksum, Opened>>);
+pub struct Archives(Mutex<SizedCache<Checksum, Opened>>);
 
 impl Default for Archives {
     fn default() -> Archives {
@@ -31,6 +31,14 @@ impl Default for Archives {
 }
 
 impl Archives {
+    pub fn remove(&self, checksum: &Checksum) {
+        self.0.lock().remove(checksum);
+    }
+
+    pub fn clear(&self) {
+        self.0.lock().clear();
+    }
+
     pub(super) async fn open(
         &self,
         app: &Arc<App>,
@@ -65,7 +73,7 @@ impl Archives {
 
 async fn read(app: &App, stored: StoredArchive) -> Result<Arc<DocsArchive>, ApiError> {
     let _turn = READING.acquire().await;
-    let mut stream = app.store.read_file(stored.into()).await?;
+    let (_, mut stream) = app.store.read_cached(stored.into(), None).await?;
     let mut bytes = Vec::with_capacity(usize::try_from(stored.bytes).unwrap_or_default());
     loop {
         let next = timeout(TARBALL_PAUSE_MAX, stream.next()).await;

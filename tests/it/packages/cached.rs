@@ -1,0 +1,186 @@
+//! With a bucket, downloads of all formats come from the disk cache, and removed packages leave it.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use bytes::Bytes;
+use cratekeeper_domain::Checksum;
+use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
+use cratekeeper_tests::{
+    Client, Cluster, Node, NpmPackage, NpmUpstream, Package, S3Server, Scratch, Setup, Upstream,
+    digest_of, wait_until,
+};
+use reqwest::Method;
+use serde_json::json;
+
+use super::all_formats::{FORMATS, id, paths, publish};
+use super::objects::{DOCS, SNAPSHOT, document, put, remove};
+use crate::hostile_input::files_below;
+use crate::images::small_image;
+use crate::{mirror, public};
+
+const IMAGE: &str = "acme/api";
+const CRATE: &str = "/api/v1/crates/anvils/1.0.0";
+
+/// Returns the copies in the disk cache of a node, also those that are being written.
+pub(crate) fn copies(node: &Node) -> BTreeSet<PathBuf> {
+    let mut files = BTreeSet::new();
+    files_below(&node.directory.join("cache"), &mut files);
+    files.retain(|file| file.extension().is_some());
+    files
+}
+
+fn has_copy(node: &Node, content: &str) -> bool {
+    let name = format!("{}.copy", Checksum::of(content.as_bytes()));
+    copies(node).iter().any(|file| file.ends_with(&name))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn downloads_come_from_the_disk_cache_until_their_removal() {
+    let scratch = Scratch::new();
+    let (crates, npm) = (Upstream::start().await, NpmUpstream::start().await);
+    let s3 = S3Server::start(&scratch).await;
+    let setup = Setup::nodes(3)
+        .set("packages.formats", [&["image"][..], &FORMATS].concat())
+        .set("upstream.crates-io", crates.settings())
+        .set("upstream.npm", npm.settings());
+    let mut cluster = setup.store(s3.store()).start_in(scratch).await;
+    cluster.transfer_leader(0).await;
+    let admin = cluster.admin_at(0);
+
+    let staying = fetch_public_packages(&cluster, &crates, &npm).await;
+    let mut kept = Vec::new();
+    for (place, node) in cluster.nodes.iter().enumerate() {
+        wait_until("the node has read the public files", async || {
+            download(&cluster.admin_at(place), &staying).await;
+            copies(node).len() == staying.len()
+        })
+        .await;
+        kept.push(copies(node));
+    }
+
+    let all = [publish_own_packages(&admin).await, staying].concat();
+    cluster.wait_converged().await;
+    for place in 0..cluster.nodes.len() {
+        a_second_download_reads_nothing(&cluster, place, &all).await;
+    }
+
+    cluster.nodes[2].kill();
+    remove_own_packages(&admin).await;
+    cluster.nodes[2].start_and_wait().await;
+    for (node, kept) in cluster.nodes.iter().zip(kept) {
+        wait_until("only the public files are left", async || {
+            copies(node) == kept
+        })
+        .await;
+    }
+    old_builds_leave(&cluster).await;
+}
+
+/// Returns the paths of their files.
+async fn fetch_public_packages(
+    cluster: &Cluster,
+    crates: &Upstream,
+    npm: &NpmUpstream,
+) -> Vec<String> {
+    let package = NpmPackage::new("left-pad", "1.0.0");
+    npm.add(&package);
+    public::use_version(cluster, &package).await;
+
+    crates.add(&Package::new("serde", "1.0.0"));
+    let tarball = mirror::tarball_path("serde", "1.0.0");
+    let stored = cluster.admin().send(Method::HEAD, &tarball, None).await;
+    stored.expect_ok("a mirrored crate");
+    vec![public::tarball_path(&package), tarball]
+}
+
+/// Returns the paths of their lists, files and pages.
+async fn publish_own_packages(admin: &Client) -> Vec<String> {
+    let mut all = vec![format!("{CRATE}/download"), DOCS.to_owned()];
+    for format in FORMATS {
+        let published = publish(admin, format, "kit").await;
+        assert!(published.status < 300, "{format}: {}", published.text());
+        all.extend(paths(format, "kit"));
+    }
+    let package = Package::new("anvils", "1.0.0");
+    admin.publish(&package).await.expect_ok("a crate");
+    document(admin, "a key").await;
+
+    let (image, content) = (admin.image(IMAGE), small_image(1));
+    image.push("latest", &content).await;
+    all.push(image.path("manifests/latest"));
+    let blobs = content.blobs.iter().map(|blob| digest_of(blob));
+    all.extend(blobs.map(|digest| image.path(&format!("blobs/{digest}"))));
+    all
+}
+
+async fn download(client: &Client, paths: &[String]) -> Vec<Bytes> {
+    let mut bodies = Vec::new();
+    for path in paths {
+        bodies.push(client.get(path).await.expect_ok(path).body);
+    }
+    bodies
+}
+
+async fn a_second_download_reads_nothing(cluster: &Cluster, place: usize, paths: &[String]) {
+    let (client, node) = (cluster.admin_at(place), &cluster.nodes[place]);
+    let reads = async || {
+        let is_read = |line: &&str| {
+            let mut operations = ["\"get\"", "\"find\"", "\"size\""].into_iter();
+            line.starts_with("cratekeeper_tarball_store_requests_total{")
+                && operations.any(|operation| line.contains(operation))
+        };
+        let metrics = node.metrics().await;
+        BTreeSet::from_iter(metrics.lines().filter(is_read).map(str::to_owned))
+    };
+
+    let first = download(&client, paths).await;
+    let before = reads().await;
+    assert!(!before.is_empty(), "the first downloads read the bucket");
+    assert!(download(&client, paths).await == first, "a file differs");
+    assert_eq!(reads().await, before);
+}
+
+async fn remove_own_packages(admin: &Client) {
+    for format in FORMATS {
+        let version = match format {
+            "pypi" | "maven" => "1.0",
+            "go" => "v1.0.0",
+            _ => "1.0.0",
+        };
+        remove(admin, &id(format, "kit"), version).await;
+    }
+    let reason = json!({"reason": "It contained a key."}).to_string();
+    let removed = admin.send(Method::DELETE, CRATE, Some(reason.into())).await;
+    removed.expect_ok("the removal of a crate");
+
+    let (image, content) = (admin.image(IMAGE), small_image(1));
+    let manifest = format!("manifests/{}", content.digest());
+    let blobs = content.blobs.iter().map(|blob| digest_of(blob));
+    let paths = blobs.map(|digest| format!("blobs/{digest}"));
+    for path in [manifest].into_iter().chain(paths) {
+        assert_eq!(image.delete(&path).await.status, 202, "{path}");
+    }
+}
+
+/// No event removes the oldest build of a snapshot, and a new deployment makes the node forget the files of a removed one.
+async fn old_builds_leave(cluster: &Cluster) {
+    let (admin, node) = (cluster.admin_at(0), &cluster.nodes[0]);
+    let path = |build: usize| format!("{SNAPSHOT}-20261222.101500-{build}.jar");
+    let deploy = async |build| put(&admin, &path(build), format!("build {build}")).await;
+    for build in 0..SNAPSHOT_BUILDS_MAX {
+        deploy(build).await;
+    }
+    download(&admin, &[path(0), path(1)]).await;
+    assert!(has_copy(node, "build 0"));
+
+    deploy(SNAPSHOT_BUILDS_MAX).await;
+    let is_gone = async || !has_copy(node, "build 0");
+    wait_until("the oldest build leaves", is_gone).await;
+    assert!(has_copy(node, "build 1"));
+
+    remove(&admin, &id("maven", "nightly"), "1.0-SNAPSHOT").await;
+    deploy(SNAPSHOT_BUILDS_MAX + 1).await;
+    let are_gone = async || !has_copy(node, "build 1");
+    wait_until("the removed builds leave", are_gone).await;
+}
