@@ -1,7 +1,6 @@
 //! The store loses objects of images. Clients learn that they must send them again, and that repairs all images.
 
 use std::fs;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -293,11 +292,10 @@ impl Registry {
 
     /// Deletes the objects with this digest and their cached copies, and returns the objects.
     async fn lose(&self, digest: &str) -> Vec<ObjectId> {
-        let is_copy = |file: &PathBuf| {
-            file.file_stem().and_then(|it| it.to_str()) == digest.strip_prefix("sha256:")
-        };
-        for copy in self.cluster.nodes.iter().flat_map(copies).filter(is_copy) {
-            fs::remove_file(copy).expect("the cache is writable");
+        for (checksum, copy) in self.cluster.nodes.iter().flat_map(copies) {
+            if digest.ends_with(&checksum) {
+                fs::remove_file(copy).expect("the cache is writable");
+            }
         }
         self.delete_objects(digest).await
     }

@@ -22,17 +22,20 @@ use crate::{mirror, public};
 const IMAGE: &str = "acme/api";
 const CRATE: &str = "/api/v1/crates/anvils/1.0.0";
 
-/// Returns the copies in the disk cache of a node, also those that are being written.
-pub(crate) fn copies(node: &Node) -> BTreeSet<PathBuf> {
+/// Returns the copies in the disk cache of a node, also those that are being written, each with its checksum.
+pub(crate) fn copies(node: &Node) -> Vec<(String, PathBuf)> {
     let mut files = BTreeSet::new();
     files_below(&node.directory.join("cache"), &mut files);
-    files.retain(|file| file.extension().is_some());
-    files
+    let named = files.into_iter().filter_map(|file| {
+        let (checksum, _) = file.file_name()?.to_str()?.split_once('.')?;
+        (checksum.len() == 64).then(|| (checksum.to_owned(), file.clone()))
+    });
+    named.collect()
 }
 
-fn has_copy(node: &Node, content: &str) -> bool {
-    let name = format!("{}.copy", Checksum::of(content.as_bytes()));
-    copies(node).iter().any(|file| file.ends_with(&name))
+fn has_copy(node: &Node, content: impl AsRef<[u8]>) -> bool {
+    let wanted = Checksum::of(content.as_ref()).to_string();
+    copies(node).iter().any(|(checksum, _)| *checksum == wanted)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -49,15 +52,14 @@ async fn downloads_come_from_the_disk_cache_until_their_removal() {
     let admin = cluster.admin_at(0);
 
     let staying = fetch_public_packages(&cluster, &crates, &npm).await;
-    let mut kept = Vec::new();
     for (place, node) in cluster.nodes.iter().enumerate() {
         wait_until("the node has read the public files", async || {
-            download(&cluster.admin_at(place), &staying).await;
-            copies(node).len() == staying.len()
+            let bodies = download(&cluster.admin_at(place), &staying).await;
+            bodies.iter().all(|body| has_copy(node, body))
         })
         .await;
-        kept.push(copies(node));
     }
+    let kept = download(&admin, &staying).await;
 
     let all = [publish_own_packages(&admin).await, staying].concat();
     cluster.wait_converged().await;
@@ -65,14 +67,22 @@ async fn downloads_come_from_the_disk_cache_until_their_removal() {
         a_second_download_reads_nothing(&cluster, place, &all).await;
     }
 
+    // The cache also has records, whose names no event contains.
+    let history = json!(admin.history().await).to_string();
+    let files = |node: &Node| {
+        copies(node)
+            .into_iter()
+            .filter(|(checksum, _)| history.contains(checksum))
+            .count()
+    };
+    assert!(files(&cluster.nodes[2]) > kept.len() + FORMATS.len());
     cluster.nodes[2].kill();
     remove_own_packages(&admin).await;
     cluster.nodes[2].start_and_wait().await;
-    for (node, kept) in cluster.nodes.iter().zip(kept) {
-        wait_until("only the public files are left", async || {
-            copies(node) == kept
-        })
-        .await;
+    for node in &cluster.nodes {
+        let is_purged = async || files(node) <= kept.len();
+        wait_until("only the public files are left", is_purged).await;
+        assert!(kept.iter().all(|body| has_copy(node, body)));
     }
     old_builds_leave(&cluster).await;
 }
