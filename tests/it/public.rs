@@ -18,6 +18,7 @@ pub(crate) mod names;
 pub(crate) mod older_lists;
 mod osv;
 mod outages;
+mod permits;
 mod refusals;
 mod releases;
 mod rules;

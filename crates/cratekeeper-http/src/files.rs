@@ -2,6 +2,7 @@
 //! does. `public` answers them about packages of an upstream. The other files are what they share.
 
 mod documents;
+mod found_files;
 mod gem;
 mod go;
 mod maven;
@@ -19,6 +20,7 @@ use axum::middleware::from_fn;
 use cratekeeper_domain::Format;
 use cratekeeper_services::app::App;
 use documents::Documents;
+use found_files::FoundFiles;
 pub use gem::without_gems_path;
 pub use go::without_go_path;
 use http::Request;
@@ -35,6 +37,7 @@ struct Shared {
     uploads: Uploads,
     space: UploadSpace,
     documents: Documents,
+    found_files: FoundFiles,
     public_lists: public::Lists,
     go_infos: public::go::Infos,
     gem_lists: gem::GemLists,
@@ -61,6 +64,7 @@ pub fn routes(formats: &[Format], uploads: Uploads, space: UploadSpace) -> Route
         uploads,
         space,
         documents: Documents::default(),
+        found_files: FoundFiles::default(),
         public_lists: public::Lists::default(),
         go_infos: public::go::Infos::default(),
         gem_lists: gem::GemLists::default(),

@@ -54,6 +54,8 @@ pub(crate) const PACKAGE_UPLOAD_TIME_MAX: Duration = IMAGE_UPLOAD_TIME_MAX;
 pub(crate) const VERSION_LIST_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum size of all documents about packages that stay in memory.
 pub(crate) const DOCUMENTS_KEPT_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Maximum memory for the names and checksums of own files that clients have requested. That is enough for 10,000.
+pub(crate) const FOUND_FILES_BYTES_MAX: usize = 8 << 20;
 /// The same for the lists about public packages, which are compressed.
 pub(crate) const PUBLIC_LISTS_KEPT_BYTES_MAX: usize = 48 * 1024 * 1024;
 /// The same for the descriptions of public Go versions. That is enough for about 10,000.

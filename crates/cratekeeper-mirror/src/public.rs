@@ -39,6 +39,7 @@ use owner::is_shadowed;
 use probes::Prober;
 use signatures::Signatures;
 use tokio::time::sleep;
+use verdicts::Permits;
 
 use super::REPEAT_INTERVAL;
 use super::disk_space::DiskSpace;
@@ -57,6 +58,7 @@ pub struct PublicMirror {
     pub gem_dependencies: GemDependencies,
     go_queries: GoQueries,
     images: Images,
+    permits: Permits,
     signatures: Signatures,
 }
 
@@ -83,6 +85,7 @@ impl PublicMirror {
             files: Files::new(&prober, disk),
             go_queries: GoQueries::default(),
             images: Images::default(),
+            permits: Permits::default(),
             gem_names: GemNames::new(&prober),
             gem_dependencies: GemDependencies::default(),
             signatures: Signatures::default(),

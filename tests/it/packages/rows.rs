@@ -117,7 +117,13 @@ async fn measure(cluster: &Cluster, name: &str, mut minor: usize) -> [Work; 3] {
         before.events,
         "the first downloads"
     );
-    let of_files = Work::least(node, async || drop(read(&admin, name, is_file).await)).await;
+    let downloading = Work::least(node, async || {
+        // Otherwise, the node would find the files in memory.
+        add_version(&admin, name, minor).await;
+        minor += 1;
+        read(&admin, name, is_file).await;
+    });
+    let of_files = downloading.await;
     let of_all = Work::least(node, async || drop(read(&admin, name, |_| true).await)).await;
     [of_publish, of_files, of_all]
 }

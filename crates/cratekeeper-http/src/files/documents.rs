@@ -10,7 +10,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use cratekeeper_base::SizedCache;
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_domain::{Checksum, Format, PackageId, PackagePart, PublishedFile};
+use cratekeeper_domain::{Checksum, Format, PackageId, PublishedFile};
 use cratekeeper_formats::image::range::RangeRequest;
 use cratekeeper_formats::package::PackageListing;
 use cratekeeper_services::app::ReadAccess;
@@ -27,7 +27,7 @@ use crate::error::{ApiError, not_modified};
 use crate::limits::{DOCUMENTS_KEPT_BYTES_MAX, DOCUMENTS_RENDERED_MAX};
 use crate::request::downloader::note_download;
 use crate::request::lookup::public_names::served;
-use crate::request::lookup::{catch_up, no_package, packages, read_access, visible_parts};
+use crate::request::lookup::{catch_up, no_package, packages, read_access};
 use crate::response::caching::{depends_on_host, revalidated};
 use crate::response::compressed::{Encoding, compressed_once};
 use crate::response::ranges::{content, no_such_part, wanted_part};
@@ -290,19 +290,13 @@ pub(crate) async fn find_file(
     version: Option<&str>,
     name: &str,
 ) -> Result<(String, PublishedFile), ApiError> {
-    let part = match version {
-        Some(version) => PackagePart::File { version, name },
-        None => PackagePart::FilesNamed(name),
-    };
+    let (cluster, files) = (&request.app.cluster, &request.shared.found_files);
     let find = || {
         // Read again after the wait, because the package may have become hidden.
-        let package = visible_parts(&request.app, &request.reader()?, id, &[part])?;
-        let entry = package.as_deref().and_then(|package| match version {
-            Some(version) => Some((version, package.available(version)?.files.get(name)?)),
-            None => package.file(name),
-        });
-        let found = entry.map(|(version, known)| (version.to_owned(), known.clone()));
-        Ok::<_, ApiError>(found)
+        if !cluster.can_see_package(&request.reader()?, id)? {
+            return Ok(None);
+        }
+        Ok::<_, ApiError>(files.find(cluster, id, version, name)?)
     };
     if let Some(found) = find()? {
         return Ok(found);

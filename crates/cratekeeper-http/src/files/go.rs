@@ -68,12 +68,14 @@ async fn answer(
         None => return Err(nothing()),
     };
     match (&request.method, part) {
-        (&Method::PUT, Part::Zip(version)) => publish(request, &module, version, body).await,
+        (&Method::PUT, Part::Zip(version)) => {
+            Box::pin(publish(request, &module, version, body)).await
+        }
         (&Method::GET | &Method::HEAD, part) => {
             let id = PackageId::new(Format::Go, &module).map_err(|_| nothing())?;
             match public::go::read(&request, &module, &part).await? {
                 Some(response) => Ok(response),
-                None => read(&request, &id, part).await,
+                None => Box::pin(read(&request, &id, part)).await,
             }
         }
         _ => Err(ApiError::other_method()),

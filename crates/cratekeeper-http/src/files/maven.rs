@@ -60,9 +60,9 @@ async fn find(
     if let Some(public) = mirrored::find(request, repository, path).await? {
         return Ok(public);
     }
-    match find_ours(request, repository, path).await {
+    match Box::pin(find_ours(request, repository, path)).await {
         Err(error) if error.is_missing() => {
-            let elsewhere = elsewhere::find(request, repository, path).await?;
+            let elsewhere = Box::pin(elsewhere::find(request, repository, path)).await?;
             elsewhere.ok_or(error)
         }
         found => found,

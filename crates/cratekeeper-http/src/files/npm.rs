@@ -64,18 +64,18 @@ async fn about_package(
             Box::pin(changes::publish_or_warn(&request, &id, body)).await
         }
         (Part::Revision(name, seen), "PUT") => {
-            changes::yank_missing(&request, &npm::id(name)?, seen, body).await
+            Box::pin(changes::yank_missing(&request, &npm::id(name)?, seen, body)).await
         }
         (Part::Revision(name, seen), "DELETE") => {
-            changes::yank_all(&request, &npm::id(name)?, seen).await
+            Box::pin(changes::yank_all(&request, &npm::id(name)?, seen)).await
         }
         // Builds with a lock file still need the tarball.
         (Part::RemovedFile, "DELETE") => Ok(done()),
         (Part::Tag(name, tag), "PUT") => {
-            changes::set_tag(&request, &npm::id(name)?, tag, body).await
+            Box::pin(changes::set_tag(&request, &npm::id(name)?, tag, body)).await
         }
         (Part::Tag(name, tag), "DELETE") => {
-            changes::remove_tag(&request, &npm::id(name)?, tag).await
+            Box::pin(changes::remove_tag(&request, &npm::id(name)?, tag)).await
         }
         _ => Err(ApiError::other_method()),
     }
@@ -93,7 +93,7 @@ async fn read(request: &PackageRequest, part: Part<'_>) -> Result<Response, ApiE
     let found = public::read(request, name, part).await;
     match found.map_err(|error| request.or_ask_for_token(error, Format::Npm))? {
         Some(response) => Ok(response),
-        None => read_own(request, name, part).await,
+        None => Box::pin(read_own(request, name, part)).await,
     }
 }
 

@@ -36,7 +36,7 @@ pub(super) async fn read(
     }
     match part {
         Part::File(_, file_name) => file(request, Format::Npm, name, file_name).await,
-        _ => list(request, Format::Npm, name, Subject::of(request, part)).await,
+        _ => Box::pin(list(request, Format::Npm, name, Subject::of(request, part))).await,
     }
 }
 
@@ -56,7 +56,7 @@ pub(super) async fn file(
     };
     match download::download(request, mirror, &id, file_name).await {
         // This node may have learned in the meantime that the name is ours.
-        Err(error) if error.is_missing() && find().await?.is_none() => Ok(None),
+        Err(error) if error.is_missing() && Box::pin(find()).await?.is_none() => Ok(None),
         Err(error) => Err(request.requester().note_refusal(error)),
         Ok(response) => Ok(Some(response)),
     }

@@ -9,6 +9,7 @@ mod listing;
 mod metadata;
 mod stored;
 
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -23,11 +24,13 @@ use cratekeeper_upstream::Upstream;
 use fetching::FileRequest;
 use futures::future::BoxFuture;
 use hashes::HASHES_BYTES_MAX;
+use listing::{DATES_BYTES_MAX, ProbedDate};
 use parking_lot::Mutex;
 use stored::Lack;
 pub use stored::ReadFrom;
 
 use super::PublicMirror;
+use super::documents::Edition;
 use super::probes::Prober;
 use super::uses::{FileId, Uses};
 use crate::disk_space::DiskSpace;
@@ -46,6 +49,8 @@ pub struct Files {
     running: SharedTasks<FileId, Growth>,
     storing: StoreScheduler,
     stored: Arc<StoredBytes>,
+    /// By package and version.
+    dates: Mutex<SizedCache<(PublicId, String), (Edition, ProbedDate)>>,
     uses: Uses,
     metadata: metadata::Records,
     running_metadata: SharedTasks<Checksum, Option<Result<Bytes, MirrorFailure>>>,
@@ -70,6 +75,7 @@ impl Files {
             cluster: cluster.clone(),
             store: store.clone(),
             receiver: Receiver::new(name, cluster, disk, &prober.measures),
+            dates: Mutex::new(SizedCache::new(DATES_BYTES_MAX)),
             running: SharedTasks::default(),
             storing: StoreScheduler::default(),
             hashes: Mutex::new(SizedCache::new(HASHES_BYTES_MAX)),
@@ -164,13 +170,28 @@ impl PublicMirror {
         part: Option<Range<u64>>,
         from: ReadFrom,
     ) -> BoxFuture<'a, Result<OpenFile, MirrorFailure>> {
+        self.open_known(id, name, None, part, from)
+    }
+
+    /// Like [`PublicMirror::open`], for a caller that may have looked for the file before.
+    pub fn open_known<'a>(
+        self: &'a Arc<Self>,
+        id: &'a PublicId,
+        name: &'a str,
+        earlier: Option<&'a FetchedFile>,
+        part: Option<Range<u64>>,
+        from: ReadFrom,
+    ) -> BoxFuture<'a, Result<OpenFile, MirrorFailure>> {
         Box::pin(async move {
             // A fetch makes its file known before it ends. In this order, no client misses both.
             let running = self.files.running.get(&(id.clone(), name.to_owned()));
             let follower = match running {
                 Some(growth) => Follower::new(growth),
                 None => {
-                    let known = self.files.known(id, name)?;
+                    let known = match earlier.filter(|it| it.object.is_some()) {
+                        Some(stored) => Some(Cow::Borrowed(stored)),
+                        None => self.files.known(id, name)?.map(Cow::Owned),
+                    };
                     let lack = match &known {
                         Some(file) => match self.read_stored(id, file, part.clone(), from).await {
                             Ok(open) => return Ok(open),
@@ -178,7 +199,7 @@ impl PublicMirror {
                         },
                         None => Lack::NoObject,
                     };
-                    self.fetch(id, name, known, lack)
+                    self.fetch(id, name, known.map(Cow::into_owned), lack)
                 }
             };
             let waiting = self.files.storing.client_waits();

@@ -9,7 +9,7 @@ mod platforms;
 mod rules;
 mod waiting;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
@@ -17,9 +17,10 @@ use checks::Checks;
 use cratekeeper_base::SizedCache;
 use cratekeeper_domain::{ContentDigest, PublicId, Rejection, Tag};
 use cratekeeper_formats::image::public::Image;
-use cratekeeper_formats::public::{PublicDocument, PublicVersions};
+use cratekeeper_formats::public::{PublicDocument, PublicVersion, PublicVersions};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use rules::Rules;
 
 use super::PublicMirror;
 use super::documents::{Document, Reload, Unreadable};
@@ -57,6 +58,10 @@ pub(super) struct Images {
 pub(super) struct KnownImage {
     pub(super) image: Arc<Image>,
     versions: Arc<PublicVersions>,
+    /// The place of each digest in `versions`.
+    places: Arc<BTreeMap<String, usize>>,
+    /// The place of the version that decides the age of the image.
+    oldest: usize,
     /// What it was read from.
     document: Weak<Document>,
 }
@@ -64,6 +69,24 @@ pub(super) struct KnownImage {
 impl KnownImage {
     fn is_from(&self, document: &Arc<Document>) -> bool {
         self.document.ptr_eq(&Arc::downgrade(document))
+    }
+
+    /// Returns the versions that matter to the verdict on one of them: itself and the oldest. Its files have no verdicts of their own.
+    fn versions_for(&self, digest: &str) -> PublicVersions {
+        let places = [Some(&self.oldest), self.places.get(digest)];
+        let listed = places
+            .into_iter()
+            .flatten()
+            .filter_map(|it| self.versions.versions.get(*it));
+        let dated = listed.map(|it| PublicVersion {
+            version: it.version.clone(),
+            published_ms: it.published_ms,
+            ..PublicVersion::default()
+        });
+        PublicVersions {
+            versions: dated.collect(),
+            ..PublicVersions::default()
+        }
     }
 }
 
@@ -91,10 +114,14 @@ impl PublicMirror {
     ) -> BoxFuture<'a, Result<u64, MirrorFailure>> {
         Box::pin(async move {
             let name = digest.to_string();
-            let found = self.image_with(id, |it| it.blob_bytes(&name).is_some());
+            let found = self.image_with(id, |it| has_blob(it, &name));
             let unnamed = || MirrorFailure::unnamed_blob(&name, id);
             let known = found.await?.ok_or_else(unnamed)?;
-            let (newest, _) = self.allowing(osv, id, known, &name, 1).await?;
+            let newest = if Rules::read(self, osv, id, &known)?.allows_first_parent(&name) {
+                known
+            } else {
+                self.allowing(osv, id, known, &name, 1).await?.0
+            };
             let bytes = self.blob_bytes(id, &newest.image, &name)?;
             bytes.ok_or_else(unnamed)
         })
@@ -108,8 +135,8 @@ impl PublicMirror {
         digest: &str,
     ) -> Result<Option<u64>, MirrorFailure> {
         let verified = self.files.known(id, digest)?.map(|file| file.bytes);
-        let named = image.blob_bytes(digest);
-        Ok(named.map(|bytes| verified.unwrap_or(bytes)))
+        let of_blob = verified.filter(|_| has_blob(image, digest));
+        Ok(of_blob.or_else(|| image.blob_bytes(digest)))
     }
 
     /// Returns the ID of `library/NAME` for a name with one part.
@@ -204,8 +231,16 @@ impl PublicMirror {
     }
 
     fn keep_image(&self, id: &PublicId, document: &Arc<Document>, image: Image) -> KnownImage {
+        let listed = document.versions.versions.iter().zip(0..);
+        let oldest = listed.clone().min_by_key(|(it, _)| it.published_ms);
         let known = KnownImage {
             image: Arc::new(image),
+            places: Arc::new(
+                listed
+                    .map(|(it, place)| (it.version.clone(), place))
+                    .collect(),
+            ),
+            oldest: oldest.map_or(0, |(_, place)| place),
             versions: Arc::clone(&document.versions),
             document: Arc::downgrade(document),
         };
@@ -239,12 +274,11 @@ impl PublicMirror {
         }
         Ok(())
     }
+}
 
-    /// Returns whether the store has a manifest or a blob, as far as the history knows.
-    pub(super) fn is_stored(&self, id: &PublicId, digest: &str) -> bool {
-        let known = self.files.known(id, digest).ok().flatten();
-        known.is_some_and(|file| file.object.is_some())
-    }
+fn has_blob(image: &Image, digest: &str) -> bool {
+    let mut parents = image.parents(digest);
+    parents.any(|(_, manifest)| manifest.blobs.contains_key(digest))
 }
 
 fn image_in(document: &PublicDocument<'_>) -> Image {

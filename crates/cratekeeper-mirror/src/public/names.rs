@@ -17,7 +17,7 @@ struct Revision {
     policy_sequence: u64,
 }
 
-pub struct PublicNames(Mutex<SizedCache<PackageId, Revision>>);
+pub struct PublicNames(Mutex<SizedCache<PackageId, (Revision, bool)>>);
 
 impl Default for PublicNames {
     fn default() -> PublicNames {
@@ -33,14 +33,12 @@ impl PublicNames {
             package_writes: cluster.package_writes(),
             policy_sequence: cluster.policy_sequence()?,
         };
-        if self.0.lock().get(id) == Some(revision) {
-            return Ok(true);
+        let kept = self.0.lock().get(id);
+        if let Some((_, public)) = kept.filter(|(then, _)| *then == revision) {
+            return Ok(public);
         }
-        let public = is_public(cluster, id)?;
-        if public {
-            let bytes = id.as_str().len();
-            self.0.lock().insert(id.clone(), revision, bytes);
-        }
+        let (public, bytes) = (is_public(cluster, id)?, id.as_str().len());
+        self.0.lock().insert(id.clone(), (revision, public), bytes);
         Ok(public)
     }
 }

@@ -25,6 +25,7 @@ pub fn deciding_id(
     lower_case: &PackageId,
 ) -> Result<PackageId, ReadError> {
     if lower_case.format() == Format::Npm
+        && name != lower_case.name()
         && let Ok(spelled) = PackageId::new(Format::Npm, name)
         && spelled.needs_import()
         && cluster.package_parts(&spelled, &[])?.is_some()

@@ -1,7 +1,9 @@
 //! Joins everything that decides about the versions of a public package: its document, its history, the policy and the advisories. Lists,
 //! downloads, pages and explanations all ask here, so they cannot contradict each other.
 
+mod extracts;
 mod judge;
+mod permits;
 mod platforms;
 mod releases;
 mod texts;
@@ -13,10 +15,11 @@ use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::RELEASE_SPREAD_MS;
 use cratekeeper_domain::{
     Effect, FetchedFile, Format, MirroredFacts, Policy, PublicAdvisory, PublicFile, PublicId,
-    PublicPackage, ReportedVersion, Verdict, names_version,
+    PublicPackage, PublicPolicy, ReportedVersion, Verdict, names_version,
 };
 use cratekeeper_formats::public::{Availability, PublicVersions, Standings};
 use judge::Judge;
+pub(super) use permits::Permits;
 pub use releases::{Relations, Releases};
 
 use super::owner::unread;
@@ -247,10 +250,7 @@ impl PublicVerdicts {
         {
             return Err(MirrorFailure::by_policy(message, refusal.refused_version()));
         }
-        if let Some(rule) = judge.policy.watching(&subject.facts, now_ms) {
-            measures.refusals.watch.increment(1);
-            tracing::info!(package = %self.id, version, rule = rule.name, "a rule that only watches matches a download");
-        }
+        note_watched(&self.id, &judge.policy, &subject.facts, measures, now_ms);
         Ok(())
     }
 
@@ -372,6 +372,27 @@ impl PublicVerdicts {
     fn at<'a>(&'a self, versions: Option<&'a PublicVersions>, now_ms: u64) -> Judge<'a> {
         Judge::new(self, versions, now_ms)
     }
+}
+
+/// Returns whether the upstream can delete one file of a version. Only the document shows that.
+pub fn can_lose_single_files(id: &PublicId) -> bool {
+    id.format() == Format::Pypi
+}
+
+/// Counts and logs a download if a rule that only watches matches it, and returns whether one does.
+fn note_watched(
+    id: &PublicId,
+    policy: &PublicPolicy<'_>,
+    facts: &MirroredFacts<'_, str>,
+    measures: &Measures,
+    now_ms: u64,
+) -> bool {
+    let Some(rule) = policy.watching(facts, now_ms) else {
+        return false;
+    };
+    measures.refusals.watch.increment(1);
+    tracing::info!(package = %id, version = facts.version, rule = rule.name, "a rule that only watches matches a download");
+    true
 }
 
 #[cfg(test)]

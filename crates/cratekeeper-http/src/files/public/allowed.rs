@@ -9,7 +9,7 @@ use cratekeeper_formats::maven::public::pom_name;
 use cratekeeper_formats::public::{Integrity, PublicVersions};
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::{Need, Reload};
-use cratekeeper_mirror::public::verdicts::{PublicVerdicts, Releases};
+use cratekeeper_mirror::public::verdicts::{PublicVerdicts, Releases, can_lose_single_files};
 use cratekeeper_mirror::{FailureKind, MirrorFailure};
 use cratekeeper_services::app::App;
 
@@ -21,6 +21,23 @@ pub(super) struct AllowedFile {
     pub(super) known: Option<FetchedFile>,
     /// `None` before its first use, unless the document has it.
     pub(super) checksum: Option<Checksum>,
+    /// Whether it was stored before this request. A rule can fetch it.
+    pub(super) was_stored: bool,
+    /// The upstream may have deleted it, and the record that would show this cannot be read. So the disk cache must not deliver it.
+    pub(super) may_be_gone: bool,
+}
+
+impl AllowedFile {
+    fn in_use(known: FetchedFile) -> AllowedFile {
+        AllowedFile {
+            name: known.name.clone(),
+            version: known.version.clone(),
+            checksum: Some(known.checksum),
+            was_stored: known.object.is_some(),
+            may_be_gone: false,
+            known: Some(known),
+        }
+    }
 }
 
 /// What a client would get.
@@ -33,6 +50,24 @@ pub(super) enum Purpose {
 
 /// The name is public, and the client may read.
 pub(super) async fn allow(
+    app: &App,
+    mirror: &Arc<PublicMirror>,
+    id: &PublicId,
+    file: &str,
+    purpose: Purpose,
+) -> Result<AllowedFile, MirrorFailure> {
+    let Some(stored) = mirror.permitted(&app.mirrors.osv, id, file) else {
+        return Box::pin(allow_with_package(app, mirror, id, file, purpose)).await;
+    };
+    // This build uses what is recorded. Later ones notice if the upstream has removed the version.
+    mirror
+        .documents
+        .check_after_download(id, Some(stored.first_used_ms));
+    Ok(AllowedFile::in_use(stored.fetched()))
+}
+
+/// Reads the whole history of the package, and its document if that is necessary.
+async fn allow_with_package(
     app: &App,
     mirror: &Arc<PublicMirror>,
     id: &PublicId,
@@ -56,29 +91,39 @@ async fn allow_known(
     id: &PublicId,
     known: FetchedFile,
 ) -> Result<AllowedFile, MirrorFailure> {
-    // This build uses what is recorded. Later ones notice if the upstream has removed the version.
-    mirror.documents.check_after_download(id, &known.name);
-    let (cluster, osv) = (&app.cluster, &app.mirrors.osv);
-    let mut verdicts = PublicVerdicts::read(cluster, osv, id)?;
-    let is_python = id.format() == Format::Pypi;
+    let mut verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
+    let recorded = verdicts.recorded.files.get(&known.name);
+    mirror
+        .documents
+        .check_after_download(id, recorded.map(|it| it.first_used_ms));
     note_license(mirror, id, &mut verdicts, &known)?;
-    let versions = if verdicts.needs_versions(&known.version) {
-        Box::pin(versions_for_rules(mirror, id, &verdicts, &known)).await?
-    } else if is_python {
-        // Only the record shows that a single file was deleted. Without the store, no client gets such a file anyway.
-        let reading = Box::pin(mirror.documents.stored_versions(id));
-        reading.await.ok().flatten()
-    } else {
-        None
-    };
-    let (document, version) = (versions.as_deref(), &known.version);
-    let requested = (version.as_str(), known.name.as_str());
-    check(app, mirror, id, &mut verdicts, document, requested).await?;
+
+    let (mut versions, mut is_newest, mut may_be_gone) = (None, false, false);
+    if verdicts.needs_versions(&known.version) {
+        (versions, is_newest) = Box::pin(versions_for_rules(mirror, id, &verdicts, &known)).await?;
+    } else if can_lose_single_files(id) {
+        match Box::pin(mirror.documents.stored_versions(id)).await {
+            Ok(stored) => versions = stored,
+            Err(_) => may_be_gone = true,
+        }
+    }
+
+    let requested = (known.version.as_str(), known.name.as_str());
+    check(
+        app,
+        mirror,
+        id,
+        &mut verdicts,
+        versions.as_deref(),
+        requested,
+    )
+    .await?;
+    if let Some(versions) = &versions {
+        mirror.keep_facts(&verdicts, versions, is_newest);
+    }
     Ok(AllowedFile {
-        name: known.name.clone(),
-        version: known.version.clone(),
-        checksum: Some(known.checksum),
-        known: Some(known),
+        may_be_gone,
+        ..AllowedFile::in_use(known)
     })
 }
 
@@ -103,29 +148,29 @@ fn note_license(
     Ok(())
 }
 
-/// Returns the versions with all that the rules must know about a file in use.
+/// Returns the versions with all that the rules must know about a file in use, and whether they were just read from the store.
 async fn versions_for_rules(
     mirror: &PublicMirror,
     id: &PublicId,
     verdicts: &PublicVerdicts,
     known: &FetchedFile,
-) -> Result<Option<Arc<PublicVersions>>, MirrorFailure> {
+) -> Result<(Option<Arc<PublicVersions>>, bool), MirrorFailure> {
     let versions = any_versions(mirror, id, &known.name).await?;
     let (document, version) = (versions.as_deref(), &known.version);
     if verdicts.needs_extensions(document, version, now_ms(mirror)) {
         // The node that fetched the file has added them to the record.
         let newest = mirror.documents.stored(id, Reload::Always).await?;
-        return Ok(newest.map(|it| Arc::clone(&it.versions)).or(versions));
+        return Ok((newest.map(|it| Arc::clone(&it.versions)).or(versions), true));
     }
     // The rule can be younger than the first use, or the record was lost.
     if document.is_some_and(|it| may_be_new(mirror, id, &verdicts.policy, it)) {
         let verdict = verdicts.judge(document, version, now_ms(mirror)).verdict;
         if matches!(verdict, Verdict::Denied { .. }) {
             mirror.documents.date_package(id).await?;
-            return any_versions(mirror, id, &known.name).await;
+            return Ok((any_versions(mirror, id, &known.name).await?, false));
         }
     }
-    Ok(versions)
+    Ok((versions, false))
 }
 
 /// Waits for the upstream only if the record is lost, as after a restore. Returns `None` if no one has a document any more.
@@ -180,7 +225,10 @@ async fn allow_new(
             Some(known) => known,
             None => mirror.examine(id, &file.name).await?,
         };
-        return allow_known(app, mirror, id, examined).await;
+        return Ok(AllowedFile {
+            was_stored: false,
+            ..allow_known(app, mirror, id, examined).await?
+        });
     }
     let promised = match file.integrity {
         Some(Integrity::Sha256(hash)) => Some(Checksum(hash)),
@@ -190,6 +238,8 @@ async fn allow_new(
         name: file.name.clone(),
         version: version.clone(),
         checksum: known.as_ref().map(|it| it.checksum).or(promised),
+        was_stored: false,
+        may_be_gone: false,
         known,
     })
 }

@@ -12,7 +12,7 @@ use cratekeeper_formats::public::Algorithm;
 use cratekeeper_formats::pypi::upload::METADATA_ENDING;
 use cratekeeper_formats::pypi::wheel::WHEEL_ENDING;
 use cratekeeper_mirror::MirrorFailure;
-use cratekeeper_mirror::public::PublicMirror;
+use cratekeeper_mirror::public::{PublicMirror, ReadFrom};
 use futures::stream;
 use http::header::{CONTENT_TYPE, ETAG, LAST_MODIFIED, RANGE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
@@ -39,7 +39,7 @@ pub(super) async fn download(
     if id.format() == Format::Maven
         && let Some((file, algorithm)) = Algorithm::split(name)
     {
-        return checksum(request, mirror, id, file, algorithm).await;
+        return Box::pin(checksum(request, mirror, id, file, algorithm)).await;
     }
     let wheel = name.strip_suffix(METADATA_ENDING);
     match wheel.filter(|it| id.format() == Format::Pypi && it.ends_with(WHEEL_ENDING)) {
@@ -78,8 +78,6 @@ async fn file(
         Method::HEAD => Purpose::Look,
         _ => Purpose::Download,
     };
-    // A rule can fetch the file, so this comes first.
-    let is_cached = mirror.files.is_stored(id, name);
     let allowed = allow(app, mirror, id, name, purpose).await?;
     // pip keeps and revalidates only what has an ETag, so the first download needs one, too.
     let etag = allowed.checksum.map(|it| format!("\"{it}\""));
@@ -99,7 +97,8 @@ async fn file(
     if purpose == Purpose::Download {
         note_download(app, request.sender(), id, &allowed.version);
         if response.status() == StatusCode::OK {
-            app.downloads.count_mirrored(&mirror.name, is_cached);
+            app.downloads
+                .count_mirrored(&mirror.name, allowed.was_stored);
         }
     }
     let headers = response.headers_mut();
@@ -153,15 +152,23 @@ async fn send(
     allowed: &AllowedFile,
     etag: Option<&str>,
 ) -> Result<Response, MirrorFailure> {
-    let (name, from) = (&allowed.name, read_from(&request.headers));
+    let from = if allowed.may_be_gone {
+        ReadFrom::Store
+    } else {
+        read_from(&request.headers)
+    };
+    let open = |part| mirror.open_known(id, &allowed.name, allowed.known.as_ref(), part, from);
+
+    // Parts always come through the disk cache.
     if request.headers.contains_key(RANGE)
+        && !allowed.may_be_gone
         && let Some(bytes) = size(mirror, id, allowed).await?
     {
         match wanted_part(&request.headers, etag.unwrap_or_default(), bytes) {
             RangeRequest::Everything => {}
             RangeRequest::Nothing => return Ok(no_such_part(bytes)),
             RangeRequest::Part(part) => {
-                let (actual, chunks) = mirror.open(id, name, Some(part.clone()), from).await?;
+                let (actual, chunks) = open(Some(part.clone())).await?;
                 // Otherwise, the document is wrong.
                 if actual.is_none_or(|actual| actual == bytes) {
                     return Ok(content(Body::from_stream(chunks), Some(part), bytes));
@@ -169,7 +176,7 @@ async fn send(
             }
         }
     }
-    let (bytes, chunks) = mirror.open(id, name, None, from).await?;
+    let (bytes, chunks) = open(None).await?;
     Ok(whole(Body::from_stream(chunks), bytes))
 }
 

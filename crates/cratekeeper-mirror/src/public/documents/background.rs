@@ -26,17 +26,13 @@ const OLD_FRESH_FOR: Duration = Duration::from_secs(60 * 60);
 
 impl Documents {
     /// Like [`Documents::check_soon`], but hourly for an old file. Its first use shows that without the document, and no upstream can forge it.
-    pub fn check_after_download(&self, id: &PublicId, file: &str) {
+    pub fn check_after_download(&self, id: &PublicId, first_used_ms: Option<u64>) {
         if self.was_answered(id, Question::IfChanged, FRESH_FOR) {
             return;
         }
         let cluster = &self.0.checker.cluster;
-        let is_old = || {
-            let used = cluster.public_file(id, file).ok().flatten();
-            used.is_some_and(|it| {
-                it.first_used_ms.saturating_add(OLD_AFTER_MS) <= cluster.time_ms()
-            })
-        };
+        let is_old =
+            || first_used_ms.is_some_and(|at| at.saturating_add(OLD_AFTER_MS) <= cluster.time_ms());
         if !(self.was_answered(id, Question::IfChanged, OLD_FRESH_FOR) && is_old()) {
             self.check_soon(id);
         }

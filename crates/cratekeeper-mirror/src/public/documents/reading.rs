@@ -82,14 +82,22 @@ impl Documents {
         Ok(known)
     }
 
+    /// Returns whether the record was read within this time, and after the last event of its package.
+    pub(super) fn was_reloaded(&self, id: &PublicId, within: Duration) -> bool {
+        let sequence = self.0.checker.cluster.public_sequence(id).ok();
+        let last = self.0.reloaded_at.lock().get(id).copied();
+        last.is_some_and(|(at, then)| at.elapsed() < within && then == sequence)
+    }
+
     /// If this returns true, the reload counts as done from now on.
     fn is_reload_due(&self, id: &PublicId, fresh_for: Duration) -> bool {
-        let sequence = self.0.checker.cluster.public_sequence(id).ok();
-        let mut reloaded_at = self.0.reloaded_at.lock();
-        let is_recent = |(at, then): &(Instant, _)| at.elapsed() < fresh_for && *then == sequence;
-        let is_due = !reloaded_at.get(id).is_some_and(is_recent);
+        let is_due = !self.was_reloaded(id, fresh_for);
         if is_due {
-            reloaded_at.insert(id.clone(), (Instant::now(), sequence));
+            let now = (
+                Instant::now(),
+                self.0.checker.cluster.public_sequence(id).ok(),
+            );
+            self.0.reloaded_at.lock().insert(id.clone(), now);
         }
         is_due
     }

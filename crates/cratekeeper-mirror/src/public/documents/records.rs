@@ -13,10 +13,12 @@ use tokio::sync::{Mutex as Turn, MutexGuard, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::copies::{Copies, NamedEntry};
-use super::record::{Answers, Record, changed_ms};
+use super::editions::Edition;
+use super::record::{Answers, Document, Record, changed_ms};
 use crate::checks::Silence;
 use crate::failure::MirrorFailure;
 use crate::public::work::heavy;
+use crate::recent::Recent;
 use crate::shared_tasks::{SharedTasks, last_report};
 
 /// Maximum size of all records in memory. Those of a typical web application need a third of it.
@@ -39,6 +41,8 @@ struct Shared {
     store: Store,
     kept: Mutex<SizedCache<PublicId, Arc<Record>>>,
     answers: Mutex<SizedCache<PublicId, Answers>>,
+    /// `None` if only the first line of the record was read last.
+    editions: Mutex<Recent<PublicId, Option<Edition>>>,
     copies: Copies,
     loading: SharedTasks<PublicId, Option<Found>>,
     reading_copies: SharedTasks<PublicId, Option<Arc<Record>>>,
@@ -65,6 +69,7 @@ impl Records {
             store: store.clone(),
             kept: Mutex::new(SizedCache::new(KEPT_BYTES_MAX)),
             answers: Mutex::new(SizedCache::new(ANSWERS_BYTES_MAX)),
+            editions: Mutex::default(),
             copies: Copies::new(store),
             loading: SharedTasks::default(),
             reading_copies: SharedTasks::default(),
@@ -82,6 +87,12 @@ impl Records {
 
     pub(super) fn in_memory(&self, id: &PublicId) -> Option<Arc<Record>> {
         self.0.kept.lock().get(id)
+    }
+
+    /// Returns the edition of the document that was kept last, also after it has left the memory.
+    pub(super) fn edition(&self, id: &PublicId) -> Option<Edition> {
+        let last = self.0.editions.lock().get(id).copied().flatten();
+        last.or_else(|| Some(Edition::of(&self.in_memory(id)?.document)))
     }
 
     /// Returns whether [`Records::get`] may answer without the store.
@@ -110,7 +121,7 @@ impl Records {
         }
         let entry = self.read(id).await.ok()??;
         let answers = Answers::decode(&entry.bytes).ok()?;
-        self.keep_answers(id, &answers);
+        self.keep_answers(id, &answers, None);
         Some(answers)
     }
 
@@ -156,7 +167,7 @@ impl Records {
         // What has arrived in the meantime is at least as new.
         let (bytes, mut kept) = (record.bytes(), self.0.kept.lock());
         kept.get(id).or_else(|| {
-            self.keep_answers(id, &record.answers);
+            self.keep_answers(id, &record.answers, Some(&record.document));
             kept.insert(id.clone(), Arc::clone(&record), bytes);
             Some(record)
         })
@@ -289,7 +300,7 @@ impl Records {
                 && record.document.revision < other.document.revision
         };
         kept.get(id).filter(is_newer).unwrap_or_else(|| {
-            self.keep_answers(id, &record.answers);
+            self.keep_answers(id, &record.answers, Some(&record.document));
             self.0.copies.replace(id, named);
             let shared = Arc::new(record);
             kept.insert(id.clone(), Arc::clone(&shared), bytes);
@@ -297,7 +308,9 @@ impl Records {
         })
     }
 
-    fn keep_answers(&self, id: &PublicId, answers: &Answers) {
+    fn keep_answers(&self, id: &PublicId, answers: &Answers, document: Option<&Document>) {
+        let edition = document.map(Edition::of);
+        self.0.editions.lock().insert(id.clone(), edition);
         let mut kept = self.0.answers.lock();
         kept.insert(id.clone(), answers.clone(), answers.bytes());
     }

@@ -51,7 +51,7 @@ impl PublicMirror {
         from: ReadFrom,
     ) -> BoxFuture<'a, Result<TarballBytes, MirrorFailure>> {
         Box::pin(async move {
-            if !self.upstream.is_offline() && !self.is_stored(id, name) {
+            if !self.upstream.is_offline() && !self.files.is_stored(id, name) {
                 self.complete_soon(id, name).await;
             }
             self.open_or_relay(id, name, part, from).await
@@ -102,7 +102,7 @@ impl PublicMirror {
             let key = (id.clone(), digest.to_owned());
             self.images.completing.join(key, |_| async move {
                 sleep(COMPLETION_DELAY).await;
-                if mirror.is_stored(&package, &config) {
+                if mirror.files.is_stored(&package, &config) {
                     Box::pin(mirror.complete(&package, &blobs)).await;
                 }
             });
@@ -113,7 +113,7 @@ impl PublicMirror {
     pub async fn complete(self: &Arc<Self>, id: &PublicId, blobs: &[String]) {
         for name in blobs {
             let is_relayed = self.images.relayed.is_running(&(id.clone(), name.clone()));
-            if is_relayed || self.is_stored(id, name) {
+            if is_relayed || self.files.is_stored(id, name) {
                 continue;
             }
             let content = self.content(id, name).await.ok();

@@ -18,6 +18,11 @@ use crate::public::work::heavy;
 
 /// Maximum time that a download waits for its date. Builds need none.
 const DATE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum size of all dates in memory. That is enough for 25,000 versions.
+pub(super) const DATES_BYTES_MAX: usize = 8 << 20;
+
+/// `None` if the version was not probed. Otherwise, its date can still be unknown.
+pub(super) type ProbedDate = Option<Option<u64>>;
 
 /// A file, and what the history must know about its version.
 pub(super) struct Listing {
@@ -62,10 +67,8 @@ impl PublicMirror {
     /// Returns the time from which rules compute the age of a Maven file.
     pub async fn published_ms(&self, id: &PublicId, version: &str, name: &str) -> Option<u64> {
         let finding = async {
-            let recorded = self.documents.stored_versions(id).await.ok()?;
-            let known = recorded.as_ref().and_then(|it| it.get(version));
-            if let Some(probed) = known.filter(|it| !it.files.is_empty()) {
-                return probed.published_ms;
+            if let Some(probed_ms) = self.probed_ms(id, version).await.ok()? {
+                return probed_ms;
             }
 
             // Another node has probed the version, or the record is lost. Update bots only read the date of the POM.
@@ -76,6 +79,26 @@ impl PublicMirror {
             versions.get(version)?.published_ms
         };
         timeout(DATE_TIMEOUT, finding).await.ok()?
+    }
+
+    /// Returns the date of a version in the record, or `None` if the record has none of its files. Reads each edition only once for a version.
+    async fn probed_ms(&self, id: &PublicId, version: &str) -> Result<ProbedDate, MirrorFailure> {
+        let key = (id.clone(), version.to_owned());
+        let kept = self.files.dates.lock().get(&key);
+        if let Some((_, date)) = kept.filter(|it| Some(it.0) == self.documents.edition(id)) {
+            return Ok(date);
+        }
+
+        let Some(recorded) = self.documents.stored_versions(id).await? else {
+            return Ok(None);
+        };
+        let probed = recorded.get(version).filter(|it| !it.files.is_empty());
+        let date = probed.map(|it| it.published_ms);
+        if let Some(edition) = self.documents.edition_of(id, &recorded) {
+            let bytes = 2 * id.name().len() + version.len();
+            self.files.dates.lock().insert(key, (edition, date), bytes);
+        }
+        Ok(date)
     }
 
     /// Fails for a name that has become private.

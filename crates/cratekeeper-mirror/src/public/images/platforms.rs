@@ -28,7 +28,7 @@ impl PublicMirror {
                 .await?;
         }
 
-        let is_stored = |digest: &str| self.is_stored(id, digest);
+        let is_stored = |digest: &str| self.files.is_stored(id, digest);
         let Some(earlier) = rules.fallback(candidates)? else {
             return Ok(());
         };

@@ -81,8 +81,8 @@ impl<'a> Rules<'a> {
     ) -> Result<Vec<&'d str>, MirrorFailure> {
         let (mut free, mut in_use) = (Vec::new(), Vec::new());
         for digest in digests {
-            let versions = Some(&*self.known.versions);
-            let judged = self.on(digest)?.judge(versions, digest, self.now_ms);
+            let versions = self.known.versions_for(digest);
+            let judged = self.on(digest)?.judge(Some(&versions), digest, self.now_ms);
             match judged.verdict {
                 Verdict::Free => free.push(digest),
                 Verdict::Hidden { .. } if judged.in_use => in_use.push(digest),
@@ -102,7 +102,7 @@ impl<'a> Rules<'a> {
         candidates: &[&'d str],
     ) -> Result<Option<&'d str>, MirrorFailure> {
         let image = &self.known.image;
-        let is_stored = |digest: &str| self.mirror.is_stored(self.id, digest);
+        let is_stored = |digest: &str| self.mirror.files.is_stored(self.id, digest);
         let complete = candidates
             .iter()
             .filter(|it| image.is_complete(it, is_stored));
@@ -117,6 +117,12 @@ impl<'a> Rules<'a> {
     /// Returns whether clients can get a platform of an allowed index.
     pub(super) fn allows_platform(&self, digest: &str) -> bool {
         !self.is_named(digest) || self.check(digest).is_ok()
+    }
+
+    /// Returns whether clients can get a blob through the first manifest that names it. Thousands of versions can share a layer, and one is enough.
+    pub(super) fn allows_first_parent(&self, blob: &str) -> bool {
+        let first = self.known.image.parents(blob).next();
+        !self.is_named(blob) && first.is_some_and(|(parent, _)| self.allowed(parent, 1).is_ok())
     }
 
     /// Returns the versions that no client can get.
@@ -171,9 +177,9 @@ impl<'a> Rules<'a> {
     }
 
     fn check(&self, version: &str) -> Result<(), MirrorFailure> {
-        let (versions, measures) = (Some(&*self.known.versions), &self.mirror.measures);
+        let (versions, measures) = (self.known.versions_for(version), &self.mirror.measures);
         self.on(version)?
-            .check_file(versions, version, version, measures, self.now_ms)
+            .check_file(Some(&versions), version, version, measures, self.now_ms)
     }
 
     /// An image can have thousands of files, so this reads only the one that shows whether a version is in use: its own manifest.

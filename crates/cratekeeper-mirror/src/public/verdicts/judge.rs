@@ -114,7 +114,15 @@ impl<'a> Judge<'a> {
     }
 
     pub(super) fn file_named(&self, version: &'a str, name: &str) -> Subject<'a> {
-        let listed = self.versions.and_then(|it| it.get(version));
+        self.file(version, self.versions.and_then(|it| it.get(version)), name)
+    }
+
+    pub(super) fn file(
+        &self,
+        version: &'a str,
+        listed: Option<&'a PublicVersion>,
+        name: &str,
+    ) -> Subject<'a> {
         let subject = self.version(version, listed);
         let files = listed.map(|it| self.different_files(&subject, it));
         let found = files

@@ -1,5 +1,6 @@
 //! Tests of the verdicts on the package `npm/@acme/pad`.
 
+mod extracts;
 mod other_formats;
 mod python;
 

@@ -144,7 +144,7 @@ impl PublicMirror {
         let (files, name) = (&self.files, content.digest.to_string());
         let bytes = content.blob_bytes.unwrap_or(0);
         // An object that the history names is lost or unreachable. The fetch repairs it if necessary.
-        let is_new = !self.is_stored(id, &name);
+        let is_new = !self.files.is_stored(id, &name);
         let space = if is_new {
             files.stored.claim(&content.what, bytes).await
         } else {
