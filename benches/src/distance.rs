@@ -41,7 +41,7 @@ pub(crate) async fn forward(listener: TcpListener, server: SocketAddr, round_tri
 }
 
 /// Copies everything. Each piece is written `later` than it was read.
-async fn deliver(
+pub(crate) async fn deliver(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
     later: Duration,

@@ -12,7 +12,7 @@ use super::process::{Process, free_address, listening, output, tool};
 
 /// The round trip to a bucket at a provider.
 pub(crate) const DISTANCE: Duration = Duration::from_millis(30);
-const BUCKET: &str = "crates";
+pub(crate) const BUCKET: &str = "crates";
 /// Not a secret: the server runs only during a measurement.
 const RPC_SECRET: &str = "5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e";
 

@@ -3,6 +3,7 @@
 
 mod bucket;
 mod client;
+mod company;
 mod distance;
 mod downloads;
 mod etcd;
@@ -52,6 +53,9 @@ struct Arguments {
     /// In the part `recall`, send only this many of today's downloads through HTTP, and generate the others.
     #[arg(long, value_name = "NUMBER")]
     downloads: Option<usize>,
+    /// In the part `company`, keep S3 down for this long. With 0, only the peak is measured.
+    #[arg(long, value_name = "SECONDS")]
+    outage: Option<u64>,
     /// Write the table into this document, between the lines `<!-- figures -->` and `<!-- end of figures -->`.
     #[arg(long, value_name = "FILE")]
     write: Option<PathBuf>,
@@ -98,6 +102,10 @@ enum Part {
     Go,
     /// Records of downloads and recalls in a company of 3,000 people and 2,000 projects.
     Recall,
+    /// Three nodes with a distant bucket at the peak of such a company, and while S3 is down.
+    Company,
+    /// The requests to S3 that this load causes, compared with the previous release.
+    S3Requests,
     /// A registry of the public one's size.
     FullSize,
     /// Searches in a registry of 10,000 crates, and in one of the public one's size.
@@ -119,6 +127,8 @@ pub(crate) struct Effort {
     pub(crate) company: Size,
     /// Number of its downloads that use HTTP. `None` is a whole day.
     pub(crate) downloads: Option<usize>,
+    /// How long S3 is down, if not for the default time.
+    pub(crate) outage_seconds: Option<u64>,
     pub(crate) cratekeeper: PathBuf,
     /// The binary of an older release.
     pub(crate) previous: Option<PathBuf>,
@@ -137,6 +147,7 @@ impl Effort {
             is_tiny: arguments.tiny,
             company,
             downloads: arguments.downloads,
+            outage_seconds: arguments.outage,
             rounds,
             span: Duration::from_secs(seconds),
             full_size_crates: crates,
@@ -210,6 +221,8 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Maven => maven::measure(effort).await,
         Part::Go => go::measure(effort).await,
         Part::Recall => recall::measure(effort).await,
+        Part::Company => company::measure(effort).await,
+        Part::S3Requests => company::count_requests(effort).await,
         Part::FullSize => full_size::measure(effort).await,
         Part::Search => search::measure(effort).await,
     }

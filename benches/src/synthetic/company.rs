@@ -3,6 +3,7 @@
 //! Lock files overlap as real ones do. Nearly everyone has the most popular packages, and few have those of the long tail. Each package gets a new
 //! version every one to six months, and its users follow at different speeds. Everyone downloads their whole lock file every day.
 
+pub mod catalog;
 mod history;
 mod records;
 

@@ -84,7 +84,7 @@ impl Company {
 }
 
 impl History {
-    fn run_job(
+    pub(super) fn run_job(
         &mut self,
         project: usize,
         package: &PackageId,
@@ -123,7 +123,7 @@ impl History {
     }
 }
 
-fn account(person: usize, rng: &mut Rng) -> anyhow::Result<Events> {
+pub(super) fn account(person: usize, rng: &mut Rng) -> anyhow::Result<Events> {
     let login = Login::parse(&client_name(person))?;
     let created = AccountEvent::AccountCreated {
         login: login.clone(),

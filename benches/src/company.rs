@@ -1,0 +1,302 @@
+//! Measures three nodes with a distant bucket under the mixed load of a large company: at its peak, while S3 is down, and by their requests to S3.
+
+mod advisories;
+mod agent;
+mod filling;
+mod plan;
+mod progress;
+mod relay;
+mod request;
+mod site;
+mod tally;
+mod upstream;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use cratekeeper_bench::synthetic::company::catalog::{Catalog, Checksums, File};
+
+use super::Effort;
+use super::report::{Demand, Row};
+use plan::{Planner, Session};
+use progress::progress;
+use relay::{CAUSED_BY_LOAD, FILES};
+use request::Kind;
+use site::{Past, Site};
+use tally::Tally;
+
+const MIB: f64 = 1024.0 * 1024.0;
+const HOUR: Duration = Duration::from_secs(3600);
+/// Limits the connections. Only a cluster that has long missed its goal reaches it.
+const CONCURRENT_MAX: usize = 3_000;
+/// While requests to S3 are counted, the load waits for a slow program.
+const COUNTED_CONCURRENT_MAX: usize = 32;
+
+#[derive(Clone, Copy)]
+struct Scale {
+    catalog: Catalog,
+    lock_files: usize,
+    /// Size of the new layers of an image.
+    image_bytes: usize,
+    peak_seconds: u64,
+    outage_seconds: u64,
+}
+
+impl Scale {
+    const FULL: Scale = Scale {
+        catalog: Catalog::FULL,
+        lock_files: 36,
+        image_bytes: 50_000_000,
+        peak_seconds: 120,
+        outage_seconds: 600,
+    };
+    const QUICK: Scale = Scale {
+        catalog: Catalog::QUICK,
+        lock_files: 24,
+        image_bytes: 50_000_000,
+        peak_seconds: 60,
+        outage_seconds: 30,
+    };
+    const TINY: Scale = Scale {
+        catalog: Catalog::TINY,
+        lock_files: 12,
+        image_bytes: 1_000_000,
+        peak_seconds: 5,
+        outage_seconds: 5,
+    };
+
+    fn of(effort: &Effort) -> Scale {
+        match (effort.is_tiny, effort.is_quick) {
+            (true, _) => Scale::TINY,
+            (false, true) => Scale::QUICK,
+            (false, false) => Scale::FULL,
+        }
+    }
+}
+
+struct Scenario {
+    past: Past,
+    /// The files that each node has sent before the peak.
+    in_use: BTreeSet<File>,
+    peak: Vec<Session>,
+    span: Duration,
+    outage: Vec<Session>,
+}
+
+impl Scenario {
+    fn new(scale: Scale, outage_span: Duration) -> anyhow::Result<Scenario> {
+        progress("planning the load");
+        let (catalog, span) = (scale.catalog, Duration::from_secs(scale.peak_seconds));
+        let mut planner = Planner::new(catalog, scale.lock_files, scale.image_bytes);
+        let in_use = planner.files.clone();
+        let peak = planner.peak(span)?;
+        // No node can read what only the outage requests.
+        let stored = Vec::from_iter(
+            planner
+                .files
+                .iter()
+                .copied()
+                .filter(|it| !it.version.is_new()),
+        );
+        let outage = planner.peak(outage_span)?;
+
+        let (count, mib) = (
+            stored.len(),
+            stored.iter().map(|it| it.bytes()).sum::<usize>() >> 20,
+        );
+        progress(&format!(
+            "the load needs {count} stored files with {mib} MiB"
+        ));
+        let past = Past {
+            catalog,
+            checksums: Arc::new(Checksums::of(planner.files.iter().copied())),
+            stored,
+            uploads: planner.first_uploads(),
+            warm_up: planner.warm_up(),
+        };
+        Ok(Scenario {
+            past,
+            in_use,
+            peak,
+            span,
+            outage,
+        })
+    }
+}
+
+pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
+    let scale = Scale::of(effort);
+    let outage_span = Duration::from_secs(effort.outage_seconds.unwrap_or(scale.outage_seconds));
+    let scenario = Scenario::new(scale, outage_span)?;
+    let site = Box::pin(Site::start(&effort.cratekeeper, &scenario.past)).await?;
+
+    let mut rows = peak(&site, &scenario).await?;
+    if !outage_span.is_zero() {
+        rows.extend(outage(&site, &scenario, outage_span).await?);
+    }
+    Ok(rows)
+}
+
+async fn peak(site: &Site, scenario: &Scenario) -> anyhow::Result<Vec<Row>> {
+    progress(&format!("the peak begins, for {:?}", scenario.span));
+    let (before, began) = (processor_time(site)?, Instant::now());
+    let tally = Tally::new(site.send(&scenario.peak, CONCURRENT_MAX).await?);
+    let cores = (processor_time(site)? - before).div_duration_f64(began.elapsed());
+    let counts = site.relay.take_counts();
+    progress("the peak has ended");
+
+    let rate = tally.count(Kind::is_download) / scenario.span.as_secs_f64();
+    let reads = counts.get(&(FILES.to_owned(), "GET")).copied().unwrap_or(0);
+    let hits = 1.0 - f64::from(reads) / tally.count(|kind| kind.is_download() || kind.is_pull());
+    let mut rows = vec![
+        Row::alone("peak: downloads", " /s", &[rate], Demand::Nothing),
+        Row::alone(
+            "peak: failed requests",
+            "",
+            &[tally.failures(|_| true)],
+            Demand::AtMost(0.0),
+        ),
+        Row::alone(
+            "peak: p99 of all requests",
+            " ms",
+            &[tally.percentile_ms(99, |_| true)],
+            Demand::AtMost(100.0),
+        ),
+    ];
+    rows.extend(tally.rows_by_kind("peak"));
+    rows.extend([
+        Row::alone(
+            "peak: files sent without S3",
+            " %",
+            &[100.0 * hits],
+            Demand::Nothing,
+        ),
+        Row::alone(
+            "peak: processor time of all nodes",
+            " % of a core",
+            &[100.0 * cores],
+            Demand::Nothing,
+        ),
+        memory(site, "peak")?,
+    ]);
+    Ok(rows)
+}
+
+async fn outage(site: &Site, scenario: &Scenario, span: Duration) -> anyhow::Result<Vec<Row>> {
+    progress(&format!("S3 goes down, for {span:?}"));
+    site.relay.go_down();
+    let tally = Tally::new(site.send(&scenario.outage, CONCURRENT_MAX).await?);
+    progress("the outage has ended");
+
+    // Without S3, a node asks the upstream. That would hide a file that its cache has not served.
+    let downloads = site.upstream.take_downloads();
+    let fetched = downloads
+        .iter()
+        .filter(|it| scenario.in_use.contains(it))
+        .count() as f64;
+    let is_cached = |kind| matches!(kind, Kind::Download | Kind::Pull);
+    let (what, none) = (
+        format!("S3 down for {} s", span.as_secs()),
+        Demand::AtMost(0.0),
+    );
+    let mut rows = vec![
+        Row::alone(
+            format!("{what}: failed requests for cached files"),
+            "",
+            &[tally.failures(is_cached)],
+            none,
+        ),
+        Row::alone(
+            format!("{what}: cached files fetched from the upstream"),
+            "",
+            &[fetched],
+            none,
+        ),
+    ];
+    rows.extend(tally.rows_by_kind(&what));
+    rows.push(memory(site, &what)?);
+    Ok(rows)
+}
+
+fn processor_time(site: &Site) -> anyhow::Result<Duration> {
+    site.processes()?.iter().map(|it| it.processor_time()).sum()
+}
+
+/// The greatest value since the start counts.
+fn memory(site: &Site, what: &str) -> anyhow::Result<Row> {
+    let mut peaks = Vec::new();
+    for process in site.processes()? {
+        peaks.push(process.memory()?.1 / MIB);
+    }
+    let text = format!("{what}: memory of the largest node, of {peaks:.0?}");
+    let largest = peaks.into_iter().fold(0.0, f64::max);
+    Ok(Row::alone(text, " MiB", &[largest], Demand::AtMost(1024.0)))
+}
+
+/// Compares the requests to S3 in an hour of the peak with those of the previous release.
+pub(crate) async fn count_requests(effort: &Effort) -> anyhow::Result<Vec<Row>> {
+    let previous = effort
+        .previous
+        .as_ref()
+        .context("the part `s3-requests` needs --previous")?;
+    // A larger registry would change no count.
+    let scale = if effort.is_tiny {
+        Scale::TINY
+    } else {
+        Scale::QUICK
+    };
+    let scenario = Scenario::new(scale, Duration::ZERO)?;
+    let ours = hourly_requests(&effort.cratekeeper, &scenario).await?;
+    let theirs = hourly_requests(previous, &scenario).await?;
+
+    let row = |what: &str, counts, demand| {
+        Row::paired(
+            format!("requests to S3 in the second hour: {what}"),
+            "",
+            "previous release",
+            &[counts],
+            demand,
+        )
+    };
+    let totals = (ours.values().sum(), theirs.values().sum());
+    let mut rows = vec![row("all", totals, Demand::AtMost(0.05))];
+    for what in BTreeSet::from_iter(ours.keys().chain(theirs.keys())) {
+        let [our_count, their_count] =
+            [&ours, &theirs].map(|it| it.get(what).copied().unwrap_or(0.0));
+        rows.push(row(what, (our_count, their_count), Demand::Nothing));
+    }
+    Ok(rows)
+}
+
+/// Extrapolates what the load causes by its planned time, and periodic requests by the time that has passed. So speed changes neither.
+async fn hourly_requests(
+    binary: &Path,
+    scenario: &Scenario,
+) -> anyhow::Result<BTreeMap<String, f64>> {
+    let site = Box::pin(Site::start(binary, &scenario.past)).await?;
+    progress(&format!("counting the requests of {}", binary.display()));
+    let began = Instant::now();
+    let tally = Tally::new(site.send(&scenario.peak, COUNTED_CONCURRENT_MAX).await?);
+    let (counts, elapsed) = (site.relay.take_counts(), began.elapsed());
+    let (failures, requests) = (tally.failures(|_| true), tally.count(|_| true));
+    ensure!(
+        failures <= requests / 1000.0,
+        "cannot count: {failures} of {requests} requests have failed"
+    );
+
+    let hourly = counts.into_iter().map(|((kind, method), count)| {
+        let span = if CAUSED_BY_LOAD.contains(&kind.as_str()) {
+            scenario.span
+        } else {
+            elapsed
+        };
+        (
+            format!("{method} of {kind}"),
+            f64::from(count) * HOUR.div_duration_f64(span),
+        )
+    });
+    Ok(hourly.collect())
+}
