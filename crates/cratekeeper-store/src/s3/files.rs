@@ -1,6 +1,7 @@
 //! Files by checksum in an S3 bucket, as `<prefix>/ab/<checksum>.crate`. Only bytes that this process has hashed count as correct, because a
 //! server may ignore the checksum or the condition of a put.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,12 +18,15 @@ use super::sizes::length;
 use super::{S3, body_of};
 use crate::bucket::remedies::explain;
 use crate::error::{StoreError, StoreResult};
+use crate::record_store::{Place, RecordStore};
 use crate::source::Source;
 use crate::verified::{self, ChunkStream};
 
 const CONTENT_TYPE: &str = "application/gzip";
 /// Metadata key for the checksum, for stores that do not accept checksum headers.
 const SHA256: &str = "sha256";
+/// For fewer files of a folder, a request about each costs less than a listing.
+const LISTED_FILES_MIN: usize = 8;
 
 impl S3 {
     pub(crate) async fn put(
@@ -91,13 +95,36 @@ impl S3 {
         Ok((bytes, Box::pin(stream.inspect_err(move |_| failed()))))
     }
 
+    /// Lists a folder if enough files in a row are in it. So thousands of sorted checksums need two requests for each of the 256 folders.
     pub(crate) async fn sizes(&self, checksums: Vec<Checksum>) -> StoreResult<Vec<Option<u64>>> {
         let mut sizes = Vec::with_capacity(checksums.len());
-        for checksum in &checksums {
-            let key = self.bucket.key(&name(checksum));
-            sizes.push(self.size_of(&key).await?);
+        let mut rest = &checksums[..];
+        while let Some(first) = rest.first() {
+            let count = rest.iter().take_while(|it| it.0[0] == first.0[0]).count();
+            if count < LISTED_FILES_MIN {
+                sizes.push(self.size_of(&self.bucket.key(&name(first))).await?);
+                rest = &rest[1..];
+            } else {
+                let listed = self.sizes_in(&first.to_string()[..2]).await?;
+                sizes.extend(
+                    rest[..count]
+                        .iter()
+                        .map(|it| listed.get(&name(it)).copied()),
+                );
+                rest = &rest[count..];
+            }
         }
         Ok(sizes)
+    }
+
+    /// Returns the sizes of all files in a folder, by [`name`].
+    async fn sizes_in(&self, folder: &str) -> StoreResult<HashMap<String, u64>> {
+        let files = RecordStore(Place::S3(self.bucket.within(folder)));
+        let listed = files.list_all().await.map_err(StoreError::unavailable)?;
+        let named = listed
+            .into_iter()
+            .map(|it| (format!("{folder}/{}", it.name), it.bytes));
+        Ok(named.collect())
     }
 }
 
@@ -124,4 +151,31 @@ async fn verify(checksum: &Checksum, source: Source, bytes: u64) -> StoreResult<
         return Err(StoreError::Corrupt((*checksum).into()));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::faulty_s3::FaultyS3;
+
+    #[tokio::test]
+    async fn the_sizes_of_many_files_in_a_folder_need_one_listing() {
+        let server = FaultyS3::start();
+        let mut checksums = Vec::from_iter((0..20).map(|it| Checksum([it; 32])));
+        for checksum in &mut checksums[1..] {
+            checksum.0[0] = 0xab;
+        }
+        for (bytes, checksum) in checksums[..19].iter().enumerate() {
+            let path = server.directory().join(name(checksum));
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, vec![7; bytes]).unwrap();
+        }
+
+        let sizes = server.store(None).sizes(checksums).await.unwrap();
+        assert_eq!(sizes, Vec::from_iter((0..19).map(Some).chain([None])));
+        // One for the file in another folder, and two pages, of which the last is empty.
+        assert_eq!(server.seen().len(), 3, "{:#?}", server.seen());
+    }
 }
