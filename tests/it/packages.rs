@@ -8,6 +8,7 @@ mod crates;
 mod dependencies;
 mod gem;
 mod go;
+mod listings;
 pub(crate) mod maven;
 pub(crate) mod names;
 mod npm;

@@ -242,7 +242,7 @@ const SERVICES_LAYERS: Layers = Layers {
     lines: &[
         "app backup",
         "cached_packages problems webhooks",
-        "recall",
+        "listings recall",
         "issuers new_versions old_tokens other_urls refusals sign_in",
         "docs_url existing_objects listen running_requests",
     ],

@@ -117,8 +117,6 @@ pub(crate) const LIST_ITEMS_DEFAULT: usize = 100;
 pub(crate) const IMAGE_PARTS_READ_MAX: usize = 50_000;
 /// A page of versions ends early after so many files.
 pub(crate) const PACKAGE_FILES_READ_MAX: usize = 10_000;
-/// Maximum number of versions that a page checks until it finds one with all of its files.
-pub(crate) const INCOMPLETE_VERSIONS_MAX: usize = 10;
 
 /// Maximum number of clients that the API lists for a refused version.
 pub(crate) const REFUSED_CLIENTS_MAX: usize = 20;

@@ -36,6 +36,7 @@ use cratekeeper_services::cached_packages::CachedPackages;
 use cratekeeper_services::existing_objects::ExistingObjects;
 use cratekeeper_services::issuers::Issuers;
 use cratekeeper_services::listen::{IndexAliases, ListenSettings, Listener, OpenConnections};
+use cratekeeper_services::listings::Listings;
 use cratekeeper_services::problems::{FaultyCrates, KnownChoices};
 use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::running_requests::RunningRequests;
@@ -349,6 +350,7 @@ fn new_app(
             known_advisories(settings, &store),
         ),
         cached_packages: CachedPackages::default(),
+        listings: Listings::default(),
         existing_objects: ExistingObjects::default(),
         known_choices: KnownChoices::default(),
         faulty_crates: FaultyCrates::default(),

@@ -21,6 +21,7 @@ use crate::docs_url::DocsUrl;
 use crate::existing_objects::ExistingObjects;
 use crate::issuers::Issuers;
 use crate::listen::OldAddresses;
+use crate::listings::Listings;
 use crate::old_tokens::OldTokens;
 use crate::other_urls::OtherUrls;
 use crate::problems::{FaultyCrates, KnownChoices};
@@ -39,6 +40,7 @@ pub struct App {
     pub refusals: Refusals,
     pub mirrors: Mirrors,
     pub cached_packages: CachedPackages,
+    pub listings: Listings,
     pub known_choices: KnownChoices,
     pub faulty_crates: FaultyCrates,
     pub running_requests: RunningRequests,

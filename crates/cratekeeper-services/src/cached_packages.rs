@@ -1,5 +1,5 @@
 //! The packages that clients have downloaded through the mirrors, with their sizes and last uses. A node collects them when the first client asks,
-//! keeps them in memory, and from then on reads only what has changed. A package needs about 300 bytes.
+//! keeps them in memory, and from then on reads only what has changed. A package needs about 450 bytes.
 
 mod history;
 mod index;

@@ -9,6 +9,7 @@ pub mod docs_url;
 pub mod existing_objects;
 pub mod issuers;
 pub mod listen;
+pub mod listings;
 pub mod new_versions;
 pub mod old_tokens;
 pub mod other_urls;

@@ -106,7 +106,7 @@ async fn page(
 
 /// Leaves out packages with malware, because the list would seem to recommend them.
 async fn public_in_use(visit: &Visit) -> Result<CachedPackages, ApiError> {
-    let mut cached = used_last(visit, None, "", PUBLIC_MAX).await?;
+    let mut cached = used_last(visit, None, PUBLIC_MAX).await?;
     if cached.rows.is_empty() {
         return Ok(cached);
     }

@@ -11,7 +11,7 @@ use axum::Router;
 use axum::extract::{Extension, Path};
 use axum::response::Response;
 use axum::routing::get;
-pub(super) use cached::used_last;
+pub(super) use cached::{used_last, used_last_in};
 use cratekeeper_domain::Format;
 use cratekeeper_http::error::{ApiError, see_other};
 use cratekeeper_pages::{MirrorsOverview, MirrorsPage, MirrorsTab, Neighbors, mirrors_address};
@@ -120,7 +120,7 @@ async fn tab(
             let first_refusals = Part::first(REFUSALS_MAX[0]);
             let (refusals, cached, downloads, rules) = tokio::join!(
                 refusals::list(visit, upstream, &first_refusals),
-                used_last(visit, upstream, "", CACHED_MAX[0]),
+                used_last(visit, upstream, CACHED_MAX[0]),
                 upstreams::downloads(visit, upstream),
                 rules::list(visit, authors, upstream, Part::first(RULES_MAX[0])),
             );

@@ -21,13 +21,13 @@ const CAUGHT_UP: &str = "added missing rows of packages";
 
 /// What a node has read since it started.
 #[derive(Debug, Clone, Copy, PartialEq)]
-struct Work {
-    events: u64,
-    rows: u64,
+pub(super) struct Work {
+    pub(super) events: u64,
+    pub(super) rows: u64,
 }
 
 impl Work {
-    async fn of(node: &Node) -> Work {
+    pub(super) async fn of(node: &Node) -> Work {
         let metrics = node.metrics().await;
         let count = |name: &str| {
             let mut lines = metrics.lines();
@@ -41,7 +41,7 @@ impl Work {
     }
 
     /// Returns the least work of several attempts. Every five seconds, the node also reads rows to check the files of new events.
-    async fn least(node: &Node, mut action: impl AsyncFnMut()) -> Work {
+    pub(super) async fn least(node: &Node, mut action: impl AsyncFnMut()) -> Work {
         let mut least = Work {
             events: u64::MAX,
             rows: u64::MAX,

@@ -8,7 +8,7 @@ use cratekeeper_api::{
     CachedPackageList, CachedPackageOrder, CachedPackageQuery, MirrorDownloads,
     MirrorDownloadsOfDay,
 };
-use cratekeeper_domain::{UpstreamName, Visibility, shown};
+use cratekeeper_domain::{Format, UpstreamName, Visibility, shown};
 use cratekeeper_mirror::public::owner::{deciding_id, is_public};
 use cratekeeper_services::app::App;
 use cratekeeper_services::cached_packages::{MirroredId, update};
@@ -52,7 +52,8 @@ pub(crate) async fn packages(
         limit: Some(limit(text.as_deref())?),
     };
     let visibility = visibility_for(&app, caller.as_ref());
-    cached_packages(&app, visibility, query).await.map(Json)
+    let found = cached_packages(&app, visibility, query, &Format::ALL).await?;
+    Ok(Json(found))
 }
 
 fn order(text: &str) -> Result<CachedPackageOrder, ApiError> {
@@ -66,31 +67,29 @@ fn order(text: &str) -> Result<CachedPackageOrder, ApiError> {
     }
 }
 
-/// Returns the cached packages that a client may see. They are in memory, so every page can call this.
+/// Returns the cached packages of these formats that a client may see. They are in memory, so every page can call this.
 pub async fn cached_packages(
     app: &Arc<App>,
     visibility: Visibility,
     query: CachedPackageQuery,
+    formats: &[Format],
 ) -> Result<CachedPackageList, ApiError> {
-    let upstreams = selected(app, query.upstream.as_deref())?;
+    let mut upstreams = selected(app, query.upstream.as_deref())?;
+    upstreams.retain(|name| {
+        let public = app.mirrors.public_named(name.as_str());
+        formats.contains(&public.map_or(Format::Crate, |it| it.upstream.format()))
+    });
     let complete = upstreams.is_empty() || Box::pin(update(app)).await;
 
     let shared = Arc::clone(app);
     let selecting = read_blocking(move || {
-        let is_in_scope = |mirrored: &MirroredId| {
-            let may_read = match mirrored {
-                MirroredId::Crate(_) => visibility.shows_all_crates(),
-                MirroredId::Public(id) => visibility.shows_public(id.package()),
-            };
-            may_read && upstreams.contains(mirrored.upstream())
-        };
         let is_shown = |mirrored: &MirroredId| is_still_public(&shared, &visibility, mirrored);
         let count = query
             .limit
             .unwrap_or(LIST_ITEMS_DEFAULT)
             .min(LIST_ITEMS_MAX);
         let index = shared.cached_packages.index();
-        index.select(&query, count, is_in_scope, is_shown)
+        index.select(&query, count, &upstreams, &visibility, is_shown)
     });
     Ok(CachedPackageList {
         complete,

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use cratekeeper_api::{PageMeta, SearchResults};
-use cratekeeper_domain::{SearchOrder, SearchQuery};
+use cratekeeper_api::{CratesIoCrate, PageMeta, SearchResults};
+use cratekeeper_domain::{CrateName, SearchOrder, SearchQuery};
 use cratekeeper_services::app::App;
 use http::Uri;
 
@@ -13,7 +13,7 @@ use crate::cargo::crates::crates_io_crate;
 use crate::error::ApiError;
 use crate::request::caller::visibility_for;
 use crate::request::extractors::KnownReader;
-use crate::request::lookup::crates::all_visible;
+use crate::request::lookup::crates::visible_listed;
 use crate::request::paging::{PageParameters, window};
 use crate::request::query::parameter;
 use crate::request::read_blocking::{not_prepared, read_blocking};
@@ -67,10 +67,17 @@ pub(crate) async fn search(
             .cluster
             .search(&query, (page - 1) * per_page, per_page, &visibility)?
             .ok_or_else(not_prepared)?;
-        let crates = all_visible(&app, &visibility, &found.names)?;
-        let crates = crates.iter().map(|krate| crates_io_crate(&app, krate));
+        let mut crates = Vec::with_capacity(found.names.len());
+        for name in &found.names {
+            if let Some(listed) = visible_listed(&app, &visibility, &CrateName::parse(name)?)? {
+                crates.push(CratesIoCrate {
+                    num_versions: listed.version_count,
+                    ..crates_io_crate(&app, &listed.summary)?
+                });
+            }
+        }
         Ok(SearchResults {
-            crates: crates.collect::<Result<_, ApiError>>()?,
+            crates,
             meta: PageMeta { total: found.total },
         })
     });

@@ -29,7 +29,7 @@ use crate::api::package::texts;
 use crate::error::ApiError;
 use crate::limits::{SEARCH_PER_PAGE_MAX, SEARCH_RESULTS_MAX};
 use crate::request::body::IncomingBody;
-use crate::request::lookup::{visible, visible_parts};
+use crate::request::lookup::{visible_listed, visible_parts};
 use crate::request::query::parameter;
 use crate::request::read_blocking::{not_prepared, read_blocking};
 
@@ -217,7 +217,7 @@ async fn search(request: PackageRequest, uri: Uri) -> Result<Response, ApiError>
         let mut found = Vec::with_capacity(matches.names.len());
         for id in &matches.names {
             let id = PackageId::parse(id)?;
-            let package = visible(&app, &visibility, &id)?;
+            let package = visible_listed(&app, &visibility, &id)?;
             let newest = app.cluster.newest_version(&id)?;
             let found_here = package.zip(newest).and_then(|(package, newest)| {
                 let (version, published_at_ms) = installed(&package)?;

@@ -35,6 +35,19 @@ pub fn visible(
     visible_parts(app, visibility, id, &[PackagePart::Everything])
 }
 
+/// Like [`visible`], but may leave out the versions of a file package that no list shows. So it costs the same for all of them.
+pub fn visible_listed(
+    app: &App,
+    visibility: &Visibility,
+    id: &PackageId,
+) -> Result<Option<Arc<Package>>, ReadError> {
+    if app.cluster.can_see_package(visibility, id)? {
+        app.listings.package(&app.cluster, id)
+    } else {
+        Ok(None)
+    }
+}
+
 /// Like [`package`], but may leave out all versions and files except these parts.
 pub fn package_parts(
     app: &App,

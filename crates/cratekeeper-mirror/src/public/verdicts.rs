@@ -101,7 +101,7 @@ impl PublicVerdicts {
     }
 
     /// Like [`PublicVerdicts::under`], as if the history had only this file.
-    pub(super) fn with_only(
+    pub fn with_only(
         policy: Arc<Policy>,
         osv: &Osv,
         id: &PublicId,
@@ -314,11 +314,7 @@ impl PublicVerdicts {
     }
 
     /// Returns the versions in use of which a rule denies a file, each with that rule. A file that was added or deleted later has its own verdict.
-    pub(super) fn denied(
-        &self,
-        versions: Option<&PublicVersions>,
-        now_ms: u64,
-    ) -> BTreeMap<&str, String> {
+    pub fn denied(&self, versions: Option<&PublicVersions>, now_ms: u64) -> BTreeMap<&str, String> {
         let (judge, mut rules) = (self.at(versions, now_ms), BTreeMap::new());
         for file in self.recorded.files.values() {
             let facts = judge.file_named(&file.version, &file.name).facts;

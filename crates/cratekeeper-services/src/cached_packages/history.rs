@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Event, PublicFile, PublicId, StreamId, UseEvent};
+use cratekeeper_domain::{Event, PublicEvent, PublicFile, PublicId, StreamId, UseEvent};
 use tokio::time::timeout;
 
 use super::index::Index;
@@ -66,6 +66,12 @@ fn follow(app: &App, mut after: u64, last: u64) -> Result<(), ReadError> {
         after = events.last().map_or(last, |newest| newest.sequence);
         for recorded in events {
             match (recorded.stream, recorded.event) {
+                (StreamId::Public(id), Event::Public(PublicEvent::PublicFileUsed { file })) => {
+                    let new = PublicFile::new(file, recorded.time_ms, recorded.time_ms);
+                    if !index.write().follow_file(&id, &new, recorded.sequence) {
+                        changed.insert(id);
+                    }
+                }
                 (StreamId::Public(id), _) => drop(changed.insert(id)),
                 (StreamId::Use(krate, _), Event::Use(UseEvent::VersionUsed { checksum, .. })) => {
                     (index.write()).add_tarball(&krate, checksum, recorded.time_ms);
@@ -76,10 +82,8 @@ fn follow(app: &App, mut after: u64, last: u64) -> Result<(), ReadError> {
     }
 
     for id in changed {
-        let files = app.cluster.public_package(&id)?.package.files;
-        let mut locked = index.write();
-        locked.forget_files(&id);
-        files.values().for_each(|file| locked.add_file(&id, file));
+        let read = app.cluster.public_package(&id)?;
+        (index.write()).replace_files(&id, &read.package, read.sequence);
     }
     Ok(())
 }

@@ -1,11 +1,14 @@
 //! The cached packages in memory, and how a query selects them.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 
 use cratekeeper_api::{CachedPackage, CachedPackageList, CachedPackageOrder, CachedPackageQuery};
 use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{Checksum, PublicFile, PublicId, UpstreamCrateId, UpstreamName};
+use cratekeeper_domain::{
+    Checksum, PublicFile, PublicId, PublicPackage, UpstreamCrateId, UpstreamName, Visibility,
+};
 use time::{Date, OffsetDateTime};
 
 /// Something that clients get from a mirror.
@@ -15,18 +18,33 @@ pub enum MirroredId {
     Public(PublicId),
 }
 
-/// By `UPSTREAM/NAME`.
+/// `UPSTREAM/NAME`.
+type Key = Arc<str>;
+/// Keys with a number, the highest first.
+type Order = BTreeSet<(Reverse<u64>, Key)>;
+
+/// Stays sorted and counted, so that a query looks only at the packages that it returns, unless it searches.
 #[derive(Default)]
-pub struct Index(HashMap<String, Entry>);
+pub struct Index {
+    entries: HashMap<Key, Entry>,
+    by_use: Order,
+    by_size: Order,
+    counts: BTreeMap<UpstreamName, usize>,
+    /// The tarballs in use whose sizes are unknown. No event contains these.
+    unmeasured: BTreeSet<(Checksum, Key)>,
+}
 
 struct Entry {
+    key: Key,
     id: MirroredId,
     bytes: u64,
     files: usize,
     /// Time of the last first use of a file, or the beginning of a later day with a download.
     used_ms: u64,
-    /// Only for crates: the tarballs in use, with their sizes once the store has them. No event contains these.
-    tarballs: BTreeMap<Checksum, Option<u64>>,
+    /// Only for crates: the tarballs in use.
+    tarballs: BTreeSet<Checksum>,
+    /// Only for public packages: the files are exactly those up to this event. `None` until they were read as of one moment.
+    sequence: Option<u64>,
 }
 
 impl MirroredId {
@@ -43,36 +61,36 @@ impl MirroredId {
             MirroredId::Public(id) => id.name(),
         }
     }
+
+    fn is_readable(&self, visibility: &Visibility) -> bool {
+        match self {
+            MirroredId::Crate(_) => visibility.shows_all_crates(),
+            MirroredId::Public(id) => visibility.shows_public(id.package()),
+        }
+    }
 }
 
 impl Index {
-    /// Returns the packages that match a query. `is_in_scope` is asked about all packages, so it must be cheap. `is_shown` is only asked about
-    /// the first ones, and does not change the total, which would reveal what it hides.
+    /// Returns the packages of these upstreams that match a query. `is_shown` is only asked about the first ones, and does not change the total,
+    /// which would reveal what it hides.
     pub fn select<E>(
         &self,
         query: &CachedPackageQuery,
         limit: usize,
-        is_in_scope: impl Fn(&MirroredId) -> bool,
+        upstreams: &[UpstreamName],
+        visibility: &Visibility,
         is_shown: impl Fn(&MirroredId) -> Result<bool, E>,
     ) -> Result<CachedPackageList, E> {
-        let mut found = Vec::from_iter(self.0.iter().filter(|(_, it)| is_in_scope(&it.id)));
         let mut list = CachedPackageList {
-            total: found.len(),
+            total: self.total(upstreams, visibility),
             ..CachedPackageList::default()
         };
-
-        if let Some(text) = &query.q {
-            let wanted = text.trim().to_ascii_lowercase();
-            found.retain(|(key, _)| key.to_ascii_lowercase().contains(&wanted));
+        if list.total == 0 {
+            return Ok(list);
         }
-        let order = query.sort.unwrap_or_default();
-        found.sort_unstable_by_key(|(key, entry)| match order {
-            CachedPackageOrder::Used => (Reverse(entry.used_ms), *key),
-            CachedPackageOrder::Size => (Reverse(entry.bytes), *key),
-        });
 
-        for (_, entry) in found {
-            if !is_shown(&entry.id)? {
+        for entry in self.matching(query, upstreams) {
+            if !entry.id.is_readable(visibility) || !is_shown(&entry.id)? {
                 continue;
             }
             if list.packages.len() == limit {
@@ -84,19 +102,73 @@ impl Index {
         Ok(list)
     }
 
-    /// Adds a file of a public package. After a change, call [`Index::forget_files`], and add all of them again.
-    pub(super) fn add_file(&mut self, id: &PublicId, file: &PublicFile) {
-        let entry = self.entry(MirroredId::Public(id.clone()));
-        entry.used_ms = entry.used_ms.max(file.first_used_ms);
-        if file.object.is_some() {
-            entry.add_stored(file.bytes);
+    /// Looks at all packages only for a credential that can read just some of them.
+    fn total(&self, upstreams: &[UpstreamName], visibility: &Visibility) -> usize {
+        if visibility.shows_all_crates() && visibility.patterns().is_empty() {
+            return upstreams.iter().filter_map(|it| self.counts.get(it)).sum();
         }
+        let all = self.entries.values().map(|it| &it.id);
+        all.filter(|id| upstreams.contains(id.upstream()) && id.is_readable(visibility))
+            .count()
     }
 
-    pub(super) fn forget_files(&mut self, id: &PublicId) {
-        if let Some(entry) = self.0.get_mut(&id.to_string()) {
-            (entry.bytes, entry.files) = (0, 0);
+    fn matching<'a>(
+        &'a self,
+        query: &CachedPackageQuery,
+        upstreams: &'a [UpstreamName],
+    ) -> impl Iterator<Item = &'a Entry> {
+        let order = match query.sort.unwrap_or_default() {
+            CachedPackageOrder::Used => &self.by_use,
+            CachedPackageOrder::Size => &self.by_size,
+        };
+        let wanted = query
+            .q
+            .as_deref()
+            .unwrap_or_default()
+            .trim()
+            .to_ascii_lowercase();
+
+        let mut lower_case = String::new();
+        let found = order.iter().map(|(_, key)| &**key).filter(move |key| {
+            (*key).clone_into(&mut lower_case);
+            lower_case.make_ascii_lowercase();
+            let is_of = |name: &UpstreamName| key.split('/').next() == Some(name.as_str());
+            lower_case.contains(&wanted) && upstreams.iter().any(is_of)
+        });
+        found.filter_map(|key| self.entries.get(key))
+    }
+
+    /// Adds a file of a public package.
+    pub(super) fn add_file(&mut self, id: &PublicId, file: &PublicFile) {
+        let key = self.key_of(MirroredId::Public(id.clone()));
+        self.change(&key, |entry| entry.add_file(file));
+    }
+
+    /// Adds the file that the event with this sequence has used for the first time. Returns false if that needs [`Index::replace_files`].
+    pub(super) fn follow_file(&mut self, id: &PublicId, file: &PublicFile, sequence: u64) -> bool {
+        let key = id.to_string();
+        let Some(known) = self.entries.get(&*key).and_then(|it| it.sequence) else {
+            return false;
+        };
+        if known < sequence {
+            self.change(&key, |entry| {
+                entry.add_file(file);
+                entry.sequence = Some(sequence);
+            });
         }
+        true
+    }
+
+    /// `sequence` is that of the newest event in `package`.
+    pub(super) fn replace_files(&mut self, id: &PublicId, package: &PublicPackage, sequence: u64) {
+        if package.files.is_empty() {
+            return;
+        }
+        let key = self.key_of(MirroredId::Public(id.clone()));
+        self.change(&key, |entry| {
+            (entry.bytes, entry.files, entry.sequence) = (0, 0, Some(sequence));
+            package.files.values().for_each(|file| entry.add_file(file));
+        });
     }
 
     /// Notes the use of a crate's tarball, whose size may be unknown.
@@ -106,50 +178,94 @@ impl Index {
         checksum: Checksum,
         time_ms: u64,
     ) {
-        let entry = self.entry(MirroredId::Crate(krate.clone()));
-        entry.used_ms = entry.used_ms.max(time_ms);
-        entry.tarballs.entry(checksum).or_default();
-    }
-
-    /// Returns the tarballs without a size whose crates were used since then, each with the key of its crate.
-    pub(super) fn unmeasured(&self, since_ms: u64) -> Vec<(String, Checksum)> {
-        let used = self.0.iter().filter(|(_, it)| it.used_ms >= since_ms);
-        let tarballs = used.flat_map(|(key, entry)| {
-            let unknown = entry.tarballs.iter().filter(|(_, bytes)| bytes.is_none());
-            unknown.map(|(checksum, _)| (key.clone(), *checksum))
+        let (key, mut is_new) = (self.key_of(MirroredId::Crate(krate.clone())), false);
+        self.change(&key, |entry| {
+            entry.used_ms = entry.used_ms.max(time_ms);
+            is_new = entry.tarballs.insert(checksum);
         });
-        tarballs.collect()
+        if is_new {
+            self.unmeasured.insert((checksum, key));
+        }
     }
 
-    /// Call this once for each tarball of [`Index::unmeasured`] that the store has.
+    /// Returns the tarballs without a size whose crates were used since then, in order of checksum, each with the key of its crate.
+    pub(super) fn unmeasured(&self, since_ms: u64) -> Vec<(String, Checksum)> {
+        let is_used = |key: &Key| {
+            self.entries
+                .get(key)
+                .is_some_and(|it| it.used_ms >= since_ms)
+        };
+        let used = self.unmeasured.iter().filter(|(_, key)| is_used(key));
+        used.map(|(checksum, key)| (key.to_string(), *checksum))
+            .collect()
+    }
+
+    /// Notes the size of a tarball of [`Index::unmeasured`] that the store has.
     pub(super) fn add_size(&mut self, key: &str, checksum: Checksum, bytes: u64) {
-        if let Some(entry) = self.0.get_mut(key) {
-            entry.tarballs.insert(checksum, Some(bytes));
-            entry.add_stored(bytes);
+        if self.unmeasured.remove(&(checksum, key.into())) {
+            self.change(key, |entry| entry.add_stored(bytes));
         }
     }
 
     /// Notes a download of `UPSTREAM/NAME`.
     pub(super) fn add_download(&mut self, key: &str, day: Date) {
-        if let Some(entry) = self.0.get_mut(key) {
-            let midnight = day.midnight().assume_utc();
-            entry.used_ms = (entry.used_ms).max(cratekeeper_downloads::milliseconds(midnight));
-        }
+        let day_ms = cratekeeper_downloads::milliseconds(day.midnight().assume_utc());
+        self.change(key, |entry| entry.used_ms = entry.used_ms.max(day_ms));
     }
 
-    fn entry(&mut self, id: MirroredId) -> &mut Entry {
-        let key = format!("{}/{}", id.upstream(), id.name());
-        self.0.entry(key).or_insert_with(|| Entry {
+    /// Adds the package if it is new.
+    fn key_of(&mut self, id: MirroredId) -> Key {
+        let text = format!("{}/{}", id.upstream(), id.name());
+        if let Some(known) = self.entries.get(&*text) {
+            return Arc::clone(&known.key);
+        }
+
+        let key = Key::from(text);
+        *self.counts.entry(id.upstream().clone()).or_default() += 1;
+        self.by_use.insert((Reverse(0), Arc::clone(&key)));
+        self.by_size.insert((Reverse(0), Arc::clone(&key)));
+        let entry = Entry {
+            key: Arc::clone(&key),
             id,
             bytes: 0,
             files: 0,
             used_ms: 0,
-            tarballs: BTreeMap::new(),
-        })
+            tarballs: BTreeSet::new(),
+            sequence: None,
+        };
+        self.entries.insert(Arc::clone(&key), entry);
+        key
+    }
+
+    /// Changes a package, if it exists, and moves it to its places in both orders.
+    fn change(&mut self, key: &str, edit: impl FnOnce(&mut Entry)) {
+        let Some(entry) = self.entries.get_mut(key) else {
+            return;
+        };
+        let (used_ms, bytes) = (entry.used_ms, entry.bytes);
+        edit(entry);
+
+        let moves = [
+            (&mut self.by_use, used_ms, entry.used_ms),
+            (&mut self.by_size, bytes, entry.bytes),
+        ];
+        for (order, before, after) in moves {
+            if before != after {
+                order.remove(&(Reverse(before), Arc::clone(&entry.key)));
+                order.insert((Reverse(after), Arc::clone(&entry.key)));
+            }
+        }
     }
 }
 
 impl Entry {
+    fn add_file(&mut self, file: &PublicFile) {
+        self.used_ms = self.used_ms.max(file.first_used_ms);
+        if file.object.is_some() {
+            self.add_stored(file.bytes);
+        }
+    }
+
     fn add_stored(&mut self, bytes: u64) {
         self.bytes = self.bytes.saturating_add(bytes);
         self.files += 1;
@@ -177,7 +293,11 @@ mod tests {
 
     use super::*;
 
-    fn add(index: &mut Index, name: &str, bytes: u64, is_stored: bool, day: u64) {
+    fn id(name: &str) -> PublicId {
+        PublicId::parse_stored(&format!("npm/npm:{name}")).unwrap()
+    }
+
+    fn file(bytes: u64, is_stored: bool, day: u64) -> PublicFile {
         let file = FetchedFile {
             name: format!("{bytes}.tgz"),
             version: "1.0.0".to_owned(),
@@ -186,8 +306,11 @@ mod tests {
             license: String::new(),
             object: is_stored.then_some(ObjectId([1; 16])),
         };
-        let id = PublicId::parse_stored(&format!("npm/npm:{name}")).unwrap();
-        index.add_file(&id, &PublicFile::new(file, day * DAY_MS, day * DAY_MS));
+        PublicFile::new(file, day * DAY_MS, day * DAY_MS)
+    }
+
+    fn add(index: &mut Index, name: &str, bytes: u64, is_stored: bool, day: u64) {
+        index.add_file(&id(name), &file(bytes, is_stored, day));
     }
 
     fn sample() -> Index {
@@ -202,7 +325,11 @@ mod tests {
     /// Hides the package `hidden`.
     fn list(index: &Index, query: &CachedPackageQuery, limit: usize, hidden: &str) -> String {
         let is_shown = |id: &MirroredId| Ok::<_, Infallible>(id.name() != hidden);
-        let list = index.select(query, limit, |_| true, is_shown).unwrap();
+        let upstreams = ["npm", "crates-io"].map(|it| UpstreamName::parse(it).unwrap());
+        let visibility = Visibility::new(Arc::default(), None);
+        let list = index
+            .select(query, limit, &upstreams, &visibility, is_shown)
+            .unwrap();
         let rows = list.packages.iter();
         let texts = rows.map(|it| format!("{} {} {}; ", it.name, it.bytes, it.last_used));
         format!(
@@ -237,6 +364,32 @@ mod tests {
         };
         insta::assert_snapshot!(search(" NPM/Json"), @"json5 40 1970-01-04; total 3, more false");
         assert_eq!(search("stream"), search("nothing"));
+    }
+
+    #[test]
+    fn a_new_file_counts_once_and_moves_its_package() {
+        let (mut index, json5) = (sample(), id("json5"));
+        let (old, new) = (file(40, true, 3), file(25, true, 5));
+        assert!(!index.follow_file(&json5, &new, 8));
+
+        let mut package = PublicPackage::default();
+        package.files.insert(old.name.clone(), old.clone());
+        index.replace_files(&json5, &package, 7);
+        for (used, sequence) in [(&old, 7), (&new, 8), (&new, 8)] {
+            assert!(index.follow_file(&json5, used, sequence));
+        }
+
+        for order in [CachedPackageOrder::Used, CachedPackageOrder::Size] {
+            let query = CachedPackageQuery {
+                sort: Some(order),
+                ..CachedPackageQuery::default()
+            };
+            assert_eq!(
+                list(&index, &query, 1, ""),
+                "json5 65 1970-01-06; total 3, more true"
+            );
+        }
+        assert_eq!((index.by_use.len(), index.by_size.len()), (3, 3));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The cached packages that a visitor can see, for the page Mirrors, the start page and searches.
 
 use cratekeeper_api::{CachedPackageOrder, CachedPackageQuery};
+use cratekeeper_domain::Format;
 use cratekeeper_http::api::mirror_usage::cached_packages;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{CachedPackages, CachedRow, limit_query};
@@ -12,18 +13,43 @@ use crate::visit::Visit;
 /// Number of packages on all pages of a list.
 const LISTED_MAX: usize = 1000;
 
-/// Returns the packages whose names contain `search`, and that builds have used last.
+/// Returns the packages that builds have used last.
 pub(crate) async fn used_last(
     visit: &Visit,
     upstream: Option<&str>,
-    search: &str,
     limit: usize,
 ) -> Result<CachedPackages, ApiError> {
-    let first = list(visit, upstream, search, CachedPackageOrder::Used, limit).await?;
+    let first = list(
+        visit,
+        upstream,
+        &Format::ALL,
+        "",
+        CachedPackageOrder::Used,
+        limit,
+    )
+    .await?;
     Ok(CachedPackages {
         has_more: false,
         ..first
     })
+}
+
+/// Like [`used_last`], for the packages of these formats whose names contain `search`. Also tells whether there are more.
+pub(crate) async fn used_last_in(
+    visit: &Visit,
+    formats: &[Format],
+    search: &str,
+    limit: usize,
+) -> Result<CachedPackages, ApiError> {
+    list(
+        visit,
+        None,
+        formats,
+        search,
+        CachedPackageOrder::Used,
+        limit,
+    )
+    .await
 }
 
 /// Returns the packages that the address asks for.
@@ -36,12 +62,14 @@ pub(super) async fn search(
         Some("size") => CachedPackageOrder::Size,
         _ => CachedPackageOrder::Used,
     };
-    list(visit, upstream, limit_query(&typed), order, LISTED_MAX).await
+    let text = limit_query(&typed);
+    list(visit, upstream, &Format::ALL, text, order, LISTED_MAX).await
 }
 
 async fn list(
     visit: &Visit,
     upstream: Option<&str>,
+    formats: &[Format],
     search: &str,
     order: CachedPackageOrder,
     limit: usize,
@@ -52,7 +80,7 @@ async fn list(
         sort: Some(order),
         limit: Some(limit),
     };
-    let found = cached_packages(&visit.app, visit.visibility(), query).await?;
+    let found = cached_packages(&visit.app, visit.visibility(), query, formats).await?;
 
     let rows = found.packages.into_iter().filter_map(|package| {
         Some(CachedRow {

@@ -12,12 +12,13 @@ use cratekeeper_domain::{
 use cratekeeper_http::api::actors::job;
 use cratekeeper_http::api::package::attachments::{newest_tag, set_by_people};
 use cratekeeper_http::api::package::needs::needs_of;
-use cratekeeper_http::api::package::versions::{first_file, recommended};
+use cratekeeper_http::api::package::versions::first_file;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::{no_package, package};
 use cratekeeper_http::request::owners::manages_package;
 use cratekeeper_pages::{PackageHead, ShownVersion};
 use cratekeeper_services::app::App;
+use cratekeeper_services::listings::recommended;
 use cratekeeper_services::new_versions::can_choose;
 
 use super::diff::previous_version;

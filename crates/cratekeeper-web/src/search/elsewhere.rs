@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_domain::{AdvisoryKind, CrateName, Format, PublicId, UpstreamName, Visibility};
-use cratekeeper_formats::public::Availability;
 use cratekeeper_http::api::upstreams::mirrored_crate;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::crates::visible;
@@ -12,23 +11,20 @@ use cratekeeper_http::request::lookup::public_packages::seems_public;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
-use cratekeeper_mirror::public::verdicts::PublicVerdicts;
 use cratekeeper_pages::{
     CachedRow, Elsewhere, ListedPackage, PackageList, PackageOrigin, Usability, mirrors_address,
 };
 use cratekeeper_services::app::App;
 
 use super::listed::{is_reserved, list_mirrored};
-use crate::mirrors::used_last;
-use crate::public_package::listing::is_malware;
+use crate::mirrors::used_last_in;
 use crate::public_package::usability;
 use crate::visit::Visit;
 
 /// Number of public packages of each format that a search looks at.
 const PUBLIC_MAX: usize = 4;
-/// Number of cached packages that a search adds, and among which it looks for those of one format.
+/// Number of cached packages that a search adds.
 const CACHED_MAX: usize = 8;
-const CACHED_READ_MAX: usize = 500;
 /// If the stored list of versions takes longer to read, the result has no version.
 const VERSIONS_TIMEOUT: Duration = Duration::from_millis(250);
 
@@ -78,25 +74,26 @@ pub(super) async fn add_cached(
     results: &PackageList,
     found: &mut Elsewhere,
 ) -> Result<(), ApiError> {
+    // The search itself finds mirrored crates by their names.
+    let is_wanted = |it: &Format| {
+        format.is_none_or(|wanted| wanted == *it) && (text.is_empty() || *it != Format::Crate)
+    };
+    let formats = Vec::from_iter(Format::ALL.into_iter().filter(is_wanted));
     // The other results are useful without them.
-    let Ok(mut cached) = used_last(visit, None, text, CACHED_READ_MAX).await else {
+    let Ok(cached) = used_last_in(visit, &formats, text, CACHED_MAX).await else {
         return Ok(());
     };
-    // The search itself finds mirrored crates by their names.
-    cached.rows.retain(|row| {
-        format.is_none_or(|it| it == row.format) && (text.is_empty() || row.format != Format::Crate)
-    });
     if cached.rows.is_empty() {
         return Ok(());
     }
-    if cached.rows.len() > CACHED_MAX {
+    if cached.has_more {
         found.all_used = Some(cached.address(&mirrors_address(None), false));
     }
 
     let now_ms = visit.now_ms();
     let reading = visit.read(move |app, visibility| {
         let mut packages = Vec::new();
-        for row in cached.rows.iter().take(CACHED_MAX) {
+        for row in &cached.rows {
             packages.extend(list_cached(app, visibility, row, now_ms)?);
         }
         Ok(packages)
@@ -207,13 +204,10 @@ async fn latest(visit: &Visit, package: &ListedPackage) -> Option<String> {
         .await
         .ok()??;
     let choosing = read_blocking(move || {
-        let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &id)?;
-        let (standings, _) = verdicts.standings(&versions, now_ms);
-        let latest = versions.latest(id.format(), &standings);
-        let free = latest.filter(|version| *standings.of(version) == Availability::Free);
-        // A policy may have no rule against malware.
-        let harmless = free.filter(|version| !is_malware(&verdicts.advisories, version));
-        Ok(harmless.map(str::to_owned))
+        let (cluster, osv) = (&app.cluster, &app.mirrors.osv);
+        Ok(app
+            .listings
+            .public_latest(cluster, osv, &id, &versions, now_ms)?)
     });
     choosing.await.ok()?
 }

@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use cratekeeper_domain::{CrateName, Format, PackageId, PackagePart};
+use cratekeeper_domain::{CrateName, Format, PackageId};
 use cratekeeper_formats::maven::dependency_elements;
 use cratekeeper_http::cargo::crates::max_version;
 use cratekeeper_http::error::ApiError;
-use cratekeeper_http::request::lookup::crates::visible;
-use cratekeeper_http::request::lookup::visible_parts;
+use cratekeeper_http::request::lookup::{crates, visible_listed};
 use cratekeeper_pages::{CrateTargets, ListedPackage, Readme, VersionUrl};
 
 use crate::contents_cache::{Inspector, Tarball};
@@ -36,7 +35,7 @@ async fn show_current(
     listed: &mut ListedPackage,
 ) -> Result<(), ApiError> {
     let looking = visit.read(move |app, visibility| {
-        let Some(package) = visible_parts(app, visibility, &id, &[PackagePart::Everything])? else {
+        let Some(package) = visible_listed(app, visibility, &id)? else {
             return Ok(None);
         };
         Ok(current_version(app, &id, &package)?.and_then(|version| {
@@ -60,8 +59,10 @@ async fn targets(
     id: &PackageId,
 ) -> Option<CrateTargets> {
     let name = CrateName::parse(id.name()).ok()?;
-    let looking = visit.read(move |app, visibility| Ok(visible(app, visibility, &name)?));
-    let krate = looking.await.ok()??;
+    let looking =
+        visit.read(move |app, visibility| Ok(crates::visible_listed(app, visibility, &name)?));
+    let listed = looking.await.ok()??;
+    let krate = &listed.summary;
     let newest = max_version(&krate.versions)?;
     let tarball = Tarball {
         name: krate.name.clone(),

@@ -1,15 +1,14 @@
 //! Reads what lists show of one package.
 
 use cratekeeper_domain::{
-    CanonicalName, CrateName, CrateVerdicts, Format, Mark, Package, PackageId, PackagePart,
-    UpstreamCrateId, Visibility,
+    CanonicalName, CrateName, Format, Mark, Package, PackageId, PackagePart, UpstreamCrateId,
+    Visibility,
 };
 use cratekeeper_http::api::package::attachments::newest_tag;
-use cratekeeper_http::api::package::versions::{newest_version, parts_for_newest};
+use cratekeeper_http::api::package::versions::{newest_version, visible_for_newest};
 use cratekeeper_http::cargo::crates::max_version;
 use cratekeeper_http::error::ApiError;
-use cratekeeper_http::request::lookup::crates::visible;
-use cratekeeper_http::request::lookup::visible_parts;
+use cratekeeper_http::request::lookup::crates::visible_listed;
 use cratekeeper_http::request::read_blocking::not_prepared;
 use cratekeeper_pages::{ListedPackage, PackageOrigin};
 use cratekeeper_services::app::App;
@@ -39,8 +38,7 @@ pub(crate) fn list_own(
     if id.format() == Format::Crate {
         return list_crate(app, visibility, &CrateName::parse(id.name())?);
     }
-    let parts = parts_for_newest(id.format());
-    let Some(package) = visible_parts(app, visibility, id, parts)? else {
+    let Some(package) = visible_for_newest(app, visibility, id)? else {
         return Ok(None);
     };
     let mut listed = ListedPackage {
@@ -92,9 +90,10 @@ fn list_crate(
     visibility: &Visibility,
     name: &CrateName,
 ) -> Result<Option<ListedPackage>, ApiError> {
-    let Some(krate) = visible(app, visibility, name)? else {
+    let Some(listed) = visible_listed(app, visibility, name)? else {
         return Ok(None);
     };
+    let krate = &listed.summary;
     let Some(newest) = max_version(&krate.versions) else {
         return Ok(None);
     };
@@ -121,29 +120,21 @@ pub(super) fn list_mirrored(
     app: &App,
     krate: UpstreamCrateId,
 ) -> Result<Option<ListedPackage>, ApiError> {
-    let Some(recorded) = app.cluster.upstream_crate(&krate)? else {
+    let Some(listed) = app.listings.mirrored_crate(&app.cluster, &krate)? else {
         return Ok(None);
     };
     let policy = app.cluster.policy()?;
-    let verdicts = CrateVerdicts::new(&krate, &recorded, &policy, app.cluster.time_ms());
-    if verdicts.is_private {
-        return Ok(None);
-    }
-    let about = policy.about(&krate);
-    let usability = usability::of_verdicts(&verdicts, &about);
     let is_unchecked = app.mirrors.has_advisories && policy.advisories_changed_ms.is_none();
-    let usable = verdicts.newest_usable().map(|newest| newest.recorded);
     // Without a version, the result has no command.
     let newest = match krate.own_name() {
         Some(name) if is_reserved(app, &name)? => None,
-        // A policy may have no rule against malware.
-        _ => usable.filter(|it| !is_unchecked && !about.is_malicious(&it.line.version)),
+        _ => listed.newest.clone().filter(|_| !is_unchecked),
     };
     Ok(Some(ListedPackage {
-        name: recorded.name().unwrap_or(krate.lower_name()).to_owned(),
-        version: newest.map(|newest| newest.line.version.to_string()),
-        time_ms: newest.and_then(|newest| newest.published_ms),
-        usability,
+        name: listed.name.clone(),
+        time_ms: newest.as_ref().and_then(|(_, time_ms)| *time_ms),
+        version: newest.map(|(version, _)| version),
+        usability: usability::of_verdicts(listed.verdicts),
         ..ListedPackage::new(PackageOrigin::Mirrored(krate))
     }))
 }

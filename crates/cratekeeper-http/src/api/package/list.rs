@@ -12,12 +12,12 @@ use http::Uri;
 
 use crate::api::package::attachments::newest_tag;
 use crate::api::package::texts;
-use crate::api::package::versions::{newest_version, parts_for_newest};
+use crate::api::package::versions::{newest_version, visible_for_newest};
 use crate::cargo::crates::max_version;
 use crate::error::ApiError;
 use crate::request::caller::visibility_for;
 use crate::request::extractors::KnownReader;
-use crate::request::lookup::{crates, visible_parts};
+use crate::request::lookup::crates;
 use crate::request::paging::{PageParameters, window};
 use crate::request::query::parameter;
 use crate::request::read_blocking::{not_prepared, read_blocking};
@@ -72,17 +72,18 @@ fn summary(
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<PackageSummary>, ApiError> {
-    let parts = parts_for_newest(id.format());
-    let Some(package) = visible_parts(app, visibility, id, parts)? else {
+    if id.format() == Format::Crate {
+        return summary_of_crate(app, visibility, id);
+    }
+    let Some(package) = visible_for_newest(app, visibility, id)? else {
         return Ok(None);
     };
-    let (newest, description) = match (id.format(), id.image()) {
-        (_, Some(image)) => (
+    let (newest, description) = match id.image() {
+        Some(image) => (
             newest_tag(&app.cluster, &image)?.map(|(tag, _)| tag.to_string()),
             None,
         ),
-        (Format::Crate, _) => highest_version(app, visibility, id)?.unzip(),
-        _ => {
+        None => {
             let newest = newest_version(&app.cluster, id, &package)?;
             newest.map(|it| (it.version, it.description)).unzip()
         }
@@ -96,17 +97,28 @@ fn summary(
     }))
 }
 
-/// Returns the version of a crate that `cargo add` chooses, with its description.
-fn highest_version(
+/// Names the version that `cargo add` chooses.
+fn summary_of_crate(
     app: &App,
     visibility: &Visibility,
     id: &PackageId,
-) -> Result<Option<(String, String)>, ApiError> {
-    let krate = crates::visible(app, visibility, &CrateName::parse(id.as_str())?)?;
-    let Some(highest) = krate.as_ref().and_then(|it| max_version(&it.versions)) else {
+) -> Result<Option<PackageSummary>, ApiError> {
+    let name = CrateName::parse(id.as_str())?;
+    let Some(listed) = crates::visible_listed(app, visibility, &name)? else {
         return Ok(None);
     };
-    let version = highest.version.to_string();
-    let (_, facts) = crates::published(app, visibility, id.as_str(), &version)?;
-    Ok(Some((version, facts.description.unwrap_or_default())))
+    let krate = &listed.summary;
+    let highest = max_version(&krate.versions).map(|it| &it.version);
+    let published = highest.map(|it| app.cluster.version(&name.canonical(), it));
+    let description = published
+        .transpose()?
+        .flatten()
+        .and_then(|(_, facts)| facts.description);
+    Ok(Some(PackageSummary {
+        id: id.to_string(),
+        owners: krate.owners.iter().map(ToString::to_string).collect(),
+        newest_version: highest.map(ToString::to_string),
+        description: description.filter(|text| !text.is_empty()),
+        created_at: rfc3339(krate.created_at_ms),
+    }))
 }

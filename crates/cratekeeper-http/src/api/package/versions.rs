@@ -1,28 +1,29 @@
 //! `/api/v1/package/version?id=&version=`: yanks and removes versions of packages, and what the API shows of them.
 
 use std::cmp::Reverse;
+use std::sync::Arc;
 
 use axum::Json;
 use cratekeeper_api::{self as api, Acknowledgment, Removal, VersionSettings};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, NewestVersion, ReadError};
-use cratekeeper_domain::format::go::version::names_commit;
 use cratekeeper_domain::{
     Command, CrateCommand, CrateName, FileOrigin, Format, Mark, Package, PackageChange,
-    PackageFile, PackageId, PackagePart, PackageVersion, PublishedFile, Scope, Version,
-    VersionMark,
+    PackageFile, PackageId, PackageVersion, PublishedFile, Scope, Version, VersionMark, Visibility,
 };
 use cratekeeper_downloads::{Count, PackageDownloads};
 use cratekeeper_formats::maven::completion::is_completion;
-use cratekeeper_services::new_versions::can_choose;
+use cratekeeper_services::app::App;
+use cratekeeper_services::listings::recommended;
 use http::Uri;
 
 use crate::api::package::{PackageParameter, VersionParameter};
 use crate::error::ApiError;
-use crate::limits::{INCOMPLETE_VERSIONS_MAX, PACKAGE_FILES_READ_MAX};
+use crate::limits::PACKAGE_FILES_READ_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::caller::Caller;
 use crate::request::extractors::Admin;
+use crate::request::lookup::{visible_listed, visible_parts};
 use crate::request::query::{limit, parameter};
 
 /// Yank a version of a package, or undo that.
@@ -212,7 +213,7 @@ pub(super) fn read_page(
 }
 
 /// Returns all versions, starting with the one that was created last.
-pub(crate) fn newest_first(package: &Package) -> Vec<(&str, &PackageVersion)> {
+fn newest_first(package: &Package) -> Vec<(&str, &PackageVersion)> {
     let mut versions: Vec<_> = package
         .versions
         .iter()
@@ -222,43 +223,16 @@ pub(crate) fn newest_first(package: &Package) -> Vec<(&str, &PackageVersion)> {
     versions
 }
 
-/// Returns the version that pages recommend. That is the newest one, unless builds cannot choose it yet, or it is not a release: a Maven snapshot, or a
-/// commit of a Go module.
-pub fn recommended<'a>(
-    cluster: &Cluster,
+/// Returns a package with what [`newest_version`] needs, if the client can see it. Most formats recommend the newest version, which search knows.
+pub fn visible_for_newest(
+    app: &App,
+    visibility: &Visibility,
     id: &PackageId,
-    package: &'a Package,
-) -> Result<Option<&'a str>, ReadError> {
-    let mut usable = newest_first(package)
-        .into_iter()
-        .filter(|(_, known)| known.mark == Mark::Usable)
-        .map(|(version, _)| version);
-    let newest = usable.clone().next();
-    let better = match id.format() {
-        Format::Go => usable.find(|version| !names_commit(version)),
-        Format::Maven => {
-            let mut releases_first: Vec<&str> = usable.collect();
-            releases_first.sort_by_key(|version| id.is_snapshot(version));
-            let mut complete = None;
-            for version in releases_first.into_iter().take(INCOMPLETE_VERSIONS_MAX) {
-                if can_choose(cluster, id, package, version)? {
-                    complete = Some(version);
-                    break;
-                }
-            }
-            complete
-        }
-        _ => None,
-    };
-    Ok(better.or(newest))
-}
-
-/// Returns what [`newest_version`] needs of a package. Most formats recommend the newest version, which search knows.
-pub fn parts_for_newest(format: Format) -> &'static [PackagePart<'static>] {
-    if matches!(format, Format::Go | Format::Maven) {
-        return &[PackagePart::Everything];
+) -> Result<Option<Arc<Package>>, ReadError> {
+    if matches!(id.format(), Format::Go | Format::Maven) {
+        return visible_listed(app, visibility, id);
     }
-    &[]
+    visible_parts(app, visibility, id, &[])
 }
 
 /// Like [`Cluster::newest_version`], but describes the [`recommended`] one.

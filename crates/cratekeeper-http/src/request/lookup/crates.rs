@@ -5,6 +5,7 @@ use std::sync::Arc;
 use cratekeeper_cluster::{CrateSummary, IndexFile, ReadError, TarballEntry, VersionSummary};
 use cratekeeper_domain::{CanonicalName, CrateName, StoredDocs, Version, VersionFacts, Visibility};
 use cratekeeper_services::app::App;
+use cratekeeper_services::listings::ListedCrate;
 
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
@@ -34,17 +35,18 @@ pub fn visible(
     }
 }
 
-/// Returns the crates that a search has found.
-pub(crate) fn all_visible(
+/// Like [`visible`], but only with the versions that lists show. So it costs the same for all crates.
+pub fn visible_listed(
     app: &App,
     visibility: &Visibility,
-    names: &[String],
-) -> Result<Vec<CrateSummary>, ApiError> {
-    let mut crates = Vec::with_capacity(names.len());
-    for name in names {
-        crates.extend(visible(app, visibility, &CrateName::parse(name)?)?);
+    name: &CrateName,
+) -> Result<Option<Arc<ListedCrate>>, ReadError> {
+    let canonical = name.canonical();
+    if app.cluster.can_see(visibility, &canonical)? {
+        app.listings.krate(&app.cluster, &canonical)
+    } else {
+        Ok(None)
     }
-    Ok(crates)
 }
 
 pub(crate) fn exists(
