@@ -159,7 +159,10 @@ impl Meter<'_> {
     ) -> anyhow::Result<Vec<(f64, f64)>> {
         let [long, short] = [(LONG, many), (SHORT, FEW_VERSIONS)].map(|(word, count)| {
             let newest = (count - FEW_VERSIONS..count).map(version);
-            newest.map(|it| request(word, &it)).collect::<Vec<_>>()
+            let mut paths: Vec<String> = newest.map(|it| request(word, &it)).collect();
+            // A search names no version.
+            paths.dedup();
+            paths
         });
         for path in long.iter().chain(&short) {
             self.client.get(path).await?;
