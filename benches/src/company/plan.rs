@@ -105,7 +105,7 @@ impl Planner {
         let packages = BTreeSet::from_iter(versions.iter().map(|it| it.package));
         let listed = packages
             .into_iter()
-            .filter(|it| always_reads_lists(it.ecosystem));
+            .filter(|it| it.ecosystem == Ecosystem::Npm || always_reads_lists(it.ecosystem));
         let lists = listed.map(|package| Request::list(package.ecosystem, package.path()));
 
         let files = versions.iter().flat_map(|it| it.files());
