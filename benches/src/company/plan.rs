@@ -30,6 +30,8 @@ const BURST_PAUSE: Duration = Duration::from_millis(80);
 /// Installs that begin up to this long before a period reach into it.
 const LEAD: Duration = Duration::from_secs(30);
 
+/// The first visit after its start makes a node read the records of 90 days.
+const FIRST_PAGES: [&str; 3] = ["/", "/search?q=library", "/upstream/npm/library0"];
 const BASE_IMAGES: usize = 2;
 const OWN_ARTIFACTS: usize = 20;
 const PROJECT_MIX: [Ecosystem; 12] = {
@@ -99,7 +101,7 @@ impl Planner {
             .collect()
     }
 
-    /// Returns one request for each file and list that is in use.
+    /// Returns one request for each file and list that is in use, and a first visit.
     pub(super) fn warm_up(&self) -> Vec<Vec<Request>> {
         let versions = BTreeSet::from_iter(self.lock_files.iter().flatten().copied());
         let packages = BTreeSet::from_iter(versions.iter().map(|it| it.package));
@@ -114,7 +116,11 @@ impl Planner {
             .chain(downloads)
             .chain((0..OWN_ARTIFACTS).map(Request::own_jar));
         let pulls = self.base_images.iter().map(|image| image.pull(Kind::Pull));
-        pulls.chain(all.map(|request| vec![request])).collect()
+        let visit = FIRST_PAGES.map(|path| Request::get(Kind::Page, path.to_owned()));
+        pulls
+            .chain(all.map(|request| vec![request]))
+            .chain([visit.into()])
+            .collect()
     }
 
     /// Returns the next period of the peak.

@@ -19,7 +19,7 @@ use super::agent::{Agent, Outcome, Server};
 use super::filling::{declare_complete, fill};
 use super::plan::{Client, Session};
 use super::progress::progress;
-use super::relay::{CAUSED_BY_LOAD, Relay};
+use super::relay::Relay;
 use super::request::Request;
 use super::upstream::Upstream;
 use crate::garage::Garage;
@@ -35,6 +35,8 @@ const NODES: usize = 3;
 const WARMING_REQUESTS: usize = 24;
 /// A node that has just started refuses public packages until it has read the advisories.
 const WARMING_ATTEMPTS: usize = 30;
+/// Idle nodes usually send fewer requests to S3 during a [`PAUSE`].
+const IDLE_REQUESTS_MAX: u32 = 10;
 const SETTLING_MAX: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_secs(2);
 
@@ -138,14 +140,9 @@ impl Site {
         let warming = servers.iter().map(|server| prepare(server, &past.warm_up));
         futures::future::try_join_all(warming).await?;
 
-        // The first download of a package starts its check in the background.
+        // The first download of a package and the first visit start work in the background.
         let deadline = Instant::now() + SETTLING_MAX;
-        while self
-            .relay
-            .take_counts()
-            .keys()
-            .any(|(kind, _)| CAUSED_BY_LOAD.contains(&kind.as_str()))
-        {
+        while self.relay.take_counts().values().sum::<u32>() > IDLE_REQUESTS_MAX {
             ensure!(Instant::now() < deadline, "idle nodes keep using S3");
             sleep(PAUSE).await;
         }
