@@ -16,7 +16,7 @@ use super::absences::Budget;
 use super::circuit_breaker::CircuitBreaker;
 use super::merging::{News, UpstreamDocument, with_document, without_document};
 use super::missing;
-use super::probing::Unwritten;
+use super::probing::ProbeQueue;
 use super::record::{Answers, Document, Record};
 use super::records::Records;
 use super::removals::Evidence;
@@ -56,7 +56,7 @@ pub(super) struct Checker {
     pub(super) budget: Mutex<Budget>,
     /// When the upstream was last asked whether it still has a version.
     pub(super) asked_ms: Mutex<Recent<(PublicId, String), u64>>,
-    pub(super) unwritten: Arc<Unwritten>,
+    pub(super) unwritten: Arc<ProbeQueue>,
 }
 
 /// An answer of the upstream, and what is needed to merge it.

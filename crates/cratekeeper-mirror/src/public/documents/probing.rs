@@ -31,7 +31,7 @@ type Probed = Arc<PublicDocument<'static>>;
 
 /// The answers of running probes that their records still lack.
 #[derive(Default)]
-pub(super) struct Unwritten(Mutex<Vec<(PublicId, Probed)>>);
+pub(super) struct ProbeQueue(Mutex<Vec<(PublicId, Probed)>>);
 
 impl Documents {
     /// Returns the content of the document about a package of Maven, Go or Ruby.
@@ -250,7 +250,7 @@ impl Checker {
     }
 }
 
-impl Unwritten {
+impl ProbeQueue {
     fn about(&self, id: &PublicId) -> Vec<Probed> {
         let all = self.0.lock();
         let same = all.iter().filter(|(package, _)| package == id);
