@@ -27,6 +27,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::Checksum;
@@ -51,6 +52,8 @@ static WRITES: Calls = Calls::new();
 const LOAD_STEP: usize = 1024;
 /// How far running fills may exceed a limit that was lowered after their start.
 const EXCESS_BYTES_MAX: u64 = 64 << 20;
+/// How long all downloads use the bucket after the disk has not answered a read. Otherwise, each would wait for the disk first.
+const STALL_PAUSE: Duration = Duration::from_secs(60);
 
 /// The disk cache of a store in a bucket.
 #[derive(Debug, Clone)]
@@ -71,6 +74,14 @@ struct State {
     fills: BTreeMap<Checksum, Fill>,
     /// When a write has last failed. `None` if a later one has succeeded.
     failed_at: Option<Instant>,
+    /// When a read has last timed out.
+    stalled_at: Option<Instant>,
+}
+
+impl State {
+    fn is_stalled(&self) -> bool {
+        self.stalled_at.is_some_and(|at| at.elapsed() < STALL_PAUSE)
+    }
 }
 
 impl Store {
@@ -99,6 +110,7 @@ impl DiskCache {
                 index: Index::new(limit_bytes),
                 fills: BTreeMap::new(),
                 failed_at: None,
+                stalled_at: None,
             }),
             loaded: SetOnce::new(),
             measures: Measures::prepare(limit_bytes),
@@ -213,6 +225,19 @@ impl DiskCache {
         let used_bytes = state.index.used_bytes();
         self.0.measures.used_bytes.set(used_bytes as f64);
         result
+    }
+
+    /// Pauses hits and fills.
+    fn note_stall(&self) {
+        let mut state = self.0.state.lock();
+        if state.is_stalled() {
+            return;
+        }
+        state.stalled_at = Some(Instant::now());
+        drop(state);
+
+        let directory = self.directory().display();
+        tracing::warn!(%directory, "the disk cache does not respond; downloads use the bucket for a minute");
     }
 
     /// Pauses fills. Only the first of several failures is logged.

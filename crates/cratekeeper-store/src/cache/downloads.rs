@@ -17,7 +17,7 @@ use super::fill::{Fill, Handover};
 use super::index::Entry;
 use super::origin::{Content, Origin, Presence};
 use super::reader::Reader;
-use super::{DiskCache, READS, WRITES};
+use super::{DiskCache, READS, State, WRITES};
 use crate::directory_calls::READ_WITHIN;
 use crate::error::{StoreError, StoreResult};
 use crate::page_cache::open_cached;
@@ -85,13 +85,17 @@ enum Route {
 impl DiskCache {
     /// Looks for a copy that the listing may not have reached.
     pub(super) async fn load_early(&self, checksum: Checksum) {
-        if self.0.loaded.initialized() || self.0.state.lock().index.peek(&checksum).is_some() {
+        let is_needless =
+            |state: &State| state.is_stalled() || state.index.peek(&checksum).is_some();
+        if self.0.loaded.initialized() || is_needless(&self.0.state.lock()) {
             return;
         }
         let cache = self.clone();
         let found = READS.run(READ_WITHIN, move || cache.0.directory.find(&checksum));
-        if let Ok(Some(entry)) = Box::pin(found).await {
-            self.change(|state| state.index.insert_oldest(checksum, entry));
+        match Box::pin(found).await {
+            Ok(Some(entry)) => self.change(|state| state.index.insert_oldest(checksum, entry)),
+            Ok(None) => {}
+            Err(_) => self.note_stall(),
         }
     }
 
@@ -148,6 +152,9 @@ impl DiskCache {
     fn note_hit(&self, checksum: &Checksum) -> Option<(u64, bool)> {
         let now = system_time();
         let mut state = self.0.state.lock();
+        if state.is_stalled() {
+            return None;
+        }
         let entry = state.index.hit(checksum)?;
         let current = Entry::new(entry.bytes, now);
         let must_touch = current.touched.abs_diff(entry.touched) > TOUCH_AFTER_SECONDS;
@@ -230,9 +237,12 @@ impl DiskCache {
         error: io::Error,
     ) -> BoxFuture<'_, ()> {
         Box::pin(async move {
+            if error.kind() == ErrorKind::TimedOut {
+                self.note_stall();
+                return;
+            }
             let errno = Errno::from_io_error(&error);
-            if error.kind() == ErrorKind::TimedOut
-                || matches!(errno, Some(Errno::MFILE | Errno::NFILE))
+            if matches!(errno, Some(Errno::MFILE | Errno::NFILE))
                 || self.change(|state| state.index.remove(&checksum)).is_none()
                 || error.kind() == ErrorKind::NotFound
             {

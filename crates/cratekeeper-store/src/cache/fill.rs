@@ -58,7 +58,8 @@ impl Fill {
         origin: &Origin,
         content: Option<Bytes>,
     ) -> Option<(Fill, Handover)> {
-        let is_paused = state.failed_at.is_some_and(|at| at.elapsed() < PAUSE);
+        let is_paused =
+            state.is_stalled() || state.failed_at.is_some_and(|at| at.elapsed() < PAUSE);
         let bytes_min = origin.file.bytes().unwrap_or(1);
         if is_paused || state.fills.len() >= FILLS_MAX || !state.index.admits(bytes_min) {
             return None;

@@ -1,6 +1,7 @@
 //! Tests of the disk cache in front of a real S3 server. Their clock is paused, so waiting costs no time.
 
 use std::fs::{self, File};
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -16,9 +17,9 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 use uuid::Uuid;
 
-use super::DiskCache;
 use super::blocks::{BLOCK_BYTES, CRC_BYTES, space_for};
 use super::fill::PAUSE;
+use super::{DiskCache, STALL_PAUSE};
 use crate::faulty_s3::{Call, Fault, FaultyS3};
 use crate::layout::{OBJECTS, name_of};
 use crate::{ChunkStream, Store, StoreError, StoredFile, new_object_id};
@@ -343,6 +344,23 @@ async fn a_cache_that_cannot_write_costs_no_requests_and_recovers() {
     sleep(PAUSE).await;
     tested.read(file).await;
     assert!(tested.has(file));
+}
+
+#[tokio::test(start_paused = true)]
+async fn downloads_avoid_a_disk_that_does_not_respond() {
+    let tested = Tested::new(LIMIT).await;
+    let (old, new) = (tested.object(b"old"), tested.object(b"new"));
+    tested.read(old).await;
+    let late = ErrorKind::TimedOut.into();
+    tested.cache().note_failed_read(old.checksum, late).await;
+
+    assert_eq!(tested.read(old).await, b"old");
+    assert_eq!(tested.read(new).await, b"new");
+    assert_eq!((tested.requests(), tested.has(new)), (3, false));
+
+    sleep(STALL_PAUSE).await;
+    assert_eq!(tested.read(old).await, b"old");
+    assert_eq!(tested.requests(), 3);
 }
 
 #[tokio::test(start_paused = true)]
