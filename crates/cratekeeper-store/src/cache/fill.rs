@@ -58,6 +58,10 @@ impl Fill {
         origin: &Origin,
         content: Option<Bytes>,
     ) -> Option<(Fill, Handover)> {
+        // The limit can only follow the volume when the size of the earlier copies is known.
+        if !cache.0.loaded.initialized() {
+            return None;
+        }
         let is_paused =
             state.is_stalled() || state.failed_at.is_some_and(|at| at.elapsed() < PAUSE);
         let bytes_min = origin.file.bytes().unwrap_or(1);
