@@ -17,7 +17,7 @@ use super::directory::Directory;
 use super::index::Entry;
 use super::origin::{Content, Origin};
 use super::{DiskCache, State, WRITES};
-use crate::directory_calls::READ_WITHIN;
+use crate::directory_calls::{READ_WITHIN, WRITE_WITHIN};
 use crate::error::{StoreError, StoreResult};
 use crate::{ChunkStream, StoredFile};
 
@@ -249,9 +249,12 @@ impl Writer {
         work: impl FnOnce(&Directory) -> io::Result<T> + Send + 'static,
     ) -> Result<T, Failure> {
         let cache = self.cache.clone();
-        // Clients wait for this, as for a read.
-        let done = WRITES.run(READ_WITHIN, move || work(&cache.0.directory));
-        done.await.flatten().map_err(Failure::Disk)
+        let call = WRITES.run(WRITE_WITHIN, move || work(&cache.0.directory));
+        // Clients wait for this, as for a read. It continues without them, because a skipped deletion leaks space until the next start.
+        let waited = timeout(READ_WITHIN, tokio::spawn(call)).await;
+        let joined = waited.map_err(|_| Failure::Disk(io::ErrorKind::TimedOut.into()))?;
+        let done = joined.map_err(io::Error::other).flatten();
+        done.flatten().map_err(Failure::Disk)
     }
 }
 
