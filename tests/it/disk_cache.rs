@@ -131,6 +131,8 @@ async fn corrupt_and_unfinished_copies_are_never_served() {
 
     let node = &mut cluster.nodes[0];
     node.stop().await;
+    // A cache lacks this file if it was deleted while the node was running.
+    fs::remove_file(node.directory.join("cache/CACHEDIR.TAG")).expect("a tag");
     node.set("cache.bytes_max", 0);
     node.start_and_wait().await;
     let is_empty = async || cached(node, "copy").is_empty();

@@ -40,16 +40,17 @@ impl CacheSpace {
         store: Store,
     ) -> anyhow::Result<(Store, Option<Arc<CacheSpace>>)> {
         let directory = &settings.cache.directory;
+        let is_off = settings.cache.bytes_max == Some(0);
         // A cache that was turned off still has to delete its copies.
-        let is_off = settings.cache.bytes_max == Some(0) && !directory::is_marked(directory);
-        if store.is_directory() || is_off {
+        if store.is_directory() || (is_off && !directory.exists()) {
             return Ok((store, None));
         }
 
         let lock = match directory::lock(directory) {
             Ok(lock) => lock,
             Err(error)
-                if settings.cache.is_default_directory
+                if is_off
+                    || settings.cache.is_default_directory
                     || matches!(error, DirectoryError::Unusable(..)) =>
             {
                 tracing::warn!(%error, "this node runs without a disk cache");

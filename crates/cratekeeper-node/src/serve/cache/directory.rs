@@ -37,7 +37,7 @@ impl fmt::Display for DirectoryError {
 impl std::error::Error for DirectoryError {}
 
 /// Returns whether a node has used this directory as its cache.
-pub(super) fn is_marked(directory: &Path) -> bool {
+fn is_marked(directory: &Path) -> bool {
     fs::read(directory.join(TAG_FILE)).is_ok_and(|content| content == TAG.as_bytes())
 }
 
