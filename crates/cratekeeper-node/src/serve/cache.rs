@@ -74,7 +74,9 @@ impl CacheSpace {
             is_on_data_volume: device(directory) == device(&settings.data_dir),
             _lock: lock,
         };
-        space.yield_before_start().await;
+        if space.is_on_data_volume {
+            space.yield_before_start().await;
+        }
         Ok((cached, Some(Arc::new(space))))
     }
 
