@@ -83,6 +83,10 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
     let corrupt = |file: &Path| fs::write(file, vec![0; fs::read(file)?.len()]);
     for damage in [lose, corrupt] {
         files().for_each(|file| damage(&file).expect("it is writable"));
+        let (tarball, rest) = ("/npm/@acme/kit/-/kit-1.0.0.tgz", [("range", "bytes=1-")]);
+        let resumed = admin.try_send(Method::GET, tarball, None, &rest).await;
+        let is_complete = resumed.is_ok_and(|it| it.status < 300);
+        assert!(!is_complete, "a client can complete a corrupt file");
         publish_everything(&admin).await;
         // Documentation stays in memory.
         cluster.nodes[0].stop().await;
