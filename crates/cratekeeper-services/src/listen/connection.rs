@@ -33,6 +33,8 @@ const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// Time limit for the head of the first request. Later requests may wait as long as the connection may be idle.
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// The same for a connection that is being closed.
+const CLOSING_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Buffer size of an HTTP/1 connection in each direction, and maximum size of a request's head. It limits how far the server reads
 /// ahead for a slow client.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -119,7 +121,12 @@ impl Connection {
             result = connection.as_mut() => result,
             () = activity.closing() => {
                 connection.as_mut().graceful_shutdown();
-                connection.await
+                // HTTP/2 ignores that until its preface has arrived.
+                tokio::select! {
+                    biased;
+                    result = connection => result,
+                    () = first_request_missing(&activity, CLOSING_REQUEST_TIMEOUT) => return,
+                }
             }
             () = first_request_missing(&activity, header_timeout.min(FIRST_REQUEST_TIMEOUT)) => return,
         };
