@@ -7,6 +7,8 @@ use std::{fmt, io};
 /// Backup programs can skip directories with this file, such as `tar --exclude-caches`.
 const TAG_FILE: &str = "CACHEDIR.TAG";
 const TAG: &str = "Signature: 8a477f597d28d172789f06886806bc55\n# The disk cache of a Cratekeeper node. You can delete it.\n";
+/// What an empty volume can contain: with ext4, NetApp, ZFS and GlusterFS.
+const VOLUME_FOLDERS: [&str; 4] = ["lost+found", ".snapshot", ".zfs", ".trashcan"];
 
 #[derive(Debug)]
 pub(super) enum DirectoryError {
@@ -68,7 +70,7 @@ pub(super) fn lock(directory: &Path) -> Result<File, DirectoryError> {
 /// A cache has lost its mark if it was deleted while the node was running.
 fn is_part_of_cache(name: &str) -> bool {
     let is_folder_of_copies = name.len() == 2 && name.bytes().all(|it| it.is_ascii_hexdigit());
-    is_folder_of_copies || [TAG_FILE, "PURGED", "lost+found"].contains(&name)
+    is_folder_of_copies || [TAG_FILE, "PURGED"].contains(&name) || VOLUME_FOLDERS.contains(&name)
 }
 
 #[cfg(test)]
@@ -88,6 +90,7 @@ mod tests {
 
         fs::remove_dir_all(&directory).unwrap();
         fs::create_dir_all(directory.join("0f")).unwrap();
+        fs::create_dir_all(directory.join(".snapshot")).unwrap();
         lock(&directory).unwrap();
     }
 }
