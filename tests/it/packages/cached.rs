@@ -84,6 +84,10 @@ async fn downloads_come_from_the_disk_cache_until_their_removal() {
         wait_until("only the public files are left", is_purged).await;
         assert!(kept.iter().all(|body| has_copy(node, body)));
     }
+
+    // For this list, the node reads the `go.mod` of the removed version.
+    admin.get("/go/example.com/acme/kit/@v/list").await;
+    assert_eq!(files(&cluster.nodes[0]), kept.len());
     old_builds_leave(&cluster).await;
 }
 

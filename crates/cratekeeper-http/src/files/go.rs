@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::format::go::version;
-use cratekeeper_domain::{Format, Package, PackageChange, PackageId, PackagePart};
+use cratekeeper_domain::{Format, Mark, Package, PackageChange, PackageId, PackagePart};
 use cratekeeper_formats::go::path::{ModulePath, Part, parse};
 use cratekeeper_formats::go::{Retractions, is_branch, lists, module_zip, version_of_commit};
 use cratekeeper_formats::package::{PackageListing, ValidatedFile};
@@ -145,10 +145,16 @@ async fn hidden_retractions(
         return Ok((String::new(), Retractions::default()));
     };
     let (store, stored) = (&request.app.store, StoredFile::from(&known.file));
+    let is_removed = module.versions.get(version).map(|it| it.mark) == Some(Mark::Removed);
     let mut go_mod = Vec::new();
     // The sweep deletes such a file if it retracts nothing, and backups of 0.4.0 can lack it.
     if store.cached_bytes(stored).is_some() || store.has_file(stored).await? {
-        let (_, mut pieces) = store.read_cached(stored, None).await?;
+        // Nothing would purge a new copy of a removed file.
+        let mut pieces = if is_removed {
+            store.read_file(stored).await?
+        } else {
+            store.read_cached(stored, None).await?.1
+        };
         while let Some(piece) = pieces.try_next().await? {
             go_mod.extend_from_slice(&piece);
         }
