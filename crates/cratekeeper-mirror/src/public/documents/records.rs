@@ -119,7 +119,11 @@ impl Records {
         if let Some(answers) = self.0.answers.lock().get(id) {
             return Some(answers);
         }
-        let entry = self.read(id).await.ok()??;
+        // A newer ETag than that of the copy would make the copy count as fresh.
+        let entry = match self.0.copies.read(id).await {
+            Some(copy) => copy,
+            None => self.read(id).await.ok()??,
+        };
         let answers = Answers::decode(&entry.bytes).ok()?;
         self.keep_answers(id, &answers, None);
         Some(answers)
