@@ -149,10 +149,14 @@ async fn a_second_download_reads_nothing(cluster: &Cluster, place: usize, paths:
     };
 
     let first = download(&client, paths).await;
-    let before = reads().await;
-    assert!(!before.is_empty(), "the first downloads read the bucket");
-    assert!(download(&client, paths).await == first, "a file differs");
-    assert_eq!(reads().await, before);
+    // Nodes also check in the background whether the store has new files.
+    wait_until("further downloads read nothing", async || {
+        let before = reads().await;
+        assert!(!before.is_empty(), "the first downloads read the bucket");
+        assert!(download(&client, paths).await == first, "a file differs");
+        reads().await == before
+    })
+    .await;
 }
 
 async fn remove_own_packages(admin: &Client) {
