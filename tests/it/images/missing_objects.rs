@@ -187,6 +187,7 @@ async fn every_kind_of_upload_repairs(
         .delete_object(&own)
         .await
         .expect("a deletion");
+    registry.delete_copies(&layer);
     assert_eq!(copied.get(&format!("blobs/{layer}")).await.status, 500);
     assert_eq!(copied.mount(&layer, Some(BASE)).await.status, 202);
 
@@ -292,12 +293,16 @@ impl Registry {
 
     /// Deletes the objects with this digest and their cached copies, and returns the objects.
     async fn lose(&self, digest: &str) -> Vec<ObjectId> {
+        self.delete_copies(digest);
+        self.delete_objects(digest).await
+    }
+
+    fn delete_copies(&self, digest: &str) {
         for (checksum, copy) in self.cluster.nodes.iter().flat_map(copies) {
             if digest.ends_with(&checksum) {
                 fs::remove_file(copy).expect("the cache is writable");
             }
         }
-        self.delete_objects(digest).await
     }
 
     async fn delete_objects(&self, digest: &str) -> Vec<ObjectId> {
