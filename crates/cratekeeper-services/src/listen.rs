@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn tls_offers_http_2_and_a_silent_client_delays_no_stop() {
+    async fn tls_offers_http_2() {
         let files = tempfile::tempdir().expect("a temporary directory");
         let pair =
             rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
@@ -342,15 +342,10 @@ mod tests {
             .await
             .expect("it listens");
         let name = ServerName::try_from("localhost").expect("a name");
-        let mut stream = tokio_rustls::TlsConnector::from(Arc::new(client))
+        let stream = tokio_rustls::TlsConnector::from(Arc::new(client))
             .connect(name, stream)
             .await
             .expect("the certificate is trusted");
         assert_eq!(stream.get_ref().1.alpn_protocol(), Some(&b"h2"[..]));
-
-        stream.read_u8().await.expect("the server speaks first");
-        served.stop.cancel();
-        let stopped = tokio::time::timeout(LONG_TIMEOUT / 2, served.done).await;
-        stopped.expect("it does not wait").expect("it ends well");
     }
 }

@@ -3,48 +3,64 @@
 
 use std::io::{self, IoSlice, Write};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::server::TlsStream;
 
-/// Leaves records in the buffer of TLS until it is full, or until the next read. That is only right for HTTP/2, which reads whenever its
-/// task runs.
-pub(super) struct BatchingStream<S> {
+/// A larger batch waits for no further answers. They would all read their files first, and push each other out of the processor's cache.
+const WAITING_BYTES_MAX: usize = 16 * 1024;
+
+/// Ignores flushes, and leaves records in the buffer of TLS until that is full, or until [`BatchingStream::end_turn`].
+pub(super) struct BatchingStream<S>(Arc<Mutex<Batch<S>>>);
+
+struct Batch<S> {
     tls: TlsStream<S>,
-    /// If set, the socket wakes the task as soon as it has room.
-    is_socket_full: bool,
+    /// Size of what was written since a turn has last ended with sending.
+    bytes: usize,
+    has_waited: bool,
+}
+
+impl<S> Clone for BatchingStream<S> {
+    fn clone(&self) -> BatchingStream<S> {
+        BatchingStream(Arc::clone(&self.0))
+    }
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> BatchingStream<S> {
     pub(super) fn new(tls: TlsStream<S>) -> BatchingStream<S> {
-        BatchingStream {
+        BatchingStream(Arc::new(Mutex::new(Batch {
             tls,
-            is_socket_full: false,
+            bytes: 0,
+            has_waited: false,
+        })))
+    }
+
+    /// Call this whenever the connection has been polled. A small batch first lets the tasks run that are ready, so that their answers join it.
+    pub(super) fn end_turn(&self, context: &mut Context<'_>) -> io::Result<()> {
+        let mut batch = self.0.lock();
+        if (1..=WAITING_BYTES_MAX).contains(&batch.bytes) && !batch.has_waited {
+            batch.has_waited = true;
+            context.waker().wake_by_ref();
+            return Ok(());
         }
-    }
 
-    fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let sent = Pin::new(&mut self.tls).poll_flush(context);
-        self.is_socket_full = sent.is_pending();
-        sent
-    }
-
-    /// Returns 0 if the buffer is full.
-    fn encrypt(&mut self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
-        self.tls.get_mut().1.writer().write_vectored(pieces)
+        (batch.bytes, batch.has_waited) = (0, false);
+        // A full socket wakes the task as soon as it has room.
+        let _sent = Pin::new(&mut batch.tls).poll_flush(context)?;
+        Ok(())
     }
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for BatchingStream<S> {
     fn poll_read(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        // A full socket must not stop reading: the client may wait until we do.
-        let _sent = self.poll_send(context)?;
-        Pin::new(&mut self.tls).poll_read(context, buffer)
+        Pin::new(&mut self.0.lock().tls).poll_read(context, buffer)
     }
 }
 
@@ -58,15 +74,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for BatchingStream<S> {
     }
 
     fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         context: &mut Context<'_>,
         pieces: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let mut written = self.encrypt(pieces)?;
+        let mut batch = self.0.lock();
+        let encrypt = |tls: &mut TlsStream<S>| tls.get_mut().1.writer().write_vectored(pieces);
+        let mut written = encrypt(&mut batch.tls)?;
         if written == 0 {
-            ready!(self.poll_send(context))?;
-            written = self.encrypt(pieces)?;
+            ready!(Pin::new(&mut batch.tls).poll_flush(context))?;
+            written = encrypt(&mut batch.tls)?;
         }
+        batch.bytes += written;
         Poll::Ready(Ok(written))
     }
 
@@ -74,16 +93,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for BatchingStream<S> {
         true
     }
 
-    /// Runs the task again after the others that are ready, so that their answers join the batch.
-    fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if self.tls.get_ref().1.wants_write() && !self.is_socket_full {
-            context.waker().wake_by_ref();
-        }
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }
 
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.tls).poll_shutdown(context)
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0.lock().tls).poll_shutdown(context)
     }
 }
 
@@ -135,38 +150,50 @@ mod tests {
         }
     }
 
-    /// Does what HTTP/2 does whenever its task runs. Returns whether the task runs again at once.
+    /// Writes a frame as the connection would. Returns whether the task runs again at once.
     fn take_turn(stream: &mut BatchingStream<DuplexStream>, frame: &[u8]) -> bool {
         let wakes = Arc::new(Wakes::default());
         let waker = Waker::from(Arc::clone(&wakes));
         let context = &mut Context::from_waker(&waker);
-        let mut stream = Pin::new(stream);
 
-        let read = (stream.as_mut()).poll_read(context, &mut ReadBuf::new(&mut [0]));
-        assert!(read.is_pending());
-        let written = stream.as_mut().poll_write(context, frame);
-        assert!(matches!(written, Poll::Ready(Ok(bytes)) if bytes == frame.len()));
-        assert!(stream.poll_flush(context).is_ready());
+        if !frame.is_empty() {
+            let written = Pin::new(&mut *stream).poll_write(context, frame);
+            assert!(matches!(written, Poll::Ready(Ok(bytes)) if bytes == frame.len()));
+            assert!(Pin::new(&mut *stream).poll_flush(context).is_ready());
+        }
+        stream.end_turn(context).unwrap();
         wakes.0.load(Ordering::Relaxed) > 0
     }
 
     #[tokio::test]
-    async fn frames_are_sent_in_the_next_turn() {
+    async fn a_small_batch_waits_for_one_turn() {
         let (mut server, mut client) = connect().await;
-        let mut received = [0; 5];
+        let mut received = [0; 6];
 
-        assert!(take_turn(&mut server, b"frame"));
+        assert!(take_turn(&mut server, b"one"));
         assert!(client.read(&mut received).now_or_never().is_none());
-        assert!(!take_turn(&mut server, b""));
+        assert!(!take_turn(&mut server, b"two"));
         client.read_exact(&mut received).await.unwrap();
-        assert_eq!(&received, b"frame");
+        assert_eq!(&received, b"onetwo");
     }
 
     #[tokio::test]
-    async fn a_client_that_does_not_read_keeps_no_task_busy() {
-        let (mut server, _client) = connect().await;
-        assert!(take_turn(&mut server, &[0; 2 * SOCKET_BYTES]));
-        assert!(!take_turn(&mut server, b"more"));
+    async fn a_full_socket_keeps_no_task_busy_and_loses_nothing() {
+        let (mut server, mut client) = connect().await;
+        let sent = [7; 3 * SOCKET_BYTES];
+        assert!(!take_turn(&mut server, &sent));
+        assert!(!take_turn(&mut server, b""));
+
+        let mut received = [0; 3 * SOCKET_BYTES];
+        let turns = std::future::poll_fn(|context| {
+            server.end_turn(context).unwrap();
+            Poll::<()>::Pending
+        });
+        tokio::select! {
+            () = turns => {}
+            read = client.read_exact(&mut received) => assert!(read.is_ok()),
+        }
+        assert!(received == sent);
     }
 
     #[tokio::test]

@@ -1,12 +1,15 @@
 //! Handles one connection, from the TLS handshake to its end.
 
+use std::future::poll_fn;
 use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
+use axum::{BoxError, Router};
 use futures::TryFutureExt;
 use futures::future::Either;
 use http::Uri;
@@ -33,8 +36,6 @@ const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// Time limit for the head of the first request. Later requests may wait as long as the connection may be idle.
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
-/// The same for a connection that is being closed.
-const CLOSING_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Buffer size of an HTTP/1 connection in each direction, and maximum size of a request's head. It limits how far the server reads
 /// ahead for a slow client.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -54,17 +55,17 @@ impl Connection {
         // Answers are small and written in one piece, so waiting for more data would only delay them.
         let _ = stream.set_nodelay(true);
         let Some(tls) = tls else {
-            return self.drive(stream, false).await;
+            return self.drive(stream, None).await;
         };
         match tokio::time::timeout(TLS_HANDSHAKE_TIMEOUT, tls.accept(stream)).await {
             Ok(Ok(stream)) => {
-                let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
-                let secured = if is_http2 {
-                    EitherStream::Left(BatchingStream::new(stream))
+                let (secured, batch) = if stream.get_ref().1.alpn_protocol() == Some(b"h2") {
+                    let batch = BatchingStream::new(stream);
+                    (EitherStream::Left(batch.clone()), Some(batch))
                 } else {
-                    EitherStream::Right(stream)
+                    (EitherStream::Right(stream), None)
                 };
-                self.drive(secured, is_http2).await;
+                self.drive(secured, batch).await;
             }
             Ok(Err(error)) => {
                 tracing::debug!(peer = %self.peer, %error, "a TLS handshake failed");
@@ -74,7 +75,7 @@ impl Connection {
     }
 
     /// Serves requests until the client is finished, the listener closes the connection, or the first request does not arrive in time.
-    async fn drive<S>(self, stream: S, is_http2: bool)
+    async fn drive<S>(self, stream: S, batch: Option<BatchingStream<TcpStream>>)
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
@@ -113,20 +114,15 @@ impl Connection {
         let stream = InspectReader::new(Box::pin(stream), move |bytes| receiving.transfer(bytes));
         let stream = InspectWriter::new(stream, move |bytes| sending.transfer(bytes));
         // Upgrades are off: cargo offers `Upgrade: h2c` on plain text, and servers may ignore it.
-        let connection = builder(header_timeout, is_http2)
+        let connection = builder(header_timeout)
             .serve_connection(TokioIo::new(stream), service)
             .into_owned();
         let mut connection = Box::pin(connection);
         let result = tokio::select! {
-            result = connection.as_mut() => result,
+            result = in_turns(connection.as_mut(), batch.as_ref()) => result,
             () = activity.closing() => {
                 connection.as_mut().graceful_shutdown();
-                // HTTP/2 ignores that until its preface has arrived.
-                tokio::select! {
-                    biased;
-                    result = connection => result,
-                    () = first_request_missing(&activity, CLOSING_REQUEST_TIMEOUT) => return,
-                }
+                in_turns(connection.as_mut(), batch.as_ref()).await
             }
             () = first_request_missing(&activity, header_timeout.min(FIRST_REQUEST_TIMEOUT)) => return,
         };
@@ -134,6 +130,21 @@ impl Connection {
             tracing::debug!(%peer, error, "a connection ended with an error");
         }
     }
+}
+
+/// Runs a connection, and sends what it has added to its batch.
+async fn in_turns(
+    mut connection: Pin<&mut impl Future<Output = Result<(), BoxError>>>,
+    batch: Option<&BatchingStream<TcpStream>>,
+) -> Result<(), BoxError> {
+    poll_fn(|context| {
+        let result = connection.as_mut().poll(context);
+        if let (Poll::Pending, Some(batch)) = (&result, batch) {
+            batch.end_turn(context)?;
+        }
+        result
+    })
+    .await
 }
 
 /// Marks a request whose path ended with a slash before this node removed it. Relative links in the answer depend on it.
@@ -151,8 +162,7 @@ fn simplify(uri: &mut Uri) {
     set_path(uri, &simple);
 }
 
-/// Unless TLS has chosen HTTP/2, the first bytes of the client decide.
-fn builder(header_timeout: Duration, is_http2: bool) -> auto::Builder<TokioExecutor> {
+fn builder(header_timeout: Duration) -> auto::Builder<TokioExecutor> {
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder
         .http1()
@@ -168,11 +178,7 @@ fn builder(header_timeout: Duration, is_http2: bool) -> auto::Builder<TokioExecu
         // The default is too small for large identity tokens.
         .max_header_list_size(BUFFER_BYTES as u32)
         .adaptive_window(true);
-    if is_http2 {
-        builder.http2_only()
-    } else {
-        builder
-    }
+    builder
 }
 
 /// Resolves if no request arrived within `timeout`. The HTTP/1 header timeout only starts once the protocol is known. A client that
