@@ -45,6 +45,16 @@ struct Shared {
 
 /// Returns the routes for the clients of these formats. Images have routes of their own.
 pub fn routes(formats: &[Format], uploads: Uploads, space: UploadSpace) -> Router<Arc<App>> {
+    let shared = Extension(Arc::new(Shared {
+        uploads,
+        space,
+        documents: Documents::default(),
+        found_files: FoundFiles::default(),
+        public_lists: public::Lists::default(),
+        go_infos: public::go::Infos::default(),
+        gem_lists: gem::GemLists::default(),
+    }));
+
     let mut routes = Router::new();
     for format in formats {
         let of_format = match format {
@@ -58,17 +68,9 @@ pub fn routes(formats: &[Format], uploads: Uploads, space: UploadSpace) -> Route
         let format = format.as_str();
         let measured =
             from_fn(move |request, next| package_requests::answer(format, request, next));
-        routes = routes.merge(of_format.layer(measured));
+        routes = routes.merge(of_format.layer((shared.clone(), measured)));
     }
-    routes.layer(Extension(Arc::new(Shared {
-        uploads,
-        space,
-        documents: Documents::default(),
-        found_files: FoundFiles::default(),
-        public_lists: public::Lists::default(),
-        go_infos: public::go::Infos::default(),
-        gem_lists: gem::GemLists::default(),
-    })))
+    routes
 }
 
 /// Explains a request of a client of npm packages whose address lacks a part. Returns `None` for all others.

@@ -96,10 +96,9 @@ pub(crate) fn router(
         let state = (Arc::clone(&app), Arc::new(RateLimit::new(limit)));
         routes = routes.layer(from_fn_with_state(state, limited));
     }
-    routes
-        .layer(CatchPanicLayer::custom(panicked))
-        .layer(from_fn_with_state(Arc::clone(&app), wrapped))
-        .with_state(app)
+    let wrapping = from_fn_with_state(Arc::clone(&app), wrapped);
+    let layers = (wrapping, CatchPanicLayer::custom(panicked));
+    routes.layer(layers).with_state(app)
 }
 
 /// Does what all requests need in one layer, because each layer clones those below it for every request.
