@@ -12,6 +12,10 @@ use tokio_rustls::server::TlsStream;
 
 /// A larger batch waits for no further answers. They would all read their files first, and push each other out of the processor's cache.
 const WAITING_BYTES_MAX: usize = 16 * 1024;
+const RECORD_BYTES_MAX: usize = 16 * 1024;
+/// A full frame and its head need two records. Dividing it here also avoids a copy to a few bytes behind the same offset in another page.
+/// With Debian 12 on an AMD EPYC, such a copy takes 25 times as long.
+const FIRST_RECORD_BYTES: usize = 1024;
 
 /// Ignores flushes, and leaves records in the buffer of TLS until that is full, or until [`BatchingStream::end_turn`].
 pub(super) struct BatchingStream<S>(Arc<Mutex<Batch<S>>>);
@@ -78,8 +82,17 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for BatchingStream<S> {
         context: &mut Context<'_>,
         pieces: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        let encrypt = |tls: &mut TlsStream<S>| {
+            let mut writer = tls.get_mut().1.writer();
+            match pieces {
+                [head, payload] if payload.len() >= RECORD_BYTES_MAX => {
+                    writer.write_vectored(&[*head, IoSlice::new(&payload[..FIRST_RECORD_BYTES])])
+                }
+                _ => writer.write_vectored(pieces),
+            }
+        };
+
         let mut batch = self.0.lock();
-        let encrypt = |tls: &mut TlsStream<S>| tls.get_mut().1.writer().write_vectored(pieces);
         let mut written = encrypt(&mut batch.tls)?;
         if written == 0 {
             ready!(Pin::new(&mut batch.tls).poll_flush(context))?;

@@ -6,6 +6,9 @@ use std::cell::RefCell;
 const SPARE_MAX: usize = 16;
 /// Zeros for smaller buffers cost little, and a small file should not occupy a large buffer.
 const REUSED_BYTES_MIN: usize = 16 * 1024;
+/// Large allocations begin at a page, and TLS copies to a few bytes behind the start of another. Unless this offset differs, that is very
+/// slow on some processors of AMD.
+const START: usize = 256;
 
 thread_local! {
     static SPARE: RefCell<Vec<Vec<u8>>> = const { RefCell::new(Vec::new()) };
@@ -20,8 +23,10 @@ pub(super) struct Buffer {
 impl Buffer {
     pub(super) fn new(bytes: usize) -> Buffer {
         let spare = (bytes >= REUSED_BYTES_MIN).then(|| SPARE.with_borrow_mut(Vec::pop));
-        let large_enough = spare.flatten().filter(|memory| memory.len() >= bytes);
-        let memory = large_enough.unwrap_or_else(|| vec![0; bytes]);
+        let large_enough = spare
+            .flatten()
+            .filter(|memory| memory.len() >= START + bytes);
+        let memory = large_enough.unwrap_or_else(|| vec![0; START + bytes]);
         Buffer { memory, bytes }
     }
 
@@ -32,13 +37,13 @@ impl Buffer {
 
 impl AsRef<[u8]> for Buffer {
     fn as_ref(&self) -> &[u8] {
-        &self.memory[..self.bytes]
+        &self.memory[START..][..self.bytes]
     }
 }
 
 impl AsMut<[u8]> for Buffer {
     fn as_mut(&mut self) -> &mut [u8] {
-        &mut self.memory[..self.bytes]
+        &mut self.memory[START..][..self.bytes]
     }
 }
 
