@@ -42,7 +42,7 @@ impl Garage {
         std::fs::write(
             &config,
             format!(
-                "metadata_dir = '{place}/meta'\ndata_dir = '{place}/data'\ndb_engine = 'sqlite'\nreplication_factor = 1\n\
+                "metadata_dir = '{place}/meta'\ndata_dir = '{place}/data'\ndb_engine = 'lmdb'\nreplication_factor = 1\n\
                  compression_level = 'none'\nrpc_bind_addr = '{rpc}'\nrpc_public_addr = '{rpc}'\nrpc_secret = '{RPC_SECRET}'\n\
                  [s3_api]\ns3_region = 'garage'\napi_bind_addr = '{s3}'\nroot_domain = '.s3.localhost'\n\
                  [s3_web]\nbind_addr = '{web}'\nroot_domain = '.web.localhost'\n\
