@@ -105,6 +105,7 @@ mod small_program;
 mod smoke;
 mod snapshots;
 mod stalled_peers;
+mod storage;
 mod systemd;
 mod tarballs_on_s3;
 mod tidy;

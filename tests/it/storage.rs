@@ -1,0 +1,1 @@
+//! Usage, retention and quotas.
