@@ -21,8 +21,11 @@ pub(crate) const WEBHOOK_RECORDS: &str = "webhooks";
 pub(crate) const PUBLIC_RECORDS: &str = "public";
 /// The same for the versions that the policy has refused.
 pub(crate) const REFUSAL_RECORDS: &str = "refusals";
+/// The same for what the versions of file packages need.
+pub(crate) const REQUIREMENT_RECORDS: &str = "requirements";
 /// All directories with records.
-pub(crate) const RECORDS: [&str; 8] = [
+pub(crate) const RECORDS: [&str; 9] = [
+    REQUIREMENT_RECORDS,
     PUBLIC_RECORDS,
     NODE_RECORDS,
     MIRROR_RECORDS,

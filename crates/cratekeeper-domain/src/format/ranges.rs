@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::Format;
+use super::order::VersionOrder;
 use crate::package::Fit;
 use candidate::Candidate;
 use syntax::Range;
@@ -22,6 +23,50 @@ pub fn line_of(format: Format, version: &str) -> Option<String> {
 /// Returns whether a version begins with a number, and is not a prerelease.
 pub(super) fn is_release(format: Format, version: &str) -> bool {
     Candidate::parse(format, version).is_some_and(|it| !it.is_prerelease)
+}
+
+/// A version that begins with a number, so that ranges can contain it.
+pub struct RankedVersion(Candidate);
+
+impl RankedVersion {
+    pub fn parse(format: Format, text: &str) -> Option<RankedVersion> {
+        Candidate::parse(format, text).map(RankedVersion)
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0.text
+    }
+
+    /// Returns its place in the order of its format. What follows a plus sign does not count.
+    pub fn rank(&self) -> &VersionOrder {
+        &self.0.rank
+    }
+
+    pub fn is_prerelease(&self) -> bool {
+        self.0.is_prerelease
+    }
+}
+
+/// The versions that fit a requirement.
+pub struct AcceptedVersions(Range);
+
+impl AcceptedVersions {
+    /// Returns `None` if the text alone does not decide, such as a URL.
+    pub fn parse(format: Format, requirement: &str) -> Option<AcceptedVersions> {
+        if requirement.len() > REQUIREMENT_BYTES_MAX {
+            return None;
+        }
+        syntax::parse(format, requirement.trim()).map(AcceptedVersions)
+    }
+
+    pub fn contain(&self, RankedVersion(version): &RankedVersion) -> bool {
+        match &self.0 {
+            Range::Named(named) => named.compare(version).is_eq(),
+            Range::AnyOf(alternatives) => alternatives
+                .iter()
+                .any(|tests| tests.iter().all(|test| test(version))),
+        }
+    }
 }
 
 /// The versions of a package that new builds can choose.
