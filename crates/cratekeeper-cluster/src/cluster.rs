@@ -526,6 +526,16 @@ impl Cluster {
         self.node.decision_time_ms()
     }
 
+    /// Like [`Cluster::time_ms`], but `None` while this node has only its own clock.
+    pub fn agreed_time_ms(&self) -> Option<u64> {
+        self.node.agreed_time_ms()
+    }
+
+    /// The time of the newest event that this node has applied.
+    pub fn newest_event_time_ms(&self) -> Result<u64, ReadError> {
+        Ok(self.node.state().live().head()?.time_ms)
+    }
+
     /// The time by which the leader deletes data, because it is old enough. `None` on other nodes, and until a majority has reported its
     /// clocks. It is never earlier than the newest event: otherwise, everything would look old after a clock that was behind is corrected.
     pub fn deletion_time_ms(&self) -> Option<u64> {

@@ -6,6 +6,7 @@ use std::iter::successors;
 use std::mem::take;
 use std::time::Duration;
 
+use cratekeeper_domain::{day_of, start_of_day};
 use time::{Date, OffsetDateTime, Time};
 
 use super::record::{Content, PackedCounts, WriteTimes};
@@ -98,22 +99,38 @@ impl KnownRecords {
     /// Returns the first day from which on no record is missing.
     pub(super) fn complete_since(&self, now: OffsetDateTime) -> Option<Date> {
         let today = now.date();
-        let is_complete = |day: &Date| match self.days.get(day) {
-            Some(Day {
-                record: Some(record),
-                ..
-            }) => record.is_complete,
-            // Nodes create the record of today within a minute after midnight.
-            None => *day == today,
-            Some(_) => false,
+        let complete = back_from(today).take_while(|day| self.is_whole(*day, today));
+        complete.last().filter(|_| self.is_current(now))
+    }
+
+    /// Returns the last day after `after`, and up to `last`, of which downloads may be missing.
+    pub(super) fn last_gap(&self, after: u32, last: u32, today: u32) -> Option<u32> {
+        let date = |day: u32| time_of(start_of_day(day)).date();
+        (after + 1..=last).rfind(|day| !self.is_whole(date(*day), date(today)))
+    }
+
+    fn is_whole(&self, day: Date, today: Date) -> bool {
+        let is_complete = match self.days.get(&day) {
+            Some(known) => known.record.as_ref().is_some_and(|it| it.is_complete),
+            // Nodes create the record of today soon after midnight.
+            None => day == today,
         };
         // If there is no record of the day before, counting may have begun in the middle of the day.
-        let was_counting = |day: &Date| {
-            let before = day.previous_day();
-            before.is_some_and(|before| self.has_record(before))
-        };
-        let complete = back_from(today).take_while(|day| is_complete(day) && was_counting(day));
-        complete.last().filter(|_| self.is_current(now))
+        is_complete && day.previous_day().is_some_and(|it| self.has_record(it))
+    }
+
+    /// Adds the record that this node has just written.
+    pub(super) fn add_own(&mut self, today: Date, record: Record) {
+        // After clocks that were ahead are corrected, such days would leave no space for others.
+        self.days.retain(|day, _| day.previous_day() <= Some(today));
+
+        let earlier_nodes = self.record(today).map(|it| it.shared.len());
+        for (day, known) in &mut self.days {
+            // Once a day, all records are read again. And a node may have written to that of yesterday until it appears in that of today.
+            known.is_final &= earlier_nodes
+                .is_some_and(|count| count == record.shared.len() || day.next_day() != Some(today));
+        }
+        self.add(today, Some(record), false);
     }
 
     /// Returns whether downloads are missing after the day `after`, and up to `last`.
@@ -150,20 +167,40 @@ impl KnownRecords {
 
     /// Returns whether all nodes have shared their numbers lately, and this one knows them.
     pub(super) fn is_current(&self, now: OffsetDateTime) -> bool {
+        self.is_fresh(now) && self.silent_node(now).is_none()
+    }
+
+    /// Returns whether this node has read all records lately.
+    pub(super) fn is_fresh(&self, now: OffsetDateTime) -> bool {
+        self.shared_at
+            .is_some_and(|at| (now - at).abs() < CURRENT_FOR)
+    }
+
+    /// Returns a node that has not shared its numbers lately.
+    pub(super) fn silent_node(&self, now: OffsetDateTime) -> Option<u64> {
         let since_ms = milliseconds(now - CURRENT_FOR);
         let has_shared = |node: &u64| {
             let mut times = self.records().filter_map(|(_, it)| it.shared.get(node));
             times.any(|at_ms| *at_ms > since_ms)
         };
-        let here = self.shared_at.is_some_and(|at| now - at < CURRENT_FOR);
-        let nodes = self.nodes.as_ref();
-        here && nodes.is_some_and(|nodes| nodes.all.iter().all(has_shared))
+        let mut nodes = self.nodes.as_ref()?.all.iter().copied();
+        nodes.find(|node| !has_shared(node))
     }
 }
 
 /// Returns all days with a record, newest first.
 fn back_from(today: Date) -> impl Iterator<Item = Date> {
     successors(Some(today), |day| day.previous_day()).take(DAYS)
+}
+
+pub(super) fn time_of(time_ms: u64) -> OffsetDateTime {
+    let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(time_ms) * 1_000_000);
+    time.unwrap_or(OffsetDateTime::UNIX_EPOCH)
+}
+
+/// Returns the days since 1970.
+pub(super) fn day_number(day: Date) -> u32 {
+    day_of(milliseconds(day.midnight().assume_utc()))
 }
 
 /// Returns the time since 1970.

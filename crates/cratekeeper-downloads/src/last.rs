@@ -51,7 +51,7 @@ impl Downloads {
                 let answer = move || {
                     // Held until this is done, even if no one waits for it anymore.
                     let _turn = turn;
-                    downloads.last_of(&package, OffsetDateTime::now_utc())
+                    downloads.last_of(&package, downloads.now())
                 };
                 spawn_blocking(answer).await.ok()?
             };

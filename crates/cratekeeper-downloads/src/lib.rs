@@ -1,5 +1,6 @@
 //! Counts downloads of packages and pulls of images, by version and day. Nodes share one record for each of the last 90 days, which is a small object
-//! in the tarball store. As events, these numbers would fill the history forever. The leader adds finished days to a total (`totals.rs`).
+//! in the tarball store. As events, these numbers would fill the history forever. The leader adds finished days to a total (`totals.rs`), and to
+//! the last uses (`stored_uses.rs`). Days are those of the cluster's time.
 //!
 //! A record also says when each node has last added its numbers. So a node notices if its last write had no effect, or had one although no answer
 //! arrived. And all nodes notice if one of them cannot write: then recent pulls may be missing. The same is true if a record is lost.
@@ -14,11 +15,15 @@ mod by;
 mod known;
 mod large;
 mod last;
+mod last_uses;
 mod mirrors;
 mod package;
 mod record;
+mod schedule;
+mod stored_uses;
 mod sums;
 mod totals;
+mod use_table;
 mod uses;
 
 use std::collections::BTreeMap;
@@ -32,28 +37,33 @@ pub use by::{
     RECORDED_DAYS, Scope, UNNAMED, UNRECORDED_PERSON, Usage, Users, is_project,
 };
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_cluster::Cluster;
+use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Feature, Login, PackageId};
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
 use futures::future::try_join_all;
 pub use known::milliseconds;
-use known::{DAYS, KnownRecords, Nodes, Record};
+use known::{DAYS, KnownRecords, Nodes, Record, day_number, time_of};
+pub use last_uses::{LastUses, UnknownUses, UseGap};
 pub use mirrors::MirrorCount;
 pub use package::PackageDownloads;
 use parking_lot::Mutex;
 pub use record::Count;
 use record::{Content, Counts, WriteTimes};
+use schedule::{Schedule, TICK};
+pub use stored_uses::ExistingReleases;
+use stored_uses::StoredUses;
 use sums::Sums;
 use time::{Date, OffsetDateTime};
 use tokio::time::{Instant, sleep};
 use totals::Totals;
 pub use uses::uses_recorded_since;
 
-const SHARE_INTERVAL: Duration = Duration::from_secs(60);
-/// Time between two checks whether this node may begin.
-const START_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of attempts to add to a record while other nodes do the same.
 const ATTEMPTS_MAX: usize = 5;
+/// Number of its earlier writes that a node can repeat if an older copy of the record comes back.
+const REPEATABLE_WRITES: usize = 4;
 /// After the end of a day, its record can change for this long, because clocks differ and writes take time.
 const SETTLES_WITHIN: Duration = Duration::from_secs(5 * 60);
 /// Maximum number of records that a node reads at the same time after its start. Unpacked, each needs up to ten times the size of its text.
@@ -69,7 +79,10 @@ pub struct Downloads {
     own: Mutex<Own>,
     known: Mutex<KnownRecords>,
     totals: Totals,
+    stored_uses: StoredUses,
     sums: Mutex<Sums>,
+    /// The time of the cluster, and when this node has last learned it.
+    clock: Mutex<Option<(OffsetDateTime, Instant)>>,
 }
 
 /// What this node has counted.
@@ -77,6 +90,8 @@ pub struct Downloads {
 struct Own {
     waiting: Counts,
     sent: Option<Sent>,
+    /// The last writes with numbers that have arrived, oldest first.
+    arrived: Vec<Sent>,
 }
 
 /// The last numbers that this node has tried to add to a record.
@@ -93,11 +108,28 @@ impl Downloads {
     pub fn new(records: RecordStore) -> Downloads {
         Downloads {
             totals: Totals::new(records.clone()),
+            stored_uses: StoredUses::new(records.clone()),
             records,
             own: Mutex::default(),
             known: Mutex::default(),
             sums: Mutex::new(Sums::unknown()),
+            clock: Mutex::default(),
         }
+    }
+
+    fn now(&self) -> OffsetDateTime {
+        let clock = *self.clock.lock();
+        clock.map_or_else(|| time_of(now_ms()), |(time, at)| time + at.elapsed())
+    }
+
+    /// Returns the time of the cluster if this node knows it, and remembers it.
+    fn learn_time(&self, cluster: &Cluster) -> Option<OffsetDateTime> {
+        // Leaders of release 0.3.0 do not tell others the time.
+        let may_be_untold = || !has_level(cluster, Feature::RETENTION.level);
+        let agreed_ms = cluster.agreed_time_ms();
+        let time = time_of(agreed_ms.or_else(|| may_be_untold().then(|| cluster.time_ms()))?);
+        *self.clock.lock() = Some((time, Instant::now()));
+        Some(time)
     }
 
     /// Counts a download or pull. For an image, `version` is the digest of the manifest.
@@ -123,23 +155,26 @@ impl Downloads {
 
     /// Returns the downloads of a package, whose ID is spelled as it was published. Unpacks a part of each record, which takes a moment.
     pub fn of(&self, package: &PackageId) -> PackageDownloads {
-        self.of_at(package, OffsetDateTime::now_utc())
+        self.of_at(package, self.now())
     }
 
     /// Returns which accounts have downloaded a package in the last 90 days, as far as they are known.
     pub fn accounts_of(&self, package: &PackageId) -> Accounts {
         let (known, waiting) = self.all_of(package.as_str());
-        let now = OffsetDateTime::now_utc();
-        accounts::accounts_of(package.as_str(), now, &known, &waiting)
+        accounts::accounts_of(package.as_str(), self.now(), &known, &waiting)
     }
 
     /// Returns all records, and what this node has counted for a package that is in none of them.
     fn all_of(&self, package: &str) -> (KnownRecords, Vec<Counts>) {
+        self.all(|counts| counts.only(package))
+    }
+
+    fn all(&self, copy: impl Fn(&Counts) -> Counts) -> (KnownRecords, Vec<Counts>) {
         let known = self.known.lock();
         let own = self.own.lock();
-        let mut waiting = vec![own.waiting.only(package)];
+        let mut waiting = vec![copy(&own.waiting)];
         let sent = own.sent.as_ref().filter(|sent| !sent.is_known(&known));
-        waiting.extend(sent.map(|sent| sent.counts.only(package)));
+        waiting.extend(sent.map(|sent| copy(&sent.counts)));
         (known.clone(), waiting)
     }
 
@@ -181,16 +216,27 @@ impl Downloads {
 
     /// Shares what this node counts, once a minute. Never returns.
     pub async fn keep_sharing(&self, cluster: &Cluster) {
-        let mut adds_up_at = Instant::now();
+        let (mut schedule, mut adds_up_at) = (Schedule::new(), Instant::now());
+        let mut was_behind = false;
         loop {
             // Before a node belongs to a cluster, its store may be that of another one.
-            if !cluster.has_majority() || !all_nodes_count(cluster) {
-                sleep(START_INTERVAL).await;
+            let may_share = cluster.has_majority() && all_nodes_count(cluster);
+            let time = self.learn_time(cluster);
+            let Some(now) = time.filter(|now| may_share && schedule.is_due(*now)) else {
+                sleep(TICK).await;
                 continue;
-            }
-            let now = OffsetDateTime::now_utc();
+            };
+
+            // With a node away, one clock that is behind sets the time. What was counted meanwhile is in the record of a wrong day.
+            let newest_ms = cluster.newest_event_time_ms().unwrap_or_default();
+            let is_behind = newest_ms > milliseconds(now) + DAY_MS;
+            self.own.lock().waiting.lacks_some |= was_behind && !is_behind;
+            was_behind = is_behind;
+
             let has_shared = self.share(nodes(cluster).await).await;
             if has_shared {
+                let is_leader = !is_behind && leader_time(cluster).is_some();
+                self.update_uses(now, is_leader).await;
                 self.update_totals(now, None).await;
             }
             let begin = Instant::now();
@@ -202,7 +248,18 @@ impl Downloads {
             if has_shared && let Some(time) = leader_time(cluster) {
                 self.update_totals(now, Some(time)).await;
             }
-            sleep(SHARE_INTERVAL).await;
+            schedule.plan(has_shared && self.known.lock().is_current(now));
+        }
+    }
+
+    /// Reads the stored last uses once a day. The leader also adds the days that have ended.
+    async fn update_uses(&self, now: OffsetDateTime, is_leader: bool) {
+        let (known, today) = (self.known.lock().clone(), day_number(now.date()));
+        if let Err(error) = self.stored_uses.update(known, today, is_leader).await {
+            tracing::warn!(
+                error = %format!("{error:#}"),
+                "cannot update the last uses of versions; trying again soon"
+            );
         }
     }
 
@@ -220,7 +277,7 @@ impl Downloads {
 
     /// Adds what this node has counted to the record of today, and learns what the others have counted. Returns whether that succeeded.
     async fn share(&self, nodes: anyhow::Result<Nodes>) -> bool {
-        let sharing = async { self.share_at(OffsetDateTime::now_utc(), nodes?).await };
+        let sharing = async { self.share_at(self.now(), nodes?).await };
         let shared = sharing.await;
         if let Err(error) = &shared {
             tracing::warn!(
@@ -240,7 +297,9 @@ impl Downloads {
             let has_more = !own.waiting.is_empty() || own.sent.as_ref().is_some_and(is_missing);
             (known.nodes.clone(), has_more)
         };
-        if !has_more || !all_nodes_count(cluster) {
+        // With only its own clock, this node could overwrite the record of another day.
+        let knows_time = self.learn_time(cluster).is_some() || self.clock.lock().is_some();
+        if !has_more || !knows_time || !all_nodes_count(cluster) {
             return;
         }
         let nodes = match nodes_known {
@@ -292,21 +351,20 @@ impl Downloads {
             .own
             .lock()
             .send(today, node, milliseconds(now), arrived);
+        let lost = self.own.lock().lost_writes(&content);
+        content.counts.lacks_some |= lost.len() > REPEATABLE_WRITES;
         let sent_ms = new.at_ms;
         let merging = spawn_blocking(move || {
-            content.counts.add_all(&new.counts);
+            for sent in lost.iter().chain([&new]) {
+                content.counts.add_all(&sent.counts);
+            }
             content.shared.insert(new.node, new.at_ms);
             anyhow::Ok((content.pack()?, Record::new(&content)?))
         });
         let (bytes, record) = merging.await??;
         let name = name_of(today);
         self.records.replace(&name, bytes, stamp.as_ref()).await?;
-        let mut known = self.known.lock();
-        if !known.days.contains_key(&today) {
-            // Once a day, all records are read again. A node whose clock was behind may have changed them.
-            known.days.values_mut().for_each(|day| day.is_final = false);
-        }
-        known.add(today, Some(record), false);
+        self.known.lock().add_own(today, record);
         Ok(sent_ms)
     }
 
@@ -361,31 +419,50 @@ async fn nodes(cluster: &Cluster) -> anyhow::Result<Nodes> {
 fn leader_time(cluster: &Cluster) -> Option<OffsetDateTime> {
     // Until a majority has reported its clocks, there is only that of this node.
     cluster.deletion_time_ms()?;
-    let seconds = i64::try_from(cluster.time_ms() / 1000).ok()?;
-    OffsetDateTime::from_unix_timestamp(seconds).ok()
+    Some(time_of(cluster.time_ms()))
 }
 
 /// While some nodes have an older release, the numbers would be too low.
 fn all_nodes_count(cluster: &Cluster) -> bool {
-    cluster
-        .feature_level()
-        .is_ok_and(|level| level >= Feature::IMAGES.level)
+    has_level(cluster, Feature::IMAGES.level)
+}
+
+fn has_level(cluster: &Cluster, wanted: u32) -> bool {
+    cluster.feature_level().is_ok_and(|level| level >= wanted)
 }
 
 impl Own {
     /// Returns what to add to the record of today. Numbers that have not arrived are repeated unchanged, because their write may still arrive.
     fn send(&mut self, today: Date, node: u64, now_ms: u64, last_arrived: bool) -> Sent {
+        let counted = |last: &Sent| last_arrived && !last.counts.is_empty();
+        self.arrived.extend(self.sent.clone().filter(counted));
+        if self.arrived.len() > REPEATABLE_WRITES + 1 {
+            self.arrived.remove(0);
+        }
+
         let sent = match self.sent.take() {
             Some(last) if !last_arrived => Sent { day: today, ..last },
             last => Sent {
                 day: today,
                 node,
                 // Other numbers need another time.
-                at_ms: last.map_or(now_ms, |last| now_ms.max(last.at_ms + 1)),
+                at_ms: match &last {
+                    Some(last) if last.day <= today => now_ms.max(last.at_ms + 1),
+                    // After clocks that were ahead are corrected, this node would otherwise seem to share forever.
+                    _ => now_ms,
+                },
                 counts: Arc::new(std::mem::take(&mut self.waiting)),
             },
         };
         self.sent.insert(sent).clone()
+    }
+
+    /// Returns the writes that were in this record before, as far as this node remembers them.
+    fn lost_writes(&self, record: &Content) -> Vec<Sent> {
+        let is_lost = |sent: &&Sent| {
+            sent.day == record.day && record.shared.get(&sent.node) < Some(&sent.at_ms)
+        };
+        self.arrived.iter().filter(is_lost).cloned().collect()
     }
 }
 
@@ -417,7 +494,9 @@ mod tests {
     use time::macros::{date, datetime};
 
     use super::known::{CURRENT_FOR, KNOWN_BYTES_MAX};
+    use super::last_uses::Recording;
     use super::record::PackedCounts;
+    use super::schedule::SHARE_INTERVAL;
     use super::*;
 
     const NOON: OffsetDateTime = datetime!(2026-11-21 12:00 UTC);
@@ -473,6 +552,23 @@ mod tests {
         fn all_time(&self, now: OffsetDateTime) -> (u32, bool) {
             let total = self.downloads.of_at(&id("anvils"), now).total;
             (total.all().all.try_into().unwrap(), total.lacks_some)
+        }
+
+        /// Shares, and folds as the leader.
+        async fn lead(&self, now: OffsetDateTime) {
+            self.share(now).await;
+            self.downloads.update_uses(now, true).await;
+        }
+
+        async fn uses(&self, now: OffsetDateTime) -> LastUses {
+            self.downloads.last_uses_at(now, Recording::default()).await
+        }
+
+        /// Returns the last use of what `pull` downloads, and since when uses are known. Both are days after `NOON`.
+        async fn last_use(&self, now: OffsetDateTime) -> (Option<u32>, u32) {
+            let (uses, first) = (self.uses(now).await, day_number(NOON.date()));
+            let recorded = uses.recorded(&id("anvils"), "1.0.0");
+            (recorded.map(|day| day - first), uses.known_since - first)
         }
 
         fn complete_since(&self, now: OffsetDateTime) -> Option<Date> {
@@ -768,6 +864,116 @@ mod tests {
 
         node.share(later).await;
         assert_eq!(node.total(later), 2);
+    }
+
+    #[tokio::test]
+    async fn a_last_use_outlives_its_record_and_a_loss_makes_everything_count_as_used() {
+        let (store, [node]) = cluster();
+        let (path, mut older) = (store.path().join("last-uses"), Vec::new());
+        for day in 0..=100 {
+            if day == 3 {
+                node.pull();
+            }
+            node.lead(NOON + day * DAY).await;
+            if day == 2 {
+                older = std::fs::read(&path).unwrap();
+            }
+        }
+        let now = NOON + 100 * DAY;
+        let after_restart = async || {
+            let restarted = node.restarted();
+            restarted.lead(now).await;
+            restarted.last_use(now).await
+        };
+        assert_eq!(after_restart().await, (Some(3), 0));
+        assert_eq!(node.uses(now).await.gap, UseGap::RecordingBegan);
+
+        let mut corrupt = std::fs::read(&path).unwrap();
+        *corrupt.last_mut().unwrap() ^= 1;
+        for content in [older, corrupt] {
+            std::fs::write(&path, content).unwrap();
+            assert_eq!(after_restart().await, (None, 11));
+        }
+
+        std::fs::remove_file(&path).unwrap();
+        node.lead(now + DAY).await;
+        assert_eq!(node.last_use(now + DAY).await, (Some(3), 0));
+    }
+
+    #[tokio::test]
+    async fn uses_are_unknown_until_a_silent_node_has_shared_them() {
+        let (_store, [leader, other]) = cluster();
+        assert_eq!(
+            leader.uses(NOON).await.unknown,
+            Some(UnknownUses::UnreadRecords)
+        );
+        other.share(NOON).await;
+        let next = NOON + DAY;
+        leader.lead(NOON).await;
+        leader.lead(next).await;
+        let since_ms = Some(milliseconds(NOON));
+        let silent = UnknownUses::SilentNode { node: 2, since_ms };
+        assert_eq!(leader.uses(next).await.unknown, Some(silent));
+
+        // This write arrives long after midnight.
+        other.pull();
+        other.share(NOON + SHARE_INTERVAL).await;
+        other.share(next).await;
+        leader.lead(next).await;
+        assert_eq!(leader.uses(next).await.unknown, None);
+        assert_eq!(leader.last_use(next).await, (Some(0), 0));
+    }
+
+    #[tokio::test]
+    async fn missing_days_older_copies_and_corrected_clocks_are_gaps() {
+        let (store, [node]) = cluster();
+        for day in [0, 1, 2, 4, 5, 6, 7] {
+            node.lead(NOON + day * DAY).await;
+        }
+        let now = NOON + 7 * DAY;
+        assert_eq!(node.last_use(now).await, (None, 4));
+        assert_eq!(node.uses(now).await.gap, UseGap::LostDay);
+
+        let record = store.path().join(name_of(now.date()));
+        let older = std::fs::read(&record).unwrap();
+        for (writes, known_since) in [(1, 4), (REPEATABLE_WRITES, 7)] {
+            for _ in 0..writes {
+                node.pull();
+                node.lead(now).await;
+            }
+            node.lead(now).await;
+            std::fs::write(&record, &older).unwrap();
+            node.lead(now).await;
+            assert_eq!(node.last_use(now).await, (Some(7), known_since));
+        }
+
+        for day in [8, 9, 400, 401, 402, 9, 10, 11] {
+            node.lead(NOON + day * DAY).await;
+        }
+        assert_eq!(node.last_use(NOON + 11 * DAY).await, (Some(7), 9));
+    }
+
+    #[tokio::test]
+    async fn only_old_uses_of_releases_that_do_not_exist_are_forgotten() {
+        let (_store, [node]) = cluster();
+        let anvils = id("anvils");
+        node.pull();
+        node.downloads.note_use(&anvils, "removed");
+        for day in 0..20 {
+            node.lead(NOON + day * DAY).await;
+        }
+        let mut existing = ExistingReleases::new(&node.uses(NOON + 19 * DAY).await);
+        existing.add(&anvils, "1.0.0");
+        node.downloads.note_use(&anvils, "new");
+        for day in 20..23 {
+            node.lead(NOON + day * DAY).await;
+        }
+
+        node.downloads.forget_all_but(existing);
+        node.lead(NOON + 23 * DAY).await;
+        let uses = node.uses(NOON + 23 * DAY).await;
+        let known = ["1.0.0", "removed", "new"].map(|it| uses.recorded(&anvils, it).is_some());
+        assert_eq!(known, [true, false, true]);
     }
 
     #[tokio::test]

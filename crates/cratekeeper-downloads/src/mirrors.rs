@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::UpstreamName;
-use time::{Date, OffsetDateTime};
+use time::Date;
 
 use super::Downloads;
 use super::record::{Count, Versions};
@@ -38,7 +38,7 @@ impl Downloads {
         upstreams: &[UpstreamName],
         first: Date,
     ) -> BTreeMap<Date, MirrorCount> {
-        let today = OffsetDateTime::now_utc().date();
+        let today = self.now().date();
         let mut days = BTreeMap::<Date, MirrorCount>::new();
         for line in upstreams.iter().map(line_of) {
             let (known, waiting) = self.all_of(&line);
@@ -72,6 +72,7 @@ fn line_of(upstream: &UpstreamName) -> String {
 #[cfg(test)]
 mod tests {
     use cratekeeper_store::RecordStore;
+    use time::OffsetDateTime;
 
     use super::*;
     use crate::known::Nodes;

@@ -170,7 +170,7 @@ impl Counts {
         }
     }
 
-    fn iter(&self) -> impl Iterator<Item = (&str, &str, Count)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &str, Count)> {
         self.packages.iter().flat_map(|(package, versions)| {
             let versions = versions.iter();
             versions.map(move |(version, count)| (package.as_str(), version.as_str(), *count))

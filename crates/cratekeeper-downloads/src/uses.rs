@@ -20,6 +20,18 @@ pub fn uses_recorded_since(cluster: &Cluster) -> Result<Option<Date>, ReadError>
     Ok(reached_at_ms.map(|_| Date::MIN))
 }
 
+/// Returns when the history was last restored from a backup.
+pub(super) fn restored_at_ms(cluster: &Cluster) -> Result<Option<u64>, ReadError> {
+    let events = cluster.stream_events(&StreamId::Installation, None, usize::MAX)?;
+    let restores = events.iter().filter(|it| {
+        matches!(
+            it.event,
+            Event::Installation(InstallationEvent::HistoryRestored { .. })
+        )
+    });
+    Ok(restores.map(|it| it.time_ms).max())
+}
+
 fn day_after(time_ms: u64) -> Option<Date> {
     let seconds = i64::try_from(time_ms / 1000).ok()?;
     let time = OffsetDateTime::from_unix_timestamp(seconds).ok()?;

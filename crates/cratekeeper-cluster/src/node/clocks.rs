@@ -51,6 +51,15 @@ impl Node {
         agreed_ms.unwrap_or_else(|| self.state.clock.now_ms())
     }
 
+    /// See `Cluster::agreed_time_ms`.
+    pub(crate) fn agreed_time_ms(&self) -> Option<u64> {
+        let clock = &self.state.clock;
+        match self.member().filter(|member| member.leads()) {
+            Some(leader) => leader.time_ms(),
+            None => clock.agreed_ms().map(|_| clock.now_ms()),
+        }
+    }
+
     /// On the leader, passes the time of a majority to its heartbeats and its own state.
     pub(crate) fn share_time(&self) {
         if let Some(leader) = self.member().filter(|member| member.leads())

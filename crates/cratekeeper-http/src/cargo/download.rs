@@ -14,7 +14,7 @@ use http::{HeaderMap, Method};
 
 use crate::error::{ApiError, found, not_modified};
 use crate::request::caller::{Caller, visibility_for};
-use crate::request::downloader::{may_record, note_download};
+use crate::request::downloader::{is_counted, may_record, note_download};
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::{crates, read_access};
 use crate::response::caching::revalidated;
@@ -117,6 +117,7 @@ fn count_download(
     let by_job = caller.is_some_and(Caller::is_job);
     note_download(app, caller, id, version);
     match caller {
+        _ if !is_counted(app, caller) => {}
         Some(caller) if access == ReadAccess::Authenticated && may_record(app, caller) => {
             let login = &caller.account.login;
             app.downloads.count_by(login, id, version, by_job);

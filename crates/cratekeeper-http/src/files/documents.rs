@@ -27,7 +27,7 @@ use tokio::sync::Semaphore;
 use super::request::PackageRequest;
 use crate::error::{ApiError, not_modified};
 use crate::limits::{DOCUMENTS_KEPT_BYTES_MAX, DOCUMENTS_RENDERED_MAX};
-use crate::request::downloader::note_download;
+use crate::request::downloader::{count_download, note_download};
 use crate::request::lookup::public_names::served;
 use crate::request::lookup::{catch_up, no_package, packages, read_access};
 use crate::response::caching::{depends_on_host, revalidated};
@@ -261,13 +261,13 @@ pub(crate) async fn file(
     content_type: &'static str,
 ) -> Result<Response, ApiError> {
     let (version, file) = find_file(request, id, version, name).await?;
-    let downloads = &request.app.downloads;
+    let (app, sender) = (&request.app, request.sender());
     if request.method == Method::GET {
-        downloads.count(id, &version, request.is_from_job());
-        note_download(&request.app, request.sender(), id, &version);
+        count_download(app, sender, id, &version);
+        note_download(app, sender, id, &version);
     } else {
         // The client checks its cached copy.
-        downloads.note_use(id, &version);
+        request.note_use(id, &version);
     }
     send(request, id, &file, content_type).await
 }
@@ -281,7 +281,7 @@ pub(crate) async fn small_file(
     content_type: &'static str,
 ) -> Result<Response, ApiError> {
     let (used, file) = find_file(request, id, version, name).await?;
-    request.app.downloads.note_use(id, &used);
+    request.note_use(id, &used);
     send(request, id, &file, content_type).await
 }
 

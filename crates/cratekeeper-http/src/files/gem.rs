@@ -267,6 +267,7 @@ async fn specification(
     let parts = [PackagePart::Version(&version)];
     let gem = package_parts(&request.app, &request.reader()?, &id, &parts)?;
     let available = gem.available(&version).ok_or_else(nothing)?;
+    request.note_use(&id, &version);
     let file = available.files.values().next().ok_or_else(nothing)?;
     let before = file.sequence.saturating_sub(1);
     let published = request.app.cluster.events(before, 1)?;

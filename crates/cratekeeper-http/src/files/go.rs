@@ -101,11 +101,15 @@ async fn read(request: &PackageRequest, id: &PackageId, part: Part) -> Result<Re
             document(request, id, &format!("latest {from}"), JSON, render).await
         }
         Part::Info(wanted) => {
-            let kind = format!("info {wanted}");
+            let (kind, version) = (format!("info {wanted}"), wanted.clone());
             let render = move |module: &PackageListing<'_>| {
                 lists::info(module.package, &lists::find(module, &wanted)?)
             };
-            document(request, id, &kind, JSON, render).await
+            let response = document(request, id, &kind, JSON, render).await?;
+            if !is_branch(&version) {
+                request.note_use(id, &version);
+            }
+            Ok(response)
         }
         Part::Mod(version) => {
             let name = format!("{version}.mod");

@@ -116,7 +116,7 @@ async fn part_of_package(
             };
             let response = document(request, &package, version, hash, render).await?;
             // A client that has the newest build in its cache may ask for nothing else.
-            request.app.downloads.note_use(&package, version);
+            request.note_use(&package, version);
             Ok(response)
         }
     }
@@ -198,7 +198,7 @@ async fn file(
 ) -> Result<Response, ApiError> {
     let (name, known) = meant_file(request, package, version, name).await?;
     if let Some(function) = hash {
-        request.app.downloads.note_use(package, version);
+        request.note_use(package, version);
         let hash = function.of_file(&known.file);
         let missing = || ApiError::missing(format!("there is no such hash of `{name}`"));
         return Ok(hash.ok_or_else(missing)?.into_response());

@@ -107,12 +107,17 @@ async fn read_own(
         Part::Version(_, version) => {
             // Otherwise, equal documents could fill the memory.
             let one_spelling = npm::clean_version(version);
+            let exact = one_spelling.as_ref().ok().cloned();
             let version = one_spelling.unwrap_or_else(|_| version.to_owned());
             let tarballs = request.tarballs();
             let kind = format!("version {version} {}", request.old_url());
             let render =
                 move |listed: &PackageListing<'_>| render_version(listed, &tarballs, &version);
-            document(request, &id, &kind, JSON_TYPE, render).await
+            let answer = document(request, &id, &kind, JSON_TYPE, render).await;
+            if let (Ok(_), Some(exact)) = (&answer, exact) {
+                request.note_use(&id, &exact);
+            }
+            answer
         }
         Part::File(_, file_name) => file(request, &id, None, file_name, FILE_TYPE).await,
         Part::Tags(_) => {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Extension, FromRequestParts};
-use cratekeeper_domain::{Format, Scope, Visibility};
+use cratekeeper_domain::{Format, PackageId, Scope, Visibility};
 use cratekeeper_formats::npm::tarball_url::{Layout, Tarballs};
 use cratekeeper_services::app::{App, ReadAccess};
 use cratekeeper_services::listen::{OldAddress, OldRequest, TrailingSlash};
@@ -17,6 +17,7 @@ use crate::request::authorization::unauthenticated;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::client_address::ClientAddress;
 use crate::request::credential::sent_secret;
+use crate::request::downloader::is_counted;
 use crate::request::old_address::{OldToken, old_token};
 use crate::request::probe::end_probe;
 use crate::request::refusal::Requester;
@@ -139,8 +140,11 @@ impl PackageRequest {
         }
     }
 
-    pub(super) fn is_from_job(&self) -> bool {
-        self.caller.as_ref().is_some_and(Caller::is_job)
+    /// Notes that a build needs a version without downloading it, so that retention keeps it.
+    pub(super) fn note_use(&self, id: &PackageId, version: &str) {
+        if is_counted(&self.app, self.sender()) {
+            self.app.downloads.note_use(id, version);
+        }
     }
 
     /// For clients that send their token only after a 401. If a reading limit could hide packages of this format, those without a token get this

@@ -25,8 +25,7 @@ use super::{CONTENT_DIGEST, ImageRequest};
 use crate::error::{ApiError, accepted, created, not_modified};
 use crate::limits::MANIFESTS_READ_MAX;
 use crate::request::body::IncomingBody;
-use crate::request::caller::Caller;
-use crate::request::downloader::note_download;
+use crate::request::downloader::{count_download, note_download};
 use crate::request::lookup;
 use crate::request::lookup::images::find_in;
 use crate::request::query::parameters;
@@ -57,8 +56,7 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
     let etag = format!("\"{digest}\"");
     let is_head = head.method == Method::HEAD;
     // Also counts questions without an answer: nodes of Kubernetes that have an image only ask whether it still exists, by tag or digest.
-    let by_job = reader.caller.as_ref().is_some_and(Caller::is_job);
-    app.downloads.count(&image.id(), &digest, by_job);
+    count_download(app, reader.caller.as_ref(), &image.id(), &digest);
     // After counting, so that `package prune` keeps a blocked image that machines still ask for.
     if let Some(block) = app.cluster.image_block(image, &known.manifest.digest)? {
         return Err(ApiError::forbidden(block.refusal(image)));
@@ -186,7 +184,7 @@ pub(super) async fn push(
     let change = push_of(&manifest, &tags).of(request.image.clone());
     caller.execute(change).await?;
     if was_known {
-        // This may leave no event, and `package prune` must not remove what was just pushed.
+        // This may leave no event, and `package prune` must not remove what was just pushed. So it also counts for ignored accounts.
         let id = request.image.id();
         let downloads = &request.app.downloads;
         downloads.count(&id, &digest.to_string(), caller.is_job());

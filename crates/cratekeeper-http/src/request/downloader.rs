@@ -1,10 +1,23 @@
-//! Notes who downloads a version. A job counts for its project, because one account can serve all projects of a company.
+//! Counts downloads, and notes who downloads a version. A job counts for its project, because one account can serve all projects of a company.
 
-use cratekeeper_domain::Actor;
+use cratekeeper_domain::{Actor, PackageId};
 use cratekeeper_downloads::{Downloadable, Downloader};
 use cratekeeper_services::app::App;
 
 use crate::request::caller::Caller;
+
+/// Counts the download of one of our own releases. For an image, `release` is the digest of the manifest.
+pub fn count_download(app: &App, caller: Option<&Caller>, id: &PackageId, release: &str) {
+    if is_counted(app, caller) {
+        app.downloads
+            .count(id, release, caller.is_some_and(Caller::is_job));
+    }
+}
+
+/// Returns false for the accounts in `ignore_downloads_by`, such as scanners, which would keep everything in use.
+pub(crate) fn is_counted(app: &App, caller: Option<&Caller>) -> bool {
+    !caller.is_some_and(|caller| app.cluster.ignores_downloads_by(&caller.account.login))
+}
 
 /// Notes that a client has a version. Never waits.
 pub fn note_download(app: &App, caller: Option<&Caller>, id: &impl Downloadable, version: &str) {

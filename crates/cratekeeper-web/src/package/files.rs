@@ -8,8 +8,7 @@ use cratekeeper_formats::contents::archives::Archives;
 use cratekeeper_formats::maven::completion::is_completion;
 use cratekeeper_formats::pypi::upload::METADATA_ENDING;
 use cratekeeper_http::error::ApiError;
-use cratekeeper_http::request::caller::Caller;
-use cratekeeper_http::request::downloader::note_download;
+use cratekeeper_http::request::downloader::{count_download, note_download};
 use cratekeeper_http::request::lookup::{package_parts, read_access};
 use cratekeeper_http::response::caching::revalidated;
 use cratekeeper_http::response::tarball::tarball_response;
@@ -59,8 +58,7 @@ pub(super) async fn download(
         ApiError::missing(format!("{what} has no file `{name}` in this version"))
     })?;
     let (_, stream) = app.store.read_cached((&file.file).into(), None).await?;
-    let by_job = visitor.is_some_and(Caller::is_job);
-    app.downloads.count(id, &version, by_job);
+    count_download(app, visitor, id, &version);
     note_download(app, visitor, id, &version);
     let checksum = file.file.checksum;
     let stream = stream.inspect_err(move |error| {
