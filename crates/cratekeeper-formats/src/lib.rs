@@ -19,4 +19,5 @@ pub mod package;
 pub mod paths;
 pub mod public;
 pub mod pypi;
+pub mod retention;
 pub mod settings_editor;

@@ -151,7 +151,7 @@ impl Image<'_> {
     }
 }
 
-pub(super) fn ties(manifest: &Manifest) -> Ties {
+fn ties(manifest: &Manifest) -> Ties {
     let tags = manifest.tags.iter();
     Ties {
         indexes: manifest.indexes,

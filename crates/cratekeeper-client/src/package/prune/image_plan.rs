@@ -1,17 +1,10 @@
-//! Decides which manifests of an image stay. A manifest goes only if all its tags may go.
+//! The plan for an image, as the command shows it.
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
-
-use cratekeeper_api::{Downloads, ImageTag, Manifest, Package};
-use cratekeeper_formats::image::attached::subject_of;
+use cratekeeper_api::{Manifest, Package};
+use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag};
 use serde::Serialize;
 
-use super::rule::{Rule, days_ago, unknown_use};
-use crate::package::removal::ties;
-
-/// A push of an image for several platforms begins with manifests that have no tag.
-const PUSH_DAYS: i64 = 2;
+use super::rule::{Rule, day, time_ms};
 
 /// A manifest, and what happens to it.
 #[derive(Debug, Serialize)]
@@ -28,118 +21,53 @@ pub(super) struct PlannedManifest {
     pub(super) digests: Vec<String>,
 }
 
-/// Decides about every manifest of an image, except for parts and signatures, which go with the manifest to which they belong.
+/// Returns the manifests that were pushed last first. Parts and signatures are not listed.
 pub(super) fn plan(rule: &Rule, package: &Package) -> anyhow::Result<Vec<PlannedManifest>> {
-    let (downloads, manifests) = (&package.downloads, &package.manifests);
-    let pushing_since = days_ago(downloads, PUSH_DAYS)?;
-    let used_since = rule.used_since(downloads)?;
-    let kept = kept_tags(rule, manifests);
-    let all: BTreeMap<&str, &Manifest> = manifests.iter().map(|it| (&*it.digest, it)).collect();
+    let manifests = &package.manifests;
+    let all: Vec<ReleaseFacts> = manifests.iter().map(facts).collect::<Result<_, _>>()?;
+
     let mut planned = Vec::new();
-    for manifest in manifests {
-        let described = ties(manifest).described(|it| anyhow::Ok(all.contains_key(it)))?;
-        if manifest.tags.is_empty() && (manifest.indexes > 0 || described.is_some()) {
-            continue;
-        }
-        let whole = with_parts(manifest, &all);
-        let pulls = whole.values().filter_map(|it| it.downloaded_on.as_deref());
-        let last_pull = pulls.max();
-        let stays = described
-            .map(|it| format!("belongs to {it}"))
-            .or_else(|| stays_for_its_tags(rule, manifest, &kept, &pushing_since))
-            .or_else(|| stays_for_its_use(manifest, last_pull, used_since.as_deref()?, downloads));
+    for verdict in rule.with(&package.downloads)?.manifests(&all) {
+        let manifest = &manifests[verdict.release];
+        let whole = verdict.together.iter().map(|at| &manifests[*at]);
         planned.push(PlannedManifest {
             package: package.id.clone(),
             digest: manifest.digest.clone(),
             tags: manifest.tags.iter().map(|tag| tag.name.clone()).collect(),
             pushed_at: manifest.pushed_at.clone(),
-            downloaded_on: last_pull.map(str::to_owned),
-            stays,
-            digests: whole.into_keys().map(str::to_owned).collect(),
+            downloaded_on: whole
+                .clone()
+                .filter_map(|it| it.downloaded_on.clone())
+                .max(),
+            stays: verdict.stays,
+            digests: whole.map(|it| it.digest.clone()).collect(),
         });
     }
     planned.sort_by(|one, other| other.pushed_at.cmp(&one.pushed_at));
     Ok(planned)
 }
 
-/// Returns a manifest and all that it names, also through other indexes, by digest. Some clients pull only the part for their platform.
-fn with_parts<'a>(
-    manifest: &'a Manifest,
-    all: &BTreeMap<&str, &'a Manifest>,
-) -> BTreeMap<&'a str, &'a Manifest> {
-    let mut found = BTreeMap::new();
-    let mut left = vec![manifest];
-    while let Some(next) = left.pop() {
-        if found.insert(&*next.digest, next).is_none() {
-            let parts = next.platforms.iter();
-            left.extend(parts.filter_map(|part| all.get(part.as_str())));
-        }
-    }
-    found
-}
-
-/// Returns the tags that were set last.
-fn kept_tags<'a>(rule: &Rule, manifests: &'a [Manifest]) -> BTreeSet<&'a str> {
-    let all = manifests.iter().flat_map(|manifest| &manifest.tags);
-    let counts = |tag: &&ImageTag| may_remove(rule, tag) && subject_of(&tag.name).is_none();
-    let mut tags: Vec<&ImageTag> = all.filter(counts).collect();
-    // Without the `Z`, a whole second comes before its fractions.
-    tags.sort_by_key(|tag| Reverse(tag.set_at.trim_end_matches('Z')));
-    let kept = tags.into_iter().take(rule.keep.unwrap_or_default());
-    kept.map(|tag| tag.name.as_str()).collect()
-}
-
-fn may_remove(rule: &Rule, tag: &ImageTag) -> bool {
-    let matches = |wanted: &String| match wanted.strip_suffix('*') {
-        Some(start) => tag.name.starts_with(start),
-        None => tag.name == *wanted,
-    };
-    rule.tags.is_empty() || rule.tags.iter().any(matches)
-}
-
-fn stays_for_its_tags(
-    rule: &Rule,
-    manifest: &Manifest,
-    kept: &BTreeSet<&str>,
-    pushing_since: &str,
-) -> Option<String> {
-    if manifest.indexes > 0 {
-        return Some("is part of another image".to_owned());
-    }
-    if manifest.tags.is_empty() {
-        if !rule.untagged {
-            return Some("has no tag (see --untagged)".to_owned());
-        }
-        let is_new = &*manifest.pushed_at >= pushing_since;
-        return is_new.then(|| "was just pushed".to_owned());
-    }
-    if let Some(other) = manifest.tags.iter().find(|tag| !may_remove(rule, tag)) {
-        return Some(format!("`{}` does not match --tags", other.name));
-    }
-    let newest = manifest.tags.iter().find(|tag| kept.contains(&*tag.name));
-    newest.map(|tag| format!("`{}` is one of the newest tags", tag.name))
-}
-
-/// Returns why a manifest counts as used since a day.
-fn stays_for_its_use(
-    manifest: &Manifest,
-    last_pull: Option<&str>,
-    since: &str,
-    downloads: &Downloads,
-) -> Option<String> {
-    let tags = manifest.tags.iter().map(|tag| &tag.set_at);
-    let pushed = tags.chain([&manifest.pushed_at]).max()?;
-    if &**pushed >= since {
-        return Some(format!("was pushed on {}", pushed.get(..10)?));
-    }
-    if let Some(pulled) = last_pull.filter(|pulled| *pulled >= since) {
-        return Some(format!("was pulled on {pulled}"));
-    }
-    unknown_use(downloads, since, "pulls")
+fn facts(manifest: &Manifest) -> anyhow::Result<ReleaseFacts> {
+    let tags = manifest.tags.iter().map(|tag| {
+        anyhow::Ok(ReleaseTag {
+            name: tag.name.clone(),
+            set_at_ms: time_ms(&tag.set_at)?,
+        })
+    });
+    Ok(ReleaseFacts {
+        name: manifest.digest.clone(),
+        published_at_ms: time_ms(&manifest.pushed_at)?,
+        downloaded_on: manifest.downloaded_on.as_deref().map(day).transpose()?,
+        tags: tags.collect::<Result<_, _>>()?,
+        parts: manifest.platforms.clone(),
+        subject: manifest.subject.clone(),
+        ..ReleaseFacts::default()
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_api::ImageTag;
     use serde_json::json;
 
     use super::super::tests::parsed;

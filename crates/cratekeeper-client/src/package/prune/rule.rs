@@ -3,9 +3,12 @@
 use anyhow::Context;
 use clap::{ArgGroup, Args};
 use cratekeeper_api::Downloads;
+use cratekeeper_base::timestamp::parse_rfc3339;
+use cratekeeper_domain::day_of;
+use cratekeeper_formats::retention::prune::PruneRule;
 use time::Duration;
 
-use crate::expiry::{day, duration};
+use crate::expiry::duration;
 
 /// The registry keeps records of 90 days. The first one may begin in the middle of a day, and the last one is not over.
 const UNPULLED_DAYS_MAX: i64 = 88;
@@ -28,26 +31,29 @@ pub(super) struct Rule {
 }
 
 impl Rule {
-    /// Returns the first day of `--unpulled`. All times begin with the date, so they can be compared with it as texts.
-    pub(super) fn used_since(&self, downloads: &Downloads) -> anyhow::Result<Option<String>> {
-        let since = self.unpulled.map(|days| days_ago(downloads, days));
-        since.transpose()
+    /// Adds the registry's date, and what it knows about downloads.
+    pub(super) fn with(&self, downloads: &Downloads) -> anyhow::Result<PruneRule<'_>> {
+        let today = day(&downloads.today).context("the registry returned no date")?;
+        let days_ago = |days| today.saturating_sub(u32::try_from(days).unwrap_or(u32::MAX));
+        Ok(PruneRule {
+            tags: &self.tags,
+            untagged: self.untagged,
+            keep: self.keep,
+            used_since: self.unpulled.map(days_ago),
+            today,
+            known_since: downloads.complete_since.as_deref().map(day).transpose()?,
+        })
     }
 }
 
-/// Returns a day by the clock of the registry.
-pub(super) fn days_ago(downloads: &Downloads, days: i64) -> anyhow::Result<String> {
-    let today = day(&downloads.today).context("the registry returned no date")?;
-    Ok(today.saturating_sub(Duration::days(days)).to_string())
+/// Parses a time in an answer of the registry.
+pub(super) fn time_ms(text: &str) -> anyhow::Result<u64> {
+    parse_rfc3339(text).with_context(|| format!("the registry returned the invalid time `{text}`"))
 }
 
-/// Returns why not all downloads since a day are known. `word` is how the format calls them.
-pub(super) fn unknown_use(downloads: &Downloads, since: &str, word: &str) -> Option<String> {
-    match downloads.complete_since.as_deref() {
-        Some(complete) if complete <= since => None,
-        Some(complete) => Some(format!("{word} before {complete} are not known")),
-        None => Some(format!("its last {word} are not known at the moment")),
-    }
+/// Parses a date in an answer of the registry.
+pub(super) fn day(text: &str) -> anyhow::Result<u32> {
+    time_ms(&format!("{text}T00:00:00Z")).map(day_of)
 }
 
 /// Returns the column `RESULT` of a plan.

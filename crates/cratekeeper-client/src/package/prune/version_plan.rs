@@ -1,15 +1,14 @@
-//! Decides which versions of a file package stay. Only prereleases can go, and those that belong together go only together.
+//! The plan for a file package, as the command shows it.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use anyhow::Context;
 use cratekeeper_api::{Package, PackageVersion};
-use cratekeeper_domain::format::prerelease::Prerelease;
-use cratekeeper_domain::{Format, Mark, PackageId};
+use cratekeeper_domain::{Mark, PackageId, day_of};
+use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag};
 use serde::Serialize;
 
-use super::rule::{Rule, unknown_use};
+use super::rule::{Rule, day, time_ms};
 
 /// A version, and what happens to it.
 #[derive(Debug, Serialize)]
@@ -29,47 +28,25 @@ pub(super) struct PlannedVersion {
 /// Decides about every version that is not removed yet. The newest one comes first.
 pub(super) fn plan(rule: &Rule, package: &Package) -> anyhow::Result<Vec<PlannedVersion>> {
     let id = PackageId::parse(&package.id)?;
-    let used_since = rule.used_since(&package.downloads)?;
     let versions = newest_first(package)?;
-    let mut prereleases = BTreeMap::<Prerelease, Vec<&PackageVersion>>::new();
-    for (version, _) in &versions {
-        if let Some(prerelease) = Prerelease::of(&id, &version.version) {
-            prereleases.entry(prerelease).or_default().push(version);
-        }
-    }
-    let mut reasons = BTreeMap::new();
-    let has_usable_final = versions.iter().any(|(it, _)| {
-        it.state == Mark::Usable.as_str() && Prerelease::of(&id, &it.version).is_none()
-    });
-    // Only `--keep 0` can leave a package without a usable version.
-    let mut to_keep = rule.keep.unwrap_or(usize::from(!has_usable_final));
-    let mut planned = Vec::new();
-    for (version, updated_at) in versions {
-        let prerelease = Prerelease::of(&id, &version.version);
-        let together = prerelease.as_ref().and_then(|it| prereleases.get(it));
-        let stays = match (prerelease, together) {
-            (Some(prerelease), Some(together)) => {
-                let decide = || {
-                    let newest = stays_as_newest(together, &mut to_keep);
-                    stays_for_a_tag(together, package)
-                        .or(newest)
-                        .or_else(|| stays_for_its_use(together, used_since.as_deref()?, package))
-                };
-                reasons.entry(prerelease).or_insert_with(decide).clone()
-            }
-            _ => Some(is_final(id.format()).to_owned()),
-        };
-        let names = together.into_iter().flatten().map(|it| it.version.clone());
-        planned.push(PlannedVersion {
+    let all: Vec<ReleaseFacts> = (versions.iter())
+        .map(|(version, updated_at)| facts(version, updated_at, package))
+        .collect::<Result<_, _>>()?;
+
+    let verdicts = rule.with(&package.downloads)?.versions(&id, &all);
+    let planned = verdicts.into_iter().map(|verdict| {
+        let (version, updated_at) = versions[verdict.release];
+        let names = verdict.together.iter().map(|at| all[*at].name.clone());
+        PlannedVersion {
             package: package.id.clone(),
             version: version.version.clone(),
             updated_at: updated_at.to_owned(),
             downloaded_on: version.downloaded_on.clone(),
-            stays,
             together: names.collect(),
-        });
-    }
-    Ok(planned)
+            stays: verdict.stays,
+        }
+    });
+    Ok(planned.collect())
 }
 
 /// Returns the versions that are not removed, and when each got its last file. A snapshot can be old, and still get new builds.
@@ -88,52 +65,29 @@ fn newest_first(package: &Package) -> anyhow::Result<Vec<(&PackageVersion, &str)
     Ok(versions)
 }
 
-fn is_final(format: Format) -> &'static str {
-    match format {
-        Format::Maven => "is not a snapshot",
-        Format::Go => "has a tag",
-        _ => "is not a prerelease",
-    }
-}
-
-/// `to_keep` is how many more stay. Yanked versions do not count, because new builds cannot use them.
-fn stays_as_newest(together: &[&PackageVersion], to_keep: &mut usize) -> Option<String> {
-    let is_usable = together.iter().any(|it| it.state == Mark::Usable.as_str());
-    *to_keep = to_keep.checked_sub(1)? + usize::from(!is_usable);
-    Some("is one of the newest".to_owned())
-}
-
-fn stays_for_a_tag(together: &[&PackageVersion], package: &Package) -> Option<String> {
-    let mut tags = package.dist_tags.iter();
-    let (tag, _) = tags.find(|(_, named)| together.iter().any(|it| it.version == **named))?;
-    Some(format!("`{tag}` names it"))
-}
-
-fn stays_for_its_use(
-    together: &[&PackageVersion],
-    since: &str,
+fn facts(
+    version: &PackageVersion,
+    updated_at: &str,
     package: &Package,
-) -> Option<String> {
-    let last = |time_of: fn(&PackageVersion) -> Option<&str>| {
-        let times = together.iter().filter_map(|it| time_of(it));
-        times.max().filter(|time| *time >= since)
-    };
-    if let Some(time) = last(|it| it.updated_at.as_deref()) {
-        return Some(format!(
-            "was published on {}",
-            time.get(..10).unwrap_or(time)
-        ));
-    }
-    if let Some(day) = last(|it| it.downloaded_on.as_deref()) {
-        return Some(format!("was downloaded on {day}"));
-    }
-    if let Some(time) = last(imported_without_use) {
-        return Some(format!(
-            "was imported on {} without its last download",
-            time.get(..10).unwrap_or(time)
-        ));
-    }
-    unknown_use(&package.downloads, since, "downloads")
+) -> anyhow::Result<ReleaseFacts> {
+    let naming = package
+        .dist_tags
+        .iter()
+        .filter(|(_, named)| **named == version.version);
+    let tags = naming.map(|(name, _)| ReleaseTag {
+        name: name.clone(),
+        set_at_ms: 0,
+    });
+    let imported_at_ms = imported_without_use(version).map(time_ms).transpose()?;
+    Ok(ReleaseFacts {
+        name: version.version.clone(),
+        published_at_ms: time_ms(updated_at)?,
+        downloaded_on: version.downloaded_on.as_deref().map(day).transpose()?,
+        imported_on: imported_at_ms.map(day_of),
+        is_withdrawn: version.state != Mark::Usable.as_str(),
+        tags: tags.collect(),
+        ..ReleaseFacts::default()
+    })
 }
 
 /// Returns the time of an import from a registry that did not tell the last download. That may have been just before.

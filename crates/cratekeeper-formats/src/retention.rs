@@ -1,0 +1,17 @@
+//! Decides which releases of a package go, for retention rules and for `package prune`. A day counts whole days since 1970, in UTC.
+
+mod candidates;
+mod manifests;
+mod outcome;
+mod planner;
+pub mod prune;
+mod release;
+pub mod rules_file;
+#[cfg(test)]
+mod tests;
+mod versions;
+
+pub use candidates::first_day_unused;
+pub use outcome::{Fate, StayReason, Unit};
+pub use planner::{RuleSet, plan};
+pub use release::{ReleaseFacts, ReleaseTag, date};

@@ -1,0 +1,122 @@
+//! What one rule makes of the versions or images of a package.
+
+use std::cmp::Reverse;
+
+use cratekeeper_domain::{RetentionRule, VersionSelection};
+
+use super::outcome::{Fate, StayReason};
+use super::release::ReleaseTag;
+
+/// Releases that a rule sees as one.
+pub(super) struct Candidate<'a> {
+    pub(super) kind: Kind,
+    /// Only those of an image.
+    pub(super) tags: Vec<&'a ReleaseTag>,
+    pub(super) published_at_ms: u64,
+    pub(super) used_on: u32,
+    pub(super) pulls: Pulls,
+    /// Whether it takes one of the places that `keep` offers. What new builds cannot use must not displace what they can.
+    pub(super) counts: bool,
+    /// Why it stays, whatever the rules are.
+    pub(super) protection: Option<StayReason<'a>>,
+}
+
+/// `keep` holds for each kind, so that nightly builds cannot displace releases.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Prerelease,
+    Final,
+    Tagged,
+    Untagged,
+}
+
+/// Days on which an image was last pulled.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Pulls {
+    /// Of itself, or of a part that only it has.
+    pub(super) certain: Option<u32>,
+    /// Also of shared parts and signatures. That can keep this image, but displaces no other.
+    pub(super) possible: Option<u32>,
+}
+
+impl Candidate<'_> {
+    /// Returns since when the rule matches it, if it does.
+    fn matched_at_ms(&self, rule: &RetentionRule) -> Option<u64> {
+        match self.kind {
+            Kind::Prerelease => Some(self.published_at_ms),
+            Kind::Final => (rule.versions == VersionSelection::All).then_some(self.published_at_ms),
+            Kind::Untagged => rule.untagged.then_some(self.published_at_ms),
+            Kind::Tagged => {
+                let matching = self.tags.iter().filter(|tag| matches(&rule.tags, tag));
+                matching.map(|tag| tag.set_at_ms).max()
+            }
+        }
+    }
+}
+
+/// Adds the verdict of a rule to those of the rules before it. A fate is `None` until a rule matches.
+pub(super) fn apply<'a>(
+    rule: &'a RetentionRule,
+    candidates: &[Candidate<'a>],
+    known_since: u32,
+    fates: &mut [Option<Fate<'a>>],
+) {
+    for kind in [Kind::Prerelease, Kind::Final, Kind::Tagged, Kind::Untagged] {
+        // Of versions that were published at the same time, the higher one comes later, and so counts as newer.
+        let matched: Vec<(u64, usize)> = (candidates.iter().enumerate())
+            .filter(|(_, candidate)| candidate.kind == kind)
+            .filter_map(|(at, candidate)| Some((candidate.matched_at_ms(rule)?, at)))
+            .collect();
+        let counted = matched.iter().filter(|(_, at)| candidates[*at].counts);
+        let pulls = counted.clone().map(|(_, at)| candidates[*at].pulls.certain);
+        let is_pulled_last = among_highest(pulls.flatten().collect(), rule.keep as usize);
+        let is_newest = among_highest(counted.copied().collect(), rule.keep as usize);
+
+        for (time_ms, at) in matched {
+            let candidate = &candidates[at];
+            let other_tag = candidate.tags.iter().find(|tag| !matches(&rule.tags, tag));
+            let was_pulled_last = candidate.pulls.possible.is_some_and(&is_pulled_last);
+            let reason = (candidate.protection)
+                .or(other_tag.copied().map(|tag| StayReason::Tag(&tag.name)))
+                .or(is_newest((time_ms, at)).then_some(StayReason::Newest(&rule.name)))
+                .or(was_pulled_last.then_some(StayReason::PulledLast(&rule.name)));
+            let goes = Fate::Goes {
+                day: first_day_unused(candidate.used_on.max(known_since), rule),
+                rule: &rule.name,
+            };
+
+            let fate = reason.map_or(goes, Fate::Stays);
+            fates[at] = Some(fates[at].map_or(fate, |earlier| earlier.or_later(fate)));
+        }
+    }
+}
+
+/// Returns the first day on which a rule can remove what was last used on this one. That may have been in the morning, and the next use may be in the
+/// evening of the last day.
+pub fn first_day_unused(used_on: u32, rule: &RetentionRule) -> u32 {
+    used_on.saturating_add(rule.unused_days).saturating_add(1)
+}
+
+fn matches(patterns: &[String], tag: &ReleaseTag) -> bool {
+    patterns.iter().any(|pattern| fits(pattern, &tag.name))
+}
+
+/// Each `*` in the pattern stands for any text.
+fn fits(pattern: &str, name: &str) -> bool {
+    let Some((start, others)) = pattern.split_once('*') else {
+        return pattern == name;
+    };
+    let (middle, end) = others.rsplit_once('*').unwrap_or(("", others));
+    let inner = name.strip_prefix(start).and_then(|it| it.strip_suffix(end));
+    let mut pieces = middle.split('*');
+    let rest =
+        inner.and_then(|it| pieces.try_fold(it, |left, piece| Some(left.split_once(piece)?.1)));
+    rest.is_some()
+}
+
+/// Returns a test whether a key is at least as high as the lowest of the `count` highest `keys`. If there are fewer, every key is.
+pub(super) fn among_highest<K: Ord + Copy>(mut keys: Vec<K>, count: usize) -> impl Fn(K) -> bool {
+    keys.sort_unstable_by_key(|key| Reverse(*key));
+    let lowest = count.checked_sub(1).map(|last| keys.get(last).copied());
+    move |key| lowest.is_some_and(|lowest| Some(key) >= lowest)
+}

@@ -1,0 +1,355 @@
+//! Examples and properties of the planner.
+
+use std::collections::BTreeSet;
+
+use cratekeeper_domain::{PackageId, RetentionRule, VersionSelection, start_of_day};
+
+use super::{Fate, ReleaseFacts, ReleaseTag, RuleSet, Unit, plan, rules_file};
+
+/// A rule for everything, with these further keys.
+fn rule(name: &str, keys: &str) -> RetentionRule {
+    let packages = if keys.contains("tag") {
+        "'image:*'"
+    } else {
+        "['npm:*', 'pypi:*', 'maven:*', 'go:*', 'gem:*']"
+    };
+    let text = format!("rule = [{{ name = '{name}', packages = {packages}, {keys} }}]");
+    rules_file::parse(&text).unwrap().rules.remove(0)
+}
+
+/// The words after the name are tags.
+fn release(words: &str, day: u32) -> ReleaseFacts {
+    let (mut names, time_ms) = (words.split(' ').map(str::to_owned), start_of_day(day));
+    ReleaseFacts {
+        name: names.next().unwrap(),
+        published_at_ms: time_ms,
+        tags: Vec::from_iter(names.map(|name| ReleaseTag {
+            name,
+            set_at_ms: time_ms,
+        })),
+        ..ReleaseFacts::default()
+    }
+}
+
+/// One release on each day, from day 1 on.
+fn daily(releases: &str) -> Vec<ReleaseFacts> {
+    let days = releases.split(", ").zip(1..);
+    days.map(|(words, day)| release(words, day)).collect()
+}
+
+fn in_force(rules: &[RetentionRule]) -> RuleSet<'_> {
+    RuleSet { rules, until: None }
+}
+
+/// Returns a line for each unit.
+fn described(id: &str, releases: &[ReleaseFacts], sets: &[RuleSet], known_since: u32) -> String {
+    let line = |unit: Unit| {
+        let names: Vec<&str> = unit
+            .releases
+            .iter()
+            .map(|at| &*releases[*at].name)
+            .collect();
+        match unit.fate {
+            Fate::Goes { day, rule } => format!("{}: day {day} by {rule}\n", names.join(" ")),
+            Fate::Stays(reason) => format!("{}: {reason}\n", names.join(" ")),
+        }
+    };
+    let units = plan(&PackageId::parse(id).unwrap(), releases, sets, known_since);
+    units.into_iter().map(line).collect()
+}
+
+fn by_one_rule(id: &str, releases: &[ReleaseFacts], keys: &str) -> String {
+    described(id, releases, &[in_force(&[rule("r", keys)])], 0)
+}
+
+#[test]
+fn a_version_goes_on_the_day_after_its_unused_days() {
+    let mut versions =
+        daily("1.0.0, 2.0.0-a, 2.0.0-b, 2.0.0-c, 2.0.0-d, 2.0.0-e next, 2.0.0-f, 2.0.0-g, 2.0.0-h");
+    versions[2].downloaded_on = Some(40);
+    versions[3].imported_on = Some(50);
+    versions[4].restored_on = Some(60);
+    versions[6].kept = Some("at a customer".to_owned());
+    versions[8].is_withdrawn = true;
+    let rules = [rule("r", "keep = 1, unused = '30d'")];
+    insta::assert_snapshot!(described("npm:ui", &versions, &[in_force(&rules)], 10), @"
+    1.0.0: matches no rule
+    2.0.0-a: day 41 by r
+    2.0.0-b: day 71 by r
+    2.0.0-c: day 81 by r
+    2.0.0-d: day 91 by r
+    2.0.0-e: has the tag `next`
+    2.0.0-f: is kept by an owner: at a customer
+    2.0.0-g: is one of the newest for the rule `r`
+    2.0.0-h: is one of the newest for the rule `r`
+    ");
+}
+
+#[test]
+fn what_any_client_regards_as_the_highest_version_stays() {
+    for (id, versions, highest) in [
+        ("npm:ui", "10.0.0, 9.0.0, 11.0.0-a, 1.0.0", "10.0.0"),
+        ("npm:ui", "2.0.0-a, 1.0.0-a, 1.0.0-b", "2.0.0-a"),
+        ("pypi:kit", "1.0+cpu, 1.0, 0.9, 0.8", "1.0 1.0+cpu"),
+        (
+            "maven:com.acme:kit",
+            "2.0-rc1, 1.9, 1.8, 1.7",
+            "1.9 2.0-rc1",
+        ),
+        ("gem:kit", "2.0-java, 1.9, 1.8, 1.7", "1.9 2.0-java"),
+        (
+            "go:example.com/kit",
+            "v2.0.0+incompatible, v1.2.0-rc.1, v1.1.0, v1.0.0",
+            "v1.1.0 v2.0.0+incompatible",
+        ),
+    ] {
+        let text = by_one_rule(
+            id,
+            &daily(versions),
+            "versions = 'all', keep = 1, unused = '90d'",
+        );
+        let found = text
+            .lines()
+            .filter_map(|it| it.strip_suffix(": is the highest version"));
+        assert_eq!(found.collect::<Vec<_>>().join(" "), highest, "{text}");
+    }
+}
+
+#[test]
+fn spellings_go_together_and_prereleases_displace_no_release() {
+    let mut versions = daily("old, 4.0, 3.0, 1.0, 1.0.0, 2.0, 5.0a1, 5.0a2");
+    versions[1].is_withdrawn = true;
+    versions[3].downloaded_on = Some(9);
+    insta::assert_snapshot!(by_one_rule("pypi:kit", &versions, "versions = 'all', keep = 1, unused = '90d'"), @"
+    old: is not a valid version
+    1.0 1.0.0: day 100 by r
+    2.0: is one of the newest for the rule `r`
+    3.0: is the highest version
+    4.0: is the highest version
+    5.0a1: day 98 by r
+    5.0a2: is one of the newest for the rule `r`
+    ");
+}
+
+#[test]
+fn all_rules_must_agree_and_earlier_ones_have_a_say() {
+    let versions = daily("1.0.0-a, 1.0.0-b, 1.0.0-c");
+    let both = [
+        rule("few", "keep = 1, unused = '30d'"),
+        rule("short", "keep = 2, unused = '7d'"),
+    ];
+    let going = |sets: &[RuleSet]| {
+        let text = described("npm:ui", &versions, sets, 0);
+        let lines = text.lines().filter(|line| line.contains("day"));
+        lines.collect::<Vec<_>>().join(", ")
+    };
+    let until = |rules, day| RuleSet {
+        rules,
+        until: Some(day),
+    };
+
+    assert_eq!(going(&[in_force(&both)]), "1.0.0-a: day 32 by few");
+    assert_eq!(going(&[until(&both[..], 50), in_force(&[])]), "");
+    assert_eq!(
+        going(&[until(&both[..0], 50), in_force(&both)]),
+        "1.0.0-a: day 50 by few"
+    );
+    assert_eq!(
+        going(&[until(&both[..], 50), in_force(&both[..1])]),
+        "1.0.0-a: day 32 by few, 1.0.0-b: day 50 by few"
+    );
+}
+
+#[test]
+fn images_stay_for_their_tags_and_their_last_pulls() {
+    let mut images =
+        daily("a git-a, b git-b, c git-c prod, d git-d 1.10, e 1.9, f, g git-g, h git-h");
+    images[0].downloaded_on = Some(20);
+    images[1].downloaded_on = Some(19);
+    insta::assert_snapshot!(by_one_rule("image:api", &images, "tags = ['g*t-*', '*.9'], keep = 1, unused = '7d'"), @"
+    e: day 13 by r
+    g: day 15 by r
+    b: day 27 by r
+    h: is one of the newest for the rule `r`
+    f: matches no rule
+    d: is the highest version
+    c: has the tag `prod`
+    a: is one of those pulled last for the rule `r`
+    ");
+}
+
+#[test]
+fn parts_and_signatures_go_with_their_last_holder() {
+    let mut all = daily(
+        "shared, sha256:a, one git-1, two git-2, sig sha256-a.sig, sbom, arm git-arm, new git-3, far sha256-f.sig, sha256:c sha256-c.sig",
+    );
+    all[2].parts = vec!["shared".to_owned(), "sha256:a".to_owned()];
+    all[3].parts = vec!["shared".to_owned(), "absent".to_owned()];
+    all[5].subject = Some("one".to_owned());
+    all[7].parts = vec!["arm".to_owned()];
+    all[1].restored_on = Some(20);
+    let text = by_one_rule("image:api", &all, "tags = '*', keep = 1, unused = '90d'");
+    let sorted: BTreeSet<&str> = text.lines().collect();
+    insta::assert_snapshot!(Vec::from_iter(sorted).join("\n"), @"
+    arm: belongs to new
+    far: describes a manifest that is elsewhere
+    new: is one of the newest for the rule `r`
+    one sha256:a sbom sig shared: day 111 by r
+    sha256:c: has manifests that belong to each other
+    two: day 95 by r
+    ");
+}
+
+#[test]
+fn a_pull_of_a_shared_part_displaces_no_running_image() {
+    let mut all = daily("running git-1, shared, two git-2, three git-3");
+    all[0].downloaded_on = Some(5);
+    all[1].downloaded_on = Some(50);
+    all[2].parts = vec!["shared".to_owned()];
+    all[3].parts = vec!["shared".to_owned()];
+    let text = by_one_rule("image:api", &all, "tags = 'git-*', keep = 1, unused = '7d'");
+    assert!(
+        text.contains("running: is one of those pulled last"),
+        "{text}"
+    );
+}
+
+/// Manifests with random links, including circles, or versions of npm.
+fn random_releases(random: &mut fastrand::Rng, is_image: bool) -> Vec<ReleaseFacts> {
+    let count = random.usize(1..25);
+    let mut releases = Vec::new();
+    for at in 0..count {
+        let other = random.usize(..=count);
+        let tag = match random.u8(..12) {
+            0..6 if is_image => format!(" git-{at}"),
+            6 if is_image => format!(" sha256-{other}.sig{at}"),
+            7 => format!(" prod{at}"),
+            _ => String::new(),
+        };
+        let name = match random.u8(..2) {
+            _ if is_image => format!("sha256:{at}"),
+            0 => format!("1.{at}.0"),
+            _ => format!("1.{at}.0-rc"),
+        };
+
+        let mut facts = release(&(name + &tag), random.u32(..100));
+        facts.downloaded_on = random.bool().then(|| random.u32(..200));
+        facts.kept = (random.u8(..20) == 0).then(String::new);
+        facts.is_withdrawn = random.u8(..5) == 0;
+        if is_image {
+            let parts = (0..at).filter(|_| random.u8(..15) == 0);
+            facts.parts = parts.map(|part| format!("sha256:{part}")).collect();
+            facts.subject = (random.u8(..8) == 0).then(|| format!("sha256:{other}"));
+        }
+        releases.push(facts);
+    }
+    releases
+}
+
+fn random_rule(random: &mut fastrand::Rng, is_image: bool) -> RetentionRule {
+    let keys = if is_image { "tags = 'git-*', " } else { "" };
+    RetentionRule {
+        versions: [VersionSelection::All, VersionSelection::Prereleases][random.usize(..2)],
+        untagged: random.bool(),
+        keep: random.u32(1..3),
+        unused_days: random.u32(7..40),
+        ..rule("r", &format!("{keys}keep = 1, unused = '7d'"))
+    }
+}
+
+/// Returns for each release its day, and its place in the order of removal. Checks that it is in exactly one unit.
+fn removals(units: &[Unit], count: usize) -> Vec<Option<(u32, usize)>> {
+    let mut all = Vec::new();
+    for unit in units {
+        for at in &unit.releases {
+            all.push((*at, unit.fate.day().zip(Some(all.len()))));
+        }
+    }
+    all.sort_unstable();
+    assert!(all.iter().map(|(at, _)| *at).eq(0..count));
+    all.into_iter().map(|(_, removal)| removal).collect()
+}
+
+#[test]
+fn nothing_goes_that_is_used_kept_or_needed() {
+    let mut gone = 0;
+    for seed in 0..1000 {
+        let (mut random, is_image) = (fastrand::Rng::with_seed(seed), seed % 4 != 0);
+        let id = PackageId::parse(if is_image { "image:api" } else { "npm:ui" }).unwrap();
+        let releases = random_releases(&mut random, is_image);
+        let rules = [(); 2].map(|()| random_rule(&mut random, is_image));
+        let known_since = random.u32(..150);
+        let by =
+            |sets: &[RuleSet]| removals(&plan(&id, &releases, sets, known_since), releases.len());
+        let found = by(&[in_force(&rules)]);
+
+        let unused_days = rules[0].unused_days.min(rules[1].unused_days);
+        for (release, removal) in releases.iter().zip(&found) {
+            let Some((day, _)) = *removal else { continue };
+            gone += 1;
+            assert!(
+                day > release.used_on().max(known_since) + unused_days,
+                "{seed}"
+            );
+            assert!(release.kept.is_none(), "{seed}");
+            assert!(
+                release.tags.iter().all(|tag| !tag.name.starts_with("prod")),
+                "{seed}"
+            );
+
+            for (other, its_removal) in releases.iter().zip(&found) {
+                let tag_start = other.name.replace(':', "-") + ".";
+                let is_holder = other.parts.contains(&release.name)
+                    || release.subject.as_ref() == Some(&other.name)
+                    || release
+                        .tags
+                        .iter()
+                        .any(|tag| tag.name.starts_with(&tag_start));
+                let is_earlier = its_removal
+                    .zip(*removal)
+                    .is_some_and(|(its, own)| its.0 <= own.0 && its.1 < own.1);
+                assert!(!is_holder || is_earlier, "{seed}");
+            }
+        }
+
+        let is_usable = |at: usize| !releases[at].is_withdrawn;
+        let mut usable = (0..releases.len()).filter(|at| is_usable(*at)).peekable();
+        let has_none = usable.peek().is_none();
+        assert!(
+            is_image || has_none || usable.any(|at| found[at].is_none()),
+            "{seed}"
+        );
+
+        let before = RuleSet {
+            rules: &[],
+            until: Some(170),
+        };
+        for (plain, delayed) in found.iter().zip(by(&[before, in_force(&rules)])) {
+            assert_eq!(
+                delayed.map(|it| it.0),
+                plain.map(|it| it.0.max(170)),
+                "{seed}"
+            );
+        }
+    }
+    assert!(gone > 1000, "{gone}");
+}
+
+/// A quadratic planner would need minutes for this, and a recursive one would overflow its stack.
+#[test]
+fn long_chains_of_indexes_can_be_planned() {
+    let mut chain = Vec::from_iter((0..50_000).map(|at| release(&format!("{at} git-{at}"), 1)));
+    for (at, index) in chain.iter_mut().enumerate().skip(1) {
+        index.parts = vec![(at - 1).to_string()];
+    }
+    chain.push(release("new git-new", 2));
+    let rules = [rule("r", "tags = 'git-*', keep = 1, unused = '7d'")];
+    let units = plan(
+        &PackageId::parse("image:api").unwrap(),
+        &chain,
+        &[in_force(&rules)],
+        0,
+    );
+    let going = units.iter().filter(|unit| unit.fate.day().is_some());
+    assert!(going.map(|unit| unit.releases[0]).eq((0..50_000).rev()));
+}
