@@ -43,6 +43,7 @@ async fn every_operation_matches_the_openapi_document() {
     public_bundles::public_bundles(&mut calls).await;
     policy(&mut calls).await;
     denials(&mut calls).await;
+    retention_rules(&mut calls).await;
     problems(&mut calls, &cluster.index()).await;
     removals(&mut calls).await;
     recalls(&mut calls).await;
@@ -61,6 +62,18 @@ async fn recalls(calls: &mut Calls) {
         let (path, body) = ("/api/v1/recall/question", json!({"versions": [version]}));
         calls.call("ask_recall", path, status, Some(body)).await;
     }
+}
+
+async fn retention_rules(calls: &mut Calls) {
+    let rule = json!({"name": "a", "packages": ["npm:*"], "keep": 1, "unused_days": 30});
+    let (rules, path) = (json!({"rule": [rule]}), "/api/v1/retention");
+    let dry_run = "/api/v1/retention/dry-run?packages=npm:*";
+    for (operation, path) in [("try_retention", dry_run), ("apply_retention", path)] {
+        calls.call(operation, path, 200, Some(rules.clone())).await;
+        calls.call(operation, path, 400, Some(json!({}))).await;
+    }
+    calls.call("get_retention", path, 200, None).await;
+    calls.refused("get_retention", path).await;
 }
 
 async fn withdrawals(calls: &mut Calls) {

@@ -1,1 +1,3 @@
 //! Usage, retention and quotas.
+
+mod rules;

@@ -211,7 +211,7 @@ const CLIENT_LAYERS: Layers = Layers {
         "program",
         "cli",
         "environment events import owners policy publish setup trust",
-        "accounts cluster docs limit login namespace ops package recall smoke team tokens upstreams verify webhook",
+        "accounts cluster docs limit login namespace ops package recall retention smoke team tokens upstreams verify webhook",
         "probes user_settings version_list",
         "backup_api node persistent print",
         "global",

@@ -32,6 +32,7 @@ mod problems;
 mod publish;
 mod recall;
 mod refusals;
+mod retention;
 mod setup;
 mod teams;
 mod tokens;
@@ -91,6 +92,10 @@ pub use problems::{FaultyCrate, FaultyCrateList, FaultyDependency, Problem};
 pub use publish::{PackedVersion, PublishResponse, Warnings};
 pub use recall::{Recall, RecallQuestion, RecallWarning, RecalledRelease, RecalledVersion};
 pub use refusals::{Refusal, RefusalList, RefusedClient};
+pub use retention::{
+    PlannedRelease, PlannedRemovals, Retention, RetentionDryRun, RetentionNotice, RetentionPlan,
+    RetentionRule, RetentionRules, RetentionRun,
+};
 pub use setup::{SetupNames, SetupUpstream};
 pub use teams::{Team, TeamGroups, TeamList};
 pub use tokens::{ExchangedToken, IdentityToken, IssuedToken, Me, NewToken, Token, TokenList};

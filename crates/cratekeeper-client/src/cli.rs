@@ -14,8 +14,8 @@ use crate::node::{self, Node, OfNode};
 use crate::tokens::TokenCommand;
 use crate::{
     accounts, cluster, docs, environment, events, import, limit, login, namespace, ops, owners,
-    package, policy, print, publish, recall, setup, smoke, team, tokens, trust, upstreams, verify,
-    webhook,
+    package, policy, print, publish, recall, retention, setup, smoke, team, tokens, trust,
+    upstreams, verify, webhook,
 };
 
 const EXIT_CODES: &str = "Exit codes: 0 success; 1 rejected or failed; 2 invalid arguments; 3 registry unreachable; 4 `cluster status` has found no majority; 70 the node stopped because Raft or its storage failed; 78 invalid configuration.";
@@ -93,6 +93,9 @@ pub(crate) enum Command {
     Policy(policy::PolicyCommand),
     /// Find who has a bad version and which releases contain it, and withdraw them.
     Recall(recall::RecallArguments),
+    /// Show and change the rules that remove old versions and images.
+    #[command(subcommand)]
+    Retention(retention::RetentionCommand),
     /// Show and manage the nodes of the cluster.
     #[command(subcommand)]
     Cluster(cluster::ClusterCommand),
@@ -176,6 +179,7 @@ pub(crate) async fn run(matches: ArgMatches, node: Option<Node>) -> anyhow::Resu
         Command::Upstream(command) => Box::pin(upstreams::run(command, &global)).await,
         Command::Policy(command) => policy::run(command, &global.api()?, output).await,
         Command::Recall(arguments) => Box::pin(recall::run(arguments, &global)).await,
+        Command::Retention(command) => retention::run(command, &global.api()?, output).await,
         Command::Cluster(command) => cluster::run(command, &global.api()?, output).await,
         Command::Events(command) => events::run(command, &global.api()?, output).await,
         Command::Webhook(command) => webhook::run(command, &global.api()?, output).await,

@@ -29,6 +29,7 @@ mod program;
 mod publish;
 mod recall;
 mod release;
+mod retention;
 mod setup;
 mod signals;
 mod smoke;

@@ -27,6 +27,7 @@ pub mod reading_limits;
 pub mod recall;
 pub mod refusals;
 mod refused_parts;
+pub(crate) mod retention;
 pub(crate) mod setup;
 pub mod teams;
 pub mod tokens;

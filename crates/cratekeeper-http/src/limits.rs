@@ -11,6 +11,10 @@ pub(crate) const JSON_BODY_BYTES_MAX: usize = 64 * 1024;
 pub(crate) const RECALL_BODY_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// Maximum size of a request that withdraws releases. A thousand digests of images have about 120 KB.
 pub(crate) const WITHDRAWAL_BODY_BYTES_MAX: usize = 1024 * 1024;
+/// Maximum size of retention rules as JSON. The longest valid ones have nearly this size.
+pub(crate) const RETENTION_BODY_BYTES_MAX: usize = 2 * 1024 * 1024;
+/// Maximum number of releases that a dry run of them lists.
+pub(crate) const PLANNED_RELEASES_MAX: usize = 10_000;
 /// Maximum size of a policy for mirrored crates. Rules can list many licenses.
 pub(crate) const POLICY_BODY_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Additional size for each denial in force, so that clients can send back the policy that they have read. A typical one has 150 bytes.

@@ -13,8 +13,8 @@ use crate::api::package;
 use crate::api::{
     accounts, backup, bundle, cluster, crate_history, events, import, mirror_usage,
     mirrored_tarball, namespaces, policy, policy_denials, policy_replay, problems, proofs,
-    reading_limits, recall, refusals, setup, teams, tokens, trusts, upstreams, version_users,
-    webhooks, withdrawal,
+    reading_limits, recall, refusals, retention, setup, teams, tokens, trusts, upstreams,
+    version_users, webhooks, withdrawal,
 };
 use crate::cargo::{
     crates, dependencies, download, downloads, index, owners, past_index, publish, search,
@@ -112,6 +112,8 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(policy::show, policy::replace))
         .routes(routes!(policy_denials::change))
         .routes(routes!(policy_replay::replay))
+        .routes(routes!(retention::show, retention::apply))
+        .routes(routes!(retention::dry_run))
         .routes(routes!(withdrawal::withdraw))
         .routes(routes!(accounts::list, accounts::create))
         .routes(routes!(accounts::show, accounts::disable))

@@ -1,0 +1,172 @@
+//! `cratekeeper retention apply` and `show`: what they print, who may run them, and that a mistake changes nothing.
+
+use bytes::Bytes;
+use cratekeeper_tests::{Cluster, ImageContent, Outcome, Setup};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::packages::names::versions::published;
+
+const PATH: &str = "/api/v1/retention";
+const RULES: &str = r#"ignore_downloads_by = ["scanner"]
+rule = [
+  { name = "commits", packages = ["image:*"], tags = ["git-*"], keep = 1, unused = "30d" },
+  { name = "nightlies", packages = ["npm:*"], versions = "prereleases", keep = 1, unused = "7d" },
+  { name = "typo", packages = ["npm:@amce/*"], versions = "all", keep = 50, unused = "1y" },
+]
+"#;
+const LAYER_BYTES: u64 = 50_000;
+
+async fn start() -> Cluster {
+    let setup = Setup::nodes(1).set("packages.formats", vec!["image", "npm"]);
+    setup.start().await
+}
+
+async fn apply(cluster: &Cluster, content: impl AsRef<[u8]>, options: &[&str]) -> Outcome {
+    let file = cluster.scratch.path().join("rules.toml");
+    std::fs::write(&file, content).expect("it is writable");
+    let mut command = cluster.tool(&["retention", "apply"]);
+    command.arg(file).args(options);
+    command.output().await.expect("it starts").into()
+}
+
+/// Returns all output of a command that must succeed.
+async fn applied(cluster: &Cluster, content: impl AsRef<[u8]>, options: &[&str]) -> String {
+    let outcome = apply(cluster, content, options).await;
+    assert!(outcome.success, "{}", outcome.stderr);
+    outcome.stdout + &outcome.stderr
+}
+
+fn assert_has(text: &str, pieces: &[&str]) {
+    for piece in pieces {
+        assert!(text.contains(piece), "`{piece}` is not in:\n{text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rules_can_be_applied_shown_and_ended() {
+    let cluster = start().await;
+    published(&cluster.admin(), "npm:@acme/ui", "1.0.0").await;
+    let show = async || cluster.command(&["retention", "show"]).await;
+    assert_has(&show().await, &["rule = []\n# No one has applied rules"]);
+
+    let first = applied(&cluster, RULES, &[]).await;
+    let expected = [
+        "applied 3 rules",
+        "New and stricter rules remove nothing before 2",
+        "`commits` on 2",
+        "no account `scanner`",
+        "ignored only from now on",
+        "`typo` matches no package",
+        "running pods pull nothing",
+        "from a cache",
+    ];
+    assert_has(&first, &expected);
+    assert!(!first.contains("`nightlies` matches no"), "{first}");
+
+    // PowerShell saves the output of a command like this.
+    let shown = show().await;
+    assert_has(&shown, &[RULES, "# Applied at "]);
+    let windows = format!("\u{feff}{}", shown.replace('\n', "\r\n"));
+    let utf_16 = Vec::from_iter(windows.encode_utf16().flat_map(u16::to_le_bytes));
+    for content in [windows.as_bytes(), &utf_16] {
+        assert_has(
+            &applied(&cluster, content, &[]).await,
+            &["already the same"],
+        );
+    }
+
+    let ended = applied(&cluster, "rule = []", &[]).await;
+    assert_has(&ended, &["retention has ended", "`scanner` count again"]);
+    assert!(show().await.starts_with("rule = []\n"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn mistakes_and_other_accounts_change_no_rule() {
+    let cluster = start().await;
+    applied(&cluster, RULES, &[]).await;
+
+    for (content, expected) in [
+        (String::new(), "write `rule = []`"),
+        (
+            RULES.replace("keep = 50", "kep = 50"),
+            "line 5: unknown key `kep`",
+        ),
+        (
+            RULES.replace("keep = 50", "keep = 0"),
+            "line 5: invalid `keep`",
+        ),
+        (
+            RULES.replace("1y", "30d"),
+            "line 5: `versions = \"all\"` can remove",
+        ),
+        (RULES.replace("30d", "1m"), "line 3: invalid `unused`"),
+        (RULES.replace("\"typo\"", "“typo”"), "curly quotes"),
+        (RULES.replace("npm:*", "*"), "line 4: `*` matches crates"),
+        ("\0\0".to_owned(), "it is not text"),
+        ("#".repeat(5 << 20), "it is larger than 4 MiB"),
+    ] {
+        let outcome = apply(&cluster, content, &[]).await;
+        assert!(!outcome.success, "{expected}");
+        assert_has(&outcome.stderr, &[expected]);
+    }
+
+    let admin = cluster.admin();
+    let alice = admin.publisher("alice").await;
+    let short = json!({"name": "a", "packages": ["npm:*"], "keep": 1, "unused_days": 6});
+    for (client, body, status) in [
+        (&admin, json!({}), 400),
+        (&admin, json!({"rule": [], "rules": []}), 400),
+        (&admin, json!({"rule": [short]}), 400),
+        (&alice, json!({"rule": []}), 403),
+    ] {
+        let sent = client
+            .send(Method::PUT, PATH, Some(body.to_string().into()))
+            .await;
+        assert_eq!(sent.status, status, "{body}");
+        let tried = client.post(&format!("{PATH}/dry-run"), &body).await;
+        assert_eq!(tried.status, status, "{body}");
+    }
+    assert_eq!(alice.get(PATH).await.status, 403);
+    assert_has(&cluster.command(&["retention", "show"]).await, &[RULES]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dry_run_shows_what_goes_and_why_the_rest_stays() {
+    let cluster = start().await;
+    let admin = cluster.admin();
+    for version in ["1.0.0", "2.0.0-a", "2.0.0-b", "2.0.0-c"] {
+        published(&admin, "npm:@acme/ui", version).await;
+    }
+    let layer = |byte| Bytes::from(vec![byte; LAYER_BYTES as usize]);
+    let image = admin.image("shop/api");
+    for (tag, own) in [("git-1", 1), ("git-2", 2)] {
+        image
+            .push(tag, &ImageContent::with(vec![layer(0), layer(own)]))
+            .await;
+    }
+
+    let outcome = apply(&cluster, RULES, &["--dry-run", "--output", "json"]).await;
+    assert!(outcome.success, "{}", outcome.stderr);
+    let plan: Value = serde_json::from_str(&outcome.stdout).expect("JSON");
+    let counts = [0, 1, 2].map(|rule| plan["rules"][rule]["releases"].as_u64());
+    assert_eq!(counts, [1, 2, 0].map(Some), "{plan:#}");
+    // The newest image still needs the shared layer.
+    let largest = &plan["packages"][0];
+    assert_eq!(largest["package"], "image:shop/api", "{plan:#}");
+    let freed_bytes = largest["freed_bytes"].as_u64().expect("a number");
+    assert_eq!(freed_bytes / LAYER_BYTES, 1, "{plan:#}");
+    assert!(largest["first_on"].as_str() > plan["rules"][1]["first_on"].as_str());
+
+    let text = applied(&cluster, RULES, &["--dry-run", "--package", "npm:@acme/*"]).await;
+    for (release, result) in [
+        (" 1.0.0 ", "stays: matches no rule"),
+        (" 2.0.0-a ", "goes on 2"),
+        (" 2.0.0-c ", "stays: "),
+    ] {
+        let row = text.lines().find(|line| line.contains(release));
+        assert!(row.is_some_and(|it| it.contains(result)), "{text}");
+    }
+    assert_has(&text, &["Nothing was changed", "`typo` matches no package"]);
+    assert_eq!(admin.get(PATH).await.json()["applied_at"], Value::Null);
+}
