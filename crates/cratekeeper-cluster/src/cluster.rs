@@ -6,6 +6,7 @@ mod images;
 mod packages;
 mod public;
 mod releases;
+mod retention;
 mod version_changes;
 mod version_log;
 

@@ -1,10 +1,10 @@
 //! The state of a node in its own RocksDB: events, projections, and what is applied. See `families.rs` for the schema.
 
-mod access;
 pub(crate) mod administrators;
 mod append;
 mod crate_package;
 mod current_policy;
+mod current_stream;
 mod database;
 mod error;
 mod families;
@@ -19,6 +19,7 @@ mod image_rows;
 #[cfg(test)]
 mod image_tests;
 mod index_files;
+pub(crate) mod inventories;
 pub(crate) mod memory;
 mod moment;
 mod named_objects;
@@ -40,6 +41,7 @@ mod public_tests;
 pub(crate) mod queries;
 mod rebuild;
 mod replay;
+pub(crate) mod retired_manifests;
 pub(crate) mod search;
 mod search_rows;
 #[cfg(test)]

@@ -6,6 +6,7 @@ mod objects;
 mod package;
 mod public;
 mod reads;
+mod retention;
 
 use std::collections::BTreeSet;
 
@@ -26,6 +27,7 @@ pub use image::{ImageChange, ImageCommand};
 pub use neighbor_search::NeighborSearch;
 pub use package::{PackageChange, PackageCommand, VersionMark};
 pub use public::{PublicCommand, ReportedVersion};
+pub use retention::{DueRelease, PlanPosition, ReleaseChange, ReleaseCommand, StorageCommand};
 
 /// A version to publish: its validated facts, and the checksum of its tarball, which is already stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,6 +58,9 @@ pub enum Command {
     /// Changes a file package.
     Package(PackageCommand),
     Public(PublicCommand),
+    /// Retires, restores, expires or keeps releases of a file package or an image.
+    Release(ReleaseCommand),
+    Storage(StorageCommand),
 }
 
 /// Changes one crate.
@@ -280,6 +285,11 @@ pub enum AccessCommand {
     },
     /// From now on, clients cannot get a private package instead of a public one unless a namespace contains its name.
     RequireNamespaces,
+    /// Limits the space of a team's packages. `None` removes the limit.
+    SetQuota {
+        team: TeamName,
+        bytes: Option<u64>,
+    },
 }
 
 /// Begins or ends a session.
@@ -389,6 +399,18 @@ impl From<PackageCommand> for Command {
     }
 }
 
+impl From<ReleaseCommand> for Command {
+    fn from(command: ReleaseCommand) -> Command {
+        Command::Release(command)
+    }
+}
+
+impl From<StorageCommand> for Command {
+    fn from(command: StorageCommand) -> Command {
+        Command::Storage(command)
+    }
+}
+
 impl Command {
     /// Returns the command that repeats these events of a stream in another registry. Returns `None` for streams that cannot be imported.
     pub fn import(stream: StreamId, events: Vec<Event>) -> Option<Command> {
@@ -456,6 +478,9 @@ impl Command {
             Command::Upstream(_) | Command::Policy(_) | Command::Use(_) => {
                 Feature::MIRRORS.check(level)
             }
+            Command::Release(_)
+            | Command::Storage(_)
+            | Command::Access(AccessCommand::SetQuota { .. }) => Feature::RETENTION.check(level),
             Command::Access(_)
             | Command::Session(_)
             | Command::Account(

@@ -16,9 +16,11 @@ mod policy;
 mod public;
 mod publish;
 mod reading_limits;
+mod releases;
 mod sessions;
 mod sign_in;
 mod snapshots;
+mod storage;
 mod teams;
 mod tokens;
 mod trusts;
@@ -152,6 +154,8 @@ pub fn decide(
         }
         Command::Use(command) => Ok(uses::record(command, actor, view)),
         Command::Public(command) => public::decide(command, actor, view, settings, now_ms),
+        Command::Release(command) => releases::decide(command, actor, view, settings, now_ms),
+        Command::Storage(command) => storage::decide(command, actor, view, settings, now_ms),
     }
 }
 
@@ -212,6 +216,7 @@ fn decide_access(
         }
         AccessCommand::ReleaseNamespace { patterns } => namespaces::release(patterns, caller, view),
         AccessCommand::RequireNamespaces => namespaces::require(caller),
+        AccessCommand::SetQuota { team, bytes } => teams::set_quota(team, *bytes, caller),
     };
     Ok(events?.into_iter().map(|event| event.in_stream()).collect())
 }

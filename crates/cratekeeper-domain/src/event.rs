@@ -14,6 +14,7 @@ use crate::name::{
     RequestId, SessionId, StreamId, Tag, TeamName, TokenId, TrustId, UpstreamCrateId,
 };
 use crate::package::{FileOrigin, Mark, PackageFile};
+use crate::retention::{QuotaLevel, RetentionRules, RunSummary};
 
 pub use version_change::VersionChange;
 
@@ -34,6 +35,7 @@ pub enum Event {
     Package(PackageEvent),
     Image(ImageEvent),
     Public(PublicEvent),
+    Storage(StorageEvent),
 }
 
 /// An event in the stream of a crate.
@@ -105,6 +107,21 @@ pub enum PackageEvent {
         tag: String,
         version: Option<String>,
     },
+    /// A retention rule has removed the version. It still names its objects. Requires feature level 19, like all events below.
+    VersionRetired {
+        version: String,
+        rule: String,
+        restorable_until_ms: u64,
+    },
+    /// The retired version is back, with its mark and its message.
+    VersionRestored { version: String },
+    /// The removal of the retired version is final.
+    VersionExpired { version: String },
+    /// No rule removes this version, or the manifest with this digest. Without a reason, rules apply to it again.
+    KeepSet {
+        release: String,
+        reason: Option<String>,
+    },
 }
 
 /// Files of one version that were published together.
@@ -168,6 +185,23 @@ pub enum ImageEvent {
         reason: String,
     },
     ManifestUnblocked {
+        digest: ContentDigest,
+    },
+    /// A retention rule has removed the manifest and its tags. It still names its object and its blobs. Requires feature level 19, like all events
+    /// below.
+    ManifestRetired {
+        digest: ContentDigest,
+        tags: Vec<Tag>,
+        rule: String,
+        restorable_until_ms: u64,
+    },
+    /// The retired manifest is back, with those of its tags that no one has set since. A push of a retired manifest also begins with this event.
+    ManifestRestored {
+        digest: ContentDigest,
+        tags: Vec<Tag>,
+    },
+    /// The removal of the retired manifest is final. If an owner makes it final, the event is `ManifestRemoved`.
+    ManifestExpired {
         digest: ContentDigest,
     },
 }
@@ -266,6 +300,30 @@ pub enum AccessEvent {
     },
     /// From now on, only administrators can create packages whose names no namespace contains, if clients would prefer them to public ones.
     NamespacesRequired,
+    /// Limits the space of the team's packages. `None` removes the limit. Requires feature level 19.
+    QuotaSet {
+        team: TeamName,
+        bytes: Option<u64>,
+    },
+}
+
+/// An event in the stream `storage`. Requires feature level 19.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum StorageEvent {
+    /// Replaces all retention rules.
+    RulesApplied {
+        rules: RetentionRules,
+    },
+    RunCompleted {
+        summary: RunSummary,
+    },
+    /// Uploads do not depend on this event. It exists so that webhooks warn once. `quota_bytes` is 0 if the team no longer has a quota.
+    QuotaLevelChanged {
+        team: TeamName,
+        used_bytes: u64,
+        quota_bytes: u64,
+        level: QuotaLevel,
+    },
 }
 
 /// An event in the stream of an identity. Requires feature level 4.
@@ -507,6 +565,12 @@ impl From<PublicEvent> for Event {
     }
 }
 
+impl From<StorageEvent> for Event {
+    fn from(event: StorageEvent) -> Event {
+        Event::Storage(event)
+    }
+}
+
 // Only the functions `in_stream` combine an event with its stream, so that it is always in one of the right kind.
 
 impl CrateEvent {
@@ -582,6 +646,12 @@ impl UseEvent {
 impl AccessEvent {
     pub fn in_stream(self) -> (StreamId, Event) {
         (StreamId::Access, self.into())
+    }
+}
+
+impl StorageEvent {
+    pub fn in_stream(self) -> (StreamId, Event) {
+        (StreamId::Storage, self.into())
     }
 }
 

@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 18] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 19] = [
     FeatureLevel {
         level: 1,
         since: "0.1.0",
@@ -104,6 +104,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 18] = [
         level: 18,
         since: "0.5.0",
         allows: "long lists of denied versions; records of downloads in parts",
+    },
+    FeatureLevel {
+        level: 19,
+        since: "0.5.0",
+        allows: "retention rules, kept and restored versions, and quotas",
     },
 ];
 
@@ -234,6 +239,9 @@ impl Feature {
 
     /// Records of who has downloaded what, in parts. An older node would take them for corrupt, and replace them.
     pub const RECORDS_IN_PARTS: Feature = Feature::at(18, "this needs");
+
+    /// Retention rules, keeps and quotas. An older node would stop at their events, and at the name of the stream `storage`.
+    pub const RETENTION: Feature = Feature::at(19, "retention and quotas need");
 }
 
 impl Feature {

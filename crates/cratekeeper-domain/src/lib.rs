@@ -18,7 +18,9 @@ mod package;
 pub mod page_address;
 mod recall;
 mod rejection;
+mod retention;
 mod search;
+mod size;
 mod state;
 #[cfg(test)]
 mod test_registry;
@@ -32,16 +34,17 @@ pub use access::{
 };
 pub use checksum::Checksum;
 pub use command::{
-    AccessCommand, AccountCommand, BeginJob, Command, CrateCommand, ImageChange, ImageCommand,
-    InstallationCommand, IssueToken, NeighborSearch, NewCluster, OwnershipCommand, PackageChange,
-    PackageCommand, PolicyCommand, PublicCommand, Publish, RecordUses, ReportedVersion,
-    SessionCommand, SignIn, UpstreamCommand, VersionMark,
+    AccessCommand, AccountCommand, BeginJob, Command, CrateCommand, DueRelease, ImageChange,
+    ImageCommand, InstallationCommand, IssueToken, NeighborSearch, NewCluster, OwnershipCommand,
+    PackageChange, PackageCommand, PlanPosition, PolicyCommand, PublicCommand, Publish, RecordUses,
+    ReleaseChange, ReleaseCommand, ReportedVersion, SessionCommand, SignIn, StorageCommand,
+    UpstreamCommand, VersionMark,
 };
 pub use decide::{KnownBuilds, Settings, continue_restored_history, decide, issue_after_restore};
 pub use event::{
     AccessEvent, AccountEvent, Actor, CrateEvent, Event, IdentityEvent, ImageEvent,
     InstallationEvent, OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent, RecordedEvent,
-    SessionEvent, Upload, UpstreamEvent, UseEvent, VersionChange,
+    SessionEvent, StorageEvent, Upload, UpstreamEvent, UseEvent, VersionChange,
 };
 pub use feature_level::{FEATURE_LEVELS, FIRST_LEVEL, Feature, FeatureLevel, NEWEST_LEVEL};
 pub use format::{
@@ -82,23 +85,28 @@ pub use recall::{
     ReleaseContent, Releases, Suspect, judge_releases,
 };
 pub use rejection::{Rejection, RejectionKind, reject_versions, shown};
+pub use retention::{
+    Keep, QuotaLevel, RetentionRule, RetentionRules, Retirement, RuleMistake, RuleSummary,
+    RunSummary, VersionSelection,
+};
 pub use search::{
     Closeness, Match, Popularity, SearchFilters, SearchOrder, SearchQuery, SearchedTexts,
     searched_name,
 };
+pub use size::{format_size, parse_size};
 pub use state::{
-    Access, Account, AdmittedNode, Choices, CrateVerdicts, Credential, Fault, FaultyCrate,
-    FaultyDependency, FixParts, ImageNeeds, ImageView, Import, Installation, Krate, ManifestBlock,
-    Neighbors, OwnVersion, Ownership, Package, PackagePart, PackageVersion, Policy, Problem,
-    PublicFile, PublicPackage, PublishedFile, PublishedVersion, ReadingLimit, Session, StoredBlob,
-    StoredManifest, StoredTag, StreamState, Team, Token, TrustedJobs, UpstreamChanges,
-    UpstreamCrate, UpstreamVersion, UsedVersions, VersionTotals, VersionVerdict, View, Visibility,
-    license_fault,
+    Access, Account, AdmittedNode, AppliedRules, Choices, CompletedRun, CrateVerdicts, Credential,
+    Fault, FaultyCrate, FaultyDependency, FixParts, ImageInventory, ImageNeeds, ImageView, Import,
+    Installation, Krate, ManifestBlock, Neighbors, OwnVersion, Ownership, Package, PackagePart,
+    PackageVersion, Policy, Problem, PublicFile, PublicPackage, PublishedFile, PublishedVersion,
+    ReadingLimit, RetiredManifest, Session, Storage, StoredBlob, StoredManifest, StoredTag,
+    StreamState, TaggedManifest, Team, Token, TrustedJobs, UpstreamChanges, UpstreamCrate,
+    UpstreamVersion, UsedVersions, VersionTotals, VersionVerdict, View, Visibility, license_fault,
 };
 pub use state::{
     AttackOutcome, CrateHistory, PolicyHistory, ProjectCost, PublicHistory, Replay, ReplayedAttack,
     ReplayedUpdate, ReplayedVersion, RuleCost, VersionOrigin,
 };
 pub use text_file::{decode_text, is_binary, is_hidden, tidy_pem};
-pub use timestamp::utc_seconds;
+pub use timestamp::{day_of, start_of_day, utc_date, utc_seconds};
 pub use withdrawal::{WithdrawalId, validate_reason};

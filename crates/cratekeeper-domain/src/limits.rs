@@ -286,3 +286,37 @@ pub(crate) fn is_line(text: &str, chars_max: usize) -> bool {
 
 /// Maximum number of versions that one recall is about.
 pub const VERSIONS_PER_RECALL_MAX: usize = 10_000;
+
+/// Maximum number of retention rules. Each is compared with every package.
+pub const RETENTION_RULES_MAX: usize = 100;
+/// Maximum number of patterns of packages in one of them, and of tags. All rules must fit into a message between nodes.
+pub const RETENTION_PATTERNS_MAX: usize = 50;
+pub const RETENTION_PATTERN_BYTES_MAX: usize = 256;
+/// Maximum number of accounts whose downloads are not uses. Each download is compared with all of them.
+pub const IGNORED_ACCOUNTS_MAX: usize = 100;
+/// Number of sets of rules that stay in memory. If the rules change more often within [`NOTICE_DAYS`], nothing is removed.
+pub const RULE_SETS_MAX: usize = 50;
+/// Minimum time without a use before a rule removes something. A weekly build must be enough to keep it.
+pub const UNUSED_DAYS_MIN: u32 = 7;
+/// The same for rules that match more than development builds.
+pub const UNUSED_RELEASE_DAYS_MIN: u32 = 90;
+pub const UNUSED_DAYS_MAX: u32 = 36_500;
+/// A new or stricter rule removes nothing for this long.
+pub const NOTICE_DAYS: u32 = 7;
+/// Pages show what a rule will remove within this time.
+pub const FORECAST_DAYS: u32 = 14;
+/// Minimum time in which owners can restore what a rule has removed.
+pub const RESTORABLE_DAYS_MIN: u32 = 7;
+/// Maximum number of releases that rules remove in one day. It limits the harm of a wrong rule.
+pub const REMOVALS_PER_DAY_MAX: usize = 50_000;
+/// Maximum number of releases that one command retires, restores or expires, and of their tags. The events must fit into a message between nodes.
+pub const RELEASES_PER_COMMAND_MAX: usize = 500;
+pub const RELEASE_TAGS_PER_COMMAND_MAX: usize = 10_000;
+/// Maximum number of kept releases of a package. Each decision about its releases reads all of them.
+pub const KEEPS_MAX: usize = 1_000;
+/// Share of its quota from which a team is warned.
+pub const QUOTA_WARNING_PERCENT: u64 = 80;
+/// A warning ends when the team is this much below its threshold.
+pub const QUOTA_CLEARED_PERCENT: u64 = 5;
+/// Time after the first file of a version in which a full quota still accepts its other files.
+pub const QUOTA_GRACE_MS: u64 = 60 * 60 * 1000;

@@ -12,6 +12,7 @@ mod ownership;
 mod package;
 mod problems;
 mod session;
+mod storage;
 mod stream;
 mod view;
 
@@ -20,7 +21,10 @@ pub use access::visibility::Visibility;
 pub use access::{Access, ReadingLimit, TrustedJobs};
 pub use account::{Account, Token};
 pub use credential::Credential;
-pub use image::{ImageNeeds, ImageView, ManifestBlock, StoredBlob, StoredManifest, StoredTag};
+pub use image::{
+    ImageInventory, ImageNeeds, ImageView, ManifestBlock, RetiredManifest, StoredBlob,
+    StoredManifest, StoredTag, TaggedManifest,
+};
 pub use installation::{AdmittedNode, Installation};
 pub use krate::{Krate, PublishedVersion};
 pub use mirror::crate_verdicts::{CrateVerdicts, VersionVerdict};
@@ -39,5 +43,6 @@ pub use package::{Import, Package, PackagePart, PackageVersion, PublishedFile, V
 pub use problems::choices::{Choices, OwnVersion};
 pub use problems::{Fault, FaultyCrate, FaultyDependency, Problem, license_fault};
 pub use session::Session;
+pub use storage::{AppliedRules, CompletedRun, Storage};
 pub use stream::StreamState;
 pub use view::View;

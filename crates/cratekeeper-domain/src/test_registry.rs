@@ -184,7 +184,12 @@ impl Registry {
         let names = command.dependency_names();
         view.known_crates.retain(|name, _| names.contains(name));
         if let Command::Image(command) = command {
-            view.image = self.images.view(command);
+            view.image = self.images.view(&command.image, &command.needs());
+        }
+        if let Command::Release(command) = command
+            && let Some(image) = command.package.image()
+        {
+            view.image = self.images.view(&image, &command.image_needs());
         }
         let with_state = |it: StreamId| Some((it.clone(), self.view.streams.get(&it)?.clone()));
         let person = command.further_reads(actor, &view);
@@ -265,10 +270,16 @@ fn in_words((stream, event): &(StreamId, Event)) -> String {
         }
         Event::Package(event) => format!("{stream} {event:?}"),
         Event::Image(event) => format!("{stream} {}", image_in_words(event)),
+        Event::Storage(event) => {
+            let words = format!("{stream} {event:?}");
+            words.split(" {").next().unwrap().to_owned()
+        }
     }
 }
 
 fn image_in_words(event: &ImageEvent) -> String {
+    let listed =
+        |tags: &[crate::Tag]| Vec::from_iter(tags.iter().map(crate::Tag::as_str)).join(" ");
     let start = |digest: &ContentDigest| hex::encode(&digest.as_bytes()[..2]);
     match event {
         ImageEvent::BlobAdded { digest, .. } => format!("BlobAdded {}", start(digest)),
@@ -286,6 +297,13 @@ fn image_in_words(event: &ImageEvent) -> String {
             format!("ManifestBlocked {} {reason}", start(digest))
         }
         ImageEvent::ManifestUnblocked { digest } => format!("ManifestUnblocked {}", start(digest)),
+        ImageEvent::ManifestRetired { digest, tags, .. } => {
+            format!("ManifestRetired {} [{}]", start(digest), listed(tags))
+        }
+        ImageEvent::ManifestRestored { digest, tags } => {
+            format!("ManifestRestored {} [{}]", start(digest), listed(tags))
+        }
+        ImageEvent::ManifestExpired { digest } => format!("ManifestExpired {}", start(digest)),
     }
 }
 

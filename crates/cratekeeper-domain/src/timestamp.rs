@@ -1,7 +1,26 @@
-//! Times as text, in the format of RFC 3339.
+//! Times as days, and as text in the format of RFC 3339.
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
+
+use crate::limits::DAY_MS;
+
+/// Returns the day of a time: the number of whole days since 1970, in UTC.
+pub fn day_of(time_ms: u64) -> u32 {
+    u32::try_from(time_ms / DAY_MS).unwrap_or(u32::MAX)
+}
+
+/// Returns the time at which a day begins, in milliseconds.
+pub fn start_of_day(day: u32) -> u64 {
+    u64::from(day) * DAY_MS
+}
+
+/// Formats a time like `2026-11-21`.
+pub fn utc_date(time_ms: u64) -> String {
+    let mut text = utc_seconds(time_ms);
+    text.truncate("2026-11-21".len());
+    text
+}
 
 /// Formats a time like `2026-11-21T12:00:00Z`, the only format that cargo accepts. Times after the year 9999 become the last second
 /// of that year.

@@ -4,6 +4,7 @@ mod access;
 mod image;
 mod package;
 mod public;
+mod retention;
 mod session;
 
 use bytes::Bytes;
@@ -54,6 +55,8 @@ fn to_oneof(command: &Command) -> Oneof {
         Command::Image(command) => image::to_oneof(command),
         Command::Package(command) => package::to_oneof(command),
         Command::Public(command) => public::to_oneof(command),
+        Command::Release(command) => retention::release_oneof(command),
+        Command::Storage(command) => retention::storage_oneof(command),
     }
 }
 
@@ -319,6 +322,11 @@ fn from_oneof(command: Oneof) -> Result<Command, DecodeError> {
         Oneof::AcceptPublicFile(accept) => public::accept_file(accept)?.into(),
         Oneof::CleanPublicFiles(clean) => public::clean_files(clean)?.into(),
         Oneof::RecordPublicReports(record) => public::record_reports(record)?.into(),
+        Oneof::ChangeReleases(change) => retention::change_releases(change)?.into(),
+        Oneof::SetQuota(set) => access::set_quota(&set)?.into(),
+        Oneof::ApplyRules(rules) => retention::apply_rules(rules)?.into(),
+        Oneof::CompleteRun(run) => retention::complete_run(run).into(),
+        Oneof::ReportQuota(report) => retention::report_quota(&report)?.into(),
     })
 }
 

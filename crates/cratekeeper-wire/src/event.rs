@@ -8,6 +8,7 @@ pub(crate) mod package;
 pub(crate) mod policy;
 pub(crate) mod public;
 mod session;
+pub(crate) mod storage;
 pub(crate) mod upstream;
 mod uses;
 
@@ -52,6 +53,7 @@ pub fn encode_event(event: &Event) -> EncodedEvent {
         Event::Package(event) => package::encode(event),
         Event::Image(event) => image::encode(event),
         Event::Public(event) => public::encode(event),
+        Event::Storage(event) => storage::encode(event),
     };
     EncodedEvent {
         kind: EventKind::of(event).name(),
@@ -205,21 +207,12 @@ fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError>
         EventKind::AccountDisabled => account_disabled(payload)?.into(),
         EventKind::AccountEnabled => account_enabled(payload)?.into(),
         EventKind::TokenIssued => token_issued(payload)?.into(),
-        EventKind::TokenRevoked => {
-            let token = TokenId::parse(&pb::TokenRevoked::decode(payload)?.token)?;
-            AccountEvent::TokenRevoked { token }.into()
-        }
+        EventKind::TokenRevoked => token_revoked(payload)?.into(),
         EventKind::ClusterFounded => cluster_founded(payload)?.into(),
         EventKind::NodeAdmitted => node_admitted(payload)?.into(),
-        EventKind::FeatureLevelRaised => {
-            let level = pb::FeatureLevelRaised::decode(payload)?.level;
-            InstallationEvent::FeatureLevelRaised { level }.into()
-        }
+        EventKind::FeatureLevelRaised => feature_level_raised(payload)?.into(),
         EventKind::HistoryRestored => history_restored(payload)?.into(),
-        EventKind::NodeRemoved => {
-            let node = pb::NodeRemoved::decode(payload)?.node;
-            InstallationEvent::NodeRemoved { node }.into()
-        }
+        EventKind::NodeRemoved => node_removed(payload)?.into(),
         EventKind::IndexRead => upstream::index_read(payload)?.into(),
         EventKind::ChecksumChanged => upstream::checksum_changed(payload)?.into(),
         EventKind::ChecksumAccepted => upstream::checksum_accepted(payload)?.into(),
@@ -272,6 +265,17 @@ fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError>
         EventKind::PublicVersionReported => public::version_reported(payload)?.into(),
         EventKind::ManifestBlocked => image::manifest_blocked(payload)?.into(),
         EventKind::ManifestUnblocked => image::manifest_unblocked(payload)?.into(),
+        EventKind::VersionRetired => package::version_retired(payload)?.into(),
+        EventKind::VersionRestored => package::version_restored(payload)?.into(),
+        EventKind::VersionExpired => package::version_expired(payload)?.into(),
+        EventKind::KeepSet => package::keep_set(payload)?.into(),
+        EventKind::ManifestRetired => image::manifest_retired(payload)?.into(),
+        EventKind::ManifestRestored => image::manifest_restored(payload)?.into(),
+        EventKind::ManifestExpired => image::manifest_expired(payload)?.into(),
+        EventKind::QuotaSet => access::quota_set(payload)?.into(),
+        EventKind::RulesApplied => storage::rules_applied(payload)?.into(),
+        EventKind::RunCompleted => storage::run_completed(payload)?.into(),
+        EventKind::QuotaLevelChanged => storage::quota_level_changed(payload)?.into(),
     })
 }
 
@@ -357,6 +361,21 @@ fn role_changed(payload: &[u8]) -> Result<AccountEvent, DecodeError> {
 fn sessions_ended(payload: &[u8]) -> Result<AccountEvent, DecodeError> {
     pb::SessionsEnded::decode(payload)?;
     Ok(AccountEvent::SessionsEnded)
+}
+
+fn token_revoked(payload: &[u8]) -> Result<AccountEvent, DecodeError> {
+    let token = TokenId::parse(&pb::TokenRevoked::decode(payload)?.token)?;
+    Ok(AccountEvent::TokenRevoked { token })
+}
+
+fn feature_level_raised(payload: &[u8]) -> Result<InstallationEvent, DecodeError> {
+    let level = pb::FeatureLevelRaised::decode(payload)?.level;
+    Ok(InstallationEvent::FeatureLevelRaised { level })
+}
+
+fn node_removed(payload: &[u8]) -> Result<InstallationEvent, DecodeError> {
+    let node = pb::NodeRemoved::decode(payload)?.node;
+    Ok(InstallationEvent::NodeRemoved { node })
 }
 
 fn cluster_founded(payload: &[u8]) -> Result<InstallationEvent, DecodeError> {

@@ -2,7 +2,8 @@
 
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, CrateEvent, Event, IdentityEvent, ImageEvent, InstallationEvent,
-    OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent, SessionEvent, UpstreamEvent, UseEvent,
+    OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent, SessionEvent, StorageEvent,
+    UpstreamEvent, UseEvent,
 };
 
 /// Defines [`EventKind`]. The compiler rejects a list that lacks an event.
@@ -150,5 +151,24 @@ event_kinds! {
     Image(ImageEvent) {
         ManifestBlocked = "manifest_blocked",
         ManifestUnblocked = "manifest_unblocked",
+    }
+    Package(PackageEvent) {
+        VersionRetired = "version_retired",
+        VersionRestored = "version_restored",
+        VersionExpired = "version_expired",
+        KeepSet = "keep_set",
+    }
+    Image(ImageEvent) {
+        ManifestRetired = "manifest_retired",
+        ManifestRestored = "manifest_restored",
+        ManifestExpired = "manifest_expired",
+    }
+    Access(AccessEvent) {
+        QuotaSet = "quota_set",
+    }
+    Storage(StorageEvent) {
+        RulesApplied = "rules_applied",
+        RunCompleted = "run_completed",
+        QuotaLevelChanged = "quota_level_changed",
     }
 }

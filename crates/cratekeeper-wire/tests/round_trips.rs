@@ -6,12 +6,13 @@ use std::collections::BTreeMap;
 
 use cratekeeper_domain::{
     AccessCommand, AccountCommand, BeginJob, Checksum, Command, ContentDigest, CrateCommand,
-    CrateEvent, Dependency, DependencyKind, Event, IdentityHash, ImageChange, ImageManifest,
-    ImageName, ImportedVersion, InstallationCommand, IssueToken, ManifestType, Mark, NameOwner,
-    NewCluster, ObjectId, Owner, OwnershipCommand, PackageChange, PackageId, PackedLines, Pattern,
-    PolicyCommand, PolicyEvent, PublicCommand, PublicId, Publish, RecordUses, Rejection,
-    RejectionKind, ReportedVersion, Role, Scope, SessionCommand, SessionId, SignIn, TokenHash,
-    UnusedFile, UpstreamCommand, UpstreamCrateId, UsedFile, UsedVersion, VersionFacts,
+    CrateEvent, Dependency, DependencyKind, DueRelease, Event, IdentityHash, ImageChange,
+    ImageManifest, ImageName, ImportedVersion, InstallationCommand, IssueToken, ManifestType, Mark,
+    NameOwner, NewCluster, ObjectId, Owner, OwnershipCommand, PackageChange, PackageId,
+    PackedLines, Pattern, PlanPosition, PolicyCommand, PolicyEvent, PublicCommand, PublicId,
+    Publish, QuotaLevel, RecordUses, Rejection, RejectionKind, ReleaseChange, ReportedVersion,
+    Role, Scope, SessionCommand, SessionId, SignIn, StorageCommand, TokenHash, UnusedFile,
+    UpstreamCommand, UpstreamCrateId, UsedFile, UsedVersion, VersionFacts,
 };
 use cratekeeper_wire::{
     EventKind, decode_command, decode_event, decode_image_manifest, decode_rejection,
@@ -437,8 +438,61 @@ fn every_command_about_access_survives_encoding() {
             patterns: vec![crates()],
         },
         AccessCommand::RequireNamespaces,
+        AccessCommand::SetQuota {
+            team: team(),
+            bytes: Some(1),
+        },
+        AccessCommand::SetQuota {
+            team: team(),
+            bytes: None,
+        },
     ] {
         survives(command);
+    }
+}
+
+#[test]
+fn every_command_about_retention_survives_encoding() {
+    let release = || "1.0.0".to_owned();
+    let seen = PlanPosition {
+        package: 1,
+        image: 2,
+        rules: 3,
+    };
+    for change in [
+        ReleaseChange::Retire {
+            releases: vec![DueRelease {
+                release: release(),
+                rule: "commits".to_owned(),
+            }],
+            restorable_days: 30,
+            seen,
+        },
+        ReleaseChange::Expire {
+            releases: vec![release()],
+            seen,
+        },
+        ReleaseChange::Restore {
+            releases: vec![release()],
+        },
+        ReleaseChange::Keep {
+            release: release(),
+            reason: Some("runs at a customer".to_owned()),
+        },
+    ] {
+        survives(change.of(PackageId::parse("npm:@acme/ui").expect("an ID")));
+    }
+
+    let (rules, summary) = (samples::retention::rules(), samples::retention::summary());
+    survives(StorageCommand::ApplyRules { rules });
+    survives(StorageCommand::CompleteRun { summary });
+    for level in [QuotaLevel::Normal, QuotaLevel::Warning, QuotaLevel::Full] {
+        survives(StorageCommand::ReportQuota {
+            team: team(),
+            used_bytes: 1,
+            quota_bytes: 2,
+            level,
+        });
     }
 }
 

@@ -38,7 +38,7 @@ impl Cluster {
         }
     }
 
-    /// Returns the objects of images, of the files of versions that are not removed, of current documentation, and of public files, in order. `None`
+    /// Returns the objects of images, of the files of versions that exist or can be restored, of current documentation, and of public files, in order. `None`
     /// while this node still adds missing rows. Looks at all of them, so it blocks for a while.
     pub fn named_objects(&self) -> Result<Option<Vec<ObjectId>>, ReadError> {
         self.must_have_caught_up()?;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use cratekeeper_domain::{
     Actor, CanonicalName, Command, CrateName, Credential, Event, Feature, ImageCommand, ImageView,
-    InstallationCommand, NeighborSearch, Rejection, StreamId, View, Visibility, decide,
+    InstallationCommand, NeighborSearch, Rejection, ReleaseCommand, StreamId, View, Visibility,
+    decide,
 };
 
 use crate::api::{ExecuteError, Request};
@@ -88,6 +89,9 @@ impl Node {
             let package = self.state.package(id, &command.needs()).map_err(storage)?;
             seen.view.streams.insert(id.stream(), package.state);
         }
+        if let Command::Release(command) = &request.command {
+            self.add_releases(command, &mut seen).map_err(storage)?;
+        }
         let search = NeighborSearch::of(&request.command, &request.actor, &seen.view);
         if let Some(search) = search {
             let found = neighbors::find(&self.state, &search).map_err(storage)?;
@@ -97,6 +101,26 @@ impl Node {
             seen.view.neighbors = found;
         }
         Ok(seen)
+    }
+
+    /// Adds the rows that a command about releases reads. The positions of their streams must have been read before.
+    fn add_releases(
+        &self,
+        command: &ReleaseCommand,
+        seen: &mut DecisionInput,
+    ) -> Result<(), StorageError> {
+        let id = &command.package;
+        let package = self.state.package(id, &command.needs())?;
+        seen.view.streams.insert(id.stream(), package.state);
+
+        if let Some(image) = id.image() {
+            seen.view.image =
+                image_queries::view(&self.state.live(), &image, &command.image_needs())?;
+            let stream = StreamId::Image(image);
+            let read = seen.reads.iter().find(|(it, _)| *it == stream);
+            seen.view.image.position = read.map_or(0, |(_, position)| *position);
+        }
+        Ok(())
     }
 
     /// Returns the dependencies that exist and that the author can see. A hidden one must look like one that does not exist.

@@ -214,6 +214,7 @@ fn project(
             | StreamId::Policy
             | StreamId::Use(..)
             | StreamId::Access
+            | StreamId::Storage
             | StreamId::Identity(_)
             | StreamId::Package(_),
             _,

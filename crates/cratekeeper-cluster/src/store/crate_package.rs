@@ -63,6 +63,6 @@ fn version_of(krate: &Krate, row: &VersionRow) -> Result<PackageVersion, Storage
             (false, false) => Mark::Usable,
         },
         message: folded.and_then(|it| it.removal.clone()).unwrap_or_default(),
-        facts_bytes: 0,
+        ..PackageVersion::default()
     })
 }

@@ -40,11 +40,13 @@ pub(crate) enum Family {
     /// `state.v1.ImageManifestRow` · `image-referrer` ‖ 0 ‖ image ‖ 0 ‖ digest of a subject ‖ 0 ‖ digest of a manifest about it → nothing ·
     /// `image-blob` ‖ 0 ‖ digest ‖ 0 ‖ image → `state.v1.ImageBlobRow` · `image-missing` ‖ 0 ‖ image ‖ 0 ‖ digest of a manifest that indexes
     /// name, and that the image lacks → `state.v1.ImageManifestRow` with only their number · `image-block` ‖ 0 ‖ digest ‖ 0 ‖ image ‖ 0 ‖
-    /// digest of what was blocked: this manifest, or an index that names it → `state.v1.ImageBlockRow`.
+    /// digest of what was blocked: this manifest, or an index that names it → `state.v1.ImageBlockRow` · `image-retired` ‖ 0 ‖ image ‖ 0 ‖
+    /// digest → `state.v1.ImageRetiredRow`, while it can be restored · `image-expired` ‖ 0 ‖ image ‖ 0 ‖ digest → the same, afterwards.
     ///
     /// `package` → sequence of the newest event that these rows include · `package` ‖ 0 ‖ ID → `state.v1.PackageRow`, not for crates ·
     /// `package-version` ‖ 0 ‖ ID ‖ 0 ‖ numbers that equal versions share ‖ 0 ‖ version → `state.v1.PackageReleaseRow` · `package-file` ‖ 0 ‖
-    /// ID ‖ 0 ‖ version ‖ 0 ‖ name → `state.v1.PackageFileRow` · `package-file-name` ‖ 0 ‖ ID ‖ 0 ‖ name ‖ 0 ‖ version → nothing, not for Maven.
+    /// ID ‖ 0 ‖ version ‖ 0 ‖ name → `state.v1.PackageFileRow` · `package-file-name` ‖ 0 ‖ ID ‖ 0 ‖ name ‖ 0 ‖ version → nothing, not for Maven ·
+    /// `package-keep` ‖ 0 ‖ ID ‖ 0 ‖ version or digest → `state.v1.KeepRow` · `package-retired` ‖ 0 ‖ ID ‖ 0 ‖ version → nothing, while it can be restored.
     ///
     /// `public-file` ‖ 0 ‖ stored ID of a public package ‖ 0 ‖ name → `state.v1.PublicFileRow` · `public-removed` ‖ 0 ‖ stored ID ‖ 0 ‖ version →
     /// nothing · `public-reported` ‖ 0 ‖ stored ID ‖ 0 ‖ version → IDs of advisories, one in each line. See `public_rows.rs`.
@@ -166,6 +168,8 @@ pub(crate) const META_ADMINISTRATORS: &[u8] = b"administrator";
 pub(crate) const PROJECT_RELEASES: &str = "project-release";
 pub(crate) const IMAGE_BLOBS: &str = "image-blob";
 pub(crate) const IMAGE_MANIFESTS: &str = "image-manifest";
+pub(crate) const IMAGE_RETIRED: &str = "image-retired";
+pub(crate) const PACKAGE_RETIRED: &str = "package-retired";
 pub(crate) const PACKAGE_VERSIONS: &str = "package-version";
 pub(crate) const PACKAGE_FILES: &str = "package-file";
 pub(crate) const PUBLIC_FILES: &str = "public-file";
@@ -214,6 +218,16 @@ pub(crate) fn image_manifest(image: &ImageName, digest: impl Display) -> Vec<u8>
     named(IMAGE_MANIFESTS, &format!("{image}\0{digest}"))
 }
 
+/// Key in [`Family::Meta`]. With an empty `digest`, it is the prefix of all these keys of one image.
+pub(crate) fn image_retired(image: &ImageName, digest: impl Display) -> Vec<u8> {
+    named(IMAGE_RETIRED, &format!("{image}\0{digest}"))
+}
+
+/// Key in [`Family::Meta`].
+pub(crate) fn image_expired(image: &ImageName, digest: &ContentDigest) -> Vec<u8> {
+    named("image-expired", &format!("{image}\0{digest}"))
+}
+
 /// Key in [`Family::Meta`].
 pub(crate) fn image_missing(image: &ImageName, manifest: &ContentDigest) -> Vec<u8> {
     named("image-missing", &format!("{image}\0{manifest}"))
@@ -259,6 +273,16 @@ pub(crate) fn package_version(package: &PackageId, version: &str) -> Vec<u8> {
     let mut key = package_versions_with(package, &numbers);
     key.extend_from_slice(version.as_bytes());
     key
+}
+
+/// Key in [`Family::Meta`]. With an empty `release`, it is the prefix of all these keys of one package.
+pub(crate) fn package_keep(package: &PackageId, release: &str) -> Vec<u8> {
+    named("package-keep", &format!("{package}\0{release}"))
+}
+
+/// Key in [`Family::Meta`].
+pub(crate) fn package_retired(package: &PackageId, version: &str) -> Vec<u8> {
+    named(PACKAGE_RETIRED, &format!("{package}\0{version}"))
 }
 
 /// Prefix of the keys of all versions of a package.

@@ -107,6 +107,7 @@ fn the_encoding_of_rows_about_packages_never_changes() {
             hidden: true,
             description: "Buttons".to_owned(),
             published_at_ms: None,
+            hidden_if_restored: None,
         },
     );
 }
@@ -137,6 +138,7 @@ fn the_encoding_of_rows_about_images_never_changes() {
         object: vec![2; 16].into(),
         sequence: 300,
         indexes: 3,
+        restored_at_ms: None,
     };
     check("image-manifest", &manifest);
     let blob = ImageBlobRow {
@@ -175,6 +177,7 @@ fn the_encoding_of_rows_of_packages_never_changes() {
             name: build.to_owned(),
             uploads: vec![300, 301],
         }],
+        ..PackageReleaseRow::default()
     };
     check("package-release", &release);
     let jar = PackageFile {

@@ -2,11 +2,11 @@
 //! manifest is removed.
 
 use cratekeeper_domain::{ContentDigest, Event, ImageEvent, ImageName, ManifestBlock};
-use cratekeeper_wire::pb::state::{ImageBlockRow, ImageManifestRow};
+use cratekeeper_wire::pb::state::{ImageBlockRow, ImageManifestRow, ImageRetiredRow};
 
 use super::database::Database;
 use super::error::StorageError;
-use super::families::{Family, image_block, image_blocks, image_manifest};
+use super::families::{Family, image_block, image_blocks, image_manifest, image_retired};
 use super::image_queries::fields;
 use super::image_rows::{existing, pushed, put};
 use super::queries::event;
@@ -19,10 +19,15 @@ pub(super) fn add_block(
     digest: &ContentDigest,
     sequence: u64,
 ) -> Result<(), StorageError> {
-    let manifest: ImageManifestRow = existing(staged, &image_manifest(image, digest))?;
+    let retired: Option<ImageRetiredRow> =
+        staged.get_message(Family::Meta, &image_retired(image, digest))?;
+    let push_sequence = match retired {
+        Some(retired) => retired.sequence,
+        None => existing::<ImageManifestRow>(staged, &image_manifest(image, digest))?.sequence,
+    };
     let row = ImageBlockRow {
         sequence,
-        push_sequence: manifest.sequence,
+        push_sequence,
     };
     for key in keys(staged, image, row)? {
         put(staged, &key, &row);

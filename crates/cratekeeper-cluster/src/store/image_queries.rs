@@ -18,6 +18,7 @@ use super::families::{
     image_tag_order, image_tagged, prefix,
 };
 use super::image_blocks::block;
+use super::retired_manifests::add_releases;
 use super::values::{decode, stored, unless_empty};
 
 /// Returns the rows that a decision needs, except for those of other images, which the caller may not be able to see.
@@ -59,6 +60,7 @@ pub(crate) fn view(
     if needs.pushed.is_some() {
         view.replaced = kinds(database, image, &view.tags)?;
     }
+    add_releases(database, image, needs, &mut view)?;
     Ok(view)
 }
 
@@ -83,16 +85,17 @@ pub(crate) fn tag(
     tag: &Tag,
 ) -> Result<Option<StoredTag>, StorageError> {
     let row: Option<ImageTagRow> = database.get_message(Family::Meta, &image_tag(image, tag))?;
-    let stored = row.map(|row| {
-        Ok(StoredTag {
-            digest: digest_of(&row.digest)?,
-            set_at_ms: row.set_at_ms,
-            set_by: unless_empty(&row.set_by, Login::parse)?,
-            set_in: unless_empty(&row.set_in, SessionId::parse)?,
-            removed: row.removed,
-        })
-    });
-    stored.transpose()
+    row.as_ref().map(stored_tag).transpose()
+}
+
+pub(super) fn stored_tag(row: &ImageTagRow) -> Result<StoredTag, StorageError> {
+    Ok(StoredTag {
+        digest: digest_of(&row.digest)?,
+        set_at_ms: row.set_at_ms,
+        set_by: unless_empty(&row.set_by, Login::parse)?,
+        set_in: unless_empty(&row.set_in, SessionId::parse)?,
+        removed: row.removed,
+    })
 }
 
 /// Returns the tags that exist, in order and after `after`.
@@ -205,6 +208,7 @@ pub(super) fn with_push(
             indexes: row.indexes,
             pushed_at_ms: push.time_ms,
             pushed_by: push.actor.login,
+            restored_at_ms: row.restored_at_ms,
         }),
         _ => Err(StorageError::Damaged(format!(
             "event {} is not the push of a manifest",

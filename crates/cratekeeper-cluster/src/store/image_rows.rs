@@ -4,19 +4,23 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use cratekeeper_domain::{ContentDigest, ImageEvent, ImageManifest, ImageName, ObjectId, Tag};
-use cratekeeper_wire::pb::state::{ImageBlobRow, ImageManifestRow, ImageTagRow};
+use cratekeeper_domain::{
+    ContentDigest, ImageEvent, ImageManifest, ImageName, Mark, ObjectId, Retirement, Tag,
+};
+use cratekeeper_wire::pb::state::{ImageBlobRow, ImageManifestRow, ImageRetiredRow, ImageTagRow};
 use prost::Message;
 
 use super::append::Place;
 use super::error::StorageError;
 use super::families::{
-    Family, image_blob, image_manifest, image_missing, image_referrer, image_tag, image_tagged,
+    Family, image_blob, image_expired, image_manifest, image_missing, image_referrer,
+    image_retired, image_tag, image_tagged,
 };
 use super::image_blocks::{add_block, remove_block};
 use super::image_queries::{digest_of, with_push};
+use super::package_values::retirement_row;
 use super::staged::StagedWrites;
-use super::tag_order::{add_tag, take_tag};
+use super::tag_order::{add_tag, insert_tag, take_tag};
 
 pub(super) fn project_image(
     staged: &mut StagedWrites<'_>,
@@ -43,13 +47,29 @@ pub(super) fn project_image(
         }
         ImageEvent::ManifestPushed { manifest } => push_manifest(staged, image, manifest, place),
         ImageEvent::TagSet { tag, digest } => set_tag(staged, image, tag, digest, place),
-        ImageEvent::TagRemoved { tag, .. } => {
-            let key = image_tag(image, tag);
-            let row: ImageTagRow = existing(staged, &key)?;
-            detach(staged, image, tag, &row)?;
-            let removed = true;
-            put(staged, &key, &ImageTagRow { removed, ..row });
-            Ok(())
+        ImageEvent::TagRemoved { tag, digest } => remove_tag(staged, image, tag, digest),
+        ImageEvent::ManifestRetired {
+            digest,
+            tags,
+            rule,
+            restorable_until_ms,
+        } => {
+            let retirement = Retirement {
+                rule: rule.clone(),
+                retired_at_ms: place.time_ms,
+                restorable_until_ms: *restorable_until_ms,
+                mark: Mark::Usable,
+                message: String::new(),
+            };
+            retire_manifest(staged, image, digest, tags, &retirement)
+        }
+        ImageEvent::ManifestRestored { digest, tags } => {
+            restore_manifest(staged, image, digest, tags, place)
+        }
+        ImageEvent::ManifestExpired { digest } => {
+            let (row, manifest) = take_retired(staged, image, digest)?;
+            put(staged, &image_expired(image, digest), &row);
+            count_blobs(staged, image, &manifest, place, -1)
         }
         ImageEvent::ManifestRemoved { digest } => remove_manifest(staged, image, digest, place),
         ImageEvent::ManifestBlocked { digest, .. } => {
@@ -84,6 +104,7 @@ fn push_manifest(
     let row = ImageManifestRow {
         object: id_bytes(&manifest.object),
         sequence: place.sequence,
+        restored_at_ms: known.as_ref().and_then(|known| known.restored_at_ms),
         indexes: match known {
             Some(known) => known.indexes,
             None => take_missing(staged, image, &manifest.digest)?,
@@ -99,7 +120,12 @@ fn push_manifest(
         index_blobs: &manifest.index_blobs - &index_blobs,
         ..manifest.clone()
     };
-    count_parts(staged, image, &added, place, |count| count.checked_add(1))
+    let expired = image_expired(image, &manifest.digest);
+    if staged.get(Family::Meta, &expired)?.is_some() {
+        staged.delete(Family::Meta, &expired);
+    }
+    count_platforms(staged, image, &added, 1)?;
+    count_blobs(staged, image, &added, place, 1)
 }
 
 /// Returns how many indexes name a manifest that the image lacks, and removes the row with this number.
@@ -131,6 +157,19 @@ fn remove_manifest(
     digest: &ContentDigest,
     place: &Place<'_>,
 ) -> Result<(), StorageError> {
+    let manifest = match staged.get(Family::Meta, &image_retired(image, digest))? {
+        Some(_) => take_retired(staged, image, digest)?.1,
+        None => take_manifest(staged, image, digest)?.1,
+    };
+    count_blobs(staged, image, &manifest, place, -1)
+}
+
+/// Removes the rows through which clients find a manifest. Its blobs still count it.
+fn take_manifest(
+    staged: &mut StagedWrites<'_>,
+    image: &ImageName,
+    digest: &ContentDigest,
+) -> Result<(ImageManifestRow, ImageManifest), StorageError> {
     let key = image_manifest(image, digest);
     let row: ImageManifestRow = existing(staged, &key)?;
     staged.delete(Family::Meta, &key);
@@ -138,44 +177,151 @@ fn remove_manifest(
     if let Some(subject) = &manifest.subject {
         staged.delete(Family::Meta, &image_referrer(image, subject, digest));
     }
-    count_parts(staged, image, &manifest, place, |count| {
-        count.checked_sub(1)
-    })
+    count_platforms(staged, image, &manifest, -1)?;
+    Ok((row, manifest))
 }
 
-/// Changes the number of manifests that name each part of this one.
-fn count_parts(
+fn retire_manifest(
+    staged: &mut StagedWrites<'_>,
+    image: &ImageName,
+    digest: &ContentDigest,
+    tags: &[Tag],
+    retirement: &Retirement,
+) -> Result<(), StorageError> {
+    for tag in tags {
+        remove_tag(staged, image, tag, digest)?;
+    }
+    let (row, manifest) = take_manifest(staged, image, digest)?;
+    // Its indexes follow in the same command.
+    if row.indexes > 0 {
+        let waiting = ImageManifestRow {
+            indexes: row.indexes,
+            ..ImageManifestRow::default()
+        };
+        put(staged, &image_missing(image, digest), &waiting);
+    }
+
+    let mut missing = Vec::new();
+    for part in manifest.manifests() {
+        if staged
+            .get(Family::Meta, &image_manifest(image, part))?
+            .is_none()
+            && staged
+                .get(Family::Meta, &image_retired(image, part))?
+                .is_none()
+        {
+            missing.push(Bytes::copy_from_slice(part.as_bytes()));
+        }
+    }
+    let retired = ImageRetiredRow {
+        object: row.object,
+        sequence: row.sequence,
+        retirement: Some(retirement_row(retirement)),
+        tags: tags.iter().map(Tag::to_string).collect(),
+        missing,
+    };
+    put(staged, &image_retired(image, digest), &retired);
+    Ok(())
+}
+
+fn restore_manifest(
+    staged: &mut StagedWrites<'_>,
+    image: &ImageName,
+    digest: &ContentDigest,
+    tags: &[Tag],
+    place: &Place<'_>,
+) -> Result<(), StorageError> {
+    let (retired, manifest) = take_retired(staged, image, digest)?;
+    let row = ImageManifestRow {
+        object: retired.object,
+        sequence: retired.sequence,
+        indexes: take_missing(staged, image, digest)?,
+        restored_at_ms: Some(place.time_ms),
+    };
+    put(staged, &image_manifest(image, digest), &row);
+    if let Some(subject) = &manifest.subject {
+        staged.put(
+            Family::Meta,
+            &image_referrer(image, subject, digest),
+            Vec::new(),
+        );
+    }
+
+    for tag in tags {
+        let key = image_tag(image, tag);
+        let mut known: ImageTagRow = existing(staged, &key)?;
+        known.removed = false;
+        put(staged, &key, &known);
+        staged.put(Family::Meta, &image_tagged(image, digest, tag), Vec::new());
+        insert_tag(staged, image, tag, known.set_at_ms)?;
+    }
+    count_platforms(staged, image, &manifest, 1)
+}
+
+fn take_retired(
+    staged: &mut StagedWrites<'_>,
+    image: &ImageName,
+    digest: &ContentDigest,
+) -> Result<(ImageRetiredRow, ImageManifest), StorageError> {
+    let key = image_retired(image, digest);
+    let row: ImageRetiredRow = existing(staged, &key)?;
+    staged.delete(Family::Meta, &key);
+    let push = ImageManifestRow {
+        sequence: row.sequence,
+        ..ImageManifestRow::default()
+    };
+    Ok((row, pushed(staged, &push)?))
+}
+
+fn counted(
+    count: u64,
+    change: i64,
+    image: &ImageName,
+    part: &ContentDigest,
+) -> Result<u64, StorageError> {
+    let wrong = || StorageError::Damaged(format!("a count of {part} in the image {image}"));
+    count.checked_add_signed(change).ok_or_else(wrong)
+}
+
+/// Changes the number of indexes that name each platform of this one.
+fn count_platforms(
     staged: &mut StagedWrites<'_>,
     image: &ImageName,
     manifest: &ImageManifest,
-    place: &Place<'_>,
-    change: impl Fn(u64) -> Option<u64>,
+    change: i64,
 ) -> Result<(), StorageError> {
-    let changed = |count, part: &ContentDigest| {
-        let wrong = || StorageError::Damaged(format!("a count of {part} in the image {image}"));
-        change(count).ok_or_else(wrong)
-    };
     for part in manifest.manifests() {
         let key = image_manifest(image, part);
         let known: Option<ImageManifestRow> = staged.get_message(Family::Meta, &key)?;
         if let Some(mut row) = known {
-            row.indexes = changed(row.indexes, part)?;
+            row.indexes = counted(row.indexes, change, image, part)?;
             put(staged, &key, &row);
             continue;
         }
         // Someone may push this platform later. Then it must stay as long as the index.
         let row = ImageManifestRow {
-            indexes: changed(take_missing(staged, image, part)?, part)?,
+            indexes: counted(take_missing(staged, image, part)?, change, image, part)?,
             ..ImageManifestRow::default()
         };
         if row.indexes > 0 {
             put(staged, &image_missing(image, part), &row);
         }
     }
+    Ok(())
+}
+
+/// Changes the number of manifests that name each blob of this one.
+fn count_blobs(
+    staged: &mut StagedWrites<'_>,
+    image: &ImageName,
+    manifest: &ImageManifest,
+    place: &Place<'_>,
+    change: i64,
+) -> Result<(), StorageError> {
     for part in manifest.blobs() {
         let key = image_blob(part, image);
         let mut row: ImageBlobRow = existing(staged, &key)?;
-        row.manifests = changed(row.manifests, part)?;
+        row.manifests = counted(row.manifests, change, image, part)?;
         row.unused_since_ms = place.time_ms;
         put(staged, &key, &row);
     }
@@ -204,6 +350,29 @@ fn set_tag(
     put(staged, &key, &row);
     staged.put(Family::Meta, &image_tagged(image, digest, tag), Vec::new());
     add_tag(staged, image, tag)
+}
+
+fn remove_tag(
+    staged: &mut StagedWrites<'_>,
+    image: &ImageName,
+    tag: &Tag,
+    digest: &ContentDigest,
+) -> Result<(), StorageError> {
+    let key = image_tag(image, tag);
+    let row: ImageTagRow = existing(staged, &key)?;
+    if row.removed {
+        // It went with its manifest, and must not return with it.
+        let retired_key = image_retired(image, digest);
+        let mut retired: ImageRetiredRow = existing(staged, &retired_key)?;
+        retired.tags.retain(|it| it != tag.as_str());
+        put(staged, &retired_key, &retired);
+        return Ok(());
+    }
+
+    detach(staged, image, tag, &row)?;
+    let removed = true;
+    put(staged, &key, &ImageTagRow { removed, ..row });
+    Ok(())
 }
 
 /// Removes the rows that only a tag has that exists.

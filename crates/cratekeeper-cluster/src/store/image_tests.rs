@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_domain::{
-    AccountEvent, Actor, Command, ContentDigest, Event, Format, ImageChange, ImageCommand,
-    ImageEvent, ImageManifest, ImageName, Login, ManifestType, NEWEST_LEVEL, ObjectId, Rejection,
-    Role, Scope, SearchOrder, SearchQuery, Settings, StoredBlob, StreamId, Tag, TokenHash, TokenId,
-    View, decide,
+    AccountEvent, Actor, Command, ContentDigest, DueRelease, Event, Format, ImageChange,
+    ImageCommand, ImageEvent, ImageManifest, ImageName, Login, ManifestType, NEWEST_LEVEL,
+    ObjectId, Pattern, PlanPosition, Rejection, ReleaseChange, RetentionRule, RetentionRules, Role,
+    Scope, SearchOrder, SearchQuery, Settings, StorageEvent, StoredBlob, StreamId, Tag, TokenHash,
+    TokenId, VersionSelection, View, decide,
 };
 use proptest::prelude::*;
 
@@ -14,7 +15,7 @@ use super::families::{Family, search_row};
 use super::search::find;
 use super::search_rows::SearchRow;
 use super::test_events::store_events;
-use super::{State, image_queries, rebuild};
+use super::{State, image_queries, inventories, rebuild};
 
 const START_MS: u64 = 1_795_262_400_000;
 const HOUR_MS: u64 = 60 * 60 * 1000;
@@ -79,6 +80,21 @@ impl Leader {
             expires_at_ms: None,
         };
         leader.store(vec![created.in_stream(&login), issued.in_stream(&login)]);
+
+        let rule = RetentionRule {
+            name: "all".to_owned(),
+            packages: vec![Pattern::parse("image:*").expect("a pattern")],
+            versions: VersionSelection::Prereleases,
+            tags: Vec::new(),
+            untagged: true,
+            keep: 1,
+            unused_days: 90,
+        };
+        let rules = RetentionRules {
+            ignore_downloads_by: Vec::new(),
+            rules: vec![rule],
+        };
+        leader.store(vec![StorageEvent::RulesApplied { rules }.in_stream()]);
         leader
     }
 
@@ -104,8 +120,63 @@ impl Leader {
         if let Some((from, digest)) = needs.mounted {
             view.image.mounted = image_queries::blob(&live, from, digest).expect("reads");
         }
-        let command = Command::from(command);
-        for stream in command.reads(&actor) {
+        self.decide(&command.into(), &actor, view)
+    }
+
+    /// Retires, restores or expires those manifests of the image whose numbers are bits of `chosen`, as far as they exist in the right state.
+    fn retain(
+        &self,
+        image: &ImageName,
+        what: u8,
+        chosen: u8,
+    ) -> Result<Vec<ImageEvent>, Rejection> {
+        let live = self.state.live();
+        let found = inventories::image(&live, image)
+            .expect("reads")
+            .expect("complete");
+        let seen = PlanPosition {
+            package: found.package_position,
+            image: found.image_position,
+            rules: 1,
+        };
+        let digests = (0..2 * KINDS)
+            .filter(|bit| chosen & (1 << bit) != 0)
+            .map(|bit| digest(KINDS + bit));
+        let fits = |it: &ContentDigest| match what {
+            0 => found.manifests.contains_key(it),
+            _ => found.retired.contains_key(it),
+        };
+        let releases: Vec<String> = digests.filter(fits).map(|it| it.to_string()).collect();
+        let due = |release| DueRelease {
+            release,
+            rule: "all".to_owned(),
+        };
+        let change = match what {
+            0 => ReleaseChange::Retire {
+                releases: releases.into_iter().map(due).collect(),
+                restorable_days: 0,
+                seen,
+            },
+            1 => ReleaseChange::Restore { releases },
+            _ => ReleaseChange::Expire { releases, seen },
+        };
+
+        let command = change.of(image.id());
+        let mut view = View {
+            image: image_queries::view(&live, image, &command.image_needs()).expect("reads"),
+            ..View::default()
+        };
+        view.image.position = seen.image;
+        self.decide(&command.into(), &Actor::default(), view)
+    }
+
+    fn decide(
+        &self,
+        command: &Command,
+        actor: &Actor,
+        mut view: View,
+    ) -> Result<Vec<ImageEvent>, Rejection> {
+        for stream in command.reads(actor) {
             let folded = self.state.folded(&stream).expect("folds");
             view.streams.insert(stream, folded.state);
         }
@@ -113,7 +184,7 @@ impl Leader {
             missing_platforms: self.missing_platforms,
             ..Settings::default()
         };
-        let events = decide(&command, &actor, &view, &settings, self.now_ms)?;
+        let events = decide(command, actor, &view, &settings, self.now_ms)?;
         let about_image = events.iter().filter_map(|(_, event)| match event {
             Event::Image(event) => Some(event.clone()),
             _ => None,
@@ -141,6 +212,9 @@ struct Model {
     manifests: BTreeMap<ContentDigest, ImageManifest>,
     /// In the order in which they were set.
     tags: Vec<(Tag, ContentDigest)>,
+    /// When each tag was set last.
+    set_ms: BTreeMap<Tag, u64>,
+    retired: BTreeMap<ContentDigest, ImageManifest>,
 }
 
 impl Model {
@@ -154,16 +228,34 @@ impl Model {
             }
             ImageEvent::TagSet { tag, digest } => {
                 self.tags.retain(|(known, _)| *known != tag);
+                self.set_ms.insert(tag.clone(), now_ms);
                 self.tags.push((tag, digest));
             }
             ImageEvent::TagRemoved { tag, digest } => {
                 let known = self.tags.iter().position(|it| *it == (tag.clone(), digest));
-                self.tags
-                    .remove(known.expect("only existing tags are removed"));
+                assert!(known.is_some() || self.retired.contains_key(&digest));
+                self.tags.retain(|(it, _)| *it != tag);
             }
-            ImageEvent::ManifestRemoved { digest } => {
-                let removed = self.manifests.remove(&digest).expect("it exists");
-                for blob in removed.blobs() {
+            ImageEvent::ManifestRetired { digest, .. } => {
+                let manifest = self.manifests.remove(&digest).expect("it exists");
+                self.retired.insert(digest, manifest);
+                self.tags.retain(|(_, named)| *named != digest);
+            }
+            ImageEvent::ManifestRestored { digest, tags } => {
+                let manifest = self.retired.remove(&digest).expect("it is retired");
+                self.manifests.insert(digest, manifest);
+                for tag in tags {
+                    assert!(self.tags.iter().all(|(it, _)| *it != tag), "{tag} is taken");
+                    self.tags.push((tag, digest));
+                }
+                self.tags.sort_by_key(|(tag, _)| self.set_ms[tag]);
+            }
+            ImageEvent::ManifestRemoved { digest } | ImageEvent::ManifestExpired { digest } => {
+                let removed = self
+                    .manifests
+                    .remove(&digest)
+                    .or(self.retired.remove(&digest));
+                for blob in removed.expect("it exists").blobs() {
                     self.blobs.entry(*blob).and_modify(|blob| blob.1 = now_ms);
                 }
             }
@@ -178,7 +270,11 @@ impl Model {
 
     /// Returns how many manifests name this one, or this blob.
     fn times_named(&self, digest: &ContentDigest) -> u64 {
-        let manifests = self.manifests.values();
+        let retired = self
+            .retired
+            .values()
+            .filter(|_| self.blobs.contains_key(digest));
+        let manifests = self.manifests.values().chain(retired);
         let names =
             |it: &&ImageManifest| it.parts.contains(digest) || it.index_blobs.contains(digest);
         manifests.filter(names).count() as u64
@@ -196,7 +292,8 @@ impl Model {
 
     fn objects(&self) -> impl Iterator<Item = ObjectId> {
         let blobs = self.blobs.values().map(|(object, _)| *object);
-        blobs.chain(self.manifests.values().map(|it| it.object))
+        let manifests = self.manifests.values().chain(self.retired.values());
+        blobs.chain(manifests.map(|it| it.object))
     }
 
     fn assert_complete(&self, missing_platforms: bool) {
@@ -205,6 +302,15 @@ impl Model {
             let exists = |part: &ContentDigest| self.manifests.contains_key(part);
             assert!(named.iter().all(exists) || missing_platforms && named.iter().any(exists));
             assert!(blobs.all(|it| self.blobs.contains_key(it)), "{manifest:?}");
+        }
+        for manifest in self.retired.values() {
+            assert!(
+                manifest
+                    .blobs()
+                    .iter()
+                    .all(|it| self.blobs.contains_key(it)),
+                "{manifest:?}"
+            );
         }
         for (tag, digest) in &self.tags {
             assert!(self.manifests.contains_key(digest), "{tag}");
@@ -228,6 +334,14 @@ impl Model {
         let expected = self.manifests.values().cloned();
         let expected = expected.map(|it| (it.clone(), self.times_named(&it.digest)));
         assert!(manifests.eq(expected));
+
+        let inventory = inventories::image(&live, image)
+            .expect("reads")
+            .expect("complete");
+        let retired = inventory.retired.values().map(|it| &it.stored.manifest);
+        assert!(retired.eq(self.retired.values()));
+        let tagged = inventory.manifests.values().flat_map(|it| &it.tags);
+        assert_eq!(tagged.count(), self.tags.len());
 
         let subject = digest(SUBJECT);
         let referrers = image_queries::referrers(&live, image, &subject, None, 100);
@@ -325,7 +439,7 @@ proptest! {
 
     #[test]
     fn rows_of_images_match_the_events(
-        steps in prop::collection::vec((0..2_usize, 0..22_u8, 0..KINDS, 0..5_u64), 100..200),
+        steps in prop::collection::vec((0..2_usize, 0..29_u8, 0..KINDS, 0..5_u64, any::<u8>()), 100..200),
         missing_platforms in any::<bool>(),
     ) {
         let directory = tempfile::tempdir().expect("a directory");
@@ -333,12 +447,16 @@ proptest! {
         leader.missing_platforms = missing_platforms;
         let images = IMAGES.map(image);
         let mut models = [Model::default(), Model::default()];
-        for (place, what, number, hours) in steps {
-            leader.now_ms += hours * HOUR_MS;
-            let change = change(&mut leader, &images[1 - place], what, number);
-            let command = change.of(images[place].clone());
+        for (place, what, number, hours, chosen) in steps {
+            leader.now_ms += if what == 24 { 8 * 24 * HOUR_MS } else { hours * HOUR_MS };
+            let events = if what < 22 {
+                let change = change(&mut leader, &images[1 - place], what, number);
+                leader.execute(change.of(images[place].clone()))
+            } else {
+                leader.retain(&images[place], (what - 22) % 3, chosen)
+            };
             // Many commands are refused, because they need something that is not there.
-            for event in leader.execute(command).unwrap_or_default() {
+            for event in events.unwrap_or_default() {
                 models[place].add(event, leader.now_ms);
             }
             models[place].assert_complete(missing_platforms);

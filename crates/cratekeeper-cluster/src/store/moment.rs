@@ -11,16 +11,36 @@ use super::values::{decode, number};
 pub(super) struct Moment<'a> {
     database: &'a Database,
     snapshot: Snapshot<'a>,
+    fills_cache: bool,
 }
 
 impl<'a> Moment<'a> {
     pub(super) fn now(database: &'a Database) -> Moment<'a> {
         let snapshot = database.raw().snapshot();
-        Moment { database, snapshot }
+        Moment {
+            database,
+            snapshot,
+            fills_cache: true,
+        }
     }
 
-    fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
-        let found = self.snapshot.get_cf(self.database.family(family)?, key);
+    /// For readers of so many rows that these would replace everything in the cache of the database.
+    pub(super) fn uncached(database: &'a Database) -> Moment<'a> {
+        Moment {
+            fills_cache: false,
+            ..Moment::now(database)
+        }
+    }
+
+    fn options(&self) -> ReadOptions {
+        let mut options = ReadOptions::default();
+        options.fill_cache(self.fills_cache);
+        options
+    }
+
+    pub(super) fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
+        let handle = self.database.family(family)?;
+        let found = self.snapshot.get_cf_opt(handle, key, self.options());
         Ok(found.inspect_err(|error| self.database.met().note(error))?)
     }
 
@@ -46,7 +66,7 @@ impl<'a> Moment<'a> {
         prefix: &[u8],
         visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
-        self.visit_with(ReadOptions::default(), family, prefix, visit)
+        self.visit_with(self.options(), family, prefix, visit)
     }
 
     /// Like `visit`, for so many rows that they would replace everything in the cache of the database.

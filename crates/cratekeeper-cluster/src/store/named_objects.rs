@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use cratekeeper_domain::{Mark, ObjectId};
-use cratekeeper_wire::pb::state::{Head, ImageBlobRow, ImageManifestRow, VersionRow};
+use cratekeeper_domain::ObjectId;
+use cratekeeper_wire::pb::state::{
+    Head, ImageBlobRow, ImageManifestRow, ImageRetiredRow, VersionRow,
+};
 
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{
-    Family, IMAGE_BLOBS, IMAGE_MANIFESTS, META_HEAD, META_PACKAGES, PACKAGE_FILES,
+    Family, IMAGE_BLOBS, IMAGE_MANIFESTS, IMAGE_RETIRED, META_HEAD, META_PACKAGES, PACKAGE_FILES,
     PACKAGE_VERSIONS, PUBLIC_FILES, prefix,
 };
 use super::image_queries::object_of;
@@ -45,14 +47,19 @@ fn add_images(moment: &Moment<'_>, objects: &mut Vec<ObjectId>) -> Result<(), St
         let manifest: ImageManifestRow = decode(Family::Meta, row)?;
         objects.push(object_of(&manifest.object)?);
         Ok(())
+    })?;
+    moment.visit_uncached(Family::Meta, &prefix(IMAGE_RETIRED), |_, row| {
+        let retired: ImageRetiredRow = decode(Family::Meta, row)?;
+        objects.push(object_of(&retired.object)?);
+        Ok(())
     })
 }
 
-/// The files of a removed version keep their rows, because pages still list them.
+/// The files of a removed version keep their rows, because pages still list them. Those of a retired version also keep their objects.
 fn add_files(moment: &Moment<'_>, objects: &mut Vec<ObjectId>) -> Result<(), StorageError> {
     let mut removed = BTreeSet::new();
     moment.visit_uncached(Family::Meta, &prefix(PACKAGE_VERSIONS), |key, row| {
-        if version_of(&decode(Family::Meta, row)?)?.mark == Mark::Removed {
+        if version_of(&decode(Family::Meta, row)?)?.is_gone() {
             let [id, _, version] = fields(key)?;
             removed.insert((id.to_vec(), version.to_vec()));
         }

@@ -10,12 +10,12 @@ use cratekeeper_wire::pb::state::{PackageReleaseRow, PackageRow};
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{
-    Family, package_file, package_file_name, package_files, package_row, package_version,
-    package_versions, package_versions_with,
+    Family, package_file, package_file_name, package_files, package_keep, package_row,
+    package_version, package_versions, package_versions_with,
 };
 use super::folded::FoldedStream;
 use super::moment::Moment;
-use super::package_values::{corrupt, file_of, package_of, version_of};
+use super::package_values::{corrupt, file_of, keep_of, package_of, version_of};
 use super::values::decode;
 
 /// Returns the stream of a package with these parts. `None` if its rows lack events.
@@ -24,7 +24,14 @@ pub(super) fn read(
     id: &PackageId,
     parts: &[PackagePart<'_>],
 ) -> Result<Option<FoldedStream>, StorageError> {
-    let moment = Moment::now(database);
+    read_at(&Moment::now(database), id, parts)
+}
+
+pub(super) fn read_at(
+    moment: &Moment<'_>,
+    id: &PackageId,
+    parts: &[PackagePart<'_>],
+) -> Result<Option<FoldedStream>, StorageError> {
     let position = moment.number(Family::Heads, id.stream().to_string().as_bytes())?;
     let row: Option<PackageRow> = moment.message(Family::Meta, &package_row(id))?;
     if row.as_ref().map_or(0, |row| row.position) != position {
@@ -35,7 +42,7 @@ pub(super) fn read(
     };
     let sequence = row.sequence;
     let mut reader = Reader {
-        moment: &moment,
+        moment,
         id,
         package: package_of(row)?,
         rows: 1,
@@ -63,7 +70,8 @@ impl<'a> Reader<'a> {
     fn add(&mut self, part: PackagePart<'_>) -> Result<(), StorageError> {
         let totals = self.package.totals();
         match part {
-            PackagePart::Everything if totals.versions == 0 => Ok(()),
+            PackagePart::Keeps => self.keeps(),
+            PackagePart::Everything if totals.versions == 0 => self.keeps(),
             // Even a single snapshot can have thousands of files.
             PackagePart::Everything => run_in_place(|| self.everything()),
             PackagePart::Version(text) => {
@@ -95,10 +103,19 @@ impl<'a> Reader<'a> {
     }
 
     fn everything(&mut self) -> Result<(), StorageError> {
+        self.keeps()?;
         self.all_versions()?;
         self.visit(&package_files(self.id), |reader, rest, row| {
             let (version, _) = rest.split_once('\0').ok_or_else(|| corrupt("a key"))?;
             reader.insert_file(version, row)
+        })
+    }
+
+    fn keeps(&mut self) -> Result<(), StorageError> {
+        self.visit(&package_keep(self.id, ""), |reader, release, row| {
+            let keep = keep_of(decode(Family::Meta, row)?)?;
+            reader.package.keeps.insert(release.to_owned(), keep);
+            Ok(())
         })
     }
 

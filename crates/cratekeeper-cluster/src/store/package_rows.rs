@@ -3,17 +3,19 @@
 
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_domain::{
-    Event, Login, Mark, Package, PackageEvent, PackageFile, PackageId, PackageVersion, StreamId,
-    Upload,
+    Event, Login, Package, PackageEvent, PackageFile, PackageId, PackageVersion, StreamId, Upload,
 };
 use cratekeeper_wire::encode_package_file;
-use cratekeeper_wire::pb::state::{PackageFileRow, PackageReleaseRow, PackageRow, SnapshotBuild};
+use cratekeeper_wire::pb::state::{
+    KeepRow, PackageFileRow, PackageReleaseRow, PackageRow, SnapshotBuild,
+};
 use prost::Message;
 
 use super::database::Database;
 use super::error::{StorageError, missing_event};
 use super::families::{
-    Family, META_PACKAGES, package_file, package_file_name, package_row, package_version,
+    Family, META_PACKAGES, package_file, package_file_name, package_keep, package_retired,
+    package_row, package_version,
 };
 use super::package_values::{package_of, row_of, set_mark, version_of};
 use super::queries::records;
@@ -98,11 +100,20 @@ fn project(
         Event::Package(PackageEvent::FilesPublished { upload }) => {
             publish(staged, id, &mut package, upload, origin)?;
         }
-        Event::Package(PackageEvent::VersionMarked {
-            version,
-            mark,
-            message,
-        }) => mark_version(staged, id, &mut package, version, *mark, message)?,
+        Event::Package(
+            change @ (PackageEvent::VersionMarked { version, .. }
+            | PackageEvent::VersionRetired { version, .. }
+            | PackageEvent::VersionRestored { version }
+            | PackageEvent::VersionExpired { version }),
+        ) => mark_version(staged, id, &mut package, version, change, origin.time_ms)?,
+        Event::Package(PackageEvent::KeepSet { release, reason }) => {
+            set_keep(
+                staged,
+                &package_keep(id, release),
+                reason.as_deref(),
+                origin,
+            );
+        }
         Event::Package(PackageEvent::DistTagSet { tag, version }) => {
             package.set_tag(tag, version.as_deref());
         }
@@ -126,7 +137,7 @@ fn publish(
     let known = take_version(staged, id, package, version)?;
     let mut row = known.unwrap_or_else(|| {
         let mut new = PackageReleaseRow::default();
-        set_mark(&mut new, Mark::Usable, "");
+        set_mark(&mut new, &PackageVersion::default());
         new
     });
     for file in &upload.files {
@@ -217,14 +228,14 @@ fn mark_version(
     id: &PackageId,
     package: &mut Package,
     version: &str,
-    mark: Mark,
-    message: &str,
+    event: &PackageEvent,
+    time_ms: u64,
 ) -> Result<(), StorageError> {
     let Some(mut row) = take_version(staged, id, package, version)? else {
         return Ok(());
     };
-    // A removed snapshot was deployed again. What was removed stays so.
-    if version_of(&row)?.mark == Mark::Removed && mark != Mark::Removed {
+    let mut known = version_of(&row)?;
+    if known.loses_files(event) {
         let files = package_file(id, version, "");
         for key in staged.rows(Family::Meta, &files)?.into_keys() {
             let name = String::from_utf8_lossy(&key[files.len()..]);
@@ -232,8 +243,27 @@ fn mark_version(
         }
         row.builds.clear();
     }
-    set_mark(&mut row, mark, message);
+
+    known.fold_mark(event, time_ms);
+    if known.retirement.is_some() {
+        staged.put(Family::Meta, &package_retired(id, version), Vec::new());
+    } else if row.retirement.is_some() {
+        staged.delete(Family::Meta, &package_retired(id, version));
+    }
+    set_mark(&mut row, &known);
     put_version(staged, id, package, version, &row)
+}
+
+fn set_keep(staged: &mut StagedWrites<'_>, key: &[u8], reason: Option<&str>, origin: &Origin<'_>) {
+    let Some(reason) = reason else {
+        return staged.delete(Family::Meta, key);
+    };
+    let row = KeepRow {
+        reason: reason.to_owned(),
+        kept_at_ms: origin.time_ms,
+        kept_by: origin.login.to_owned(),
+    };
+    staged.put(Family::Meta, key, row.encode_to_vec());
 }
 
 fn delete_file(staged: &mut StagedWrites<'_>, id: &PackageId, version: &str, name: &str) {

@@ -24,9 +24,12 @@ pub(super) fn index_package(
 ) -> Result<(), StorageError> {
     let version = match event {
         PackageEvent::PackageCreated => return put_created(staged, id.as_str(), id.as_str()),
-        PackageEvent::DistTagSet { .. } => return Ok(()),
+        PackageEvent::DistTagSet { .. } | PackageEvent::KeepSet { .. } => return Ok(()),
         PackageEvent::FilesPublished { upload } => &upload.version,
-        PackageEvent::VersionMarked { version, .. } => version,
+        PackageEvent::VersionMarked { version, .. }
+        | PackageEvent::VersionRetired { version, .. }
+        | PackageEvent::VersionRestored { version }
+        | PackageEvent::VersionExpired { version } => version,
     };
     let key = search_version(id, version);
     let known = staged.get_message::<PackageVersionRow>(Family::Meta, &key)?;
@@ -35,7 +38,17 @@ pub(super) fn index_package(
         ..Default::default()
     });
     match event {
-        PackageEvent::VersionMarked { mark, .. } => row.hidden = *mark != Mark::Usable,
+        PackageEvent::VersionMarked { mark, .. } => match &mut row.hidden_if_restored {
+            Some(hidden) if *mark != Mark::Removed => *hidden = *mark != Mark::Usable,
+            _ => (row.hidden, row.hidden_if_restored) = (*mark != Mark::Usable, None),
+        },
+        PackageEvent::VersionRetired { .. } => {
+            (row.hidden, row.hidden_if_restored) = (true, Some(row.hidden));
+        }
+        PackageEvent::VersionRestored { .. } => {
+            row.hidden = row.hidden_if_restored.take().unwrap_or(row.hidden);
+        }
+        PackageEvent::VersionExpired { .. } => row.hidden_if_restored = None,
         // Only some of the files of a version contain a description.
         PackageEvent::FilesPublished { upload } if !upload.description.is_empty() => {
             row.description.clone_from(&upload.description);

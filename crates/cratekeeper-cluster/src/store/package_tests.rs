@@ -14,7 +14,9 @@ use proptest::prelude::*;
 use super::families::{Family, META_PACKAGES};
 use super::package_rows::{catch_up, catch_up_by};
 use super::queries::event;
-use super::{StagedWrites, State, append, named_objects, package_queries};
+use super::{
+    StagedWrites, State, append, inventories, named_objects, package_queries, package_search,
+};
 
 const SNAPSHOT: &str = "1.0-SNAPSHOT";
 /// Packages with their versions, of which some are equal to clients. The ID of one begins with that of another.
@@ -36,6 +38,8 @@ enum Step {
     /// Adds files to consecutive builds of the snapshot: the first one, their number, and the files.
     Deploy(usize, usize, u8),
     Mark(usize, usize, Mark),
+    /// Of a package and a version. The number chooses an event of retention.
+    Retain(usize, usize, u8),
     Tag(usize, usize, Option<usize>),
     Own(usize, usize, bool),
     OnlyJobs(usize, bool),
@@ -55,6 +59,7 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         8 => (package.clone(), version.clone(), files.clone()).prop_map(|(a, b, c)| Step::Publish(a, b, c)),
         4 => (builds, files).prop_map(|((a, b), c)| Step::Deploy(a, b, c)),
+        10 => (0..2_usize, 0..2_usize, 0..6_u8).prop_map(|(a, b, c)| Step::Retain(a, b, c)),
         4 => (package.clone(), version, mark.clone()).prop_map(|(a, b, c)| Step::Mark(a, b, c)),
         2 => mark.prop_map(|mark| Step::Mark(0, 0, mark)),
         2 => (package.clone(), 0..TAGS.len(), tagged).prop_map(|(a, b, c)| Step::Tag(a, b, c)),
@@ -103,6 +108,12 @@ impl Node {
                     message: format!("Now {}", mark.as_str()),
                 };
                 self.add(&id(package), marked);
+            }
+            Step::Retain(package, version, number) => {
+                self.add(
+                    &id(package),
+                    of_retention(PACKAGES[package].1[version], number),
+                );
             }
             Step::Tag(package, tag, version) => {
                 let tag = TAGS[tag].to_owned();
@@ -229,7 +240,7 @@ impl Node {
         let mut objects = BTreeSet::new();
         for package in self.folded.values().filter_map(package_in) {
             let versions = package.versions.values();
-            let available = versions.filter(|version| version.mark != Mark::Removed);
+            let available = versions.filter(|version| !version.is_gone());
             let files = available.flat_map(|version| version.files.values());
             objects.extend(files.filter_map(|published| published.file.object));
         }
@@ -239,6 +250,23 @@ impl Node {
 
 fn id(package: usize) -> PackageId {
     PackageId::parse(PACKAGES[package].0).expect("an ID")
+}
+
+fn of_retention(name: &str, number: u8) -> PackageEvent {
+    let version = name.to_owned();
+    match number {
+        0 | 1 => PackageEvent::VersionRetired {
+            version,
+            rule: "old".to_owned(),
+            restorable_until_ms: 1_000,
+        },
+        2 => PackageEvent::VersionRestored { version },
+        3 => PackageEvent::VersionExpired { version },
+        _ => PackageEvent::KeepSet {
+            release: version,
+            reason: (number == 4).then(|| "in use".to_owned()),
+        },
+    }
 }
 
 fn package_in(state: &StreamState) -> Option<Arc<Package>> {
@@ -339,6 +367,37 @@ fn a_removed_snapshot_begins_again_without_its_builds() {
         let objects = named_objects(&node.state.live()).expect("reads");
         assert_eq!(objects.map(|it| it.len()), Some(files), "{step:?}");
     }
+}
+
+#[test]
+fn a_retired_version_names_its_objects_until_it_expires() {
+    let mut node = Node::new();
+    for (step, objects, is_retired, is_listed) in [
+        (Step::Publish(4, 0, 1), 1, false, true),
+        (Step::Retain(4, 0, 0), 1, true, false),
+        (Step::Retain(4, 0, 2), 1, false, true),
+        (Step::Retain(4, 0, 0), 1, true, false),
+        (Step::Mark(4, 0, Mark::Yanked), 1, true, false),
+        (Step::Retain(4, 0, 2), 1, false, false),
+        (Step::Retain(4, 0, 0), 1, true, false),
+        (Step::Mark(4, 0, Mark::Usable), 1, true, false),
+        (Step::Retain(4, 0, 3), 0, false, false),
+    ] {
+        node.take(&step);
+        let live = node.state.live();
+        let found = (
+            named_objects(&live).expect("reads").map(|it| it.len()),
+            inventories::has_retired(&live).expect("reads"),
+            package_search::newest(&live, &id(4))
+                .expect("reads")
+                .is_some(),
+        );
+        assert_eq!(found, (Some(objects), is_retired, is_listed), "{step:?}");
+        let inventory = inventories::package(&live, &id(4)).expect("reads");
+        assert_eq!(inventory.map(Arc::new), node.expected(&id(4)));
+    }
+    let ids = inventories::package_ids(&node.state.live()).expect("reads");
+    assert_eq!(ids, Some(vec![id(4)]));
 }
 
 #[test]

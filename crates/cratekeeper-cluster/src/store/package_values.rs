@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{
-    FileOrigin, Import, Login, Mark, Owner, Ownership, Package, PackageVersion, PublishedFile,
-    VersionTotals,
+    FileOrigin, Import, Keep, Login, Mark, Owner, Ownership, Package, PackageVersion,
+    PublishedFile, Retirement, VersionTotals,
 };
 use cratekeeper_wire::decode_package_file;
 use cratekeeper_wire::pb::event::VersionMark;
-use cratekeeper_wire::pb::state::{DistTag, PackageFileRow, PackageReleaseRow, PackageRow};
+use cratekeeper_wire::pb::state::{
+    DistTag, KeepRow, PackageFileRow, PackageReleaseRow, PackageRow, RetirementRow,
+};
 
 use super::error::StorageError;
 use super::values::{stored, unless_empty};
@@ -31,6 +33,7 @@ pub(super) fn package_of(row: PackageRow) -> Result<Package, StorageError> {
             facts_bytes: size(row.facts_bytes)?,
         },
         dist_tags: tags.map(|tag| (tag.name, tag.version)).collect(),
+        keeps: BTreeMap::new(),
     })
 }
 
@@ -56,27 +59,70 @@ pub(super) fn row_of(package: Package, sequence: u64) -> PackageRow {
 
 /// Returns the version without its files.
 pub(super) fn version_of(row: &PackageReleaseRow) -> Result<PackageVersion, StorageError> {
-    let mark = match VersionMark::try_from(row.mark) {
-        Ok(VersionMark::Usable) => Mark::Usable,
-        Ok(VersionMark::Yanked) => Mark::Yanked,
-        Ok(VersionMark::Removed) => Mark::Removed,
-        Ok(VersionMark::Unspecified) | Err(_) => return Err(corrupt("the mark of a version")),
-    };
+    let boxed = |row: &RetirementRow| retirement_of(row).map(Box::new);
     Ok(PackageVersion {
         files: BTreeMap::new(),
-        mark,
+        mark: mark_of(row.mark)?,
         message: row.message.clone(),
         facts_bytes: size(row.facts_bytes)?,
+        retirement: row.retirement.as_ref().map(boxed).transpose()?,
+        expired: row.expired.as_ref().map(boxed).transpose()?,
+        restored_at_ms: row.restored_at_ms,
     })
 }
 
-pub(super) fn set_mark(row: &mut PackageReleaseRow, mark: Mark, message: &str) {
-    row.set_mark(match mark {
+/// Copies everything that marks and retention change.
+pub(super) fn set_mark(row: &mut PackageReleaseRow, version: &PackageVersion) {
+    row.set_mark(stored_mark(version.mark));
+    row.message.clone_from(&version.message);
+    row.retirement = version.retirement.as_deref().map(retirement_row);
+    row.expired = version.expired.as_deref().map(retirement_row);
+    row.restored_at_ms = version.restored_at_ms;
+}
+
+fn mark_of(mark: i32) -> Result<Mark, StorageError> {
+    match VersionMark::try_from(mark) {
+        Ok(VersionMark::Usable) => Ok(Mark::Usable),
+        Ok(VersionMark::Yanked) => Ok(Mark::Yanked),
+        Ok(VersionMark::Removed) => Ok(Mark::Removed),
+        Ok(VersionMark::Unspecified) | Err(_) => Err(corrupt("the mark of a version")),
+    }
+}
+
+fn stored_mark(mark: Mark) -> VersionMark {
+    match mark {
         Mark::Usable => VersionMark::Usable,
         Mark::Yanked => VersionMark::Yanked,
         Mark::Removed => VersionMark::Removed,
-    });
-    message.clone_into(&mut row.message);
+    }
+}
+
+pub(super) fn retirement_of(row: &RetirementRow) -> Result<Retirement, StorageError> {
+    Ok(Retirement {
+        rule: row.rule.clone(),
+        retired_at_ms: row.retired_at_ms,
+        restorable_until_ms: row.restorable_until_ms,
+        mark: mark_of(row.mark)?,
+        message: row.message.clone(),
+    })
+}
+
+pub(super) fn retirement_row(retirement: &Retirement) -> RetirementRow {
+    RetirementRow {
+        rule: retirement.rule.clone(),
+        retired_at_ms: retirement.retired_at_ms,
+        restorable_until_ms: retirement.restorable_until_ms,
+        mark: stored_mark(retirement.mark).into(),
+        message: retirement.message.clone(),
+    }
+}
+
+pub(super) fn keep_of(row: KeepRow) -> Result<Keep, StorageError> {
+    Ok(Keep {
+        kept_by: unless_empty(&row.kept_by, Login::parse)?,
+        reason: row.reason,
+        kept_at_ms: row.kept_at_ms,
+    })
 }
 
 pub(super) fn file_of(row: PackageFileRow) -> Result<PublishedFile, StorageError> {

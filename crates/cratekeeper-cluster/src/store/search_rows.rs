@@ -143,7 +143,12 @@ pub(super) fn follow(
         }
         (
             StreamId::Image(image),
-            Event::Image(ImageEvent::TagSet { .. } | ImageEvent::TagRemoved { .. }),
+            Event::Image(
+                ImageEvent::TagSet { .. }
+                | ImageEvent::TagRemoved { .. }
+                | ImageEvent::ManifestRetired { .. }
+                | ImageEvent::ManifestRestored { .. },
+            ),
         ) => put_newest_tag(staged, image)?,
         _ => {}
     }

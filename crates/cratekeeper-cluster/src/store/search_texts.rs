@@ -174,7 +174,8 @@ impl Texts {
                 | StreamId::Access
                 | StreamId::Identity(_)
                 | StreamId::Session(..)
-                | StreamId::Public(_) => {}
+                | StreamId::Public(_)
+                | StreamId::Storage => {}
             }
         }
         Ok(())

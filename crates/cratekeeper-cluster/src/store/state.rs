@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
-    Access, Account, CanonicalName, Login, PackageId, PackagePart, Session, SessionId, StreamId,
-    StreamState, UpstreamCrateId, Visibility,
+    Access, Account, CanonicalName, Login, PackageId, PackagePart, Session, SessionId, Storage,
+    StreamId, StreamState, UpstreamCrateId, Visibility,
 };
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::access::CurrentAccess;
 use super::current_policy::{CompletePolicy, CurrentPolicy};
+use super::current_stream::CurrentStream;
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, removed_node};
@@ -58,7 +58,8 @@ pub(crate) struct State {
     /// Only the policy for mirrored crates, so that it always stays in memory.
     policy: FoldedStreams,
     complete_policy: CurrentPolicy,
-    access: CurrentAccess,
+    access: CurrentStream,
+    storage: CurrentStream,
     /// Number of writes that have changed packages, namespaces, reading limits or teams.
     package_writes: AtomicU64,
     progress: watch::Sender<Progress>,
@@ -80,7 +81,8 @@ impl State {
         let live = generations.live();
         let progress = progress_of(&live)?;
         Ok(State {
-            access: CurrentAccess::load(&live)?,
+            access: CurrentStream::load(&live, StreamId::Access)?,
+            storage: CurrentStream::load(&live, StreamId::Storage)?,
             generations,
             index_files: IndexFiles::new(index_cache_bytes),
             upstream_files: UpstreamFiles::default(),
@@ -181,6 +183,7 @@ impl State {
             | StreamId::Identity(_)
             | StreamId::Image(_) => return FoldedStream::load(&self.live(), stream),
             StreamId::Access => return Ok(self.access.folded()),
+            StreamId::Storage => return Ok(self.storage.folded()),
             StreamId::Package(id) => return self.package(id, &[]),
             StreamId::Public(id) => return public_queries::package(&self.live(), id),
             StreamId::Policy => &self.policy,
@@ -211,7 +214,12 @@ impl State {
 
     /// Teams, trusted pipelines and reading limits.
     pub(crate) fn access(&self) -> Arc<Access> {
-        self.access.get()
+        self.access.access()
+    }
+
+    /// Retention rules, and warnings about quotas.
+    pub(crate) fn storage(&self) -> Arc<Storage> {
+        self.storage.storage()
     }
 
     pub(crate) fn account(&self, login: &Login) -> Result<Option<Arc<Account>>, StorageError> {
@@ -295,6 +303,9 @@ impl State {
         if streams.contains(&StreamId::Access) {
             self.access.refresh(&self.live())?;
         }
+        if streams.contains(&StreamId::Storage) {
+            self.storage.refresh(&self.live())?;
+        }
         self.folded.wrote(streams);
         let crates = streams.iter().filter_map(|stream| match stream {
             StreamId::Crate(name) => Some(name),
@@ -308,7 +319,8 @@ impl State {
             | StreamId::Session(..)
             | StreamId::Package(_)
             | StreamId::Image(_)
-            | StreamId::Public(_) => None,
+            | StreamId::Public(_)
+            | StreamId::Storage => None,
         });
         self.search_texts.forget(streams);
         self.index_files.forget(crates.map(CanonicalName::as_str));
@@ -332,7 +344,8 @@ impl State {
                 | StreamId::Session(..)
                 | StreamId::Package(_)
                 | StreamId::Image(_)
-                | StreamId::Public(_) => None,
+                | StreamId::Public(_)
+                | StreamId::Storage => None,
             })
             .collect();
         if !mirrored.is_empty() {
@@ -386,6 +399,7 @@ impl State {
     pub(crate) fn switch(&self, number: u64, database: Database) -> Result<(), StorageError> {
         // First, so that no one can read a new crate before its reading limit is known.
         self.access.refresh(&database)?;
+        self.storage.refresh(&database)?;
         self.generations.switch(number, database)?;
         self.folded.wrote_all();
         self.policy.wrote_all();

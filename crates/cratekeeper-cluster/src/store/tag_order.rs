@@ -2,15 +2,18 @@
 //! however many tags there are.
 
 use cratekeeper_domain::{ImageName, Tag};
-use cratekeeper_wire::pb::state::ImageTagOrderRow;
+use cratekeeper_wire::pb::state::{ImageTagOrderRow, ImageTagRow};
 use prost::Message;
 
 use super::error::StorageError;
-use super::families::{Family, image_tag_order};
+use super::families::{Family, image_tag, image_tag_order};
 use super::staged::StagedWrites;
 
 /// The row without a tag is a neighbor of the oldest and of the newest tag.
 const NO_TAG: &str = "";
+
+/// Maximum number of older tags that a restored one passes on the way to its place. Apply waits for that.
+const STEPS_MAX: usize = 500;
 
 /// Returns the tag that was set last, if the image has any.
 pub(super) fn newest_tag(
@@ -30,6 +33,28 @@ pub(super) fn add_tag(
     let newest = neighbors(staged, image, NO_TAG)?.older;
     connect(staged, image, &newest, tag.as_str())?;
     connect(staged, image, tag.as_str(), NO_TAG)
+}
+
+/// Adds a tag that was set long ago, after the older ones.
+pub(super) fn insert_tag(
+    staged: &mut StagedWrites<'_>,
+    image: &ImageName,
+    tag: &Tag,
+    set_at_ms: u64,
+) -> Result<(), StorageError> {
+    let mut older = NO_TAG.to_owned();
+    let mut newer = neighbors(staged, image, NO_TAG)?.newer;
+    for _ in 0..STEPS_MAX {
+        let next: Option<ImageTagRow> =
+            staged.get_message(Family::Meta, &image_tag(image, &newer))?;
+        if next.is_none_or(|it| set_at_ms < it.set_at_ms) {
+            break;
+        }
+        let following = neighbors(staged, image, &newer)?.newer;
+        older = std::mem::replace(&mut newer, following);
+    }
+    connect(staged, image, &older, tag.as_str())?;
+    connect(staged, image, tag.as_str(), &newer)
 }
 
 /// Removes a tag, which must be there.

@@ -90,21 +90,27 @@ impl ImageCommand {
             }
             ImageChange::PushManifest { manifest, tags } => {
                 needs.pushed = Some(&manifest.digest);
+                needs.retired = Some(&manifest.digest);
                 needs.manifests.extend(manifest.manifests());
                 needs.blobs.extend(manifest.blobs());
                 needs.tags.extend(tags);
                 needs.blocks.push(&manifest.digest);
                 needs.blocks.extend(manifest.manifests());
             }
-            ImageChange::RemoveTag { tag } => needs.tags.push(tag),
+            ImageChange::RemoveTag { tag } => {
+                needs.tags.push(tag);
+                needs.retired_with = Some(tag);
+            }
             ImageChange::RemoveManifest { digest } => {
                 needs.manifests.push(digest);
                 needs.tags_of = Some(digest);
+                needs.retired = Some(digest);
             }
             ImageChange::Clean { blobs } => needs.blobs.extend(blobs),
             ImageChange::Block { digest, .. } | ImageChange::Unblock { digest, .. } => {
                 needs.manifests.push(digest);
                 needs.blocks.push(digest);
+                needs.retired = Some(digest);
             }
         }
         needs

@@ -41,6 +41,11 @@ impl Command {
                 streams.extend([StreamId::Access, StreamId::Policy]);
             }
             Command::Package(command) => streams.extend(command.reads()),
+            Command::Release(command) => {
+                streams.extend(command.package.streams());
+                streams.extend([StreamId::Access, StreamId::Policy, StreamId::Storage]);
+            }
+            Command::Storage(_) => streams.extend([StreamId::Access, StreamId::Storage]),
             Command::Account(command) => {
                 streams.insert(StreamId::Account(command.login().clone()));
                 if let AccountCommand::LinkIdentity { identity, .. } = command {

@@ -22,7 +22,7 @@ pub(super) fn block(
     if own_block(digest, view).is_some() {
         return Ok(Vec::new());
     }
-    if !view.image.manifests.contains_key(digest) {
+    if !view.image.manifests.contains_key(digest) && view.image.restorable(digest).is_none() {
         return missing(format!(
             "the image has no manifest {digest}; it may have been removed"
         ));

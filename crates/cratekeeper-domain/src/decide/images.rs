@@ -157,8 +157,20 @@ fn push_manifest(
         ));
     }
     let image = &view.image;
+    let digest = manifest.digest;
     let mut events = Vec::new();
-    match &image.pushed {
+    let retired = image.restorable(&digest);
+    if let Some(retired) = retired {
+        // As a new manifest, it would lose its old tags for good.
+        must_have_parts(manifest, caller, view)?;
+        let tags = image.free_tags(retired);
+        events.push(ImageEvent::ManifestRestored { digest, tags });
+    }
+    match image
+        .pushed
+        .as_ref()
+        .or(retired.map(|it| &it.stored.manifest))
+    {
         None => {
             must_be_recent(&manifest.object, caller.now_ms)?;
             must_have_parts(manifest, caller, view)?;
@@ -173,7 +185,6 @@ fn push_manifest(
             events.push(manifest_pushed(ImageManifest { parts, ..known }));
         }
     }
-    let digest = manifest.digest;
     let each_once: BTreeSet<&Tag> = tags.iter().collect();
     for tag in each_once {
         match image.tags.get(tag) {
@@ -246,17 +257,26 @@ fn must_have_parts(
 }
 
 fn remove_tag(tag: &Tag, view: &View) -> Result<Vec<ImageEvent>, Rejection> {
+    let can_return = |digest: &ContentDigest| {
+        let retired = view.image.restorable(digest);
+        retired.is_some_and(|it| it.tags.contains(tag))
+    };
     match view.image.tags.get(tag) {
-        Some(known) if !known.removed => Ok(vec![ImageEvent::TagRemoved {
-            tag: tag.clone(),
-            digest: known.digest,
-        }]),
+        Some(known) if !known.removed || can_return(&known.digest) => {
+            Ok(vec![ImageEvent::TagRemoved {
+                tag: tag.clone(),
+                digest: known.digest,
+            }])
+        }
         _ => missing(format!("the image has no tag `{tag}`")),
     }
 }
 
 fn remove_manifest(digest: &ContentDigest, view: &View) -> Result<Vec<ImageEvent>, Rejection> {
     let image = &view.image;
+    if image.restorable(digest).is_some() {
+        return Ok(vec![ImageEvent::ManifestRemoved { digest: *digest }]);
+    }
     let Some(indexes) = image.manifests.get(digest) else {
         return missing(format!("the image has no manifest {digest}"));
     };

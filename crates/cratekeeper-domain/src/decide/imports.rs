@@ -144,8 +144,8 @@ impl<'a> Target<'a> {
         wanted: &'a str,
     ) -> Result<Target<'a>, Rejection> {
         let mut equal = package.map_or_else(Vec::new, |it| it.equal_versions(id.format(), wanted));
-        if let Some((version, _)) = equal.iter().find(|(_, it)| it.mark == Mark::Removed) {
-            return conflict(removed(id, version));
+        if let Some((version, known)) = equal.iter().find(|(_, it)| it.mark == Mark::Removed) {
+            return conflict(removed(id, version, known));
         }
         let facts = id.format().facts();
         if facts.has_one_file_per_version && equal.first().is_some_and(|(it, _)| *it != wanted) {
@@ -246,7 +246,12 @@ impl<'a> Target<'a> {
             return Ok(());
         }
         let facts_bytes = added.iter().map(|upload| upload.facts.len()).sum();
-        must_fit(self.id, self.package, facts_bytes, self.equal.is_empty())?;
+        must_fit(
+            self.id,
+            self.package,
+            facts_bytes,
+            self.equal.is_empty().into(),
+        )?;
         let mut counts = BTreeMap::<&str, usize>::new();
         for file in self.known().into_iter().flat_map(|it| it.files.values()) {
             *counts.entry(&file.build).or_default() += 1;

@@ -85,7 +85,7 @@ fn publish(
     };
     let upload = with_build(renamed, known, caller);
     let restored = restored(id, &upload.version, known, view);
-    if restored.is_some() {
+    if !restored.is_empty() {
         // It begins again without files.
         equal.clear();
     }
@@ -101,11 +101,11 @@ fn publish(
         }
         return Ok(events);
     }
-    must_fit(id, package, upload.facts.len(), equal.is_empty())?;
+    must_fit(id, package, upload.facts.len(), equal.is_empty().into())?;
     for file in &files {
         must_be_new(file.object, caller.now_ms)?;
     }
-    events.extend(restored.map(Event::from));
+    events.extend(restored.into_iter().map(Event::from));
     let version = upload.version.clone();
     let upload = Box::new(Upload { files, ..upload });
     events.push(PackageEvent::FilesPublished { upload }.into());
@@ -116,14 +116,15 @@ fn publish(
     Ok(events)
 }
 
-/// Rejects an upload with which the package would have too many versions, or too much metadata.
+/// Rejects an upload or a restore with which the package would have too many versions, or too much metadata.
 pub(super) fn must_fit(
     id: &PackageId,
     package: Option<&Package>,
     facts_bytes: usize,
-    is_new_version: bool,
+    new_versions: usize,
 ) -> Result<(), Rejection> {
-    if is_new_version && package.is_some_and(|it| PACKAGE_VERSIONS_MAX <= it.available_versions()) {
+    let versions = package.map_or(0, Package::available_versions) + new_versions;
+    if 0 < new_versions && PACKAGE_VERSIONS_MAX < versions {
         return invalid(format!(
             "{} has {PACKAGE_VERSIONS_MAX} versions, which is the maximum; ask an administrator to remove old ones",
             id.in_words()
@@ -228,6 +229,9 @@ fn new_files(
     let Some((_, version)) = equal.first() else {
         return Ok(upload.files.clone());
     };
+    if let Some(refusal) = version.retention_refusal(id, &upload.version) {
+        return conflict(refusal);
+    }
     if version.mark == Mark::Removed {
         return conflict(format!(
             "version {} of `{}` was removed by an administrator; publish another version",
@@ -413,13 +417,17 @@ fn mark(
                 "the message is too long: maximum {REASON_CHARS_MAX} characters"
             ));
         }
-        let mut versions = existing_versions(id, package, &new.version)?;
-        versions.retain(|(_, known)| known.mark != Mark::Removed);
-        if versions.is_empty() && new.mark != Mark::Removed {
-            return missing(removed(id, &new.version));
+        let versions = existing_versions(id, package, &new.version)?;
+        if new.mark != Mark::Removed && versions.iter().all(|(_, known)| known.is_gone()) {
+            return missing(removed(id, &new.version, versions[0].1));
         }
-        for (version, known) in versions {
-            if (known.mark, &known.message) != (new.mark, &new.message) {
+        for (version, known) in versions.into_iter().filter(|(_, known)| !known.is_gone()) {
+            // A retired version gets the mark when it is restored.
+            let current = match &known.retirement {
+                Some(retirement) => (retirement.mark, &retirement.message),
+                None => (known.mark, &known.message),
+            };
+            if current != (new.mark, &new.message) {
                 events.push(PackageEvent::VersionMarked {
                     version: version.to_owned(),
                     mark: new.mark,
@@ -448,9 +456,10 @@ fn existing_versions<'a>(
     Ok(known)
 }
 
-pub(super) fn removed(id: &PackageId, version: &str) -> String {
-    let name = id.name();
-    format!("version {version} of `{name}` was removed by an administrator")
+pub(super) fn removed(id: &PackageId, version: &str, known: &PackageVersion) -> String {
+    let (name, by_rule) = (id.name(), known.retention_refusal(id, version));
+    by_rule
+        .unwrap_or_else(|| format!("version {version} of `{name}` was removed by an administrator"))
 }
 
 fn set_tag(
@@ -466,14 +475,14 @@ fn set_tag(
     // A tag decides what people install.
     caller.must_be_a_job(id, &package.ownership)?;
     if let Some(version) = version
-        && existing_versions(id, package, version)?
-            .iter()
-            .any(|(_, known)| known.mark != Mark::Usable)
+        && let Some((_, known)) = existing_versions(id, package, version)?
+            .into_iter()
+            .find(|(_, known)| known.mark != Mark::Usable)
     {
-        return conflict(format!(
-            "version {version} of `{}` was yanked, so it cannot get a tag",
-            id.name()
-        ));
+        let (name, by_rule) = (id.name(), known.retention_refusal(id, version));
+        return conflict(by_rule.unwrap_or_else(|| {
+            format!("version {version} of `{name}` was yanked, so it cannot get a tag")
+        }));
     }
     let version = version.map(str::to_owned);
     tag_set(id, Some(package), tag, version)

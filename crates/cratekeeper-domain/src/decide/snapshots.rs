@@ -18,21 +18,31 @@ const PAUSE_MS_MAX: u64 = 10 * 60 * 1000;
 /// For this long, a client or a proxy may send the last file again. The rest of the pause is left for the next file.
 const RETRY_MS_MAX: u64 = PAUSE_MS_MAX / 2;
 
-/// Returns the event that makes a removed snapshot usable again. Its removal only removed the builds that existed.
+/// Returns the events that make a removed snapshot usable again. Its removal only removed the builds that existed. If a rule has removed those, that
+/// becomes final, because a restore must not replace the new build.
 pub(super) fn restored(
     id: &PackageId,
     version: &str,
     known: Option<&PackageVersion>,
     view: &View,
-) -> Option<PackageEvent> {
-    let is_removed = known.is_some_and(|known| known.mark == Mark::Removed);
+) -> Vec<PackageEvent> {
     let can_return =
         id.is_snapshot(version) && Feature::RESTORED_SNAPSHOTS.level <= view.feature_level;
-    (is_removed && can_return).then(|| PackageEvent::VersionMarked {
+    let Some(removed) = known.filter(|it| it.mark == Mark::Removed && can_return) else {
+        return Vec::new();
+    };
+
+    let mut events = Vec::new();
+    if removed.retirement.is_some() {
+        let version = version.to_owned();
+        events.push(PackageEvent::VersionExpired { version });
+    }
+    events.push(PackageEvent::VersionMarked {
         version: version.to_owned(),
         mark: Mark::Usable,
         message: String::new(),
-    })
+    });
+    events
 }
 
 /// Gives the upload a build, and adds that to the names of its files. Files that arrive one after the other get a common build. The next one begins with

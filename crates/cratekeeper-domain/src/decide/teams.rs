@@ -113,6 +113,24 @@ pub(super) fn remove_member(
     ))
 }
 
+pub(super) fn set_quota(
+    name: &TeamName,
+    bytes: Option<u64>,
+    caller: &Caller<'_>,
+) -> Decision<AccessEvent> {
+    caller.may_administer()?;
+    if existing(name, caller.access)?.quota_bytes == bytes {
+        return Ok(Vec::new());
+    }
+    if bytes == Some(0) {
+        return invalid(format!(
+            "invalid quota: expected more than 0 bytes. To remove the quota, run `cratekeeper team quota {name} none`"
+        ));
+    }
+    let team = name.clone();
+    Ok(vec![AccessEvent::QuotaSet { team, bytes }])
+}
+
 pub(super) fn existing<'a>(name: &TeamName, access: &'a Access) -> Result<&'a Team, Rejection> {
     match access.teams.get(name) {
         Some(team) => Ok(team),

@@ -36,12 +36,14 @@ pub enum StreamId {
     Image(ImageName),
     /// The files of a public package that builds have used, and the versions that its upstream has removed.
     Public(PublicId),
+    /// Retention rules, their runs, and warnings about quotas.
+    Storage,
 }
 
 impl std::fmt::Display for StreamId {
     /// Stored form: `crate:serde_json`, `account:alice`, `installation`, `upstream:crates-io/serde-json`, `policy`,
     /// `use:crates-io/serde-json/alice`, `use:crates-io/serde-json/`, `access`, `identity:` and 64 hex digits,
-    /// `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`, `public:npm/npm:react`.
+    /// `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`, `public:npm/npm:react`, `storage`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             StreamId::Crate(name) => write!(f, "crate:{name}"),
@@ -59,6 +61,7 @@ impl std::fmt::Display for StreamId {
             StreamId::Package(id) => write!(f, "package:{id}"),
             StreamId::Image(name) => write!(f, "image:{name}"),
             StreamId::Public(id) => write!(f, "public:{}", id.stored()),
+            StreamId::Storage => f.write_str("storage"),
         }
     }
 }
@@ -109,8 +112,9 @@ impl StreamId {
             "installation" => Ok(StreamId::Installation),
             "policy" => Ok(StreamId::Policy),
             "access" => Ok(StreamId::Access),
+            "storage" => Ok(StreamId::Storage),
             _ => invalid(format!(
-                "`{}` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name` or `public:upstream/format:name`",
+                "`{}` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `storage`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name` or `public:upstream/format:name`",
                 shown(text),
             )),
         }
@@ -129,6 +133,7 @@ impl StreamId {
             | StreamId::Installation
             | StreamId::Policy
             | StreamId::Access
+            | StreamId::Storage
             | StreamId::Identity(_)
             | StreamId::Session(..) => false,
         }
@@ -175,6 +180,7 @@ mod tests {
             "use:crates-io/serde-json/alice",
             "use:crates-io/serde-json/",
             "access",
+            "storage",
             "session:alice/1c9d7a20b3e4f561",
             "package:image:platform/api",
             "package:npm:@acme/ui",
@@ -205,6 +211,6 @@ mod tests {
         ] {
             assert!(StreamId::parse(bad).is_err(), "{bad}");
         }
-        insta::assert_snapshot!(StreamId::parse("team:x").unwrap_err(), @"`team:x` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name` or `public:upstream/format:name`");
+        insta::assert_snapshot!(StreamId::parse("team:x").unwrap_err(), @"`team:x` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `storage`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name` or `public:upstream/format:name`");
     }
 }

@@ -78,6 +78,7 @@ impl Access {
                     created_at_ms: recorded.time_ms,
                     groups: BTreeSet::new(),
                     members: BTreeMap::new(),
+                    quota_bytes: None,
                 };
                 self.teams.insert(team.clone(), created);
             }
@@ -129,6 +130,11 @@ impl Access {
                 self.namespaces.remove(&pattern.one_spelling());
             }
             AccessEvent::NamespacesRequired => self.requires_namespaces = true,
+            AccessEvent::QuotaSet { team, bytes } => {
+                if let Some(team) = self.teams.get_mut(team) {
+                    team.quota_bytes = *bytes;
+                }
+            }
         }
     }
 

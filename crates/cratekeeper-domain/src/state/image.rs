@@ -1,9 +1,10 @@
 //! State of an image: the rows of its blobs, manifests and tags, and those of them that a decision reads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::image::{ArtifactKind, ContentDigest, ImageManifest};
 use crate::name::{ImageName, Login, ObjectId, RequestId, SessionId, Tag};
+use crate::retention::{Keep, Retirement};
 
 /// A manifest of an image.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,6 +14,56 @@ pub struct StoredManifest {
     pub indexes: u64,
     pub pushed_at_ms: u64,
     pub pushed_by: Option<Login>,
+    /// Time of the last restore, which counts as a use.
+    pub restored_at_ms: Option<u64>,
+}
+
+/// A manifest with the tags that name it, in order.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TaggedManifest {
+    pub stored: StoredManifest,
+    pub tags: Vec<(Tag, StoredTag)>,
+}
+
+/// A manifest that a rule has removed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RetiredManifest {
+    /// Its number of indexes is 0.
+    pub stored: StoredManifest,
+    /// The tags that it had, in order. They may name other manifests by now.
+    pub tags: Vec<Tag>,
+    pub retirement: Retirement,
+    /// The platforms of an index that the image already lacked. A restore does not need them.
+    pub missing: BTreeSet<ContentDigest>,
+    /// The removal is final, and the objects may be deleted.
+    pub is_expired: bool,
+}
+
+impl RetiredManifest {
+    /// Returns the error message for clients that ask for this manifest by a tag or a digest.
+    pub fn refusal(&self, image: &ImageName, reference: &str) -> String {
+        if self.is_expired {
+            self.retirement.final_refusal(&image.id(), reference)
+        } else {
+            self.retirement.refusal(&image.id(), reference)
+        }
+    }
+}
+
+/// Everything that retention must know about an image, as of one moment.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct ImageInventory {
+    /// Position of the stream with the owners and the keeps.
+    pub package_position: u64,
+    /// Position of the stream with the content.
+    pub image_position: u64,
+    pub manifests: BTreeMap<ContentDigest, TaggedManifest>,
+    /// Without those that have expired.
+    pub retired: BTreeMap<ContentDigest, RetiredManifest>,
+    /// The size of each blob that one of these names.
+    pub blob_bytes: BTreeMap<ContentDigest, u64>,
+    /// By digest.
+    pub keeps: BTreeMap<String, Keep>,
 }
 
 /// Why clients cannot pull or push a manifest.
@@ -43,7 +94,7 @@ impl ManifestBlock {
 pub struct StoredBlob {
     pub object: ObjectId,
     pub bytes: u64,
-    /// Number of manifests of this image that name it.
+    /// Number of manifests of this image that name it, including retired ones.
     pub manifests: u64,
     /// Since when no manifest has named it, if `manifests` is 0.
     pub unused_since_ms: u64,
@@ -96,6 +147,29 @@ pub struct ImageView {
     pub blocks: BTreeMap<ContentDigest, ManifestBlock>,
     /// A block of the pushed manifest in any image that the caller can see.
     pub blocked_copy: Option<(ImageName, ManifestBlock)>,
+    /// Position of the stream of the image, for commands about releases.
+    pub position: u64,
+    /// Those of [`ImageNeeds::releases`] that exist. Each has at most one more tag than a removal allows.
+    pub releases: BTreeMap<ContentDigest, TaggedManifest>,
+    /// Those of them and of [`ImageNeeds::retired`] that a rule has removed. `tags` then contains their tags, and `manifests` their parts.
+    pub retired: BTreeMap<ContentDigest, RetiredManifest>,
+}
+
+impl ImageView {
+    /// Returns a retired manifest that has not expired.
+    pub(crate) fn restorable(&self, digest: &ContentDigest) -> Option<&RetiredManifest> {
+        self.retired.get(digest).filter(|it| !it.is_expired)
+    }
+
+    /// Returns those tags of a retired manifest that no one has set since.
+    pub(crate) fn free_tags(&self, retired: &RetiredManifest) -> Vec<Tag> {
+        let digest = retired.stored.manifest.digest;
+        let is_free = |tag: &&Tag| {
+            let known = self.tags.get(*tag);
+            known.is_some_and(|it| it.removed && it.digest == digest)
+        };
+        retired.tags.iter().filter(is_free).cloned().collect()
+    }
 }
 
 /// What [`ImageView`] must contain for a decision.
@@ -109,6 +183,12 @@ pub struct ImageNeeds<'a> {
     pub tags_of: Option<&'a ContentDigest>,
     pub mounted: Option<(&'a ImageName, &'a ContentDigest)>,
     pub blocks: Vec<&'a ContentDigest>,
+    /// A manifest that a rule may have removed.
+    pub retired: Option<&'a ContentDigest>,
+    /// The same, by a tag that it had.
+    pub retired_with: Option<&'a Tag>,
+    /// Manifests that the command retires, restores, expires or keeps.
+    pub releases: Vec<ContentDigest>,
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! State of a file package or an image, folded from its events. What an image contains is in rows, not here.
 
+mod marks;
 mod part;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +10,7 @@ use crate::format::{Format, build_time_ms, equal_in};
 use crate::limits::SNAPSHOT_BUILDS_MAX;
 use crate::name::Login;
 use crate::package::{FileOrigin, Mark, PackageFile};
+use crate::retention::{Keep, Retirement};
 use crate::state::ownership::Ownership;
 
 pub use part::{PackagePart, VersionTotals};
@@ -26,6 +28,8 @@ pub struct Package {
     pub omitted: VersionTotals,
     /// Names of versions: the tags of npm, such as `latest`, and branches of Go modules.
     pub dist_tags: BTreeMap<String, String>,
+    /// Releases that no rule removes, by version or digest. They may have been removed by hand.
+    pub keeps: BTreeMap<String, Keep>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -37,6 +41,12 @@ pub struct PackageVersion {
     pub message: String,
     /// Size of the facts about all uploads of this version, except for builds of a snapshot.
     pub facts_bytes: usize,
+    /// Set while a rule has removed the version, and owners can restore it. Its mark is then [`Mark::Removed`], but it still names its objects.
+    pub retirement: Option<Box<Retirement>>,
+    /// The retirement, after it has become final.
+    pub expired: Option<Box<Retirement>>,
+    /// Time of the last restore, which counts as a use.
+    pub restored_at_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -189,19 +199,27 @@ impl Package {
                     version.forget_old_builds();
                 }
             }
-            PackageEvent::VersionMarked {
-                version,
-                mark,
-                message,
-            } => {
+            PackageEvent::VersionMarked { version, .. }
+            | PackageEvent::VersionRetired { version, .. }
+            | PackageEvent::VersionRestored { version }
+            | PackageEvent::VersionExpired { version } => {
                 if let Some(known) = self.versions.get_mut(version) {
-                    // A removed snapshot was deployed again. What was removed stays so.
-                    if known.mark == Mark::Removed && *mark != Mark::Removed {
+                    if known.loses_files(event) {
                         known.files.clear();
                     }
-                    known.mark = *mark;
-                    known.message.clone_from(message);
+                    known.fold_mark(event, recorded.time_ms);
                 }
+            }
+            PackageEvent::KeepSet { release, reason } => {
+                let keep = reason.clone().map(|reason| Keep {
+                    reason,
+                    kept_at_ms: recorded.time_ms,
+                    kept_by: recorded.actor.login.clone(),
+                });
+                match keep {
+                    Some(keep) => self.keeps.insert(release.clone(), keep),
+                    None => self.keeps.remove(release),
+                };
             }
             PackageEvent::DistTagSet { tag, version } => self.set_tag(tag, version.as_deref()),
         }

@@ -14,6 +14,7 @@ use crate::state::mirror::upstream::UpstreamCrate;
 use crate::state::mirror::uses::UsedVersions;
 use crate::state::package::Package;
 use crate::state::session::Session;
+use crate::state::storage::Storage;
 
 /// State folded from a stream. The variant matches the kind of the stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,6 +39,8 @@ pub enum StreamState {
     Image,
     /// Read from rows.
     Public(PublicPackage),
+    /// Shared, because every download reads it.
+    Storage(Arc<Storage>),
 }
 
 impl StreamState {
@@ -56,6 +59,7 @@ impl StreamState {
             StreamId::Package(_) => StreamState::Package(None),
             StreamId::Image(_) => StreamState::Image,
             StreamId::Public(_) => StreamState::Public(PublicPackage::default()),
+            StreamId::Storage => StreamState::Storage(Arc::default()),
         }
     }
 
@@ -108,6 +112,9 @@ impl StreamState {
             (StreamState::Public(package), Event::Public(event)) => {
                 package.fold(event, recorded.time_ms)
             }
+            (StreamState::Storage(storage), Event::Storage(event)) => {
+                Arc::make_mut(storage).fold(event, recorded);
+            }
             (
                 StreamState::Crate(_)
                 | StreamState::Account(_)
@@ -120,7 +127,8 @@ impl StreamState {
                 | StreamState::Session(_)
                 | StreamState::Package(_)
                 | StreamState::Image
-                | StreamState::Public(_),
+                | StreamState::Public(_)
+                | StreamState::Storage(_),
                 _,
             ) => {}
         }
@@ -198,6 +206,10 @@ mod tests {
             begun.in_stream(&login, &session),
             PackageEvent::PackageCreated.in_stream(&package),
             removed.in_stream(&public),
+            crate::StorageEvent::RulesApplied {
+                rules: crate::RetentionRules::default(),
+            }
+            .in_stream(),
         ]
     }
 

@@ -20,6 +20,7 @@ use crate::state::mirror::uses::UsedVersions;
 use crate::state::neighbors::Neighbors;
 use crate::state::package::Package;
 use crate::state::session::Session;
+use crate::state::storage::Storage;
 use crate::state::stream::StreamState;
 
 /// Everything a decision may read: the folded streams named by [`Command::reads`](crate::Command::reads), the crates named by
@@ -93,6 +94,12 @@ impl View {
         match self.streams.get(&StreamId::Access).map(|state| &**state) {
             Some(StreamState::Access(access)) => access,
             _ => Access::initial(),
+        }
+    }
+    pub fn storage(&self) -> Option<&Storage> {
+        match self.streams.get(&StreamId::Storage)?.as_ref() {
+            StreamState::Storage(storage) => Some(storage),
+            _ => None,
         }
     }
     /// Returns the account to which an identity was linked last.

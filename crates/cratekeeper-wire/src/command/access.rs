@@ -42,6 +42,10 @@ pub(super) fn to_oneof(command: &AccessCommand) -> Oneof {
         AccessCommand::RequireNamespaces => {
             Oneof::RequireNamespaces(pb_command::RequireNamespaces {})
         }
+        AccessCommand::SetQuota { team, bytes } => Oneof::SetQuota(pb::QuotaSet {
+            team: team.to_string(),
+            bytes: *bytes,
+        }),
     }
 }
 
@@ -109,4 +113,9 @@ pub(super) fn release_namespace(
 
 pub(super) fn require_namespaces() -> AccessCommand {
     AccessCommand::RequireNamespaces
+}
+
+pub(super) fn set_quota(set: &pb::QuotaSet) -> Result<AccessCommand, DecodeError> {
+    let (team, bytes) = (TeamName::parse(&set.team)?, set.bytes);
+    Ok(AccessCommand::SetQuota { team, bytes })
 }

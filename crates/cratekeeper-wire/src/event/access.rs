@@ -66,12 +66,22 @@ pub(super) fn encode(event: &AccessEvent) -> Vec<u8> {
             pb::NamespaceReleased { pattern }.encode_to_vec()
         }
         AccessEvent::NamespacesRequired => pb::NamespacesRequired {}.encode_to_vec(),
+        AccessEvent::QuotaSet { team, bytes } => {
+            let (team, bytes) = (team.to_string(), *bytes);
+            pb::QuotaSet { team, bytes }.encode_to_vec()
+        }
     }
 }
 
 pub(super) fn team_created(payload: &[u8]) -> Result<AccessEvent, DecodeError> {
     let team = TeamName::parse(&pb::TeamCreated::decode(payload)?.team)?;
     Ok(AccessEvent::TeamCreated { team })
+}
+
+pub(super) fn quota_set(payload: &[u8]) -> Result<AccessEvent, DecodeError> {
+    let set = pb::QuotaSet::decode(payload)?;
+    let (team, bytes) = (TeamName::parse(&set.team)?, set.bytes);
+    Ok(AccessEvent::QuotaSet { team, bytes })
 }
 
 pub(super) fn team_removed(payload: &[u8]) -> Result<AccessEvent, DecodeError> {

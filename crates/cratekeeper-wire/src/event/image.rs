@@ -45,6 +45,27 @@ pub(super) fn encode(event: &ImageEvent) -> Vec<u8> {
             let digest = encode_digest(digest);
             pb::ManifestUnblocked { digest }.encode_to_vec()
         }
+        ImageEvent::ManifestRetired {
+            digest,
+            tags,
+            rule,
+            restorable_until_ms,
+        } => pb::ManifestRetired {
+            digest: encode_digest(digest),
+            tags: tags.iter().map(Tag::to_string).collect(),
+            rule: rule.clone(),
+            restorable_until_ms: *restorable_until_ms,
+        }
+        .encode_to_vec(),
+        ImageEvent::ManifestRestored { digest, tags } => pb::ManifestRestored {
+            digest: encode_digest(digest),
+            tags: tags.iter().map(Tag::to_string).collect(),
+        }
+        .encode_to_vec(),
+        ImageEvent::ManifestExpired { digest } => {
+            let digest = encode_digest(digest);
+            pb::ManifestExpired { digest }.encode_to_vec()
+        }
     }
 }
 
@@ -95,6 +116,33 @@ pub(super) fn manifest_blocked(payload: &[u8]) -> Result<ImageEvent, DecodeError
 pub(super) fn manifest_unblocked(payload: &[u8]) -> Result<ImageEvent, DecodeError> {
     let digest = decode_digest(&pb::ManifestUnblocked::decode(payload)?.digest)?;
     Ok(ImageEvent::ManifestUnblocked { digest })
+}
+
+pub(super) fn manifest_retired(payload: &[u8]) -> Result<ImageEvent, DecodeError> {
+    let retired = pb::ManifestRetired::decode(payload)?;
+    Ok(ImageEvent::ManifestRetired {
+        digest: decode_digest(&retired.digest)?,
+        tags: decode_tags(&retired.tags)?,
+        rule: retired.rule,
+        restorable_until_ms: retired.restorable_until_ms,
+    })
+}
+
+pub(super) fn manifest_restored(payload: &[u8]) -> Result<ImageEvent, DecodeError> {
+    let restored = pb::ManifestRestored::decode(payload)?;
+    Ok(ImageEvent::ManifestRestored {
+        digest: decode_digest(&restored.digest)?,
+        tags: decode_tags(&restored.tags)?,
+    })
+}
+
+pub(super) fn manifest_expired(payload: &[u8]) -> Result<ImageEvent, DecodeError> {
+    let digest = decode_digest(&pb::ManifestExpired::decode(payload)?.digest)?;
+    Ok(ImageEvent::ManifestExpired { digest })
+}
+
+fn decode_tags(tags: &[String]) -> Result<Vec<Tag>, DecodeError> {
+    tags.iter().map(|tag| Ok(Tag::parse(tag)?)).collect()
 }
 
 pub(crate) fn encode_blob(digest: &ContentDigest, bytes: u64, object: &ObjectId) -> pb::BlobAdded {

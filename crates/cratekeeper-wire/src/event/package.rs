@@ -25,6 +25,28 @@ pub(super) fn encode(event: &PackageEvent) -> Vec<u8> {
             version: version.clone(),
         }
         .encode_to_vec(),
+        PackageEvent::VersionRetired {
+            version,
+            rule,
+            restorable_until_ms,
+        } => pb::VersionRetired {
+            version: version.clone(),
+            rule: rule.clone(),
+            restorable_until_ms: *restorable_until_ms,
+        }
+        .encode_to_vec(),
+        PackageEvent::VersionRestored { version } => {
+            let version = version.clone();
+            pb::VersionRestored { version }.encode_to_vec()
+        }
+        PackageEvent::VersionExpired { version } => {
+            let version = version.clone();
+            pb::VersionExpired { version }.encode_to_vec()
+        }
+        PackageEvent::KeepSet { release, reason } => {
+            let (release, reason) = (release.clone(), reason.clone());
+            pb::KeepSet { release, reason }.encode_to_vec()
+        }
     }
 }
 
@@ -54,6 +76,30 @@ pub(super) fn version_marked(payload: &[u8]) -> Result<PackageEvent, DecodeError
 pub(super) fn dist_tag_set(payload: &[u8]) -> Result<PackageEvent, DecodeError> {
     let pb::DistTagSet { tag, version } = pb::DistTagSet::decode(payload)?;
     Ok(PackageEvent::DistTagSet { tag, version })
+}
+
+pub(super) fn version_retired(payload: &[u8]) -> Result<PackageEvent, DecodeError> {
+    let retired = pb::VersionRetired::decode(payload)?;
+    Ok(PackageEvent::VersionRetired {
+        version: retired.version,
+        rule: retired.rule,
+        restorable_until_ms: retired.restorable_until_ms,
+    })
+}
+
+pub(super) fn version_restored(payload: &[u8]) -> Result<PackageEvent, DecodeError> {
+    let version = pb::VersionRestored::decode(payload)?.version;
+    Ok(PackageEvent::VersionRestored { version })
+}
+
+pub(super) fn version_expired(payload: &[u8]) -> Result<PackageEvent, DecodeError> {
+    let version = pb::VersionExpired::decode(payload)?.version;
+    Ok(PackageEvent::VersionExpired { version })
+}
+
+pub(super) fn keep_set(payload: &[u8]) -> Result<PackageEvent, DecodeError> {
+    let pb::KeepSet { release, reason } = pb::KeepSet::decode(payload)?;
+    Ok(PackageEvent::KeepSet { release, reason })
 }
 
 pub(crate) fn encode_upload(upload: &Upload) -> pb::FilesPublished {

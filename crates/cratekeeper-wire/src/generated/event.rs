@@ -6,8 +6,8 @@ pub struct Record {
     #[prost(uint64, tag = "1")]
     pub sequence: u64,
     /// `crate:serde_json`, `account:alice`, `installation`, `upstream:crates-io/serde-json`, `policy`, `use:crates-io/serde-json/alice`,
-    /// `access`, `identity:` and 64 hex digits, `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`, or
-    /// `public:npm/npm:react`.
+    /// `access`, `identity:` and 64 hex digits, `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`,
+    /// `public:npm/npm:react`, or `storage`.
     #[prost(string, tag = "2")]
     pub stream: ::prost::alloc::string::String,
     /// Position in its stream, from 1 without gaps.
@@ -659,6 +659,136 @@ pub struct PublicVersionReported {
     #[prost(string, optional, tag = "3")]
     pub rule: ::core::option::Option<::prost::alloc::string::String>,
 }
+/// A retention rule has removed the version. Written from feature level 19 on, like all events that follow.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct VersionRetired {
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub rule: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "3")]
+    pub restorable_until_ms: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct VersionRestored {
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct VersionExpired {
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeepSet {
+    /// A version, or the digest of a manifest as text.
+    #[prost(string, tag = "1")]
+    pub release: ::prost::alloc::string::String,
+    /// Absent: rules apply to the release again.
+    #[prost(string, optional, tag = "2")]
+    pub reason: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ManifestRetired {
+    /// As in `BlobAdded`, like the next two.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub digest: ::prost::bytes::Bytes,
+    /// All tags that have named it.
+    #[prost(string, repeated, tag = "2")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, tag = "3")]
+    pub rule: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "4")]
+    pub restorable_until_ms: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ManifestRestored {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub digest: ::prost::bytes::Bytes,
+    /// The tags that name it again.
+    #[prost(string, repeated, tag = "2")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ManifestExpired {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub digest: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct QuotaSet {
+    #[prost(string, tag = "1")]
+    pub team: ::prost::alloc::string::String,
+    /// Absent: the team has no quota.
+    #[prost(uint64, optional, tag = "2")]
+    pub bytes: ::core::option::Option<u64>,
+}
+/// Replaces all retention rules.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RulesApplied {
+    /// Logins.
+    #[prost(string, repeated, tag = "1")]
+    pub ignore_downloads_by: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(message, repeated, tag = "2")]
+    pub rules: ::prost::alloc::vec::Vec<RetentionRule>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RunCompleted {
+    /// Whole days since the Unix epoch, UTC.
+    #[prost(uint32, tag = "1")]
+    pub day: u32,
+    #[prost(message, repeated, tag = "2")]
+    pub rules: ::prost::alloc::vec::Vec<RuleSummary>,
+    #[prost(uint64, tag = "3")]
+    pub packages: u64,
+    /// Numbers of releases.
+    #[prost(uint64, tag = "4")]
+    pub restored: u64,
+    #[prost(uint64, tag = "5")]
+    pub expired: u64,
+    #[prost(uint64, tag = "6")]
+    pub postponed: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct QuotaLevelChanged {
+    #[prost(string, tag = "1")]
+    pub team: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub used_bytes: u64,
+    /// 0: the team no longer has a quota.
+    #[prost(uint64, tag = "3")]
+    pub quota_bytes: u64,
+    #[prost(enumeration = "QuotaLevel", tag = "4")]
+    pub level: i32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RetentionRule {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// Patterns, such as `npm:@acme/*`.
+    #[prost(string, repeated, tag = "2")]
+    pub packages: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// False: the rule matches only prereleases.
+    #[prost(bool, tag = "3")]
+    pub all_versions: bool,
+    #[prost(string, repeated, tag = "4")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(bool, tag = "5")]
+    pub untagged: bool,
+    #[prost(uint32, tag = "6")]
+    pub keep: u32,
+    #[prost(uint32, tag = "7")]
+    pub unused_days: u32,
+}
+/// What one rule has removed in a run.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RuleSummary {
+    #[prost(string, tag = "1")]
+    pub rule: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub releases: u64,
+    #[prost(uint64, tag = "3")]
+    pub bytes: u64,
+}
 /// A file of a public package.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchedFile {
@@ -973,6 +1103,38 @@ pub struct Dependency {
 pub struct Artifact {
     #[prost(string, repeated, tag = "1")]
     pub kinds: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum QuotaLevel {
+    Unspecified = 0,
+    Normal = 1,
+    Warning = 2,
+    Full = 3,
+}
+impl QuotaLevel {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "QUOTA_LEVEL_UNSPECIFIED",
+            Self::Normal => "QUOTA_LEVEL_NORMAL",
+            Self::Warning => "QUOTA_LEVEL_WARNING",
+            Self::Full => "QUOTA_LEVEL_FULL",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "QUOTA_LEVEL_UNSPECIFIED" => Some(Self::Unspecified),
+            "QUOTA_LEVEL_NORMAL" => Some(Self::Normal),
+            "QUOTA_LEVEL_WARNING" => Some(Self::Warning),
+            "QUOTA_LEVEL_FULL" => Some(Self::Full),
+            _ => None,
+        }
+    }
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -3,12 +3,72 @@
 pub struct Command {
     #[prost(
         oneof = "command::Command",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71"
     )]
     pub command: ::core::option::Option<command::Command>,
 }
 /// Nested message and enum types in `Command`.
 pub mod command {
+    /// A release is a version, or the digest of a manifest as text.
+    #[derive(Clone, PartialEq, ::prost::Message)]
+    pub struct ChangeReleases {
+        #[prost(string, tag = "1")]
+        pub package: ::prost::alloc::string::String,
+        #[prost(oneof = "change_releases::Change", tags = "2, 3, 4, 5")]
+        pub change: ::core::option::Option<change_releases::Change>,
+    }
+    /// Nested message and enum types in `ChangeReleases`.
+    pub mod change_releases {
+        #[derive(Clone, PartialEq, ::prost::Oneof)]
+        pub enum Change {
+            #[prost(message, tag = "2")]
+            Retire(super::RetireReleases),
+            #[prost(message, tag = "3")]
+            Expire(super::ExpireReleases),
+            #[prost(message, tag = "4")]
+            Restore(super::RestoreReleases),
+            #[prost(message, tag = "5")]
+            Keep(super::super::super::super::event::v1::KeepSet),
+        }
+    }
+    #[derive(Clone, PartialEq, ::prost::Message)]
+    pub struct RetireReleases {
+        #[prost(message, repeated, tag = "1")]
+        pub releases: ::prost::alloc::vec::Vec<DueRelease>,
+        #[prost(uint32, tag = "2")]
+        pub restorable_days: u32,
+        #[prost(message, optional, tag = "3")]
+        pub seen: ::core::option::Option<PlanPosition>,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct DueRelease {
+        #[prost(string, tag = "1")]
+        pub release: ::prost::alloc::string::String,
+        #[prost(string, tag = "2")]
+        pub rule: ::prost::alloc::string::String,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct ExpireReleases {
+        #[prost(string, repeated, tag = "1")]
+        pub releases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+        #[prost(message, optional, tag = "2")]
+        pub seen: ::core::option::Option<PlanPosition>,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct RestoreReleases {
+        #[prost(string, repeated, tag = "1")]
+        pub releases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    }
+    /// The positions that a plan has seen. If one has changed since, the command is rejected.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct PlanPosition {
+        #[prost(uint64, tag = "1")]
+        pub package: u64,
+        #[prost(uint64, tag = "2")]
+        pub image: u64,
+        #[prost(uint64, tag = "3")]
+        pub rules: u64,
+    }
     #[derive(Clone, PartialEq, ::prost::Message)]
     pub struct RecordPublicFiles {
         #[prost(message, repeated, tag = "1")]
@@ -636,6 +696,18 @@ pub mod command {
         /// Sent from feature level 18 on.
         #[prost(message, tag = "66")]
         ChangeDenials(ChangeDenials),
+        /// Sent from feature level 19 on, like all that follow.
+        #[prost(message, tag = "67")]
+        ChangeReleases(ChangeReleases),
+        /// As the event contains it, like the next three.
+        #[prost(message, tag = "68")]
+        SetQuota(super::super::super::event::v1::QuotaSet),
+        #[prost(message, tag = "69")]
+        ApplyRules(super::super::super::event::v1::RulesApplied),
+        #[prost(message, tag = "70")]
+        CompleteRun(super::super::super::event::v1::RunCompleted),
+        #[prost(message, tag = "71")]
+        ReportQuota(super::super::super::event::v1::QuotaLevelChanged),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -100,6 +100,49 @@ pub struct ImageManifestRow {
     /// Number of indexes of this image that name it.
     #[prost(uint64, tag = "3")]
     pub indexes: u64,
+    #[prost(uint64, optional, tag = "4")]
+    pub restored_at_ms: ::core::option::Option<u64>,
+}
+/// A manifest that a retention rule has removed.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ImageRetiredRow {
+    /// As in `ImageManifestRow`, like the next one.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub object: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "2")]
+    pub sequence: u64,
+    #[prost(message, optional, tag = "3")]
+    pub retirement: ::core::option::Option<RetirementRow>,
+    /// In order.
+    #[prost(string, repeated, tag = "4")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Digests of the platforms that the image already lacked.
+    #[prost(bytes = "bytes", repeated, tag = "5")]
+    pub missing: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RetirementRow {
+    #[prost(string, tag = "1")]
+    pub rule: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub retired_at_ms: u64,
+    #[prost(uint64, tag = "3")]
+    pub restorable_until_ms: u64,
+    /// What a restore brings back.
+    #[prost(enumeration = "super::super::event::v1::VersionMark", tag = "4")]
+    pub mark: i32,
+    #[prost(string, tag = "5")]
+    pub message: ::prost::alloc::string::String,
+}
+/// A version or a manifest that no retention rule removes.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeepRow {
+    #[prost(string, tag = "1")]
+    pub reason: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub kept_at_ms: u64,
+    #[prost(string, tag = "3")]
+    pub kept_by: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ImageBlockRow {
@@ -138,6 +181,9 @@ pub struct PackageVersionRow {
     /// Time of its first file, if it has imported ones. Absent: the time of that event.
     #[prost(uint64, optional, tag = "4")]
     pub published_at_ms: ::core::option::Option<u64>,
+    /// Present while the version is retired: `hidden` after a restore.
+    #[prost(bool, optional, tag = "5")]
+    pub hidden_if_restored: ::core::option::Option<bool>,
 }
 /// A package that is not a crate, without its versions.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -185,6 +231,14 @@ pub struct PackageReleaseRow {
     /// The builds of a snapshot that clients can get, in the order of their last uploads.
     #[prost(message, repeated, tag = "4")]
     pub builds: ::prost::alloc::vec::Vec<SnapshotBuild>,
+    /// Present while a retention rule has removed the version, and owners can restore it.
+    #[prost(message, optional, tag = "5")]
+    pub retirement: ::core::option::Option<RetirementRow>,
+    /// The same, after it has become final.
+    #[prost(message, optional, tag = "6")]
+    pub expired: ::core::option::Option<RetirementRow>,
+    #[prost(uint64, optional, tag = "7")]
+    pub restored_at_ms: ::core::option::Option<u64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SnapshotBuild {

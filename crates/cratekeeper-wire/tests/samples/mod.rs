@@ -4,6 +4,7 @@ pub(crate) mod access;
 pub(crate) mod image;
 pub(crate) mod package;
 pub(crate) mod public;
+pub(crate) mod retention;
 
 use std::collections::BTreeMap;
 
@@ -350,5 +351,6 @@ pub(crate) fn events() -> Vec<(&'static str, Event)> {
     events.extend(access::of_namespaces());
     events.extend(public::events());
     events.extend(image::of_blocks());
+    events.extend(retention::events());
     events
 }

@@ -14,6 +14,8 @@ pub struct Team {
     pub groups: BTreeSet<String>,
     /// Members that an administrator added, with the time.
     pub members: BTreeMap<Login, u64>,
+    /// Maximum size of the team's packages.
+    pub quota_bytes: Option<u64>,
 }
 
 impl Team {

@@ -6,7 +6,7 @@ use crate::package::Mark;
 /// What a reader needs of a [`Package`](crate::Package), in addition to its owners, position and tags. It may get more than that.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PackagePart<'a> {
-    /// All versions with their files.
+    /// All versions with their files, and all keeps.
     Everything,
     /// The versions that clients mean by this text, with their files.
     Version(&'a str),
@@ -22,6 +22,8 @@ pub enum PackagePart<'a> {
     File { version: &'a str, name: &'a str },
     /// All files with this name, and their versions. Only for formats with [unique file names](crate::format::FormatFacts::has_unique_file_names).
     FilesNamed(&'a str),
+    /// All keeps.
+    Keeps,
 }
 
 /// Sums over some versions of a package.

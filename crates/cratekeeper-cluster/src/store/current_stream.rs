@@ -1,40 +1,53 @@
-//! Teams, trusted pipelines and reading limits. They are always in memory, because every request needs them.
+//! A stream that is always in memory, because most requests need it: teams and reading limits, or the retention rules.
 
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use cratekeeper_domain::{Access, StreamId, StreamState};
+use cratekeeper_domain::{Access, Storage, StreamId, StreamState};
 
 use super::database::Database;
 use super::error::StorageError;
 use super::folded::{FoldedStream, head};
 
-pub(crate) struct CurrentAccess(ArcSwap<FoldedStream>);
+pub(crate) struct CurrentStream {
+    stream: StreamId,
+    folded: ArcSwap<FoldedStream>,
+}
 
-impl CurrentAccess {
-    pub(crate) fn load(database: &Database) -> Result<CurrentAccess, StorageError> {
-        let folded = FoldedStream::load(database, &StreamId::Access)?;
-        Ok(CurrentAccess(ArcSwap::from_pointee(folded)))
+impl CurrentStream {
+    pub(crate) fn load(
+        database: &Database,
+        stream: StreamId,
+    ) -> Result<CurrentStream, StorageError> {
+        let folded = ArcSwap::from_pointee(FoldedStream::load(database, &stream)?);
+        Ok(CurrentStream { stream, folded })
     }
 
-    pub(crate) fn get(&self) -> Arc<Access> {
-        match &*self.0.load().state {
+    pub(crate) fn access(&self) -> Arc<Access> {
+        match &*self.folded.load().state {
             StreamState::Access(access) => access.clone(),
             _ => Arc::default(),
         }
     }
 
+    pub(crate) fn storage(&self) -> Arc<Storage> {
+        match &*self.folded.load().state {
+            StreamState::Storage(storage) => storage.clone(),
+            _ => Arc::default(),
+        }
+    }
+
     pub(crate) fn folded(&self) -> FoldedStream {
-        FoldedStream::clone(&self.0.load())
+        FoldedStream::clone(&self.folded.load())
     }
 
     /// Adds the events that are new in the database. Call this before they are reported to anyone. Only apply writes them, so this never
     /// runs twice at the same time.
     pub(crate) fn refresh(&self, database: &Database) -> Result<(), StorageError> {
-        let key = StreamId::Access.to_string();
+        let key = self.stream.to_string();
         let mut folded = self.folded();
         folded.catch_up(database, &key, head(database, &key)?)?;
-        self.0.store(Arc::new(folded));
+        self.folded.store(Arc::new(folded));
         Ok(())
     }
 }

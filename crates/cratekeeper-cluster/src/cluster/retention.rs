@@ -1,0 +1,84 @@
+//! Queries for retention. Those that read a whole package or image block for a while, and leave the cache of the database to clients.
+
+use std::sync::Arc;
+
+use cratekeeper_domain::{
+    ContentDigest, ImageInventory, ImageName, Login, Package, PackageId, RetiredManifest, Storage,
+    Tag,
+};
+
+use super::Cluster;
+use crate::api::ReadError;
+use crate::store::{image_queries, inventories, retired_manifests};
+
+impl Cluster {
+    /// Returns the retention rules, their last run and the warnings about quotas, as applied on this node. They are always in memory.
+    pub fn storage(&self) -> Arc<Storage> {
+        self.node.state().storage()
+    }
+
+    /// Returns whether downloads by this account are not uses. Cheap enough for each download.
+    pub fn ignores_downloads_by(&self, login: &Login) -> bool {
+        self.storage().rules().ignore_downloads_by.contains(login)
+    }
+
+    /// Returns all file packages and images in order, including hidden ones. `None` while this node still adds missing rows.
+    pub fn package_ids(&self) -> Result<Option<Vec<PackageId>>, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(inventories::package_ids(&self.node.state().live())?)
+    }
+
+    /// Returns a file package with all versions, files and keeps, as of one moment. Fails while [`Cluster::package_ids`] returns `None`.
+    pub fn package_inventory(&self, id: &PackageId) -> Result<Package, ReadError> {
+        self.must_have_caught_up()?;
+        inventories::package(&self.node.state().live(), id)?.ok_or(ReadError::NotReady)
+    }
+
+    /// Like [`Cluster::package_inventory`], for an image.
+    pub fn image_inventory(&self, image: &ImageName) -> Result<ImageInventory, ReadError> {
+        self.must_have_caught_up()?;
+        inventories::image(&self.node.state().live(), image)?.ok_or(ReadError::NotReady)
+    }
+
+    /// Returns a manifest that a rule has removed, also after it has expired.
+    pub fn retired_manifest(
+        &self,
+        image: &ImageName,
+        digest: &ContentDigest,
+    ) -> Result<Option<RetiredManifest>, ReadError> {
+        let live = self.node.state().live();
+        self.found(retired_manifests::find(&live, image, digest)?)
+    }
+
+    /// Returns the next manifests of an image that can be restored, in order of digest.
+    pub fn retired_manifests(
+        &self,
+        image: &ImageName,
+        after: Option<&ContentDigest>,
+        limit: usize,
+    ) -> Result<Vec<RetiredManifest>, ReadError> {
+        self.must_have_caught_up()?;
+        let live = self.node.state().live();
+        Ok(retired_manifests::list(&live, image, after, limit)?)
+    }
+
+    /// Returns whether any version or manifest can be restored.
+    pub fn has_retired_releases(&self) -> Result<bool, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(inventories::has_retired(&self.node.state().live())?)
+    }
+
+    /// Returns the manifest with which a rule has removed this tag, unless someone has set the tag since.
+    pub fn retired_tag(
+        &self,
+        image: &ImageName,
+        tag: &Tag,
+    ) -> Result<Option<RetiredManifest>, ReadError> {
+        let known = image_queries::tag(&self.node.state().live(), image, tag)?;
+        let Some(removed) = self.found(known.filter(|it| it.removed))? else {
+            return Ok(None);
+        };
+        let retired = self.retired_manifest(image, &removed.digest)?;
+        Ok(retired.filter(|it| it.tags.contains(tag)))
+    }
+}

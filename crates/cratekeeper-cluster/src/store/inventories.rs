@@ -1,0 +1,151 @@
+//! Reads whole packages and images for retention, each as of one moment. A pass reads all of them, so nothing here fills the cache of the database.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use cratekeeper_domain::{
+    ContentDigest, ImageInventory, ImageName, Package, PackageId, PackagePart, StreamId,
+    StreamState, Tag, TaggedManifest,
+};
+use cratekeeper_wire::pb::state::{Head, ImageBlobRow, ImageManifestRow, ImageTagRow};
+
+use super::database::Database;
+use super::error::StorageError;
+use super::families::{
+    Family, IMAGE_RETIRED, META_HEAD, META_PACKAGES, PACKAGE_RETIRED, image_blob, image_manifest,
+    image_retired, image_tag, prefix,
+};
+use super::image_queries::{fields, stored_tag, with_push};
+use super::moment::Moment;
+use super::package_queries::read_at;
+use super::package_values::corrupt;
+use super::retired_manifests::retired_of;
+use super::values::{decode, stored};
+
+/// Returns `None` while the rows of packages lack events, like the next two.
+pub(crate) fn package_ids(database: &Database) -> Result<Option<Vec<PackageId>>, StorageError> {
+    let moment = Moment::uncached(database);
+    let head: Option<Head> = moment.message(Family::Meta, META_HEAD)?;
+    if moment.number(Family::Meta, META_PACKAGES)? < head.map_or(0, |head| head.sequence) {
+        return Ok(None);
+    }
+
+    let mut ids = Vec::new();
+    moment.visit(Family::Meta, &prefix("package"), |key, _| {
+        let [id] = fields(key)?;
+        ids.push(stored(PackageId::parse(id))?);
+        Ok(())
+    })?;
+    Ok(Some(ids))
+}
+
+pub(crate) fn package(
+    database: &Database,
+    id: &PackageId,
+) -> Result<Option<Package>, StorageError> {
+    package_at(&Moment::uncached(database), id)
+}
+
+pub(crate) fn image(
+    database: &Database,
+    image: &ImageName,
+) -> Result<Option<ImageInventory>, StorageError> {
+    let moment = Moment::uncached(database);
+    let Some(package) = package_at(&moment, &image.id())? else {
+        return Ok(None);
+    };
+    let stream = StreamId::Image(image.clone()).to_string();
+    let mut inventory = ImageInventory {
+        package_position: package.position,
+        image_position: moment.number(Family::Heads, stream.as_bytes())?,
+        keeps: package.keeps,
+        ..ImageInventory::default()
+    };
+    add_manifests(&moment, image, &mut inventory)?;
+    add_tags(&moment, image, &mut inventory)?;
+    add_blobs(&moment, image, &mut inventory)?;
+    Ok(Some(inventory))
+}
+
+/// Returns whether any version or manifest can be restored.
+pub(crate) fn has_retired(database: &Database) -> Result<bool, StorageError> {
+    for all in [PACKAGE_RETIRED, IMAGE_RETIRED].map(prefix) {
+        let first = database.scan(Family::Meta, &all, &all)?.next();
+        if first.transpose()?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// A package that does not exist is empty.
+fn package_at(moment: &Moment<'_>, id: &PackageId) -> Result<Option<Package>, StorageError> {
+    let folded = read_at(moment, id, &[PackagePart::Everything])?;
+    Ok(folded.map(|it| match Arc::unwrap_or_clone(it.state) {
+        StreamState::Package(Some(package)) => Arc::unwrap_or_clone(package),
+        _ => Package::default(),
+    }))
+}
+
+fn add_manifests(
+    moment: &Moment<'_>,
+    image: &ImageName,
+    inventory: &mut ImageInventory,
+) -> Result<(), StorageError> {
+    moment.visit(Family::Meta, &image_manifest(image, ""), |_, bytes| {
+        let row: ImageManifestRow = decode(Family::Meta, bytes)?;
+        let push = moment.get(Family::Events, &row.sequence.to_be_bytes())?;
+        let known = TaggedManifest {
+            stored: with_push(&row, push)?,
+            tags: Vec::new(),
+        };
+        inventory
+            .manifests
+            .insert(known.stored.manifest.digest, known);
+        Ok(())
+    })?;
+    moment.visit(Family::Meta, &image_retired(image, ""), |_, bytes| {
+        let retired = retired_of(moment, &decode(Family::Meta, bytes)?, false)?;
+        inventory
+            .retired
+            .insert(retired.stored.manifest.digest, retired);
+        Ok(())
+    })
+}
+
+fn add_tags(
+    moment: &Moment<'_>,
+    image: &ImageName,
+    inventory: &mut ImageInventory,
+) -> Result<(), StorageError> {
+    moment.visit(Family::Meta, &image_tag(image, ""), |key, bytes| {
+        let row: ImageTagRow = decode(Family::Meta, bytes)?;
+        if row.removed {
+            return Ok(());
+        }
+        let ([name], known) = (fields(key)?, stored_tag(&row)?);
+        let named = inventory.manifests.get_mut(&known.digest);
+        let tags = &mut named
+            .ok_or_else(|| corrupt("a tag without a manifest"))?
+            .tags;
+        tags.push((stored(Tag::parse(name))?, known));
+        Ok(())
+    })
+}
+
+fn add_blobs(
+    moment: &Moment<'_>,
+    image: &ImageName,
+    inventory: &mut ImageInventory,
+) -> Result<(), StorageError> {
+    let existing = inventory.manifests.values().map(|it| &it.stored);
+    let all = existing.chain(inventory.retired.values().map(|it| &it.stored));
+    let digests: BTreeSet<&ContentDigest> = all.flat_map(|it| it.manifest.blobs()).collect();
+    for digest in digests {
+        let row: Option<ImageBlobRow> = moment.message(Family::Meta, &image_blob(digest, image))?;
+        inventory
+            .blob_bytes
+            .extend(row.map(|it| (*digest, it.bytes)));
+    }
+    Ok(())
+}

@@ -1,0 +1,118 @@
+//! Commands about retention: its rules, and the releases that it removes.
+
+use crate::image::ContentDigest;
+use crate::limits::RELEASES_PER_COMMAND_MAX;
+use crate::name::{PackageId, TeamName};
+use crate::retention::{QuotaLevel, RetentionRules, RunSummary};
+use crate::state::{ImageNeeds, PackagePart};
+
+/// Changes the stream `storage`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum StorageCommand {
+    /// Replaces all rules. Only administrators can do this.
+    ApplyRules { rules: RetentionRules },
+    /// Issued only by the cluster itself, like the next one.
+    CompleteRun { summary: RunSummary },
+    /// Records the level of a team, if it differs from the last one. `quota_bytes` is 0 if the team no longer has a quota.
+    ReportQuota {
+        team: TeamName,
+        used_bytes: u64,
+        quota_bytes: u64,
+        level: QuotaLevel,
+    },
+}
+
+/// Changes releases of one file package or image, all or none. A release is a version, or the digest of a manifest. Lists have at most
+/// [`RELEASES_PER_COMMAND_MAX`] of them, in any order.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReleaseCommand {
+    pub package: PackageId,
+    pub change: ReleaseChange,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ReleaseChange {
+    /// Removes releases, with a way back. A manifest goes only with or after all indexes that name it. Issued only by the cluster itself.
+    Retire {
+        releases: Vec<DueRelease>,
+        /// The leader raises this to [`RESTORABLE_DAYS_MIN`](crate::limits::RESTORABLE_DAYS_MIN).
+        restorable_days: u32,
+        seen: PlanPosition,
+    },
+    /// Makes removals final whose deadline has passed. Issued only by the cluster itself.
+    Expire {
+        releases: Vec<String>,
+        seen: PlanPosition,
+    },
+    /// Brings retired releases back, and skips those that exist. An index needs its retired platforms in the same list. Owners and the cluster
+    /// itself can do this.
+    Restore { releases: Vec<String> },
+    /// Protects a release from all rules. Without a reason, ends that. Only owners can do this.
+    Keep {
+        release: String,
+        reason: Option<String>,
+    },
+}
+
+/// A release that a rule removes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DueRelease {
+    pub release: String,
+    pub rule: String,
+}
+
+/// What a plan has seen. If anything has changed since, its commands are rejected as outdated. Each release that a command retires, restores or expires
+/// is one event, which advances `image` for an image, and otherwise `package`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct PlanPosition {
+    /// [`Package::position`](crate::Package), also for an image.
+    pub package: u64,
+    /// Position of the stream of the image. 0 for a file package.
+    pub image: u64,
+    /// [`Storage::rules_position`](crate::Storage::rules_position).
+    pub rules: u64,
+}
+
+impl ReleaseChange {
+    pub fn of(self, package: PackageId) -> ReleaseCommand {
+        let change = self;
+        ReleaseCommand { package, change }
+    }
+
+    pub(crate) fn releases(&self) -> Vec<&str> {
+        match self {
+            ReleaseChange::Retire { releases, .. } => {
+                releases.iter().map(|it| it.release.as_str()).collect()
+            }
+            ReleaseChange::Expire { releases, .. } | ReleaseChange::Restore { releases } => {
+                releases.iter().map(String::as_str).collect()
+            }
+            ReleaseChange::Keep { release, .. } => vec![release],
+        }
+    }
+}
+
+impl ReleaseCommand {
+    /// Returns the parts of the package that the decision reads.
+    pub fn needs(&self) -> Vec<PackagePart<'_>> {
+        let mut parts = vec![PackagePart::Keeps];
+        if self.package.image().is_none() {
+            parts.extend(self.allowed().map(PackagePart::Mark));
+        }
+        parts
+    }
+
+    /// Returns what the decision reads of an image.
+    pub fn image_needs(&self) -> ImageNeeds<'_> {
+        let digests = self.allowed().map(ContentDigest::parse);
+        ImageNeeds {
+            releases: digests.filter_map(Result::ok).collect(),
+            ..ImageNeeds::default()
+        }
+    }
+
+    fn allowed(&self) -> impl Iterator<Item = &str> {
+        let releases = self.change.releases().into_iter();
+        releases.take(RELEASES_PER_COMMAND_MAX)
+    }
+}
