@@ -1,5 +1,7 @@
 //! Types for the callers of [`Cluster`](crate::Cluster): options, requests, results and errors.
 
+mod usage;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -18,6 +20,8 @@ use futures::future::BoxFuture;
 use tokio::sync::OnceCell;
 
 use cratekeeper_base::with_causes;
+
+pub use usage::{ByteHistory, MirrorUsage, MirroredTarball, PackageUsage, StoreUsage};
 
 pub type CheckFuture<'a> = BoxFuture<'a, Result<(), StoreProblem>>;
 /// Called with the expected owner of the tarball store.

@@ -9,6 +9,7 @@ mod database;
 mod error;
 mod families;
 mod folded;
+mod followers;
 #[cfg(test)]
 mod frozen_tests;
 mod generation;
@@ -53,11 +54,11 @@ mod tag_order;
 #[cfg(test)]
 pub(crate) mod test_events;
 mod upstream_files;
+pub(crate) mod usage;
 mod values;
 pub(crate) mod version_changes;
 mod version_log;
 
-pub(crate) use administrators::catch_up as catch_up_administrators;
 pub(crate) use append::{AppendOutcome, append};
 pub(crate) use crate_package::crate_as_package;
 pub(crate) use database::{Database, background_error, chain_hash_at, opening_error};
@@ -66,9 +67,7 @@ pub(crate) use families::{Family, META_APPLIED, META_MEMBERSHIP, STATE_FORMAT, r
 pub(crate) use folded::FoldedStream;
 pub(crate) use generation::{Generation, live_path, sync_directory, sync_tree, write_durably};
 pub(crate) use named_objects::named_objects;
-pub(crate) use package_rows::catch_up as catch_up_packages;
 pub(crate) use past_files::read as past_index_file;
-pub(crate) use projects::catch_up as catch_up_projects;
 pub(crate) use rebuild::rebuild;
 pub use replay::{Replay, ReplayError};
 pub(crate) use search_rows::catch_up as catch_up_search;
@@ -76,3 +75,11 @@ pub(crate) use staged::StagedWrites;
 pub(crate) use state::{Progress, State};
 pub(crate) use values::chain_of;
 pub(crate) use version_log::entry_at as log_entry;
+
+/// In the order in which they catch up.
+pub(crate) const FOLLOWERS: [followers::Follower; 4] = [
+    package_rows::ROWS,
+    projects::ROWS,
+    administrators::ROWS,
+    usage::ROWS,
+];

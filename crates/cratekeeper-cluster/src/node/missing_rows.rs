@@ -1,4 +1,4 @@
-//! Keeps the rows of search, packages, projects and administrators complete. Apply does that, except for what a release without these rows has
+//! Keeps the rows of search, packages, projects, administrators and usage complete. Apply does that, except for what a release without these rows has
 //! stored: on this disk before an upgrade, or in a snapshot of a node that is not upgraded yet.
 
 use std::sync::Arc;
@@ -9,10 +9,7 @@ use cratekeeper_faults::point;
 use tokio::time::sleep;
 
 use crate::node::Node;
-use crate::store::{
-    Database, Generation, StorageError, catch_up_administrators, catch_up_packages,
-    catch_up_projects, catch_up_search,
-};
+use crate::store::{Database, FOLLOWERS, Generation, StorageError, catch_up_search};
 
 /// Time between two looks for another generation of the state.
 const GENERATION_CHECK_INTERVAL: Duration = Duration::from_millis(300);
@@ -47,17 +44,10 @@ impl Node {
             self.state.search_texts.forget_all();
             tracing::info!(ms = time.as_millis(), "search is ready");
         }
-        if let Some(time) = self.add_missing(live, catch_up_packages)? {
-            tracing::info!(ms = time.as_millis(), "added missing rows of packages");
-        }
-        if let Some(time) = self.add_missing(live, catch_up_projects)? {
-            tracing::info!(ms = time.as_millis(), "added missing rows of projects");
-        }
-        if let Some(time) = self.add_missing(live, catch_up_administrators)? {
-            tracing::info!(
-                ms = time.as_millis(),
-                "added missing rows of administrators"
-            );
+        for rows in &FOLLOWERS {
+            if let Some(time) = self.add_missing(live, |database| rows.catch_up(database))? {
+                tracing::info!(ms = time.as_millis(), "added missing rows of {}", rows.name);
+            }
         }
         Ok(())
     }
@@ -66,7 +56,7 @@ impl Node {
     fn add_missing(
         &self,
         live: &Generation,
-        catch_up: fn(&Database) -> Result<bool, StorageError>,
+        catch_up: impl Fn(&Database) -> Result<bool, StorageError>,
     ) -> Result<Option<Duration>, StorageError> {
         let began = Instant::now();
         let mut has_added = false;

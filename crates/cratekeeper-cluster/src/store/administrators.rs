@@ -1,34 +1,31 @@
-//! The rows that name every account that has ever been an administrator, so that no one folds all accounts to find them. They are updated in the
-//! same batch that stores an event. `catch_up` adds the events that a release without these rows has stored.
+//! The rows that name every account that has ever been an administrator, so that no one folds all accounts to find them.
 
 use cratekeeper_domain::{AccountEvent, Event, Login, Role, StreamId};
 
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, META_ADMINISTRATORS, administrator};
-use super::package_rows::BATCH_BYTES;
-use super::queries::records;
+use super::followers::{Follower, Origin};
 use super::staged::StagedWrites;
-use super::values::{recorded, stored};
+use super::values::stored;
 
-/// Adds one event to the rows. Does nothing while an earlier event is missing, because `catch_up` then adds this one, too.
-pub(super) fn follow(
+pub(super) const ROWS: Follower = Follower {
+    name: "administrators",
+    cursor: META_ADMINISTRATORS,
+    project,
+};
+
+fn project(
     staged: &mut StagedWrites<'_>,
-    sequence: u64,
     stream: &StreamId,
     event: &Event,
+    _: &Origin<'_>,
 ) -> Result<(), StorageError> {
-    if staged.sequence(META_ADMINISTRATORS)? + 1 != sequence {
-        return Ok(());
-    }
-
     if let (StreamId::Account(login), Event::Account(change)) = (stream, event)
         && given_role(change) == Some(Role::Admin)
     {
         staged.put(Family::Meta, &administrator(login.as_str()), Vec::new());
     }
-    let newest = sequence.to_be_bytes().to_vec();
-    staged.put(Family::Meta, META_ADMINISTRATORS, newest);
     Ok(())
 }
 
@@ -47,28 +44,9 @@ fn given_role(event: &AccountEvent) -> Option<Role> {
     }
 }
 
-/// Adds the next events that were stored without these rows. Returns false if there are none. Nothing else may write at the same time.
-pub(crate) fn catch_up(database: &Database) -> Result<bool, StorageError> {
-    let newest = database.head()?.sequence;
-    let mut staged = StagedWrites::new(database);
-    let after = staged.sequence(META_ADMINISTRATORS)?;
-    if newest <= after {
-        return Ok(false);
-    }
-
-    for record in records(database, after, newest, BATCH_BYTES)? {
-        let next = recorded(&record)?;
-        follow(&mut staged, next.sequence, &next.stream, &next.event)?;
-    }
-    staged.write()?;
-    Ok(true)
-}
-
 /// Returns the logins in order. `None` if rows are missing.
 pub(crate) fn logins(database: &Database) -> Result<Option<Vec<Login>>, StorageError> {
-    // In this order, an event that arrives in between does not look like a missing one.
-    let newest = database.head()?.sequence;
-    if StagedWrites::new(database).sequence(META_ADMINISTRATORS)? < newest {
+    if !ROWS.is_complete(database)? {
         return Ok(None);
     }
 
@@ -129,7 +107,7 @@ mod tests {
         store(&database, "alice", seen);
         assert_eq!(named(&database), None);
 
-        while catch_up(&database).unwrap() {}
+        while ROWS.catch_up(&database).unwrap() {}
         assert_eq!(named(&database).unwrap(), "alice carol root");
     }
 }

@@ -9,12 +9,11 @@ use cratekeeper_wire::pb::{event as pb, state};
 use cratekeeper_wire::{chain_hash, decode_event, encode_docs, leaf_hash, record_bytes};
 use prost::Message;
 
-use super::administrators;
+use super::FOLLOWERS;
 use super::error::{StorageError, too_new};
 use super::families::{Family, META_FORMAT, META_HEAD, format_of_level, numbered, version_key};
+use super::followers::Origin;
 use super::image_rows::project_image;
-use super::package_rows::{self, Origin};
-use super::projects::{self, Author};
 use super::public_rows::project_public;
 use super::search_rows;
 use super::staged::StagedWrites;
@@ -121,21 +120,14 @@ fn derive(
 ) -> Result<(), StorageError> {
     project(staged, stream, event, place)?;
     search_rows::follow(staged, place.sequence, stream, event)?;
-    administrators::follow(staged, place.sequence, stream, event)?;
     let origin = Origin {
         sequence: place.sequence,
         position: place.position,
         time_ms: place.time_ms,
         login: place.login,
-    };
-    package_rows::follow(staged, stream, event, &origin)?;
-    let author = Author {
-        sequence: place.sequence,
-        time_ms: place.time_ms,
-        login: place.login,
         session: place.session,
     };
-    projects::follow(staged, stream, event, &author)
+    (FOLLOWERS.iter()).try_for_each(|rows| rows.follow(staged, stream, event, &origin))
 }
 
 /// Returns the position of the newest event in a stream, or 0 if it has none.

@@ -57,6 +57,8 @@ pub(crate) enum Family {
     ///
     /// `administrator` → sequence of the newest event that these rows include · `administrator` ‖ 0 ‖ login of an account that has ever had this
     /// role → nothing. See `administrators.rs`.
+    ///
+    /// `usage` → sequence of the newest event that these rows include. `usage.rs` lists them.
     Meta,
     /// sequence → record, the bytes that are hashed. Never changed, never deleted.
     Events,
@@ -97,8 +99,8 @@ impl Family {
     /// `--verify` compares them byte for byte. Snapshots contain all rows.
     ///
     /// To add rows to [`Family::Meta`], add their prefix here. If the history can already contain events for them, because older releases
-    /// store these events, too, also add the missing rows in the background, as `catch_up` in `search_rows.rs` does.
-    pub(crate) const DERIVED: [(Family, &[u8]); 14] = [
+    /// store these events, too, also add the missing rows in the background, with a `Follower`.
+    pub(crate) const DERIVED: [(Family, &[u8]); 15] = [
         (Family::Chain, b""),
         (Family::Streams, b""),
         (Family::Heads, b""),
@@ -113,6 +115,7 @@ impl Family {
         (Family::Meta, META_PUBLIC),
         (Family::Meta, META_PROJECTS),
         (Family::Meta, META_ADMINISTRATORS),
+        (Family::Meta, META_USAGE),
     ];
 
     /// Returns whether the row with this key is in [`Family::DERIVED`].
@@ -164,6 +167,9 @@ pub(crate) const META_PROJECTS: &[u8] = b"project";
 
 /// This key is also the prefix of all keys of rows about administrators.
 pub(crate) const META_ADMINISTRATORS: &[u8] = b"administrator";
+
+/// This key is also the prefix of all keys of rows about usage.
+pub(crate) const META_USAGE: &[u8] = b"usage";
 
 pub(crate) const PROJECT_RELEASES: &str = "project-release";
 pub(crate) const IMAGE_BLOBS: &str = "image-blob";

@@ -1,9 +1,9 @@
 //! The rows of file packages and of the owners of images: what a fold of their events results in, split so that readers get only what they need.
-//! They are updated in the same batch that stores an event. `catch_up` adds the events that release 0.3.0 or an earlier one has stored.
+//! Release 0.3.0 and earlier ones do not have them.
 
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_domain::{
-    Event, Login, Package, PackageEvent, PackageFile, PackageId, PackageVersion, StreamId, Upload,
+    Event, Package, PackageEvent, PackageFile, PackageId, PackageVersion, StreamId, Upload,
 };
 use cratekeeper_wire::encode_package_file;
 use cratekeeper_wire::pb::state::{
@@ -11,80 +11,32 @@ use cratekeeper_wire::pb::state::{
 };
 use prost::Message;
 
-use super::database::Database;
 use super::error::{StorageError, missing_event};
 use super::families::{
     Family, META_PACKAGES, package_file, package_file_name, package_keep, package_retired,
     package_row, package_version,
 };
+use super::followers::{Follower, Origin};
 use super::package_values::{package_of, row_of, set_mark, version_of};
-use super::queries::records;
 use super::staged::StagedWrites;
 use super::values::recorded;
 
-/// Size of the records that `catch_up` reads for one write. Apply waits for that write, so it must take only some milliseconds.
-pub(super) const BATCH_BYTES: usize = 64 << 10;
+pub(super) const ROWS: Follower = Follower {
+    name: "packages",
+    cursor: META_PACKAGES,
+    project,
+};
 
-/// The place of an event in the history, and who caused it when.
-pub(super) struct Origin<'a> {
-    pub(super) sequence: u64,
-    pub(super) position: u64,
-    pub(super) time_ms: u64,
-    /// Empty if the cluster itself did.
-    pub(super) login: &'a str,
-}
-
-/// Adds one event to the rows. Does nothing while an earlier event is missing, because `catch_up` then adds this one, too.
-pub(super) fn follow(
+/// Ignores the same events as `StreamState::fold`.
+fn project(
     staged: &mut StagedWrites<'_>,
     stream: &StreamId,
     event: &Event,
     origin: &Origin<'_>,
 ) -> Result<(), StorageError> {
-    if staged.sequence(META_PACKAGES)? + 1 != origin.sequence {
+    let StreamId::Package(id) = stream else {
         return Ok(());
-    }
-    if let StreamId::Package(id) = stream {
-        project(staged, id, event, origin)?;
-    }
-    let sequence = origin.sequence.to_be_bytes().to_vec();
-    staged.put(Family::Meta, META_PACKAGES, sequence);
-    Ok(())
-}
-
-/// Adds the next events that were stored without these rows. Returns false if there are none. Nothing else may write at the same time.
-pub(crate) fn catch_up(database: &Database) -> Result<bool, StorageError> {
-    catch_up_by(database, BATCH_BYTES)
-}
-
-pub(super) fn catch_up_by(database: &Database, bytes: usize) -> Result<bool, StorageError> {
-    let newest = database.head()?.sequence;
-    let mut staged = StagedWrites::new(database);
-    let after = staged.sequence(META_PACKAGES)?;
-    if newest <= after {
-        return Ok(false);
-    }
-    for record in records(database, after, newest, bytes)? {
-        let next = recorded(&record)?;
-        let origin = Origin {
-            sequence: next.sequence,
-            position: next.position,
-            time_ms: next.time_ms,
-            login: next.actor.login.as_ref().map_or("", Login::as_str),
-        };
-        follow(&mut staged, &next.stream, &next.event, &origin)?;
-    }
-    staged.write()?;
-    Ok(true)
-}
-
-/// Ignores the same events as `StreamState::fold`.
-fn project(
-    staged: &mut StagedWrites<'_>,
-    id: &PackageId,
-    event: &Event,
-    origin: &Origin<'_>,
-) -> Result<(), StorageError> {
+    };
     let key = package_row(id);
     let mut package = match staged.get_message::<PackageRow>(Family::Meta, &key)? {
         Some(row) => package_of(row)?,

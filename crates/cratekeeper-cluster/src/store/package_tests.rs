@@ -12,7 +12,7 @@ use cratekeeper_wire::{Append, decode_append, encode_append};
 use proptest::prelude::*;
 
 use super::families::{Family, META_PACKAGES};
-use super::package_rows::{catch_up, catch_up_by};
+use super::package_rows::ROWS;
 use super::queries::event;
 use super::{
     StagedWrites, State, append, inventories, named_objects, package_queries, package_search,
@@ -134,7 +134,8 @@ impl Node {
             Step::ChangeRelease => self.has_old_release ^= true,
             Step::LoseRows => return self.replace_rows(BTreeMap::new()),
             Step::CatchUp(bytes) => {
-                catch_up_by(&self.state.live(), bytes).expect("catches up");
+                ROWS.catch_up_by(&self.state.live(), bytes)
+                    .expect("catches up");
             }
         }
         if self.has_old_release {
@@ -338,7 +339,7 @@ proptest! {
             prop_assert_eq!(objects, is_complete.then(|| node.expected_objects()));
         }
         let live = node.state.live();
-        while catch_up(&live).expect("catches up") {}
+        while ROWS.catch_up(&live).expect("catches up") {}
         prop_assert_eq!(node.rows(), uninterrupted.rows());
         for package in 0..PACKAGES.len() {
             let from_rows = package_queries::read(&live, &id(package), &[PackagePart::Everything]);

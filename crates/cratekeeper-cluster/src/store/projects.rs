@@ -1,5 +1,4 @@
-//! The rows that show which project has published what, so that a recall reads no events. They are updated in the same batch that stores an
-//! event. `catch_up` adds the events that a release without these rows has stored.
+//! The rows that show which project has published what, so that a recall reads no events.
 
 use std::collections::HashMap;
 use std::ops::ControlFlow;
@@ -17,64 +16,21 @@ use super::families::{
     Family, META_PROJECTS, PROJECT_RELEASES, numbered, prefix, project_blob, project_issuer,
     project_release,
 };
-use super::package_rows::BATCH_BYTES;
-use super::queries::records;
+use super::followers::{Follower, Origin};
 use super::staged::StagedWrites;
 use super::values::{decode_into, number, recorded, stored};
 
-/// The place of an event in the history, and who caused it when.
-pub(super) struct Author<'a> {
-    pub(super) sequence: u64,
-    pub(super) time_ms: u64,
-    /// Empty if the cluster itself did.
-    pub(super) login: &'a str,
-    /// Empty if the author used a token.
-    pub(super) session: &'a str,
-}
-
-/// Adds one event to the rows. Does nothing while an earlier event is missing, because `catch_up` then adds this one, too.
-pub(super) fn follow(
-    staged: &mut StagedWrites<'_>,
-    stream: &StreamId,
-    event: &Event,
-    author: &Author<'_>,
-) -> Result<(), StorageError> {
-    if staged.sequence(META_PROJECTS)? + 1 != author.sequence {
-        return Ok(());
-    }
-    project(staged, stream, event, author)?;
-    let sequence = author.sequence.to_be_bytes().to_vec();
-    staged.put(Family::Meta, META_PROJECTS, sequence);
-    Ok(())
-}
-
-/// Adds the next events that were stored without these rows. Returns false if there are none. Nothing else may write at the same time.
-pub(crate) fn catch_up(database: &Database) -> Result<bool, StorageError> {
-    let newest = database.head()?.sequence;
-    let mut staged = StagedWrites::new(database);
-    let after = staged.sequence(META_PROJECTS)?;
-    if newest <= after {
-        return Ok(false);
-    }
-    for record in records(database, after, newest, BATCH_BYTES)? {
-        let next = recorded(&record)?;
-        let author = Author {
-            sequence: next.sequence,
-            time_ms: next.time_ms,
-            login: next.actor.login.as_ref().map_or("", Login::as_str),
-            session: next.actor.session.as_ref().map_or("", SessionId::as_str),
-        };
-        follow(&mut staged, &next.stream, &next.event, &author)?;
-    }
-    staged.write()?;
-    Ok(true)
-}
+pub(super) const ROWS: Follower = Follower {
+    name: "projects",
+    cursor: META_PROJECTS,
+    project,
+};
 
 fn project(
     staged: &mut StagedWrites<'_>,
     stream: &StreamId,
     event: &Event,
-    author: &Author<'_>,
+    author: &Origin<'_>,
 ) -> Result<(), StorageError> {
     let (package, mut row) = match (stream, event) {
         (_, Event::Access(AccessEvent::JobsTrusted { trust })) => {
@@ -128,7 +84,7 @@ fn project(
     Ok(())
 }
 
-fn new_row(version: String, author: &Author<'_>) -> ProjectReleaseRow {
+fn new_row(version: String, author: &Origin<'_>) -> ProjectReleaseRow {
     ProjectReleaseRow {
         version,
         published_ms: author.time_ms,
@@ -141,7 +97,7 @@ fn new_row(version: String, author: &Author<'_>) -> ProjectReleaseRow {
 fn image_row(
     staged: &StagedWrites<'_>,
     manifest: &ImageManifest,
-    author: &Author<'_>,
+    author: &Origin<'_>,
 ) -> Result<ProjectReleaseRow, StorageError> {
     let mut row = new_row(manifest.digest.to_string(), author);
     if !manifest.manifests().is_empty() {
@@ -169,7 +125,7 @@ fn image_row(
 /// Returns the issuer and the source of the job that has the session of the author.
 fn job_of(
     staged: &StagedWrites<'_>,
-    author: &Author<'_>,
+    author: &Origin<'_>,
 ) -> Result<Option<(String, String)>, StorageError> {
     let login = stored(Login::parse(author.login))?;
     let stream = StreamId::Session(login, stored(SessionId::parse(author.session))?);
@@ -194,9 +150,7 @@ pub(crate) fn visit_releases(
     name_project: &dyn Fn(&str, &str) -> Option<String>,
     visit: &mut dyn FnMut(Release<'_>) -> ControlFlow<()>,
 ) -> Result<bool, StorageError> {
-    // In this order, an event that arrives in between does not look like a missing one.
-    let newest = database.head()?.sequence;
-    if StagedWrites::new(database).sequence(META_PROJECTS)? < newest {
+    if !ROWS.is_complete(database)? {
         return Ok(false);
     }
 

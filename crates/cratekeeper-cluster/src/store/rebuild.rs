@@ -11,7 +11,7 @@ use super::error::StorageError;
 use super::families::Family;
 use super::generation::Generations;
 use super::replay::{Replay, ReplayError};
-use super::{catch_up_administrators, catch_up_packages, catch_up_projects, catch_up_search};
+use super::{FOLLOWERS, catch_up_search};
 use crate::api::RebuildOutcome;
 
 /// Number of events that are folded before the next ones are read.
@@ -25,11 +25,10 @@ pub(crate) fn rebuild(
 ) -> Result<RebuildOutcome, StorageError> {
     let generations = Generations::open(directory)?;
     let live = generations.live();
-    while catch_up_search(&live)?
-        || catch_up_packages(&live)?
-        || catch_up_projects(&live)?
-        || catch_up_administrators(&live)?
-    {}
+    while catch_up_search(&live)? {}
+    for rows in &FOLLOWERS {
+        while rows.catch_up(&live)? {}
+    }
     let (number, path) = generations.next_path()?;
     let replay = if replace {
         Replay::create(&path)

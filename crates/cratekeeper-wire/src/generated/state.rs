@@ -309,3 +309,63 @@ pub struct ProjectReleaseRow {
     #[prost(fixed64, repeated, tag = "9")]
     pub manifests: ::prost::alloc::vec::Vec<u64>,
 }
+/// The space that a package, a mirror or the whole store uses.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UsageRow {
+    /// The days on which it has changed, in order. Older ones are thinned out.
+    #[prost(uint32, repeated, tag = "1")]
+    pub days: ::prost::alloc::vec::Vec<u32>,
+    /// At the end of each of these days.
+    #[prost(uint64, repeated, tag = "2")]
+    pub bytes: ::prost::alloc::vec::Vec<u64>,
+    /// The rest is only for packages. The ID in the spelling that messages show.
+    #[prost(string, tag = "3")]
+    pub id: ::prost::alloc::string::String,
+    #[prost(string, repeated, tag = "4")]
+    pub owners: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The owning teams that a member or an administrator has added, in that order.
+    #[prost(string, repeated, tag = "5")]
+    pub teams: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// What a version, a manifest or a public file holds in the store.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct UsageReleaseRow {
+    /// In the order of their uploads.
+    #[prost(message, repeated, tag = "1")]
+    pub files: ::prost::alloc::vec::Vec<UsageFile>,
+    #[prost(bool, tag = "2")]
+    pub retired: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UsageFile {
+    /// ID of an object (16 bytes), or the checksum under which the file is stored (32 bytes).
+    #[prost(bytes = "bytes", tag = "1")]
+    pub stored_as: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "2")]
+    pub bytes: u64,
+    /// Empty if no later event replaces the file.
+    #[prost(string, tag = "3")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub build: ::prost::alloc::string::String,
+}
+/// How many releases hold an object.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UsageCountRow {
+    #[prost(uint64, tag = "1")]
+    pub live: u64,
+    #[prost(uint64, tag = "2")]
+    pub retired: u64,
+}
+/// What decides whether an account can let a package count for a team.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UsageAccountRow {
+    #[prost(bool, tag = "1")]
+    pub is_administrator: bool,
+    #[prost(bool, tag = "2")]
+    pub is_administrator_by_group: bool,
+    #[prost(string, repeated, tag = "3")]
+    pub groups: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub identity: ::prost::bytes::Bytes,
+}

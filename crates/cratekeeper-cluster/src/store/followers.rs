@@ -1,0 +1,97 @@
+//! Rows that older releases do not have, although they store the events for them. Such rows are updated in the same batch that stores an event,
+//! and catch up in the background with the events that were stored without them.
+
+use cratekeeper_domain::{Event, Login, SessionId, StreamId};
+
+use super::database::Database;
+use super::error::StorageError;
+use super::families::Family;
+use super::queries::records;
+use super::staged::StagedWrites;
+use super::values::recorded;
+
+/// Size of the records that `catch_up` reads for one write. Apply waits for that write, so it must take only some milliseconds.
+const BATCH_BYTES: usize = 64 << 10;
+
+/// The place of an event in the history, and who caused it when.
+pub(super) struct Origin<'a> {
+    pub(super) sequence: u64,
+    pub(super) position: u64,
+    pub(super) time_ms: u64,
+    /// Empty if the cluster itself did.
+    pub(super) login: &'a str,
+    /// Empty if the author used a token.
+    pub(super) session: &'a str,
+}
+
+type Projection =
+    fn(&mut StagedWrites<'_>, &StreamId, &Event, &Origin<'_>) -> Result<(), StorageError>;
+
+/// One kind of such rows.
+pub(crate) struct Follower {
+    /// What the rows are about.
+    pub(crate) name: &'static str,
+    /// Key of the sequence of the newest event that the rows include.
+    pub(super) cursor: &'static [u8],
+    /// Adds one event. It may read earlier events and its own rows. All other rows can be ahead.
+    pub(super) project: Projection,
+}
+
+impl Follower {
+    /// Adds one event to the rows. Does nothing while an earlier event is missing, because `catch_up` then adds this one, too.
+    pub(super) fn follow(
+        &self,
+        staged: &mut StagedWrites<'_>,
+        stream: &StreamId,
+        event: &Event,
+        origin: &Origin<'_>,
+    ) -> Result<(), StorageError> {
+        if staged.sequence(self.cursor)? + 1 != origin.sequence {
+            return Ok(());
+        }
+
+        (self.project)(staged, stream, event, origin)?;
+        let sequence = origin.sequence.to_be_bytes().to_vec();
+        staged.put(Family::Meta, self.cursor, sequence);
+        Ok(())
+    }
+
+    /// Adds the next events that were stored without these rows. Returns false if there are none. Nothing else may write at the same time.
+    pub(crate) fn catch_up(&self, database: &Database) -> Result<bool, StorageError> {
+        self.catch_up_by(database, BATCH_BYTES)
+    }
+
+    pub(super) fn catch_up_by(
+        &self,
+        database: &Database,
+        bytes: usize,
+    ) -> Result<bool, StorageError> {
+        let newest = database.head()?.sequence;
+        let mut staged = StagedWrites::new(database);
+        let after = staged.sequence(self.cursor)?;
+        if newest <= after {
+            return Ok(false);
+        }
+
+        for record in records(database, after, newest, bytes)? {
+            let next = recorded(&record)?;
+            let origin = Origin {
+                sequence: next.sequence,
+                position: next.position,
+                time_ms: next.time_ms,
+                login: next.actor.login.as_ref().map_or("", Login::as_str),
+                session: next.actor.session.as_ref().map_or("", SessionId::as_str),
+            };
+            self.follow(&mut staged, &next.stream, &next.event, &origin)?;
+        }
+        staged.write()?;
+        Ok(true)
+    }
+
+    /// Returns whether the rows include all events.
+    pub(super) fn is_complete(&self, database: &Database) -> Result<bool, StorageError> {
+        // In this order, an event that arrives in between does not look like a missing one.
+        let newest = database.head()?.sequence;
+        Ok(newest <= StagedWrites::new(database).sequence(self.cursor)?)
+    }
+}

@@ -1,0 +1,96 @@
+//! Reads the rows of usage. There is one for each package, however many versions it has.
+
+use cratekeeper_domain::{Checksum, Format, Owner, PackageId, TeamName, UpstreamName};
+use cratekeeper_wire::pb::state::UsageRow;
+
+use super::ledger::history_of;
+use super::{MIRRORS, PACKAGES, RETIRED, ROWS, STORE, TARBALLS, package_key};
+use crate::api::{MirrorUsage, MirroredTarball, PackageUsage, StoreUsage};
+use crate::store::database::Database;
+use crate::store::error::StorageError;
+use crate::store::families::{Family, prefix};
+use crate::store::moment::Moment;
+use crate::store::values::{decode, stored};
+
+pub(crate) fn is_complete(database: &Database) -> Result<bool, StorageError> {
+    ROWS.is_complete(database)
+}
+
+pub(crate) fn package(
+    database: &Database,
+    id: &PackageId,
+) -> Result<Option<PackageUsage>, StorageError> {
+    let row: Option<UsageRow> = database.get_message(Family::Meta, &package_key(&id.stream()))?;
+    row.as_ref().map(package_of).transpose()
+}
+
+pub(crate) fn packages(database: &Database) -> Result<Vec<PackageUsage>, StorageError> {
+    let mut packages = Vec::new();
+    Moment::now(database).visit(Family::Meta, &prefix(PACKAGES), |_, row| {
+        packages.push(package_of(&decode(Family::Meta, row)?)?);
+        Ok(())
+    })?;
+    Ok(packages)
+}
+
+fn package_of(row: &UsageRow) -> Result<PackageUsage, StorageError> {
+    Ok(PackageUsage {
+        id: stored(PackageId::parse(&row.id))?,
+        owners: stored(row.owners.iter().map(|it| Owner::parse(it)).collect())?,
+        teams: stored(row.teams.iter().map(|it| TeamName::parse(it)).collect())?,
+        history: history_of(row),
+    })
+}
+
+pub(crate) fn mirrors(database: &Database) -> Result<Vec<MirrorUsage>, StorageError> {
+    let mut mirrors = Vec::new();
+    Moment::now(database).visit(Family::Meta, &prefix(MIRRORS), |key, row| {
+        let (upstream, rest) = split_upstream(key)?;
+        let mut formats = Format::ALL.into_iter();
+        let format = formats.find(|format| format.as_str().as_bytes() == rest);
+        mirrors.push(MirrorUsage {
+            upstream,
+            format: format.ok_or_else(damaged)?,
+            history: history_of(&decode(Family::Meta, row)?),
+        });
+        Ok(())
+    })?;
+    Ok(mirrors)
+}
+
+pub(crate) fn tarballs(database: &Database) -> Result<Vec<MirroredTarball>, StorageError> {
+    let mut tarballs = Vec::new();
+    Moment::now(database).visit(Family::Meta, &prefix(TARBALLS), |key, day| {
+        let (upstream, checksum) = split_upstream(key)?;
+        tarballs.push(MirroredTarball {
+            upstream,
+            checksum: Checksum(checksum.try_into().map_err(|_| damaged())?),
+            day: u32::from_be_bytes(day.try_into().map_err(|_| damaged())?),
+        });
+        Ok(())
+    })?;
+    Ok(tarballs)
+}
+
+pub(crate) fn store(database: &Database) -> Result<StoreUsage, StorageError> {
+    let moment = Moment::now(database);
+    let history = |key: &[u8]| {
+        let row = moment.message::<UsageRow>(Family::Meta, key);
+        row.map(|row| history_of(&row.unwrap_or_default()))
+    };
+    Ok(StoreUsage {
+        live: history(STORE)?,
+        retired: history(RETIRED)?,
+    })
+}
+
+/// Returns the upstream with which a key begins, and the rest.
+fn split_upstream(key: &[u8]) -> Result<(UpstreamName, &[u8]), StorageError> {
+    let end = key.iter().position(|byte| *byte == 0).ok_or_else(damaged)?;
+    let upstream = stored(UpstreamName::parse(&String::from_utf8_lossy(&key[..end])))?;
+    Ok((upstream, &key[end + 1..]))
+}
+
+fn damaged() -> StorageError {
+    StorageError::Damaged("a row of usage".to_owned())
+}
