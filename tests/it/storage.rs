@@ -1,3 +1,4 @@
 //! Usage, retention and quotas.
 
 mod rules;
+mod usage;

@@ -211,7 +211,7 @@ const CLIENT_LAYERS: Layers = Layers {
         "program",
         "cli",
         "environment events import owners policy publish setup trust",
-        "accounts cluster docs limit login namespace ops package recall retention smoke team tokens upstreams verify webhook",
+        "accounts cluster docs limit login namespace ops package recall retention smoke team tokens upstreams usage verify webhook",
         "probes user_settings version_list",
         "backup_api node persistent print",
         "global",
@@ -241,6 +241,7 @@ const SERVICES_LAYERS: Layers = Layers {
     folder: "crates/cratekeeper-services/src",
     lines: &[
         "app backup",
+        "usage",
         "cached_packages problems webhooks",
         "listings recall",
         "issuers new_versions old_tokens other_urls refusals sign_in",
@@ -251,6 +252,7 @@ const SERVICES_LAYERS: Layers = Layers {
         ("cached_packages", "app"),
         ("problems", "app"),
         ("recall", "app"),
+        ("usage", "app"),
         ("webhooks", "app"),
     ],
 };

@@ -39,6 +39,7 @@ mod tokens;
 mod trusts;
 mod upstream_status;
 mod upstreams;
+mod usage;
 mod version_log;
 mod versions;
 mod webhooks;
@@ -107,6 +108,7 @@ pub use upstream_status::{
 pub use upstreams::{
     AcceptedChecksum, FirstUse, MirroredFile, MirroredVersion, RefusedPart, Upstream, UpstreamList,
 };
+pub use usage::{NO_TEAM, StoreTotal, Usage, UsageDay, UsageLine};
 pub use version_log::{LogRestore, NamedVersion, ProvenEntry, VersionProofs, WantedProofs};
 pub use versions::{
     Dependency, DependencyKind, Facts, ListedVersion, Removal, StoredDocs, Version, VersionList,

@@ -15,7 +15,7 @@ use crate::tokens::TokenCommand;
 use crate::{
     accounts, cluster, docs, environment, events, import, limit, login, namespace, ops, owners,
     package, policy, print, publish, recall, retention, setup, smoke, team, tokens, trust,
-    upstreams, verify, webhook,
+    upstreams, usage, verify, webhook,
 };
 
 const EXIT_CODES: &str = "Exit codes: 0 success; 1 rejected or failed; 2 invalid arguments; 3 registry unreachable; 4 `cluster status` has found no majority; 70 the node stopped because Raft or its storage failed; 78 invalid configuration.";
@@ -76,6 +76,13 @@ pub(crate) enum Command {
     /// Show, yank and remove crates, other packages and container images, and see who changed them.
     #[command(subcommand)]
     Package(package::PackageCommand),
+    /// Show who uses the space, how fast it grows, and what the retention rules would free.
+    ///
+    /// Only counts what you may read. A package counts for the team of its namespace, or else for the first owning team that a member or an
+    /// administrator has added. A layer counts once for each image name. Removed versions do not count.
+    ///
+    /// `30 DAYS` is the growth in that time. `RULES FREE` is what the rules will free within 14 days. `UNUSED 90 DAYS` does not include crates.
+    Usage(usage::UsageArguments),
     /// Publish all crates of a workspace in one step, or none.
     Publish(publish::PublishArguments),
     /// Publish and remove the documentation of crates.
@@ -170,6 +177,7 @@ pub(crate) async fn run(matches: ArgMatches, node: Option<Node>) -> anyhow::Resu
         Command::Namespace(command) => namespace::run(command, &global.api()?, output).await,
         Command::Limit(arguments) => limit::run(arguments, &global.api()?, output).await,
         Command::Package(command) => Box::pin(package::run(command, &global.api()?, output)).await,
+        Command::Usage(arguments) => usage::run(arguments, &global.api()?, output).await,
         Command::Publish(arguments) => {
             Box::pin(publish::run(arguments, &global.api()?, output)).await
         }

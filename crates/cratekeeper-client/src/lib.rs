@@ -40,6 +40,7 @@ mod tokens;
 mod trust;
 mod typed;
 mod upstreams;
+mod usage;
 mod user_settings;
 mod verify;
 mod version_list;

@@ -13,7 +13,7 @@ use crate::api::package;
 use crate::api::{
     accounts, backup, bundle, cluster, crate_history, events, import, mirror_usage,
     mirrored_tarball, namespaces, policy, policy_denials, policy_replay, problems, proofs,
-    reading_limits, recall, refusals, retention, setup, teams, tokens, trusts, upstreams,
+    reading_limits, recall, refusals, retention, setup, teams, tokens, trusts, upstreams, usage,
     version_users, webhooks, withdrawal,
 };
 use crate::cargo::{
@@ -59,6 +59,7 @@ pub fn quick_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(recall::question))
         .routes(routes!(backup::position))
         .routes(routes!(webhooks::list))
+        .routes(routes!(usage::get))
         .routes(routes!(problems::list))
 }
 

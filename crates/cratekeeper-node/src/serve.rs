@@ -40,6 +40,7 @@ use cratekeeper_services::listings::Listings;
 use cratekeeper_services::problems::{FaultyCrates, KnownChoices};
 use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::running_requests::RunningRequests;
+use cratekeeper_services::usage::Usage;
 use cratekeeper_services::webhooks::keep_delivering;
 use cratekeeper_store::{DiskCache, Store};
 use cratekeeper_upstream::AdvisorySource;
@@ -350,6 +351,7 @@ fn new_app(
             known_advisories(settings, &store),
         ),
         cached_packages: CachedPackages::default(),
+        usage: Usage::default(),
         listings: Listings::default(),
         existing_objects: ExistingObjects::default(),
         known_choices: KnownChoices::default(),

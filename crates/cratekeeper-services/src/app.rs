@@ -28,6 +28,7 @@ use crate::problems::{FaultyCrates, KnownChoices};
 use crate::refusals::Refusals;
 use crate::running_requests::RunningRequests;
 use crate::sign_in::SignInSettings;
+use crate::usage::Usage;
 use crate::webhooks::Webhook;
 
 /// Shared by all requests.
@@ -41,6 +42,7 @@ pub struct App {
     pub mirrors: Mirrors,
     pub cached_packages: CachedPackages,
     pub listings: Listings,
+    pub usage: Usage,
     pub known_choices: KnownChoices,
     pub faulty_crates: FaultyCrates,
     pub running_requests: RunningRequests,

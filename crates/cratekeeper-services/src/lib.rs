@@ -18,4 +18,5 @@ pub mod recall;
 pub mod refusals;
 pub mod running_requests;
 pub mod sign_in;
+pub mod usage;
 pub mod webhooks;

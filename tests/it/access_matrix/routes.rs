@@ -241,6 +241,7 @@ pub(super) const ROWS: [Row; 137] = [
     row("DELETE", "/api/v1/teams/{team}", "/api/v1/teams/none", Admin, No, &[404]),
     row("PUT", MEMBER, NO_MEMBER, Admin, No, &[404]),
     row("DELETE", MEMBER, NO_MEMBER, Admin, No, &[404]),
+    row("GET", "/api/v1/usage", "/api/v1/usage", TokenAndReading, No, &[200]),
     row("GET", "/api/v1/trusts", "/api/v1/trusts", AnyToken, No, &[200]),
     row("POST", "/api/v1/trusts", "/api/v1/trusts", AnyToken, Json(r#"{"login":"x","issuer":"none","claims":{}}"#), &[400]),
     row("DELETE", "/api/v1/trusts/{trust}", "/api/v1/trusts/0123456789abcdef", Admin, No, &[404]),

@@ -21,6 +21,11 @@ pub(super) async fn people(calls: &mut Calls) {
     ] {
         calls.call(operation, &member(login), status, None).await;
     }
+    for (query, status) in [("", 200), ("?format=x", 400), ("?team=unknown", 404)] {
+        let path = format!("/api/v1/usage{query}");
+        calls.call("get_usage", &path, status, None).await;
+    }
+    calls.refused("get_usage", "/api/v1/usage").await;
     calls.call("list_teams", "/api/v1/teams", 200, None).await;
     calls.refused("list_teams", "/api/v1/teams").await;
     for (path, status) in [(team, 200), ("/api/v1/teams/unknown", 404)] {

@@ -11,7 +11,7 @@ use cratekeeper_tests::{Client, Cluster, Outcome, Scratch, Setup, cratekeeper, w
 pub(crate) const MINUTE: i64 = 60;
 pub(crate) const HOUR: i64 = 60 * MINUTE;
 pub(crate) const DAY: i64 = 24 * HOUR;
-const LAST_SWEEP: &str = "cratekeeper_image_last_sweep_timestamp_seconds";
+pub(crate) const LAST_SWEEP: &str = "cratekeeper_image_last_sweep_timestamp_seconds";
 
 pub(crate) struct Registry {
     pub(crate) cluster: Cluster,

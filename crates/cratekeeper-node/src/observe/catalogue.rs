@@ -610,6 +610,11 @@ const TARBALLS: &[Metric] = &[
     )
     .only(CACHE),
     gauge(
+        "cratekeeper_usage_bytes",
+        &["state"],
+        "Size of all packages and mirrors in the store, each file once, except for mirrored crates. The state `restorable` is what retention rules have removed, and `live` is the rest. All nodes have the same values.",
+    ),
+    gauge(
         "cratekeeper_image_stored_bytes",
         &[],
         "Size of all layers and other blobs of container images. The leader measures it once an hour, and other nodes report 0.",

@@ -22,6 +22,7 @@ pub(crate) async fn scrape(
     if let Ok(level) = cluster.feature_level() {
         samples.put("cratekeeper_feature_level", f64::from(level));
     }
+    usage(&mut samples, cluster);
     let gauges = cluster.gauges().await;
     node(&mut samples, &gauges);
     data_volume(&mut samples, &gauges, cache_bytes);
@@ -29,6 +30,16 @@ pub(crate) async fn scrape(
     let mut text = recorded.render();
     samples.render(&mut text);
     text
+}
+
+/// Reports nothing while the rows catch up, because the sums are then those of the past.
+fn usage(samples: &mut Samples, cluster: &Cluster) {
+    if let (Ok(true), Ok(store)) = (cluster.knows_usage(), cluster.store_usage()) {
+        for (state, history) in [("live", store.live), ("restorable", store.retired)] {
+            let bytes = history.now() as f64;
+            samples.put_with("cratekeeper_usage_bytes", &[("state", state)], bytes);
+        }
+    }
 }
 
 fn node(samples: &mut Samples, gauges: &Gauges) {

@@ -1,0 +1,286 @@
+//! Usage is what the files in the store really occupy, and people see only their part of it.
+
+use std::path::Path;
+
+use cratekeeper_api::{NO_TEAM, Usage, UsageLine};
+use cratekeeper_tests::{
+    Client, Cluster, NpmPackage, NpmUpstream, Package, Upstream, digest_of, previous_release,
+    wait_for, wait_until,
+};
+use reqwest::Method;
+use serde_json::json;
+
+use super::calendar::Calendar;
+use crate::documentation::{documentation, store};
+use crate::images::passing_time::LAST_SWEEP;
+use crate::images::{small_image, small_index};
+use crate::mirror::{mirroring, tarball_path};
+use crate::packages::all_formats::{FORMATS, id};
+use crate::packages::names::versions::published;
+use crate::packages::serving_everything;
+use crate::public::use_version;
+use crate::rebuild::verified;
+
+const UI: &str = "npm:@acme/ui";
+const RULES: &str = r#"rule = [
+    { name = "nightlies", packages = ["npm:*"], versions = "prereleases", keep = 1, unused = "7d" },
+    { name = "commits", packages = ["image:*"], tags = "git-*", keep = 1, unused = "7d" },
+]"#;
+
+/// Waits until nothing in the answer is unknown.
+async fn usage(client: &Client, query: &str) -> Usage {
+    wait_for("complete usage", async || {
+        let answer = client.get(&format!("/api/v1/usage?{query}")).await;
+        let usage: Usage = serde_json::from_value(answer.expect_ok(query).json()).expect("usage");
+        usage.notes.is_empty().then_some(usage)
+    })
+    .await
+}
+
+fn names(lines: &[UsageLine]) -> Vec<&str> {
+    let mut names: Vec<&str> = lines.iter().map(|line| line.name.as_str()).collect();
+    names.sort_unstable();
+    names
+}
+
+/// Returns the size of all objects, and of all files under their checksums.
+fn stored_bytes(cluster: &Cluster) -> u64 {
+    let store = std::fs::read_dir(cluster.scratch.path().join("tarballs")).expect("the store");
+    let folders = store.flatten().filter(|entry| {
+        let name = entry.file_name();
+        name == "images" || name.len() == 2
+    });
+    folders.map(|entry| bytes_below(&entry.path())).sum()
+}
+
+fn bytes_below(path: &Path) -> u64 {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flatten().map(|it| bytes_below(&it.path())).sum(),
+        Err(_) => path.metadata().map_or(0, |file| file.len()),
+    }
+}
+
+/// Returns the bytes that are in use, and those that can be restored. Together, they must be all that the store has.
+async fn equals_the_store(cluster: &Cluster, when: &str) -> (u64, u64) {
+    let total = usage(&cluster.admin(), "").await.store.expect("a total");
+    let bytes = total.bytes + total.restorable_bytes;
+    assert_eq!(bytes, stored_bytes(cluster), "{when}");
+    (total.bytes, total.restorable_bytes)
+}
+
+/// Publishes two versions in each format.
+async fn publish_everything(admin: &Client) {
+    for (version, seed) in [("1.0.0", 10), ("1.1.0", 20)] {
+        for format in FORMATS {
+            published(admin, &id(format, "kit"), version).await;
+        }
+        published(admin, "anvils", version).await;
+        let archive = documentation(&[("anvils/news.html", version)]);
+        let stored = store(admin, &format!("anvils/{version}"), archive).await;
+        stored.expect_ok("documentation");
+        admin.image("api").push(version, &small_index(seed)).await;
+    }
+}
+
+/// Lets days pass until the sweep has deleted what usage no longer counts.
+async fn sweep(calendar: &mut Calendar) {
+    let total = usage(&calendar.cluster.admin(), "").await.store;
+    let needed = total.expect("a total").bytes;
+    assert!(needed < stored_bytes(&calendar.cluster));
+
+    for _ in 0..5 {
+        let last = calendar.cluster.nodes[0].metric(LAST_SWEEP).await;
+        calendar.pass_days(2).await;
+        let node = &calendar.cluster.nodes[0];
+        wait_until("a sweep", async || node.metric(LAST_SWEEP).await > last).await;
+        if stored_bytes(&calendar.cluster) <= needed {
+            break;
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn usage_equals_the_store() {
+    let (crates, npm) = (Upstream::start().await, NpmUpstream::start().await);
+    let setup = mirroring(1, &crates)
+        .set("upstream.npm", npm.settings())
+        .set("images.restorable_days", 0);
+    let Some(mut calendar) = Calendar::start(setup).await else {
+        return;
+    };
+    let admin = calendar.cluster.admin();
+
+    let left_pad = NpmPackage::new("left-pad", "1.0.0");
+    let mirrored = [
+        npm.add(&left_pad),
+        crates.add(&Package::new("cogs", "1.0.0")),
+    ];
+    use_version(&calendar.cluster, &left_pad).await;
+    let cogs = admin.get(&tarball_path("cogs", "1.0.0")).await;
+    cogs.expect_ok("a mirrored crate");
+    let mirrored_bytes: u64 = mirrored.iter().map(|it| it.len() as u64).sum();
+    let is_counted = async || usage(&admin, "").await.total.bytes == mirrored_bytes;
+    wait_until("the mirrors count", is_counted).await;
+
+    publish_everything(&admin).await;
+    let (all, _) = equals_the_store(&calendar.cluster, "after publishes").await;
+    let first = usage(&admin, "").await;
+    assert_eq!(
+        (first.total.bytes, first.total.growth_bytes),
+        (all, all as i64)
+    );
+    assert_eq!(names(&first.mirrors), ["crates-io", "npm"]);
+    assert_eq!(first.formats.len(), FORMATS.len() + 2);
+
+    // The layers count for both names, but the store has them once.
+    let (image, copy) = (small_image(10), admin.image("copy"));
+    for blob in &image.blobs {
+        let digest = digest_of(blob);
+        assert_eq!(copy.mount(&digest, Some("api")).await.status, 201);
+    }
+    assert_eq!(copy.push_manifest("1", &image).await.status, 201);
+    let (with_copy, _) = equals_the_store(&calendar.cluster, "after a mount").await;
+    assert_eq!(with_copy - all, image.manifest.len() as u64);
+    let whole: usize = image.everything().iter().map(|it| it.len()).sum();
+    let of_copy = usage(&admin, "packages=image:copy").await;
+    assert_eq!(of_copy.total.bytes, whole as u64);
+
+    for package in ["npm:@acme/kit", "maven:com.acme:kit", "anvils", "image:api"] {
+        let removal = ["package", "remove", package, "1.0.0", "--message", "old"];
+        calendar.cluster.command(&removal).await;
+    }
+    sweep(&mut calendar).await;
+    equals_the_store(&calendar.cluster, "after removals and a sweep").await;
+
+    retire_and_restore(&mut calendar).await;
+
+    let before = usage(&admin, "").await.total.bytes;
+    calendar.jump(40);
+    published(&admin, UI, "2.0.0").await;
+    let last = usage(&admin, "").await;
+    let series: Vec<u64> = last.days.iter().map(|day| day.bytes).collect();
+    assert_eq!(last.total.growth_bytes as u64, last.total.bytes - before);
+    assert_eq!(series[0], 0);
+    assert!(series.ends_with(&[before, last.total.bytes]), "{series:?}");
+}
+
+async fn retire_and_restore(calendar: &mut Calendar) {
+    let admin = calendar.cluster.admin();
+    for number in 1..=2 {
+        published(&admin, UI, &format!("1.0.0-rc.{number}")).await;
+        let (tag, content) = (format!("git-{number}"), small_image(30 + number));
+        admin.image("shop").push(&tag, &content).await;
+    }
+    let (all, _) = equals_the_store(&calendar.cluster, "before the rules").await;
+
+    calendar.apply(RULES).await;
+    let freed = wait_for("the forecast for the rules", async || {
+        let total = usage(&admin, "").await.total;
+        total.freed_bytes.filter(|bytes| *bytes > 0)
+    })
+    .await;
+    calendar.run_after(9).await;
+    let retired = equals_the_store(&calendar.cluster, "after a run").await;
+    assert_eq!(retired, (all - freed, freed));
+    let metric = r#"cratekeeper_usage_bytes{state="restorable"}"#;
+    let exported = calendar.cluster.nodes[0].metric(metric).await;
+    assert_eq!(exported, Some(freed as f64));
+
+    for (package, release) in [(UI, "1.0.0-rc.1"), ("image:shop", "git-1")] {
+        let restore = ["package", "restore", package, release];
+        calendar.cluster.command(&restore).await;
+    }
+    let restored = equals_the_store(&calendar.cluster, "after restores").await;
+    assert_eq!(restored, (all, 0));
+    calendar.apply("rule = []").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn usage_equals_the_store_after_an_upgrade() {
+    let Some(previous) = previous_release() else {
+        return;
+    };
+    let mut cluster = serving_everything().faulty().binary(previous).start().await;
+    let admin = cluster.admin();
+    publish_everything(&admin).await;
+    let before = stored_bytes(&cluster);
+
+    let node = &mut cluster.nodes[0];
+    node.stop().await;
+    node.use_binary(None);
+    node.hold_up("rows-before-catch-up=pause").await;
+    node.start_and_wait().await;
+    let early = admin.get("/api/v1/usage").await.expect_ok("usage").json();
+    assert_eq!(
+        (&early["known"], &early["store"]),
+        (&json!(false), &json!(null))
+    );
+    node.disarm().await;
+
+    assert_eq!(
+        equals_the_store(&cluster, "after an upgrade").await,
+        (before, 0)
+    );
+    let total = usage(&admin, "").await.total;
+    assert_eq!((total.bytes, total.freed_bytes), (before, Some(0)));
+    published(&admin, UI, "1.0.0").await;
+    equals_the_store(&cluster, "after a later publish").await;
+
+    cluster.nodes[0].stop().await;
+    verified(&cluster.nodes[0], "after the rows have caught up").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn packages_count_for_their_teams_and_only_for_those_who_may_read_them() {
+    let cluster = serving_everything().start().await;
+    let admin = cluster.admin();
+    let (alice, bob) = (admin.publisher("alice").await, admin.publisher("bob").await);
+    let run = async |line: &str| cluster.command(&Vec::from_iter(line.split(' '))).await;
+    run("team create web").await;
+    run("team add web alice").await;
+    run("namespace claim web-* --team web").await;
+    for (client, name) in [(&alice, "web-ui"), (&alice, "secret"), (&bob, "ballast")] {
+        published(client, name, "1.0.0").await;
+    }
+    for (client, name) in [(&alice, "secret"), (&bob, "ballast")] {
+        let owners = json!({"users": ["team:web"]}).to_string().into();
+        let path = format!("/api/v1/crates/{name}/owners");
+        let added = client.send(Method::PUT, &path, Some(owners)).await;
+        added.expect_ok("a team as an owner");
+    }
+    run("team remove web alice").await;
+    run("team quota web 1MiB").await;
+    run("limit secret --to alice").await;
+
+    let of_web = usage(&admin, "team=web").await;
+    assert_eq!(names(&of_web.packages), ["secret", "web-ui"]);
+    assert_eq!(of_web.teams[0].quota_bytes, Some(1 << 20));
+    let without_team = usage(&admin, "team=no+team").await;
+    assert_eq!(names(&without_team.teams), [NO_TEAM]);
+    assert_eq!(names(&without_team.packages), ["ballast"]);
+
+    let (all, visible) = (usage(&alice, "").await, usage(&bob, "").await);
+    let hidden = usage(&alice, "packages=secret").await.total.bytes;
+    assert!(hidden > 0 && all.store.is_none());
+    assert_eq!(names(&visible.packages), ["ballast", "web-ui"]);
+    let sum = |lines: &[UsageLine]| lines.iter().map(|it| it.bytes).sum::<u64>();
+    let today = visible.days.last().expect("today").bytes;
+    let sums = [
+        visible.total.bytes,
+        sum(&visible.teams),
+        sum(&visible.formats),
+        today,
+    ];
+    assert_eq!(sums, [all.total.bytes - hidden; 4]);
+    assert_eq!(usage(&bob, "packages=secret").await.package_count, 0);
+
+    let printed = run("usage --team web --format crate").await;
+    assert!(
+        printed.contains("web-ui") && !printed.contains("ballast"),
+        "{printed}"
+    );
+    let as_json: Usage = serde_json::from_str(&run("usage --no-team --json").await).expect("JSON");
+    assert_eq!(names(&as_json.packages), ["ballast"]);
+    let refusal = cluster.refused_command(&["usage", "--team", "shop"]).await;
+    assert!(refusal.contains("there is no team `shop`"), "{refusal}");
+}
