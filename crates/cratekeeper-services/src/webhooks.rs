@@ -11,13 +11,14 @@ mod position;
 mod receiver;
 mod refused;
 mod retries;
+mod storage;
 
 use std::collections::BTreeSet;
 
 pub use chat::MessageFormat;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    Access, Event, Owner, OwnershipEvent, PackageId, Pattern, RecordedEvent, StreamId,
+    Access, Event, Owner, OwnershipEvent, PackageId, Pattern, RecordedEvent, StorageEvent, StreamId,
 };
 pub use delivery::keep_delivering;
 pub use event_type::EventType;
@@ -46,7 +47,7 @@ impl Webhook {
         cluster: &Cluster,
         recorded: &RecordedEvent,
     ) -> Result<Option<EventType>, ReadError> {
-        let kind = EventType::of(&recorded.event);
+        let kind = EventType::of(recorded);
         let is_default = |kind: &EventType| {
             self.events.is_empty() && !(self.format.is_chat() && *kind == EventType::DocsStored)
         };
@@ -58,12 +59,27 @@ impl Webhook {
             StreamId::Crate(name) => name.id(),
             StreamId::Package(id) => id.clone(),
             StreamId::Image(name) => name.id(),
+            StreamId::Storage => return Ok(self.gets_sums(kind, &recorded.event).then_some(kind)),
             // These events are about mirrored crates, and the message about them contains only selected ones.
             _ => return Ok(Some(kind)),
         };
         let is_selected = self.may_name(&id, &cluster.access())
             && self.follows_owner(cluster, &id, &recorded.event)?;
         Ok(is_selected.then_some(kind))
+    }
+
+    /// Sums are about no single package. So a receiver for some packages gets only the warnings of its teams, and what its `events` name.
+    fn gets_sums(&self, kind: EventType, event: &Event) -> bool {
+        let is_named = self.events.contains(&kind);
+        match event {
+            Event::Storage(StorageEvent::QuotaLevelChanged { team, .. })
+                if !self.owners.is_empty() =>
+            {
+                self.owners.contains(&Owner::Team(team.clone()))
+                    && (is_named || self.packages.is_empty())
+            }
+            _ => is_named || (self.packages.is_empty() && self.owners.is_empty()),
+        }
     }
 
     /// Returns whether messages can name the package. Everyone in a chat reads them, so only its exact ID selects a package with a reading limit.

@@ -1,7 +1,8 @@
 //! Types of the events that receivers of webhooks get. Their programs depend on these names.
 
 use cratekeeper_domain::{
-    CrateEvent, Event, ImageEvent, Mark, OwnershipEvent, PackageEvent, PublicEvent,
+    CrateEvent, Event, ImageEvent, Mark, OwnershipEvent, PackageEvent, PublicEvent, QuotaLevel,
+    RecordedEvent, StorageEvent,
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -11,27 +12,35 @@ pub enum EventType {
     VersionUnyanked,
     VersionDeprecated,
     VersionRemoved,
+    /// A person has undone a removal by a retention rule.
+    VersionRestored,
     /// The policy refuses mirrored versions that are in use.
     VersionRefused,
     DocsStored,
     OwnerAdded,
     OwnerRemoved,
+    /// The daily run of the retention rules has removed or restored something.
+    RetentionCompleted,
+    QuotaWarning,
     /// Only sent on request.
     Test,
 }
 
 impl EventType {
     /// The types that a configuration can select.
-    pub const ALL: [EventType; 9] = [
+    pub const ALL: [EventType; 12] = [
         EventType::VersionPublished,
         EventType::VersionYanked,
         EventType::VersionUnyanked,
         EventType::VersionDeprecated,
         EventType::VersionRemoved,
+        EventType::VersionRestored,
         EventType::VersionRefused,
         EventType::DocsStored,
         EventType::OwnerAdded,
         EventType::OwnerRemoved,
+        EventType::RetentionCompleted,
+        EventType::QuotaWarning,
     ];
 
     pub fn as_str(self) -> &'static str {
@@ -41,17 +50,20 @@ impl EventType {
             EventType::VersionUnyanked => "version.unyanked",
             EventType::VersionDeprecated => "version.deprecated",
             EventType::VersionRemoved => "version.removed",
+            EventType::VersionRestored => "version.restored",
             EventType::VersionRefused => "version.refused",
             EventType::DocsStored => "docs.stored",
             EventType::OwnerAdded => "owner.added",
             EventType::OwnerRemoved => "owner.removed",
+            EventType::RetentionCompleted => "retention.completed",
+            EventType::QuotaWarning => "quota.warning",
             EventType::Test => "test",
         }
     }
 
     /// Returns `None` for events that no receiver gets.
-    pub(super) fn of(event: &Event) -> Option<EventType> {
-        let kind = match event {
+    pub(super) fn of(recorded: &RecordedEvent) -> Option<EventType> {
+        let kind = match &recorded.event {
             // An import brings thousands of versions that everyone knows.
             Event::Crate(CrateEvent::VersionPublished {
                 published_at_ms: Some(_),
@@ -73,6 +85,22 @@ impl EventType {
                 Mark::Yanked => EventType::VersionYanked,
                 Mark::Removed => EventType::VersionRemoved,
             },
+            // What the daily run does to single releases is only in its sums.
+            Event::Package(PackageEvent::VersionRestored { .. })
+            | Event::Image(ImageEvent::ManifestRestored { .. })
+                if recorded.actor.login.is_some() =>
+            {
+                EventType::VersionRestored
+            }
+            Event::Storage(StorageEvent::RunCompleted { summary })
+                if summary.retired() > 0 || summary.restored > 0 =>
+            {
+                EventType::RetentionCompleted
+            }
+            Event::Storage(StorageEvent::QuotaLevelChanged {
+                level: QuotaLevel::Warning | QuotaLevel::Full,
+                ..
+            }) => EventType::QuotaWarning,
             Event::Crate(CrateEvent::DocsStored { .. }) => EventType::DocsStored,
             Event::Ownership(OwnershipEvent::OwnerAdded { .. }) => EventType::OwnerAdded,
             Event::Ownership(OwnershipEvent::OwnerRemoved { .. }) => EventType::OwnerRemoved,

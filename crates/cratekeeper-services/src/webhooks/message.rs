@@ -11,12 +11,14 @@ use cratekeeper_domain::limits::OWNERS_PER_REQUEST_MAX;
 use cratekeeper_domain::page_address::{package_page, version_page};
 use cratekeeper_domain::{
     Access, CrateEvent, Event, ImageEvent, Mark, OwnershipEvent, PackageEvent, PackageId,
-    PackagePart, RecordedEvent, StreamId, Version,
+    PackagePart, RecordedEvent, StreamId, Tag, Version,
 };
+use cratekeeper_formats::image::attached::subject_of;
 use serde::Serialize;
 
 use super::chat::{Line, Link, joined, shortened, slack, teams};
 use super::refused::{RefusedVersion, RefusedVersions, refused_by};
+use super::storage::StorageData;
 use super::{EventType, MessageFormat, Webhook};
 use crate::app::App;
 use crate::new_versions::{Audience, is_news};
@@ -39,6 +41,7 @@ pub struct Message {
 enum Data {
     Package(PackageData),
     Refused(RefusedData),
+    Storage(StorageData),
     Test { registry: String, url: String },
 }
 
@@ -98,6 +101,8 @@ impl Message {
                     public_url: public_url.clone(),
                 })
             })
+        } else if let Event::Storage(event) = &recorded.event {
+            StorageData::new(cluster, event, recorded, public_url)?.map(Data::Storage)
         } else if is_part_of_another(cluster, webhook, recorded)? {
             None
         } else {
@@ -159,6 +164,7 @@ impl Message {
         match &self.data {
             Data::Package(data) => vec![data.line(self.kind)],
             Data::Refused(data) => data.lines(),
+            Data::Storage(data) => vec![data.line()],
             Data::Test { registry, url } => vec![Line {
                 links: vec![Link {
                     text: registry.clone(),
@@ -180,6 +186,10 @@ impl PackageData {
         let change = recorded.event.version_change();
         let version = match &recorded.event {
             Event::Crate(CrateEvent::DocsStored { version, .. }) => Some(version.to_string()),
+            Event::Package(PackageEvent::VersionRestored { version }) => Some(version.clone()),
+            Event::Image(ImageEvent::ManifestRestored { tags, .. }) => {
+                tags.first().map(Tag::to_string)
+            }
             _ => change.as_ref().map(|change| change.version.clone()),
         };
         let page = match &version {
@@ -196,7 +206,9 @@ impl PackageData {
             Event::Crate(CrateEvent::VersionPublished { checksum, .. }) => {
                 Some(checksum.to_string())
             }
-            Event::Image(ImageEvent::TagSet { digest, .. }) => Some(digest.to_string()),
+            Event::Image(
+                ImageEvent::TagSet { digest, .. } | ImageEvent::ManifestRestored { digest, .. },
+            ) => Some(digest.to_string()),
             _ => None,
         };
         let build = match &recorded.event {
@@ -311,7 +323,7 @@ fn author(recorded: &RecordedEvent) -> Option<String> {
 }
 
 /// Returns whether an event is a part of something that the receiver learns from another one, or does not have to know: the first owners of a
-/// package, files with which builds cannot choose a version yet or could do so before, and yanks of an import.
+/// package, files with which builds cannot choose a version yet or could do so before, yanks of an import, and the platforms and signatures of a restored image.
 fn is_part_of_another(
     cluster: &Cluster,
     webhook: &Webhook,
@@ -324,6 +336,15 @@ fn is_part_of_another(
         }
         Event::Crate(CrateEvent::VersionYanked { version }) => {
             is_import(cluster, &recorded.stream, recorded, version)
+        }
+        Event::Image(ImageEvent::ManifestRestored { digest, tags }) => {
+            let StreamId::Image(image) = &recorded.stream else {
+                return Ok(false);
+            };
+            let known = cluster.image_manifest(image, digest)?;
+            let belongs = known.is_some_and(|it| it.indexes > 0 || it.manifest.subject.is_some());
+            let has_own_tag = tags.iter().any(|tag| subject_of(tag.as_str()).is_none());
+            Ok(!has_own_tag && (belongs || !tags.is_empty()))
         }
         // An import only yanks and deprecates.
         Event::Package(PackageEvent::VersionMarked {
