@@ -379,11 +379,14 @@ fn needed_by_image(image: &ImageName, event: &ImageEvent) -> Option<Need> {
         | ImageEvent::ManifestRemoved { .. }
         | ImageEvent::ManifestBlocked { .. }
         | ImageEvent::ManifestUnblocked { .. }
+        | ImageEvent::ManifestRetired { .. }
+        | ImageEvent::ManifestRestored { .. }
+        | ImageEvent::ManifestExpired { .. }
         | ImageEvent::BlobsRemoved { .. } => None,
     }
 }
 
-/// Returns the parts that no longer need what earlier events have stored.
+/// Returns the parts that no longer need what earlier events have stored. What a rule has removed needs it until it expires.
 fn removed(recorded: &RecordedEvent) -> Vec<Part> {
     match &recorded.event {
         Event::Crate(CrateEvent::VersionRemoved { version, .. }) => {
@@ -399,15 +402,20 @@ fn removed(recorded: &RecordedEvent) -> Vec<Part> {
         Event::Image(ImageEvent::ManifestPushed { manifest }) => {
             vec![Part::Manifest(manifest.digest)]
         }
-        Event::Image(ImageEvent::ManifestRemoved { digest }) => vec![Part::Manifest(*digest)],
+        Event::Image(
+            ImageEvent::ManifestRemoved { digest } | ImageEvent::ManifestExpired { digest },
+        ) => vec![Part::Manifest(*digest)],
         Event::Image(ImageEvent::BlobsRemoved { digests }) => {
             digests.iter().copied().map(Part::Blob).collect()
         }
-        Event::Package(PackageEvent::VersionMarked {
-            version,
-            mark: Mark::Removed,
-            ..
-        }) => vec![Part::Files(version.clone())],
+        Event::Package(
+            PackageEvent::VersionMarked {
+                version,
+                mark: Mark::Removed,
+                ..
+            }
+            | PackageEvent::VersionExpired { version },
+        ) => vec![Part::Files(version.clone())],
         Event::Public(PublicEvent::PublicFileStored { file }) => {
             vec![Part::PublicFile(file.name.clone())]
         }
@@ -455,7 +463,7 @@ pub async fn check_events(
     Ok(checked)
 }
 
-/// Returns whether the version, or the part of an image, was not removed since. A store may lack any public file.
+/// Returns whether the version, or the part of an image, was not removed for good since. A store may lack any public file.
 fn is_still_needed(
     cluster: &Cluster,
     recorded: &RecordedEvent,
@@ -469,7 +477,8 @@ fn is_still_needed(
         let package = cluster.package_parts(id, &[part])?;
         let version = package
             .as_deref()
-            .and_then(|known| known.available(&needed.version));
+            .and_then(|known| known.versions.get(&needed.version))
+            .filter(|version| !version.is_gone());
         // Old builds of a Maven snapshot are missing there, too.
         let file = version.and_then(|version| version.files.get(name));
         // A later event can have replaced the file.
@@ -488,7 +497,11 @@ fn is_still_needed(
         }
         (StreamId::Image(image), Event::Image(ImageEvent::ManifestPushed { manifest })) => {
             let known = cluster.image_manifest(image, &manifest.digest)?;
-            known.is_some_and(|known| known.manifest.object == manifest.object)
+            let retired = cluster.retired_manifest(image, &manifest.digest)?;
+            let restorable = retired.filter(|it| !it.is_expired).map(|it| it.stored);
+            known
+                .or(restorable)
+                .is_some_and(|it| it.manifest.object == manifest.object)
         }
         _ => false,
     })
@@ -625,6 +638,26 @@ mod tests {
         ];
         let left = needed_after_each(events.map(|event| event.in_stream(&id)));
         assert_eq!(left, [2, 3, 4, 4, 1]);
+    }
+
+    #[test]
+    fn files_of_a_retired_version_are_needed_until_it_expires() {
+        let id = PackageId::parse("pypi:acme-kit").expect("an ID");
+        let version = || "1.0".to_owned();
+        let retired = || PackageEvent::VersionRetired {
+            version: version(),
+            rule: "nightlies".to_owned(),
+            restorable_until_ms: 2,
+        };
+        let events = [
+            published("1.0", "", vec![file("a")]),
+            retired(),
+            PackageEvent::VersionRestored { version: version() },
+            retired(),
+            PackageEvent::VersionExpired { version: version() },
+        ];
+        let left = needed_after_each(events.map(|event| event.in_stream(&id)));
+        assert_eq!(left, [1, 1, 1, 1, 0]);
     }
 
     /// Otherwise, each new backup would contain a secret that was removed from the registry.
