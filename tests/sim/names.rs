@@ -56,6 +56,9 @@ impl Names {
             {
                 self.replace(recorded, version.clone(), []);
             }
+            (_, Event::Package(PackageEvent::VersionExpired { version })) => {
+                self.replace(recorded, version.clone(), []);
+            }
             (_, Event::Crate(CrateEvent::DocsStored { version, docs })) => {
                 let archives = [&docs.pages].into_iter().chain(&docs.static_files);
                 let keys = archives.map(|archive| key(archive.object, archive.checksum));
@@ -87,11 +90,13 @@ impl Names {
                 let digest = manifest.digest.to_string();
                 self.replace(recorded, digest, [object_key(manifest.object)]);
             }
-            ImageEvent::ManifestRemoved { digest } => {
+            ImageEvent::ManifestRemoved { digest } | ImageEvent::ManifestExpired { digest } => {
                 self.replace(recorded, digest.to_string(), []);
             }
             ImageEvent::TagSet { .. }
             | ImageEvent::TagRemoved { .. }
+            | ImageEvent::ManifestRetired { .. }
+            | ImageEvent::ManifestRestored { .. }
             | ImageEvent::ManifestBlocked { .. }
             | ImageEvent::ManifestUnblocked { .. } => {}
         }

@@ -43,9 +43,16 @@ impl Named {
                 ImageEvent::TagRemoved { tag, .. } => {
                     image.tags.remove(tag.as_str());
                 }
-                ImageEvent::ManifestRemoved { digest } => image.remove(&digest.to_string()),
+                ImageEvent::ManifestRemoved { digest }
+                | ImageEvent::ManifestRetired { digest, .. } => image.remove(&digest.to_string()),
+                ImageEvent::ManifestRestored { digest, tags } => {
+                    image.push(digest.to_string(), None);
+                    let named = tags.iter().map(|tag| (tag.to_string(), digest.to_string()));
+                    image.tags.extend(named);
+                }
                 ImageEvent::BlobAdded { .. }
                 | ImageEvent::BlobsRemoved { .. }
+                | ImageEvent::ManifestExpired { .. }
                 | ImageEvent::ManifestBlocked { .. }
                 | ImageEvent::ManifestUnblocked { .. } => {}
             }

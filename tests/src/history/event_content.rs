@@ -8,9 +8,9 @@ use cratekeeper_domain::{
     DependencyKind, Effect, Event, FetchedFile, FileOrigin, IdentityEvent, IdentityHash,
     ImageEvent, ImageManifest, InstallationEvent, Job, Login, ManifestType, Mark, NameOwner,
     ObjectId, Owner, OwnershipEvent, PackageEvent, PackageFile, PackedLines, Pattern, PolicyEvent,
-    PublicEvent, Rejection, Role, Rule, Scope, SessionEvent, StoredArchive, StoredDocs, Tag,
-    TeamName, TokenHash, TokenId, TrustId, TrustedPipeline, Upload, UpstreamEvent, UseEvent,
-    Version, VersionFacts,
+    PublicEvent, QuotaLevel, Rejection, RetentionRules, Role, Rule, RunSummary, Scope,
+    SessionEvent, StorageEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash, TokenId,
+    TrustId, TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
 };
 
 use super::events::time_ms;
@@ -417,6 +417,70 @@ pub(super) fn event_content(content: EventContent) -> Result<Event, Box<dyn Erro
         .into(),
         EventContent::BlobsRemoved { digests } => ImageEvent::BlobsRemoved {
             digests: each(&digests, ContentDigest::parse)?,
+        }
+        .into(),
+        EventContent::VersionRetired {
+            version,
+            rule,
+            restorable_until,
+        } => PackageEvent::VersionRetired {
+            version,
+            rule,
+            restorable_until_ms: time_ms(&restorable_until)?,
+        }
+        .into(),
+        EventContent::VersionRestored { version } => {
+            PackageEvent::VersionRestored { version }.into()
+        }
+        EventContent::VersionExpired { version } => PackageEvent::VersionExpired { version }.into(),
+        EventContent::KeepSet { release, reason } => {
+            PackageEvent::KeepSet { release, reason }.into()
+        }
+        EventContent::ManifestRetired {
+            digest,
+            tags,
+            rule,
+            restorable_until,
+        } => ImageEvent::ManifestRetired {
+            digest: ContentDigest::parse(&digest)?,
+            tags: each(&tags, Tag::parse)?,
+            rule,
+            restorable_until_ms: time_ms(&restorable_until)?,
+        }
+        .into(),
+        EventContent::ManifestRestored { digest, tags } => ImageEvent::ManifestRestored {
+            digest: ContentDigest::parse(&digest)?,
+            tags: each(&tags, Tag::parse)?,
+        }
+        .into(),
+        EventContent::ManifestExpired { digest } => ImageEvent::ManifestExpired {
+            digest: ContentDigest::parse(&digest)?,
+        }
+        .into(),
+        EventContent::QuotaSet { team, bytes } => AccessEvent::QuotaSet {
+            team: TeamName::parse(&team)?,
+            bytes,
+        }
+        .into(),
+        // The checkers only ask who has changed the stream `storage`.
+        EventContent::RulesApplied { .. } => StorageEvent::RulesApplied {
+            rules: RetentionRules::default(),
+        }
+        .into(),
+        EventContent::RunCompleted { .. } => StorageEvent::RunCompleted {
+            summary: RunSummary::default(),
+        }
+        .into(),
+        EventContent::QuotaLevelChanged {
+            team,
+            used_bytes,
+            quota_bytes,
+            ..
+        } => StorageEvent::QuotaLevelChanged {
+            team: TeamName::parse(&team)?,
+            used_bytes,
+            quota_bytes,
+            level: QuotaLevel::default(),
         }
         .into(),
     })

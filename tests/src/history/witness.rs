@@ -18,6 +18,7 @@ mod ownership;
 mod packages;
 mod reads;
 mod refusals;
+mod retirements;
 mod spans;
 
 use super::last::Final;

@@ -133,6 +133,7 @@ impl AccessLog {
             AccessEvent::ReadingOpened { crates } => {
                 self.limits.remove(&one_spelling(crates.as_str()))
             }
+            AccessEvent::QuotaSet { team, .. } => self.team(team).map(|_| true)?,
             // `NameLog` checks these.
             AccessEvent::NamespaceClaimed { .. }
             | AccessEvent::NamespaceReleased { .. }

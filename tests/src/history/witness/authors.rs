@@ -92,13 +92,18 @@ fn scopes_for(event: &Event, creates: bool, is_new: bool) -> &'static [Scope] {
             &[Scope::PublishUpdate]
         }
         // The next deployment makes a removed snapshot usable again.
-        Event::Package(PackageEvent::VersionMarked {
-            version,
-            mark: Mark::Usable,
-            ..
-        }) if version.ends_with(UNNAMED_BUILD) => {
+        Event::Package(
+            PackageEvent::VersionMarked {
+                version,
+                mark: Mark::Usable,
+                ..
+            }
+            | PackageEvent::VersionExpired { version },
+        ) if version.ends_with(UNNAMED_BUILD) => {
             &[Scope::Yank, Scope::PublishUpdate, Scope::PublishNew]
         }
+        // A push also restores a manifest.
+        Event::Image(ImageEvent::ManifestRestored { .. }) => &[Scope::Yank, Scope::PublishUpdate],
         Event::Crate(_) | Event::Image(_) | Event::Package(_) => &[Scope::Yank],
         Event::Ownership(_) => &[Scope::ChangeOwners],
         // These do not belong into the stream of a package, which is reported elsewhere.
@@ -116,11 +121,27 @@ impl Accounts {
         let actor = &recorded.actor;
         let is_cleaning = matches!(
             recorded.event,
-            Event::Image(ImageEvent::BlobsRemoved { .. })
+            Event::Image(
+                ImageEvent::BlobsRemoved { .. }
+                    | ImageEvent::ManifestRetired { .. }
+                    | ImageEvent::ManifestRestored { .. }
+                    | ImageEvent::ManifestExpired { .. }
+            ) | Event::Package(
+                PackageEvent::VersionRetired { .. }
+                    | PackageEvent::VersionRestored { .. }
+                    | PackageEvent::VersionExpired { .. }
+            )
         );
         if *actor == Actor::default() && (package.is_none() || is_cleaning) {
             // The cluster itself founds the registry, admits nodes and creates the first administrator.
             return Ok(());
+        }
+        if matches!(
+            recorded.event,
+            Event::Image(ImageEvent::ManifestRetired { .. } | ImageEvent::ManifestExpired { .. })
+                | Event::Package(PackageEvent::VersionRetired { .. })
+        ) {
+            return Err("only the cluster itself applies retention rules".to_owned());
         }
         let is_identified = actor.token.is_some() != actor.session.is_some();
         let Some(login) = actor.login.as_ref().filter(|_| is_identified) else {

@@ -10,6 +10,7 @@ use cratekeeper_domain::{
 };
 
 use super::ownership::{OwnershipLog, Package};
+use super::retirements::RetirementLog;
 
 #[derive(Debug, Default)]
 pub(super) struct Images {
@@ -23,6 +24,9 @@ struct ImageLog {
     blobs: BTreeMap<ContentDigest, BlobLog>,
     manifests: BTreeMap<ContentDigest, ImageManifest>,
     tags: BTreeMap<Tag, ContentDigest>,
+    /// They still hold their objects and blobs.
+    retired: BTreeMap<ContentDigest, ImageManifest>,
+    retirements: RetirementLog,
     /// The blocked manifests, each with its platforms.
     blocks: BTreeMap<ContentDigest, BTreeSet<ContentDigest>>,
     /// The request that set the first tag.
@@ -77,6 +81,10 @@ impl Images {
             Event::Ownership(event) if is_about_owners => {
                 image.ownership.fold(recorded.sequence, event)
             }
+            Event::Package(PackageEvent::KeepSet { release, reason }) if is_about_owners => {
+                image.retirements.keep(release, reason.is_some());
+                Ok(())
+            }
             Event::Image(event) if !is_about_owners => {
                 image.fold(event, recorded, &mut self.objects)
             }
@@ -129,9 +137,29 @@ impl ImageLog {
             }
             ImageEvent::TagRemoved { tag, digest } => match self.tags.remove(tag) {
                 Some(named) if named == *digest => Ok(()),
+                None if self.retired.contains_key(digest) => Ok(()),
                 _ => Err(format!("the tag `{tag}` did not name {digest}")),
             },
+            ImageEvent::ManifestRemoved { digest } if self.retired.contains_key(digest) => {
+                self.retirements.end(&digest.to_string())?;
+                self.release(digest, now_ms, objects)
+            }
             ImageEvent::ManifestRemoved { digest } => self.remove_manifest(digest, now_ms, objects),
+            ImageEvent::ManifestRetired {
+                digest,
+                tags,
+                restorable_until_ms,
+                ..
+            } => {
+                self.retirements
+                    .retire(&digest.to_string(), *restorable_until_ms, recorded)?;
+                self.retire(digest, tags)
+            }
+            ImageEvent::ManifestRestored { digest, tags } => self.restore(digest, tags),
+            ImageEvent::ManifestExpired { digest } => {
+                self.retirements.expire(&digest.to_string(), recorded)?;
+                self.release(digest, now_ms, objects)
+            }
             ImageEvent::ManifestBlocked { digest, .. } => self.block(digest),
             ImageEvent::ManifestUnblocked { digest } => match self.blocks.remove(digest) {
                 Some(_) => Ok(()),
@@ -145,8 +173,35 @@ impl ImageLog {
         }
     }
 
+    fn retire(&mut self, digest: &ContentDigest, tags: &[Tag]) -> Result<(), String> {
+        for tag in tags {
+            if self.tags.remove(tag) != Some(*digest) {
+                return Err(format!("the tag `{tag}` did not name {digest}"));
+            }
+        }
+        if self.tags.values().any(|named| named == digest) {
+            return Err("a tag still names the manifest".to_owned());
+        }
+        let Some(manifest) = self.manifests.remove(digest) else {
+            return Err(format!("the image has no manifest {digest}"));
+        };
+        self.retired.insert(*digest, manifest);
+        Ok(())
+    }
+
+    fn restore(&mut self, digest: &ContentDigest, tags: &[Tag]) -> Result<(), String> {
+        self.retirements.end(&digest.to_string())?;
+        self.manifests.extend(self.retired.remove_entry(digest));
+        for tag in tags {
+            if self.tags.insert(tag.clone(), *digest).is_some() {
+                return Err(format!("the restore replaces the tag `{tag}`"));
+            }
+        }
+        Ok(())
+    }
+
     fn block(&mut self, digest: &ContentDigest) -> Result<(), String> {
-        let manifest = self.manifests.get(digest);
+        let manifest = self.manifests.get(digest).or(self.retired.get(digest));
         let manifest = manifest.ok_or_else(|| format!("the image has no manifest {digest}"))?;
         match self.blocks.insert(*digest, manifest.manifests().clone()) {
             Some(_) => Err("it changes nothing: the manifest is blocked already".to_owned()),
@@ -199,7 +254,20 @@ impl ImageLog {
         if self.names(digest, true) || self.tags.values().any(|named| named == digest) {
             return Err("an index or a tag still names the manifest".to_owned());
         }
-        let removed = self.manifests.remove(digest);
+        self.release(digest, now_ms, objects)
+    }
+
+    /// The manifest, which may be retired, no longer holds its object and its blobs.
+    fn release(
+        &mut self,
+        digest: &ContentDigest,
+        now_ms: u64,
+        objects: &mut BTreeMap<ObjectId, ObjectLog>,
+    ) -> Result<(), String> {
+        let removed = self
+            .manifests
+            .remove(digest)
+            .or(self.retired.remove(digest));
         let removed = removed.ok_or_else(|| format!("the image has no manifest {digest}"))?;
         lose(objects, removed.object, now_ms);
         for part in removed.blobs() {
@@ -233,7 +301,8 @@ impl ImageLog {
 
     /// Returns whether an index names this manifest, or another manifest this blob.
     fn names(&self, digest: &ContentDigest, in_indexes: bool) -> bool {
-        let mut manifests = self.manifests.values();
+        let retired = self.retired.values().filter(|_| !in_indexes);
+        let mut manifests = self.manifests.values().chain(retired);
         manifests.any(|it| {
             if in_indexes {
                 it.manifests().contains(digest)

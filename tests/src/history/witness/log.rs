@@ -103,7 +103,7 @@ impl Log {
             }
             // A use is recorded after it has happened, even if the token was revoked in between.
             StreamId::Installation | StreamId::Use(..) => [Ok(()), Ok(())],
-            StreamId::Upstream(_) | StreamId::Policy | StreamId::Public(_) => {
+            StreamId::Upstream(_) | StreamId::Policy | StreamId::Public(_) | StreamId::Storage => {
                 [self.accounts.allow(None, recorded), Ok(())]
             }
         };

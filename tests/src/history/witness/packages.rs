@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use cratekeeper_domain::{Checksum, Event, Mark, PackageEvent, PackageId, RecordedEvent, Upload};
 
 use super::ownership::{OwnershipLog, Package};
+use super::retirements::RetirementLog;
 
 #[derive(Debug, Default)]
 pub(super) struct Packages(BTreeMap<PackageId, PackageLog>);
@@ -14,6 +15,8 @@ struct PackageLog {
     ownership: OwnershipLog,
     versions: BTreeMap<String, VersionLog>,
     tags: BTreeMap<String, String>,
+    /// A retired version keeps the mark that a restore brings back.
+    retirements: RetirementLog,
 }
 
 #[derive(Debug, Default)]
@@ -54,14 +57,19 @@ impl Packages {
                 Err("the package does not exist yet".to_owned())
             }
             Event::Ownership(event) => package.ownership.fold(recorded.sequence, event),
-            Event::Package(event) => package.fold(id, event),
+            Event::Package(event) => package.fold(id, event, recorded),
             other => Err(format!("{other:?} does not belong to a package")),
         }
     }
 }
 
 impl PackageLog {
-    fn fold(&mut self, id: &PackageId, event: &PackageEvent) -> Result<(), String> {
+    fn fold(
+        &mut self,
+        id: &PackageId,
+        event: &PackageEvent,
+        recorded: &RecordedEvent,
+    ) -> Result<(), String> {
         match event {
             PackageEvent::PackageCreated => Ok(()),
             PackageEvent::FilesPublished { upload } => self.publish(id, upload),
@@ -83,6 +91,34 @@ impl PackageLog {
                     return Err("it changes nothing".to_owned());
                 }
                 (known.mark, known.message) = (*mark, message.clone());
+                if *mark == Mark::Removed && self.retirements.contains(version) {
+                    self.retirements.end(version)?;
+                }
+                Ok(())
+            }
+            PackageEvent::VersionRetired {
+                version,
+                restorable_until_ms,
+                ..
+            } => {
+                if self
+                    .versions
+                    .get(version)
+                    .is_none_or(|it| it.mark == Mark::Removed)
+                {
+                    return Err(format!("there is no version {version}"));
+                }
+                self.retirements
+                    .retire(version, *restorable_until_ms, recorded)
+            }
+            PackageEvent::VersionRestored { version } => self.retirements.end(version).map(drop),
+            PackageEvent::VersionExpired { version } => {
+                self.retirements.expire(version, recorded)?;
+                self.versions.entry(version.clone()).or_default().mark = Mark::Removed;
+                Ok(())
+            }
+            PackageEvent::KeepSet { release, reason } => {
+                self.retirements.keep(release, reason.is_some());
                 Ok(())
             }
             PackageEvent::DistTagSet { tag, version } => {
@@ -104,6 +140,9 @@ impl PackageLog {
     fn publish(&mut self, id: &PackageId, upload: &Upload) -> Result<(), String> {
         if upload.files.is_empty() {
             return Err("it has no files".to_owned());
+        }
+        if self.retirements.contains(&upload.version) {
+            return Err(format!("version {} is retired", upload.version));
         }
         let version = self.versions.entry(upload.version.clone()).or_default();
         if version.mark == Mark::Removed {
