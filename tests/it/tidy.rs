@@ -245,7 +245,7 @@ const SERVICES_LAYERS: Layers = Layers {
         "cached_packages problems webhooks",
         "listings recall",
         "issuers new_versions old_tokens other_urls refusals sign_in",
-        "docs_url existing_objects listen running_requests",
+        "docs_url existing_objects listen retired_tags running_requests",
     ],
     // `App` contains their state, and their work needs `App`.
     upward: &[

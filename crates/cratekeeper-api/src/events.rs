@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use crate::{Facts, Rule};
+use crate::{Facts, RetentionRules, Rule};
 
 /// One page of events.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -23,7 +23,8 @@ pub struct Event {
     pub sequence: u64,
     /// Subject of the event: `crate:NAME`, `account:LOGIN`, `installation`, `upstream:NAME/CRATE`, `policy`, `use:NAME/CRATE/LOGIN`,
     /// `access` (teams, trusted pipelines and reading limits), `identity:HASH`, `session:LOGIN/ID`, `package:FORMAT:NAME` (a
-    /// package; for an image, only its owners), `image:NAME` (the content of an image) or `public:UPSTREAM/FORMAT:NAME` (a public package).
+    /// package; for an image, only its owners), `image:NAME` (the content of an image), `public:UPSTREAM/FORMAT:NAME` (a public package)
+    /// or `storage` (retention rules, their runs, and warnings about quotas).
     pub stream: String,
     /// Position in the stream. Starts at 1, without gaps.
     pub position: u64,
@@ -441,6 +442,88 @@ pub enum EventContent {
     ManifestUnblocked {
         digest: String,
     },
+    /// A retention rule has removed the version. Owners can restore it.
+    VersionRetired {
+        version: String,
+        rule: String,
+        #[schema(format = DateTime)]
+        restorable_until: String,
+    },
+    /// The version that a rule had removed is back. Without an author, a version that stays needs it.
+    VersionRestored {
+        version: String,
+    },
+    /// The version that a rule has removed can no longer be restored.
+    VersionExpired {
+        version: String,
+    },
+    /// No retention rule removes this version or manifest.
+    KeepSet {
+        /// A version, or the digest of a manifest.
+        release: String,
+        /// Null if rules apply to it again.
+        reason: Option<String>,
+    },
+    /// A retention rule has removed the manifest with these tags. Owners can restore it.
+    ManifestRetired {
+        digest: String,
+        tags: Vec<String>,
+        rule: String,
+        #[schema(format = DateTime)]
+        restorable_until: String,
+    },
+    /// The manifest that a rule had removed is back, with these tags.
+    ManifestRestored {
+        digest: String,
+        tags: Vec<String>,
+    },
+    /// The manifest that a rule has removed can no longer be restored.
+    ManifestExpired {
+        digest: String,
+    },
+    QuotaSet {
+        team: String,
+        /// Null if the team no longer has a quota.
+        bytes: Option<u64>,
+    },
+    /// All retention rules were replaced.
+    RulesApplied {
+        rules: RetentionRules,
+    },
+    /// The daily run of the retention rules has ended.
+    RunCompleted {
+        #[schema(format = Date)]
+        day: String,
+        /// The rules that have removed something.
+        rules: Vec<RuleSummary>,
+        /// Number of packages that have lost a version or manifest.
+        packages: u64,
+        /// Number of versions that came back, because one that stays needs them.
+        restored: u64,
+        /// Number of versions and manifests that can no longer be restored.
+        expired: u64,
+        /// Number of those that were due, and wait for the next run.
+        postponed: u64,
+    },
+    QuotaLevelChanged {
+        team: String,
+        used_bytes: u64,
+        /// 0 if the team no longer has a quota.
+        quota_bytes: u64,
+        /// `normal`, `warning` (from 80 % on) or `full`.
+        level: String,
+    },
+}
+
+/// What one retention rule has removed in a run.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"rule": "nightlies", "releases": 12, "bytes": 12345}))]
+pub struct RuleSummary {
+    pub rule: String,
+    /// Number of versions and manifests.
+    pub releases: u64,
+    /// Space that becomes free when they can no longer be restored.
+    pub bytes: u64,
 }
 
 /// A file of a public package.

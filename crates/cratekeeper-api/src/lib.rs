@@ -69,7 +69,7 @@ pub use downloads::{
 pub use errors::{ErrorDetail, Errors};
 pub use events::{
     Actor, AnyEvent, AnyEventList, CrateEvent, CrateHistory, DocsArchive, Event, EventContent,
-    EventList, FetchedFile, Job, PackageFile,
+    EventList, FetchedFile, Job, PackageFile, RuleSummary,
 };
 pub use imports::{FileOrigin, ImportedFile, NameImport, VersionImport, VersionImported};
 pub use index::{IndexConfig, MirrorConfig};
@@ -80,9 +80,9 @@ pub use namespaces::{
 };
 pub use owners::{Logins, Owner, OwnerList, OwnersChanged};
 pub use packages::{
-    Downloads, DownloadsOfDay, ImageTag, LastDownloads, Manifest, MissingNode, Package,
+    Downloads, DownloadsOfDay, ImageTag, Keep, LastDownloads, Manifest, MissingNode, Package,
     PackageEvent, PackageHistory, PackageList, PackageSettings, PackageSummary, PackageVersion,
-    VersionSettings,
+    RemovedManifest, RuleRemoval, VersionSettings,
 };
 pub use policy::{
     ChangedDenials, Conditions, DenialChange, NewlyRefused, Policy, ReplayReport, Rule,

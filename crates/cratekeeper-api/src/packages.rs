@@ -52,6 +52,12 @@ pub struct Package {
     /// Versions that have names: the tags of an npm package, such as `latest`, or the branches of a Go module.
     #[serde(default)]
     pub dist_tags: BTreeMap<String, String>,
+    /// With `removed=true`, the manifests that a retention rule has removed and that owners can restore, sorted by digest.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed_manifests: Vec<RemovedManifest>,
+    /// The versions and manifests that no retention rule removes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<Keep>,
     /// Value of `after` for the next page of manifests or versions, or null on the last page.
     pub next: Option<String>,
     pub downloads: Downloads,
@@ -62,7 +68,7 @@ pub struct Package {
 #[schema(example = json!({"version": "1.0.0", "state": "yanked", "message": "leaks sockets", "published_by": "alice", "published_at": "2026-11-21T12:00:00Z", "updated_at": "2026-11-21T12:00:00Z", "files": [{"name": "ui-1.0.0.tgz", "checksum": "9f64a747e1b97f131fabb6b447296c9b6f0201e79fb3c5356e6c77e89b6a806a", "bytes": 12345}], "downloads": 12, "pipeline_downloads": 3, "downloaded_on": "2026-11-22"}))]
 pub struct PackageVersion {
     pub version: String,
-    /// `usable`, `yanked` (only builds that have already chosen the version still get it) or `removed` (by an administrator, permanently).
+    /// `usable`, `yanked` (only builds that have already chosen the version still get it) or `removed` (permanently, unless it has `removed_by_rule`).
     pub state: String,
     /// Why the version was yanked or removed, or a warning about a usable one. Empty if there is none.
     pub message: String,
@@ -89,6 +95,49 @@ pub struct PackageVersion {
     #[serde(default)]
     #[schema(format = Date)]
     pub downloaded_on: Option<String>,
+    /// Only if a retention rule has removed the version, and owners can restore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = RuleRemoval, required = false)]
+    pub removed_by_rule: Option<RuleRemoval>,
+}
+
+/// A removal by a retention rule.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"rule": "nightlies", "removed_at": "2026-11-21T01:00:00Z", "restorable_until": "2026-11-28T23:59:59Z"}))]
+pub struct RuleRemoval {
+    /// Name of the rule.
+    pub rule: String,
+    #[schema(format = DateTime)]
+    pub removed_at: String,
+    /// Owners can undo the removal at least until this time.
+    #[schema(format = DateTime)]
+    pub restorable_until: String,
+}
+
+/// A manifest that a retention rule has removed.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"digest": "sha256:9f64a747e1b97f131fabb6b447296c9b6f0201e79fb3c5356e6c77e89b6a806a", "tags": ["git-4f1c2d3"], "platforms": [], "subject": null, "removed_by_rule": {"rule": "commits", "removed_at": "2026-11-21T01:00:00Z", "restorable_until": "2026-11-28T23:59:59Z"}}))]
+pub struct RemovedManifest {
+    pub digest: String,
+    /// The tags that a restore brings back.
+    pub tags: Vec<String>,
+    /// Digests of the manifests for single platforms, if this one combines several.
+    pub platforms: Vec<String>,
+    /// Digest of the manifest that this one describes.
+    pub subject: Option<String>,
+    pub removed_by_rule: RuleRemoval,
+}
+
+/// An owner's order that no retention rule may remove a version or manifest.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"release": "1.4.0", "reason": "runs at a customer", "kept_by": "alice", "kept_at": "2026-11-21T12:00:00Z"}))]
+pub struct Keep {
+    /// A version, or the digest of a manifest.
+    pub release: String,
+    pub reason: String,
+    pub kept_by: Option<String>,
+    #[schema(format = DateTime)]
+    pub kept_at: String,
 }
 
 /// Whether clients can choose a version.

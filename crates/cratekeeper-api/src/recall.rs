@@ -113,6 +113,9 @@ pub struct RecalledRelease {
     pub blocked: bool,
     /// The registry no longer has it, but others may.
     pub removed: bool,
+    /// A retention rule has removed it, and owners can restore it. `yanked` and `blocked` then show how it would come back.
+    #[serde(default)]
+    pub restorable: bool,
     /// Who has pulled the image, the most recent first.
     pub pulled_by: Vec<VersionUser>,
 }

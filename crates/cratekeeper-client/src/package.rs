@@ -4,11 +4,12 @@ mod crates;
 mod history;
 mod prune;
 mod removal;
+mod removed_manifests;
 mod versions;
 
 use anyhow::ensure;
 use clap::Subcommand;
-use cratekeeper_api::{Manifest, Package, PackageList, PackageSummary};
+use cratekeeper_api::{Keep, Manifest, Package, PackageList, PackageSummary};
 use indicatif::BinaryBytes;
 use prune::PruneArguments;
 use serde_json::{Value, json};
@@ -113,7 +114,13 @@ async fn execute(command: PackageCommand, api: &Api, output: Output) -> anyhow::
         PackageCommand::Show { package, reference } => {
             let is_one = reference.is_some();
             let reference = reference.map(|reference| ("reference", reference));
-            let found = read(&package, reference, api).await?;
+            let mut found = read(&package, reference, api).await?;
+            if !is_one && !versions::has_versions(&package)? {
+                let removed = removed_manifests::read(&package, api).await?;
+                if !removed.is_empty() {
+                    found["removed_manifests"] = json!(removed);
+                }
+            }
             print::answer_as(output, &found, |found| show(found, is_one))
         }
         PackageCommand::History {
@@ -239,10 +246,47 @@ fn show(package: Package, is_one: bool) {
     if package.trustpub_only {
         line("Only pipelines can publish it.");
     }
-    if !package.versions.is_empty() {
-        return versions::show(package.versions, &package.dist_tags, is_one);
+
+    let kept = kept_rows(&package);
+    if package.versions.is_empty() {
+        show_manifests(package.manifests);
+    } else {
+        versions::show(package.versions, &package.dist_tags, is_one);
     }
-    let mut manifests = package.manifests;
+    if !kept.is_empty() {
+        line("\nKept, so that no rule removes them:");
+        table(["VERSION", "REASON", "BY", "SINCE"], kept);
+    }
+    removed_manifests::show(&package.id, &package.removed_manifests);
+}
+
+/// Describes those of the shown versions and manifests that an owner keeps.
+fn kept_rows(package: &Package) -> Vec<[String; 4]> {
+    let name = |release: &String| {
+        let manifest = package.manifests.iter().find(|it| it.digest == *release);
+        let is_shown =
+            manifest.is_some() || package.versions.iter().any(|it| it.version == *release);
+        let tags = manifest.map(|it| &it.tags).filter(|tags| !tags.is_empty());
+        is_shown.then(|| {
+            tags.map_or_else(
+                || release.clone(),
+                |tags| commas(tags.iter().map(|it| &it.name)),
+            )
+        })
+    };
+    let row = |keep: &Keep| {
+        let by = or_dash(keep.kept_by.as_ref());
+        Some([
+            name(&keep.release)?,
+            keep.reason.clone(),
+            by,
+            keep.kept_at.clone(),
+        ])
+    };
+    package.kept.iter().filter_map(row).collect()
+}
+
+fn show_manifests(mut manifests: Vec<Manifest>) {
     // The parts of an image for several platforms belong to it, and signatures to their subject.
     let is_part = |it: &Manifest| it.tags.is_empty() && (it.indexes > 0 || it.subject.is_some());
     if manifests.len() > 1 {

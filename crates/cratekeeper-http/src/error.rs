@@ -49,6 +49,8 @@ pub struct ApiError {
     code: Option<&'static str>,
     /// Set if the policy refuses a version.
     refused: Option<Box<RefusedVersion>>,
+    /// True if a retention rule has removed what the client has asked for.
+    is_removal: bool,
 }
 
 /// What clients show of an error.
@@ -57,7 +59,7 @@ pub(crate) enum ErrorBody {
     /// A part of the body. The function gets the status of the error, its code, if it has one, and its message.
     Json(fn(StatusCode, Option<&'static str>, &str) -> String),
     /// The same. If a token is missing or invalid, npm does not show the body but advice of its own, and prints the header `npm-notice`.
-    /// The reason phrase repeats why a mirror has no answer.
+    /// The reason phrase repeats why a mirror has no answer, or which rule has removed a version.
     JsonAndNotice(fn(StatusCode, Option<&'static str>, &str) -> String),
     /// The body, or the reason phrase of the status, which therefore repeats the message.
     Text,
@@ -80,6 +82,7 @@ impl ApiError {
             is_throttled: false,
             code: None,
             refused: None,
+            is_removal: false,
         }
     }
 
@@ -104,6 +107,22 @@ impl ApiError {
     /// The requested thing does not exist.
     pub fn missing(sentence: impl Into<String>) -> ApiError {
         ApiError::new(StatusCode::NOT_FOUND, sentence)
+    }
+
+    /// A retention rule has removed the requested thing. It does not count as missing, so that no handler looks for it elsewhere.
+    pub(crate) fn removed(sentence: impl Into<String>) -> ApiError {
+        ApiError {
+            is_removal: true,
+            ..ApiError::missing(sentence)
+        }
+    }
+
+    /// Reports such a removal as a refusal, for clients that would ask a public registry after "not found".
+    pub(crate) fn refuse_removal(mut self) -> ApiError {
+        if self.is_removal {
+            self.status = StatusCode::FORBIDDEN;
+        }
+        self
     }
 
     /// The answer to a probe of `cratekeeper setup`. No proxy sends this status, and clients neither cache it nor retry after it.
@@ -189,7 +208,7 @@ impl ApiError {
 
     /// True if the requested thing does not exist.
     pub fn is_missing(&self) -> bool {
-        self.status == StatusCode::NOT_FOUND
+        self.status == StatusCode::NOT_FOUND && !self.is_removal
     }
 
     /// Returns whether the command was based on a state that has changed since.
@@ -575,7 +594,7 @@ pub(crate) fn render(mut response: Response, request_id: &str, body: ErrorBody) 
                 response.headers_mut().insert(NPM_NOTICE, notice);
             }
             // pnpm and Yarn show nothing of the body.
-            if error.is_some_and(|error| error.cache.is_some() && !error.is_missing())
+            if error.is_some_and(|it| it.is_removal || (it.cache.is_some() && !it.is_missing()))
                 && let Some(reason) = reason_phrase(&sentence)
             {
                 response.extensions_mut().insert(reason);

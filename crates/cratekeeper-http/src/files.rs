@@ -9,6 +9,7 @@ mod maven;
 mod npm;
 mod public;
 mod pypi;
+mod removed;
 mod request;
 mod upload;
 

@@ -336,6 +336,7 @@ fn new_app(
         downloads,
         downloaded_by,
         refusals: Refusals::new(store.refusal_records()),
+        removed_requests: Refusals::of_removed_releases(store.refusal_records()),
         mirrors: Mirrors::new(
             settings.upstreams.clone(),
             cluster,
@@ -409,6 +410,7 @@ fn start_background(
                 counting.downloads.keep_sharing(&counting.cluster),
                 counting.downloaded_by.keep_sharing(&counting.cluster),
                 counting.refusals.keep_sharing(&counting.cluster),
+                counting.removed_requests.keep_sharing(&counting.cluster),
             );
         }),
     ];
@@ -442,6 +444,7 @@ async fn record_last_uses(app: &App) {
                 app.downloads.share_last(&app.cluster),
                 app.downloaded_by.share_last(&app.cluster),
                 app.refusals.share(&app.cluster),
+                app.removed_requests.share(&app.cluster),
             )
         }),
     );

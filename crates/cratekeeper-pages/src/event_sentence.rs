@@ -3,6 +3,7 @@
 mod access;
 mod packages;
 mod public;
+mod storage;
 
 use access::{of_access, of_session};
 use cratekeeper_domain::{
@@ -13,6 +14,7 @@ use cratekeeper_domain::{
 use maud::{Markup, html};
 use packages::{of_image, of_ownership, of_package};
 use public::of_public;
+use storage::of_storage;
 
 use crate::addresses::{account, mirrored, package};
 use crate::words::named_rule;
@@ -90,9 +92,11 @@ pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Mark
             id.to_string(),
             html! { a href={ "/upstream/" (id) } { (id) } },
         ),
-        StreamId::Installation | StreamId::Policy | StreamId::Access | StreamId::Identity(_) => {
-            (String::new(), Markup::default())
-        }
+        StreamId::Installation
+        | StreamId::Policy
+        | StreamId::Access
+        | StreamId::Identity(_)
+        | StreamId::Storage => (String::new(), Markup::default()),
     };
     let author = recorded.actor.login.as_ref();
     match &recorded.event {
@@ -117,6 +121,7 @@ pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Mark
         Event::Package(event) => of_package(event, author, &subject),
         Event::Image(event) => of_image(event, author, &subject),
         Event::Public(event) => of_public(event, author, &subject),
+        Event::Storage(event) => of_storage(event, author),
     }
 }
 

@@ -38,6 +38,7 @@ pub(crate) fn with_team(team: &str, members: &[&str]) -> Access {
             created_at_ms: 0,
             groups: BTreeSet::new(),
             members: members.collect(),
+            quota_bytes: None,
         },
     );
     Access {

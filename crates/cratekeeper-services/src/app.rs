@@ -13,6 +13,7 @@ use cratekeeper_formats::client_settings::CRATES_IO;
 use cratekeeper_mirror::Mirrors;
 use cratekeeper_mirror::public::newly_refused::PublicUses;
 use cratekeeper_store::Store;
+use futures::future::BoxFuture;
 use http::{HeaderMap, Uri};
 use ipnet::IpNet;
 
@@ -25,7 +26,7 @@ use crate::listings::Listings;
 use crate::old_tokens::OldTokens;
 use crate::other_urls::OtherUrls;
 use crate::problems::{FaultyCrates, KnownChoices};
-use crate::refusals::Refusals;
+use crate::refusals::{Refusals, RemovedRequests};
 use crate::running_requests::RunningRequests;
 use crate::sign_in::SignInSettings;
 use crate::usage::Usage;
@@ -39,6 +40,8 @@ pub struct App {
     pub downloads: Arc<Downloads>,
     pub downloaded_by: Arc<DownloadedBy>,
     pub refusals: Refusals,
+    /// Requests for releases that a retention rule has removed.
+    pub removed_requests: Refusals,
     pub mirrors: Mirrors,
     pub cached_packages: CachedPackages,
     pub listings: Listings,
@@ -78,6 +81,14 @@ impl App {
             _ => self.mirrors.public(*format).is_some(),
         };
         Format::ALL.into_iter().filter(is_public).collect()
+    }
+
+    /// Returns who has asked any node for releases that a rule has removed. Only administrators may see this.
+    pub fn requests_for_removed(&self) -> BoxFuture<'_, RemovedRequests> {
+        Box::pin(async {
+            let known = self.removed_requests.all(self.cluster.time_ms()).await;
+            RemovedRequests::new(known, self.settings.record_people)
+        })
     }
 
     /// Returns what finds the versions of public packages that are in use, but refused.

@@ -132,6 +132,43 @@ fn describe(content: EventContent) -> Option<(&'static str, String)> {
             Some(version) => ("tag set", format!("{tag} = {version}")),
             None => ("tag removed", tag),
         },
+        other => return describe_retention(other),
+    })
+}
+
+fn describe_retention(content: EventContent) -> Option<(&'static str, String)> {
+    let tagged = |digest: String, tags: Vec<String>| {
+        if tags.is_empty() {
+            digest
+        } else {
+            format!("{} = {digest}", commas(&tags))
+        }
+    };
+    let removed = |release: String, rule: String, until: String| {
+        let about = format!("{release}: rule `{rule}`; can be restored until {until}");
+        ("removed by rule", about)
+    };
+
+    Some(match content {
+        EventContent::VersionRetired {
+            version,
+            rule,
+            restorable_until,
+        } => removed(version, rule, restorable_until),
+        EventContent::ManifestRetired {
+            digest,
+            tags,
+            rule,
+            restorable_until,
+        } => removed(tagged(digest, tags), rule, restorable_until),
+        EventContent::VersionRestored { version } => ("restored", version),
+        EventContent::ManifestRestored { digest, tags } => ("restored", tagged(digest, tags)),
+        EventContent::VersionExpired { version: release }
+        | EventContent::ManifestExpired { digest: release } => ("removed for good", release),
+        EventContent::KeepSet { release, reason } => match reason {
+            Some(reason) => ("kept", with_message(release, &reason)),
+            None => ("no longer kept", release),
+        },
         _ => return None,
     })
 }

@@ -11,7 +11,7 @@ use reqwest::{Method, StatusCode};
 use serde::Serialize;
 use serde_json::json;
 
-use super::read;
+use super::{read, removed_manifests};
 use crate::Output;
 use crate::client::{Api, TryAgain, if_found, parse, status};
 use crate::persistent::retry;
@@ -38,7 +38,15 @@ pub(super) async fn run(
     let image = Image::new(package, api)?;
     let mut removed = Removed::default();
     for reference in references {
-        let known = image.manifest(reference).await?;
+        let known = match image.manifest(reference).await {
+            Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => {
+                if remove_restorable(&image, reference, &mut removed).await? {
+                    continue;
+                }
+                return Err(error);
+            }
+            found => found?,
+        };
         let tags = known.tags.iter().map(|tag| &tag.name);
         let others: Vec<&String> = tags.filter(|tag| *tag != reference).collect();
         let is_tag = known.digest != *reference;
@@ -59,6 +67,43 @@ pub(super) async fn run(
         }
     });
     Ok(())
+}
+
+/// Makes the removal by a retention rule final. Returns false if no such removal can be undone.
+async fn remove_restorable(
+    image: &Image<'_>,
+    reference: &str,
+    removed: &mut Removed,
+) -> anyhow::Result<bool> {
+    let all = if_found(removed_manifests::read(image.id, image.api).await)?.unwrap_or_default();
+    let mut candidates = all.iter();
+    let Some(known) =
+        candidates.find(|it| it.digest == reference || it.tags.iter().any(|tag| tag == reference))
+    else {
+        return Ok(false);
+    };
+
+    let is_platform = all.iter().any(|it| it.platforms.contains(&known.digest));
+    if known.digest != reference && (known.tags.len() > 1 || is_platform) {
+        image.delete(reference).await?;
+        removed.tags.push(reference.to_owned());
+        return Ok(true);
+    }
+
+    let manifests = removed_manifests::with_belongings(&all, known);
+    let digests = Vec::from_iter(manifests.iter().map(|it| it.digest.clone()));
+    for (place, digest) in digests.iter().enumerate() {
+        image.delete(digest).await.with_context(|| {
+            let left = digests[place..].join(" ");
+            format!(
+                "cannot remove everything. Run `cratekeeper package remove {} {left}`",
+                image.id
+            )
+        })?;
+    }
+    removed.tags.extend_from_slice(&known.tags);
+    removed.manifests.extend(digests);
+    Ok(true)
 }
 
 /// An image in the registry.

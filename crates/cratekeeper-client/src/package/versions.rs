@@ -75,6 +75,8 @@ fn state(version: &PackageVersion, tags: &BTreeMap<String, String>) -> String {
     let mut words = vec![version.state.clone()];
     words.extend(tags);
     words.extend((!version.message.is_empty()).then(|| version.message.clone()));
+    let removal = version.removed_by_rule.iter();
+    words.extend(removal.map(|it| format!("can be restored until {}", it.restorable_until)));
     words.join(", ")
 }
 
@@ -136,7 +138,9 @@ pub(super) async fn remove(
 
 async fn has_versions_left(package: &str, api: &Api) -> anyhow::Result<bool> {
     let Package { versions, .. } = parse(&read(package, None, api).await?)?;
-    Ok(versions.iter().any(|it| it.state != Mark::Removed.as_str()))
+    Ok(versions
+        .iter()
+        .any(|it| it.state != Mark::Removed.as_str() || it.removed_by_rule.is_some()))
 }
 
 async fn change(

@@ -148,9 +148,10 @@ fn row(releases: &[RecalledRelease]) -> Option<[String; 2]> {
 
 pub(super) fn state(release: &RecalledRelease) -> Option<&'static str> {
     let states = [
-        (release.removed, "removed"),
+        (release.removed && !release.restorable, "removed"),
         (release.blocked, "blocked"),
         (release.yanked, "yanked"),
+        (release.restorable, "restorable"),
     ];
     states.into_iter().find(|it| it.0).map(|it| it.1)
 }

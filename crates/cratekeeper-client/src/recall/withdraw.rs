@@ -92,7 +92,7 @@ fn chosen<'a>(
 ) -> anyhow::Result<(Vec<&'a RecalledRelease>, Vec<&'a RecalledRelease>)> {
     let unknown = recall.unknown.iter().filter(|_| arguments.include_unknown);
     let is_wanted = |release: &&RecalledRelease| match release.digest {
-        _ if release.removed => false,
+        _ if release.removed && !release.restorable => false,
         Some(_) => arguments.block,
         None => arguments.yank,
     };

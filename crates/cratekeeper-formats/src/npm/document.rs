@@ -293,7 +293,7 @@ pub(super) mod tests {
                 files: [(name, file)].into(),
                 mark,
                 message: message.to_owned(),
-                facts_bytes: 0,
+                ..PackageVersion::default()
             };
             package.versions.insert(version.to_owned(), known);
         }

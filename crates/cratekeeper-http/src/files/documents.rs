@@ -24,6 +24,7 @@ use http::{HeaderName, HeaderValue, Method};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
+use super::removed::{VersionRequest, or_removed};
 use super::request::PackageRequest;
 use crate::error::{ApiError, not_modified};
 use crate::limits::{DOCUMENTS_KEPT_BYTES_MAX, DOCUMENTS_RENDERED_MAX};
@@ -307,9 +308,11 @@ pub(crate) async fn find_file(
     find()?.ok_or_else(|| {
         let what = id.in_words().replacen("the ", "", 1);
         // The same for a hidden package.
-        ApiError::missing(format!(
+        let missing = ApiError::missing(format!(
             "there is no file `{name}` of {what} in this registry"
-        ))
+        ));
+        let wanted = version.map_or(VersionRequest::WithFile(name), VersionRequest::Named);
+        or_removed(request, id, wanted, missing)
     })
 }
 

@@ -19,6 +19,7 @@ use futures::TryStreamExt;
 use http::{Method, StatusCode};
 
 use super::documents::{document, file, rendered, small_file};
+use super::removed::{VersionRequest, or_removed};
 use super::request::PackageRequest;
 use super::{public, upload};
 use crate::error::ApiError;
@@ -75,7 +76,13 @@ async fn answer(
             let id = PackageId::new(Format::Go, &module).map_err(|_| nothing())?;
             match public::go::read(&request, &module, &part).await? {
                 Some(response) => Ok(response),
-                None => Box::pin(read(&request, &id, part)).await,
+                None if request.app.mirrors.public(Format::Go).is_some() => {
+                    Box::pin(read(&request, &id, part)).await
+                }
+                // Without a mirror, public proxies follow in `GOPROXY`. After a 404, `go` would ask them, and hide our message.
+                None => Box::pin(read(&request, &id, part))
+                    .await
+                    .map_err(ApiError::refuse_removal),
             }
         }
         _ => Err(ApiError::other_method()),
@@ -101,15 +108,15 @@ async fn read(request: &PackageRequest, id: &PackageId, part: Part) -> Result<Re
             document(request, id, &format!("latest {from}"), JSON, render).await
         }
         Part::Info(wanted) => {
-            let (kind, version) = (format!("info {wanted}"), wanted.clone());
+            let (kind, name) = (format!("info {wanted}"), wanted.clone());
             let render = move |module: &PackageListing<'_>| {
-                lists::info(module.package, &lists::find(module, &wanted)?)
+                lists::info(module.package, &lists::find(module, &name)?)
             };
-            let response = document(request, id, &kind, JSON, render).await?;
-            if !is_branch(&version) {
-                request.note_use(id, &version);
+            let found = document(request, id, &kind, JSON, render).await;
+            if found.is_ok() && !is_branch(&wanted) {
+                request.note_use(id, &wanted);
             }
-            Ok(response)
+            found.map_err(|error| or_removed(request, id, VersionRequest::Named(&wanted), error))
         }
         Part::Mod(version) => {
             let name = format!("{version}.mod");

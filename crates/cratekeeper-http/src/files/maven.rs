@@ -19,6 +19,7 @@ use cratekeeper_services::app::App;
 use http::HeaderName;
 
 use super::documents::{self, find_file, rendered};
+use super::removed::{VersionRequest, or_removed};
 use super::request::PackageRequest;
 use crate::error::ApiError;
 use crate::request::lookup::{self, read_access};
@@ -114,7 +115,9 @@ async fn part_of_package(
             let render = move |package: &PackageListing<'_>| {
                 metadata::snapshot(package, &snapshot).map(String::into_bytes)
             };
-            let response = document(request, &package, version, hash, render).await?;
+            let found = document(request, &package, version, hash, render).await;
+            let wanted = VersionRequest::Named(version);
+            let response = found.map_err(|error| or_removed(request, &package, wanted, error))?;
             // A client that has the newest build in its cache may ask for nothing else.
             request.note_use(&package, version);
             Ok(response)

@@ -24,6 +24,7 @@ use serde_json::{Value, json};
 
 use super::documents::{document, file};
 use super::public;
+use super::removed::{VersionRequest, or_removed};
 use super::request::PackageRequest;
 use crate::api::package::texts;
 use crate::error::ApiError;
@@ -111,13 +112,14 @@ async fn read_own(
             let version = one_spelling.unwrap_or_else(|_| version.to_owned());
             let tarballs = request.tarballs();
             let kind = format!("version {version} {}", request.old_url());
+            let name = version.clone();
             let render =
-                move |listed: &PackageListing<'_>| render_version(listed, &tarballs, &version);
+                move |listed: &PackageListing<'_>| render_version(listed, &tarballs, &name);
             let answer = document(request, &id, &kind, JSON_TYPE, render).await;
             if let (Ok(_), Some(exact)) = (&answer, exact) {
                 request.note_use(&id, &exact);
             }
-            answer
+            answer.map_err(|error| or_removed(request, &id, VersionRequest::Named(&version), error))
         }
         Part::File(_, file_name) => file(request, &id, None, file_name, FILE_TYPE).await,
         Part::Tags(_) => {

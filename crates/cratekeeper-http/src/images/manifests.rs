@@ -19,6 +19,7 @@ use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method};
 
+use super::client::Reader;
 use super::content::read_small;
 use super::repair::{must_have_parts, must_have_text, repair_manifest};
 use super::{CONTENT_DIGEST, ImageRequest};
@@ -27,9 +28,11 @@ use crate::limits::MANIFESTS_READ_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::downloader::{count_download, note_download};
 use crate::request::lookup;
-use crate::request::lookup::images::find_in;
+use crate::request::lookup::images::{find_in, find_now};
+use crate::request::lookup::removed::manifest_removal;
 use crate::request::query::parameters;
 use crate::request::read_blocking::read_blocking;
+use crate::request::refusal::Requester;
 use crate::response::caching::revalidated;
 use crate::response::{etag, set_header};
 use crate::time::http_date;
@@ -45,13 +48,7 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
     } = &request;
     let find = |cluster: &Cluster| find(cluster, image, &reference);
     let found = find_in(app, &reader.visibility, image, find).await?;
-    let known = found.ok_or_else(|| {
-        let what = match &reference {
-            Reference::Tag(tag) => format!("tag `{tag}`"),
-            Reference::Digest(digest) => format!("manifest {digest}"),
-        };
-        ApiError::missing(format!("the image `{image}` has no {what}"))
-    })?;
+    let known = found.ok_or_else(|| why_missing(&request, &reader, &reference))?;
     let digest = known.manifest.digest.to_string();
     let etag = format!("\"{digest}\"");
     let is_head = head.method == Method::HEAD;
@@ -86,6 +83,28 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
     // Tags move, and manifests can be removed.
     revalidated(lookup::read_access(app, &image.id()), headers);
     Ok(response)
+}
+
+fn why_missing(request: &ImageRequest, reader: &Reader, reference: &Reference) -> ApiError {
+    let ImageRequest {
+        app, image, head, ..
+    } = request;
+    let requester = Requester {
+        app,
+        caller: reader.caller.as_ref(),
+        address: head.extensions.get().copied(),
+    };
+    let what = match reference {
+        Reference::Tag(tag) => format!("tag `{tag}`"),
+        Reference::Digest(digest) => format!("manifest {digest}"),
+    };
+
+    let find = |cluster: &Cluster| manifest_removal(cluster, image, reference);
+    match find_now(app, &reader.visibility, image, find) {
+        Ok(Some(removed)) => requester.note_removed(removed),
+        Ok(None) => ApiError::missing(format!("the image `{image}` has no {what}")),
+        Err(error) => error.into(),
+    }
 }
 
 /// Returns whether a client looks for a manifest at the address of a blob, as Dependabot does to learn when an image was pushed. Others must not find

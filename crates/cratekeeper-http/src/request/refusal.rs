@@ -1,4 +1,4 @@
-//! Notes to whom the policy refuses a version, and leads that client to the page that explains it.
+//! Notes which client does not get a version, because the policy refuses it or a retention rule has removed it.
 
 use cratekeeper_mirror::RefusedVersion;
 use cratekeeper_services::app::App;
@@ -7,9 +7,10 @@ use cratekeeper_services::refusals::{ClientKind, RefusalEntry, RefusalKey};
 use super::caller::Caller;
 use super::client_address::ClientAddress;
 use super::downloader::downloader;
+use super::lookup::removed::RemovedRelease;
 use crate::error::ApiError;
 
-/// The client that has asked a mirror for something.
+/// The client that has asked for a version.
 pub(crate) struct Requester<'a> {
     pub(crate) app: &'a App,
     pub(crate) caller: Option<&'a Caller>,
@@ -20,19 +21,39 @@ impl Requester<'_> {
     /// Takes an error that the client is about to get. If it is a refusal by the policy, notes it, and ends it with the URL of the page.
     pub(crate) fn note_refusal(&self, mut error: ApiError) -> ApiError {
         if let Some(refused) = error.link_refused(&self.app.settings.public_url) {
-            self.app.refusals.note(self.entry(*refused));
+            self.app.refusals.note(self.refusal(*refused));
         }
         error
     }
 
     /// Notes that the client has a list without this version.
     pub(crate) fn note_withheld(&self, refused: &RefusedVersion) {
-        let mut entry = self.entry(refused.clone());
+        let mut entry = self.refusal(refused.clone());
         entry.key.withheld = true;
         self.app.refusals.note(entry);
     }
 
-    fn entry(&self, refused: RefusedVersion) -> RefusalEntry {
+    /// Notes the request, and returns its answer. Scanners ask for everything, so accounts whose downloads are not uses are left out.
+    pub(crate) fn note_removed(&self, removed: RemovedRelease) -> ApiError {
+        let cluster = &self.app.cluster;
+        if !self
+            .caller
+            .is_some_and(|it| cluster.ignores_downloads_by(&it.account.login))
+        {
+            let name = removed.package.to_string();
+            let entry = self.entry(name, removed.release.clone(), removed.rule.clone());
+            self.app.removed_requests.note(entry);
+        }
+        removed.into()
+    }
+
+    fn refusal(&self, refused: RefusedVersion) -> RefusalEntry {
+        let mut entry = self.entry(refused.name, refused.version, refused.rule);
+        (entry.key.upstream, entry.refused_by) = (refused.upstream.to_string(), refused.refused_by);
+        entry
+    }
+
+    fn entry(&self, name: String, version: String, rule: String) -> RefusalEntry {
         let who = downloader(self.app, self.caller);
         let kind = if who.is_project() {
             ClientKind::Project
@@ -45,10 +66,10 @@ impl Requester<'_> {
         let now_ms = self.app.cluster.time_ms();
         RefusalEntry {
             key: RefusalKey {
-                upstream: refused.upstream.to_string(),
-                name: refused.name,
-                version: refused.version,
-                rule: refused.rule,
+                upstream: String::new(),
+                name,
+                version,
+                rule,
                 withheld: false,
                 kind,
                 client: who.has_name().then(|| who.as_str().to_owned()),
@@ -56,7 +77,7 @@ impl Requester<'_> {
             count: 1,
             first_ms: now_ms,
             last_ms: now_ms,
-            refused_by: refused.refused_by,
+            refused_by: Vec::new(),
             network: self.address.map(ClientAddress::network),
         }
     }

@@ -2,7 +2,8 @@
 
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, CrateEvent, Event, ImageEvent, InstallationEvent, PackageEvent,
-    Pattern, PolicyEvent, PublicEvent, RecordedEvent, SessionEvent, UpstreamEvent, UseEvent,
+    Pattern, PolicyEvent, PublicEvent, RecordedEvent, SessionEvent, StorageEvent, UpstreamEvent,
+    UseEvent,
 };
 
 use crate::moment::exact;
@@ -56,8 +57,35 @@ pub(super) fn details(recorded: &RecordedEvent) -> Vec<(&'static str, String)> {
             details.push(("Stream", recorded.stream.to_string()));
             details.extend(of_public(event));
         }
+        Event::Storage(event) => details.extend(of_storage(event)),
     }
     details
+}
+
+fn of_storage(event: &StorageEvent) -> Vec<(&'static str, String)> {
+    match event {
+        StorageEvent::RulesApplied { rules } => {
+            let names = texts(rules.rules.iter().map(|rule| &rule.name));
+            vec![
+                ("Rules", first_of(&names)),
+                (
+                    "Ignored accounts",
+                    first_of(&texts(&rules.ignore_downloads_by)),
+                ),
+            ]
+        }
+        StorageEvent::RunCompleted { summary } => {
+            let counts = (summary.rules.iter()).map(|it| format!("{}: {}", it.rule, it.releases));
+            vec![
+                ("Rules", first_of(&texts(counts))),
+                ("Size", size(summary.retired_bytes())),
+                ("Packages", summary.packages.to_string()),
+                ("Removed for good", summary.expired.to_string()),
+                ("Postponed", summary.postponed.to_string()),
+            ]
+        }
+        StorageEvent::QuotaLevelChanged { level, .. } => vec![("Level", level.as_str().to_owned())],
+    }
 }
 
 fn of_public(event: &PublicEvent) -> Vec<(&'static str, String)> {
@@ -175,6 +203,7 @@ fn of_access(event: &AccessEvent) -> Vec<(&'static str, String)> {
         | AccessEvent::ReadingOpened { .. }
         | AccessEvent::NamespaceClaimed { .. }
         | AccessEvent::NamespaceReleased { .. }
+        | AccessEvent::QuotaSet { .. }
         | AccessEvent::NamespacesRequired => Vec::new(),
     }
 }
@@ -248,7 +277,13 @@ fn of_image(event: &ImageEvent) -> Vec<(&'static str, String)> {
         | ImageEvent::TagRemoved { digest, .. }
         | ImageEvent::ManifestBlocked { digest, .. }
         | ImageEvent::ManifestUnblocked { digest }
+        | ImageEvent::ManifestExpired { digest }
         | ImageEvent::ManifestRemoved { digest } => vec![("Digest", digest.to_string())],
+        ImageEvent::ManifestRetired { digest, tags, .. }
+        | ImageEvent::ManifestRestored { digest, tags } => vec![
+            ("Digest", digest.to_string()),
+            ("Tags", first_of(&texts(tags))),
+        ],
         ImageEvent::BlobsRemoved { digests } => vec![("Digests", first_of(&texts(digests)))],
     }
 }

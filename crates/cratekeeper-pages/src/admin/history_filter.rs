@@ -1,6 +1,6 @@
 //! What administrators choose in the history: an author, a package, a group of events, and days.
 
-use cratekeeper_domain::{AccountEvent, Event, RecordedEvent};
+use cratekeeper_domain::{AccountEvent, Event, RecordedEvent, StorageEvent};
 use maud::{Markup, html};
 
 use crate::addresses::encode_value;
@@ -49,8 +49,12 @@ impl EventGroup {
 
     pub fn of(event: &Event) -> EventGroup {
         match event {
-            Event::Crate(_) | Event::Package(_) | Event::Image(_) => EventGroup::Releases,
-            Event::Ownership(_) | Event::Access(_) => EventGroup::Rights,
+            Event::Ownership(_)
+            | Event::Access(_)
+            | Event::Storage(StorageEvent::QuotaLevelChanged { .. }) => EventGroup::Rights,
+            Event::Crate(_) | Event::Package(_) | Event::Image(_) | Event::Storage(_) => {
+                EventGroup::Releases
+            }
             Event::Session(_) | Event::Account(AccountEvent::GroupsSeen { .. }) => {
                 EventGroup::SignIns
             }

@@ -1,6 +1,6 @@
 //! Sentences for events about teams, trusted pipelines, reading limits and sessions.
 
-use cratekeeper_domain::{AccessEvent, Login, NameOwner, SessionEvent};
+use cratekeeper_domain::{AccessEvent, Login, NameOwner, SessionEvent, format_size};
 use maud::{Markup, html};
 
 use super::by;
@@ -62,6 +62,12 @@ pub(super) fn of_access(event: &AccessEvent, author: Option<&Login>) -> Markup {
         AccessEvent::NamespacesRequired => {
             html! { (by) " required namespaces for new packages" }
         }
+        AccessEvent::QuotaSet { team, bytes } => html! {
+            @match bytes {
+                Some(bytes) => { (by) " set the quota of the team " (team_link(team)) " to " (format_size(*bytes)) }
+                None => { (by) " removed the quota of the team " (team_link(team)) }
+            }
+        },
     }
 }
 

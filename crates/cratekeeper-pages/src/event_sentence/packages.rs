@@ -1,7 +1,7 @@
 //! Sentences for events about packages: their owners, their versions, and what images contain.
 
 use cratekeeper_domain::{
-    ContentDigest, ImageEvent, Login, Mark, Owner, OwnershipEvent, PackageEvent,
+    ContentDigest, ImageEvent, Login, Mark, Owner, OwnershipEvent, PackageEvent, Tag, utc_date,
 };
 use maud::{Markup, html};
 
@@ -84,6 +84,31 @@ pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: 
                 None => { (by) " removed the tag " (tag) " from " (package) }
             }
         },
+        PackageEvent::VersionRetired {
+            version,
+            rule,
+            restorable_until_ms,
+        } => removal(
+            rule,
+            &html! { (package) " " (version) },
+            *restorable_until_ms,
+        ),
+        PackageEvent::VersionRestored { version } => {
+            html! { (by) " restored " (package) " " (version) }
+        }
+        PackageEvent::VersionExpired { version } => {
+            html! { (package) " " (version) " can no longer be restored" }
+        }
+        PackageEvent::KeepSet { release, reason } => {
+            let name =
+                ContentDigest::parse(release).map_or_else(|_| release.clone(), |it| start(&it));
+            html! {
+                @match reason {
+                    Some(reason) => { (by) " protected " (package) " " (name) " from retention rules: " (reason) }
+                    None => { (by) " let retention rules apply to " (package) " " (name) " again" }
+                }
+            }
+        }
     }
 }
 
@@ -113,7 +138,33 @@ pub(super) fn of_image(event: &ImageEvent, author: Option<&Login>, image: &Marku
             let count = plural(digests.len() as u64, "layer or file", "layers and files");
             html! { (by) " removed " (count) " from " (image) }
         }
+        ImageEvent::ManifestRetired {
+            digest,
+            tags,
+            rule,
+            restorable_until_ms,
+        } => removal(
+            rule,
+            &html! { (image) " " (tag_or_digest(tags, digest)) },
+            *restorable_until_ms,
+        ),
+        ImageEvent::ManifestRestored { digest, tags } => {
+            html! { (by) " restored " (image) " " (tag_or_digest(tags, digest)) }
+        }
+        ImageEvent::ManifestExpired { digest } => {
+            html! { (image) " " (start(digest)) " can no longer be restored" }
+        }
     }
+}
+
+fn removal(rule: &str, release: &Markup, restorable_until_ms: u64) -> Markup {
+    html! {
+        "The retention rule “" (rule) "” removed " (release) ", which can be restored until " (utc_date(restorable_until_ms))
+    }
+}
+
+fn tag_or_digest(tags: &[Tag], digest: &ContentDigest) -> String {
+    tags.first().map_or_else(|| start(digest), Tag::to_string)
 }
 
 /// Returns the beginning of a digest, such as `sha256:0123456789ab`.
@@ -125,7 +176,7 @@ fn start(digest: &ContentDigest) -> String {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::{Checksum, ImageName, ObjectId, PackageFile, PackageId, Tag, Upload};
+    use cratekeeper_domain::{Checksum, ImageName, ObjectId, PackageFile, PackageId, Upload};
 
     use super::super::tests::{record, text};
     use super::super::{Names, event_sentence};

@@ -38,7 +38,10 @@ pub struct RecalledRow {
     pub is_library: bool,
     /// Yanked, or for an image blocked.
     pub is_withdrawn: bool,
+    /// Removed for good.
     pub is_removed: bool,
+    /// A retention rule has removed it, so it can come back.
+    pub is_restorable: bool,
     /// The most recent first.
     pub pulled_by: Vec<RecallUser>,
 }
@@ -114,6 +117,7 @@ impl RecalledRow {
             is_library: false,
             is_withdrawn: false,
             is_removed: false,
+            is_restorable: false,
             pulled_by: Vec::new(),
         }
     }
@@ -121,7 +125,7 @@ impl RecalledRow {
     pub(super) fn render(&self, now_ms: u64) -> Markup {
         html! {
             tr {
-                th scope="row" { div.release { (self.release.render(!self.is_removed)) } }
+                th scope="row" { div.release { (self.release.render(!self.is_removed && !self.is_restorable)) } }
                 td { (self.reason(now_ms)) }
                 td { @if let Some(time_ms) = self.published_ms { (ago(now_ms, time_ms)) } }
                 td { (self.state()) }
@@ -154,6 +158,7 @@ impl RecalledRow {
         html! {
             @if self.is_removed { span.badge { "removed" } }
             @else if self.is_withdrawn { span.badge { (if self.release.is_image() { "blocked" } else { "yanked" }) } }
+            @else if self.is_restorable { span.badge.bad { "restorable" } }
             @else { span.badge.bad { "available" } }
         }
     }

@@ -177,8 +177,12 @@ fn version_in(event: &Event) -> Option<&String> {
     };
     match change {
         PackageEvent::FilesPublished { upload } => Some(&upload.version),
-        PackageEvent::VersionMarked { version, .. } => Some(version),
+        PackageEvent::VersionMarked { version, .. }
+        | PackageEvent::VersionRetired { version, .. }
+        | PackageEvent::VersionRestored { version } => Some(version),
         PackageEvent::DistTagSet { version, .. } => version.as_ref(),
-        PackageEvent::PackageCreated => None,
+        PackageEvent::PackageCreated
+        | PackageEvent::VersionExpired { .. }
+        | PackageEvent::KeepSet { .. } => None,
     }
 }

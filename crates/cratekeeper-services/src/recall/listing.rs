@@ -20,6 +20,7 @@ use super::evidence::Evidence;
 use super::targets::Targets;
 use super::{Asker, sentences};
 use crate::app::App;
+use crate::retired_tags::restorable_tags;
 
 /// Maximum number of tags of a release.
 const TAGS_MAX: usize = 20;
@@ -261,32 +262,49 @@ impl Listing {
         };
         let digest = ContentDigest::parse(release.version).ok();
         let Some((image, digest)) = release.package.image().zip(digest) else {
-            let mark = self.mark(release.package, release.version)?;
-            (current.yanked, current.removed) = (mark == Mark::Yanked, mark == Mark::Removed);
+            let (mark, is_retired) = self.mark(release.package, release.version)?;
+            (current.yanked, current.restorable) = (mark == Mark::Yanked, is_retired);
+            current.removed = is_retired || mark == Mark::Removed;
             return Ok(current);
         };
         let mut tags = cluster.image_tags_of(&image, &digest, TAGS_MAX)?;
         tags.sort_by_key(|(tag, known)| (tag.as_str() == "latest", known.set_at_ms));
         current.tags = tags.iter().map(|(tag, _)| tag.to_string()).collect();
+        current.removed = tags.is_empty() && !cluster.has_image_manifest(&image, &digest)?;
+        if current.removed
+            && let Some(retired) = cluster
+                .retired_manifest(&image, &digest)?
+                .filter(|it| !it.is_expired)
+        {
+            current.restorable = true;
+            let restorable = restorable_tags(cluster, &image, &retired)?;
+            current.tags = restorable.into_iter().take(TAGS_MAX).collect();
+        }
         current.version = current.tags.first().unwrap_or(&current.version).clone();
         current.digest = Some(release.version.to_owned());
-        current.removed = tags.is_empty() && !cluster.has_image_manifest(&image, &digest)?;
         current.blocked = cluster.image_block(&image, &digest)?.is_some();
         Ok(current)
     }
 
-    fn mark(&self, id: &PackageId, version: &str) -> Result<Mark, ReadError> {
+    /// Returns the mark of a version, and whether it is retired. The mark is then the one that a restore brings back.
+    fn mark(&self, id: &PackageId, version: &str) -> Result<(Mark, bool), ReadError> {
         let cluster = &self.app.cluster;
         if let (StreamId::Crate(name), Ok(parsed)) = (id.stream(), Version::parse(version)) {
-            return Ok(match cluster.version(&name, &parsed)? {
+            let mark = match cluster.version(&name, &parsed)? {
                 Some((known, _)) if !known.removed && known.yanked => Mark::Yanked,
                 Some((known, _)) if !known.removed => Mark::Usable,
                 _ => Mark::Removed,
-            });
+            };
+            return Ok((mark, false));
         }
         let package = cluster.package_parts(id, &[PackagePart::Mark(version)])?;
-        let mark = package.and_then(|it| Some(it.versions.get(version)?.mark));
-        Ok(mark.unwrap_or(Mark::Removed))
+        let known = package.as_ref().and_then(|it| it.versions.get(version));
+        Ok(
+            known.map_or((Mark::Removed, false), |known| match &known.retirement {
+                Some(retirement) => (retirement.mark, true),
+                None => (known.mark, false),
+            }),
+        )
     }
 }
 

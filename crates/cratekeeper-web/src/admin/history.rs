@@ -79,6 +79,7 @@ fn load_event(app: &App, recorded: RecordedEvent) -> Result<ListedEvent, ApiErro
         | StreamId::Session(..)
         | StreamId::Package(_)
         | StreamId::Image(_)
+        | StreamId::Storage
         | StreamId::Public(_) => None,
     };
     Ok(ListedEvent {

@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{ContentDigest, ImageContents, ImageName, StoredManifest, Tag};
+use cratekeeper_formats::image::path::Reference;
 use cratekeeper_http::api::package::attachments::{AttachedManifests, newest_tag};
 use cratekeeper_http::api::package::manifests::Reader;
 use cratekeeper_http::error::ApiError;
+use cratekeeper_http::request::lookup::removed::manifest_removal;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{Attachment, ContentsPage, PlatformRow, ShownImage};
 use cratekeeper_services::app::App;
@@ -100,6 +102,12 @@ pub(super) async fn page(
     open.head.shown.take_if(|_| tag.is_none());
     let digest_text = || digest.map(|it| it.to_string()).unwrap_or_default();
     let reference = reference.unwrap_or_else(digest_text);
+    if known.is_none()
+        && let Some(removed) =
+            manifest_removal(&app.cluster, &image, &Reference::parse(&reference)?)?
+    {
+        return Err(removed.into());
+    }
     let missing = || ApiError::missing(format!("the image `{image}` has no content `{reference}`"));
     let known = known.ok_or_else(missing)?;
     let root = known.manifest.digest;

@@ -10,6 +10,7 @@ use cratekeeper_formats::contents::archives::{ArchiveFile, Archives};
 use cratekeeper_http::api::package::needs::needs_of;
 use cratekeeper_http::api::package::versions::first_file;
 use cratekeeper_http::error::ApiError;
+use cratekeeper_http::request::lookup::removed::version_removal;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{ComparedArchives, ComparedVersion, DiffHead};
 use cratekeeper_services::app::App;
@@ -95,7 +96,10 @@ fn find<'a>(
     asked: &str,
 ) -> Result<(&'a str, &'a PackageVersion), ApiError> {
     match package.equal_versions(id.format(), asked).first() {
-        Some((version, known)) if known.mark == Mark::Removed => Err(removed(version)),
+        Some((version, known)) if known.mark == Mark::Removed => {
+            Err(version_removal(id, version, known)
+                .map_or_else(|| removed(version), ApiError::from))
+        }
         Some(found) => Ok(*found),
         None => Err(ApiError::missing(format!(
             "{} has no version `{asked}`",

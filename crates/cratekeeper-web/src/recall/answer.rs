@@ -51,7 +51,8 @@ fn row(found: RecalledRelease, has_several: bool) -> Result<RecalledRow, ApiErro
         cause: found.cause.filter(|_| has_several),
         is_library: found.library,
         is_withdrawn: found.yanked || found.blocked,
-        is_removed: found.removed,
+        is_removed: found.removed && !found.restorable,
+        is_restorable: found.restorable,
         pulled_by: found.pulled_by.into_iter().map(user).collect(),
     })
 }

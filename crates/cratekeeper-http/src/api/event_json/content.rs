@@ -6,7 +6,8 @@ use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, CrateEvent, Event, FetchedFile, IdentityEvent, ImageEvent,
     InstallationEvent, Job, OwnershipEvent, PackageEvent, Pattern, PolicyEvent, PublicEvent,
-    SessionEvent, StoredArchive, UpstreamEvent, UseEvent,
+    SessionEvent, StorageEvent, StoredArchive, Tag, UpstreamEvent, UseEvent, start_of_day,
+    utc_date,
 };
 
 use crate::api::package::versions::file_to_api;
@@ -32,6 +33,41 @@ pub(super) fn event_content(event: &Event) -> EventContent {
         Event::Package(event) => package_event(event),
         Event::Image(event) => image_event(event),
         Event::Public(event) => public_event(event),
+        Event::Storage(event) => storage_event(event),
+    }
+}
+
+fn storage_event(event: &StorageEvent) -> EventContent {
+    match event {
+        StorageEvent::RulesApplied { rules } => EventContent::RulesApplied {
+            rules: rules.into(),
+        },
+        StorageEvent::RunCompleted { summary } => {
+            let rules = summary.rules.iter().map(|it| api::RuleSummary {
+                rule: it.rule.clone(),
+                releases: it.releases,
+                bytes: it.bytes,
+            });
+            EventContent::RunCompleted {
+                day: utc_date(start_of_day(summary.day)),
+                rules: rules.collect(),
+                packages: summary.packages,
+                restored: summary.restored,
+                expired: summary.expired,
+                postponed: summary.postponed,
+            }
+        }
+        StorageEvent::QuotaLevelChanged {
+            team,
+            used_bytes,
+            quota_bytes,
+            level,
+        } => EventContent::QuotaLevelChanged {
+            team: team.to_string(),
+            used_bytes: *used_bytes,
+            quota_bytes: *quota_bytes,
+            level: level.as_str().to_owned(),
+        },
     }
 }
 
@@ -158,6 +194,25 @@ fn package_event(event: &PackageEvent) -> EventContent {
         PackageEvent::DistTagSet { tag, version } => EventContent::DistTagSet {
             tag: tag.clone(),
             version: version.clone(),
+        },
+        PackageEvent::VersionRetired {
+            version,
+            rule,
+            restorable_until_ms,
+        } => EventContent::VersionRetired {
+            version: version.clone(),
+            rule: rule.clone(),
+            restorable_until: rfc3339(*restorable_until_ms),
+        },
+        PackageEvent::VersionRestored { version } => EventContent::VersionRestored {
+            version: version.clone(),
+        },
+        PackageEvent::VersionExpired { version } => EventContent::VersionExpired {
+            version: version.clone(),
+        },
+        PackageEvent::KeepSet { release, reason } => EventContent::KeepSet {
+            release: release.clone(),
+            reason: reason.clone(),
         },
     }
 }
@@ -353,6 +408,10 @@ fn access_event(event: &AccessEvent) -> EventContent {
             pattern: pattern.to_string(),
         },
         AccessEvent::NamespacesRequired => EventContent::NamespacesRequired {},
+        AccessEvent::QuotaSet { team, bytes } => EventContent::QuotaSet {
+            team: team.to_string(),
+            bytes: *bytes,
+        },
     }
 }
 
@@ -416,6 +475,24 @@ fn image_event(event: &ImageEvent) -> EventContent {
         },
         ImageEvent::BlobsRemoved { digests } => EventContent::BlobsRemoved {
             digests: digests.iter().map(ToString::to_string).collect(),
+        },
+        ImageEvent::ManifestRetired {
+            digest,
+            tags,
+            rule,
+            restorable_until_ms,
+        } => EventContent::ManifestRetired {
+            digest: digest.to_string(),
+            tags: texts(tags, Tag::as_str),
+            rule: rule.clone(),
+            restorable_until: rfc3339(*restorable_until_ms),
+        },
+        ImageEvent::ManifestRestored { digest, tags } => EventContent::ManifestRestored {
+            digest: digest.to_string(),
+            tags: texts(tags, Tag::as_str),
+        },
+        ImageEvent::ManifestExpired { digest } => EventContent::ManifestExpired {
+            digest: digest.to_string(),
         },
     }
 }

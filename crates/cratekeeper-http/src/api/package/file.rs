@@ -16,6 +16,7 @@ use crate::error::ApiError;
 use crate::request::caller::visibility_for;
 use crate::request::confirmed::ConfirmedCaller;
 use crate::request::extractors::Admin;
+use crate::request::lookup::removed::version_removal;
 use crate::request::lookup::visible_parts;
 use crate::request::query::parameter;
 
@@ -47,6 +48,10 @@ pub(crate) async fn get(
     let (version, name) = (&required("version")?, &required("name")?);
     let part = PackagePart::File { version, name };
     let package = visible_parts(&app, &visibility_for(&app, Some(&caller)), &id, &[part])?;
+    let known = package.as_ref().and_then(|it| it.versions.get(version));
+    if let Some(removed) = known.and_then(|it| version_removal(&id, version, it)) {
+        return Err(removed.into());
+    }
     let found = package
         .as_deref()
         .and_then(|it| it.available(version)?.files.get(name));

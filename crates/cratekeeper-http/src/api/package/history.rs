@@ -131,10 +131,15 @@ pub fn package_events(
 }
 
 pub fn changes_tag(event: &Event, wanted: &Tag) -> bool {
-    matches!(
-        event,
-        Event::Image(ImageEvent::TagSet { tag, .. } | ImageEvent::TagRemoved { tag, .. }) if tag == wanted
-    )
+    match event {
+        Event::Image(ImageEvent::TagSet { tag, .. } | ImageEvent::TagRemoved { tag, .. }) => {
+            tag == wanted
+        }
+        Event::Image(
+            ImageEvent::ManifestRetired { tags, .. } | ImageEvent::ManifestRestored { tags, .. },
+        ) => tags.contains(wanted),
+        _ => false,
+    }
 }
 
 /// Takes the newest event that is left in any of these streams.

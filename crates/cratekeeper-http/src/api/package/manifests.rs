@@ -7,13 +7,16 @@ use cratekeeper_domain::{ContentDigest, ImageName, Login, StoredManifest};
 use cratekeeper_downloads::{Count, PackageDownloads};
 use cratekeeper_formats::image::path::Reference;
 use cratekeeper_services::app::App;
+use cratekeeper_services::retired_tags::restorable_tags;
 use utoipa::IntoParams;
 
 use crate::api::package::texts;
+use crate::api::package::versions::removal_to_api;
 use crate::error::ApiError;
 use crate::limits::{
     IMAGE_PARTS_READ_MAX, MANIFEST_REFERRERS_MAX, MANIFEST_TAGS_MAX, MANIFESTS_READ_MAX,
 };
+use crate::request::lookup::removed::manifest_removal;
 use crate::request::query::{limit, parameter};
 
 #[derive(IntoParams)]
@@ -25,6 +28,8 @@ pub(crate) struct ManifestParameters {
     reference: Option<String>,
     /// Only return versions after this one, or manifests after this digest. Default: start with the first one.
     after: Option<String>,
+    /// If true, return the manifests that a retention rule has removed, instead of those that the image has.
+    removed: Option<bool>,
 }
 
 /// Which manifests a client has asked for.
@@ -32,6 +37,7 @@ pub(super) struct ManifestQuery {
     reference: Option<Reference>,
     after: Option<ContentDigest>,
     limit: usize,
+    pub(super) wants_removed: bool,
 }
 
 impl ManifestQuery {
@@ -42,6 +48,7 @@ impl ManifestQuery {
             reference: reference.transpose()?,
             after: after.map(|it| ContentDigest::parse(&it)).transpose()?,
             limit: limit(query)?,
+            wants_removed: parameter(query, "removed").is_some_and(|it| it == "true"),
         })
     }
 }
@@ -83,6 +90,36 @@ pub(super) fn read_page(
     }
 }
 
+/// Like [`read_page`], for the manifests that owners can restore.
+pub(super) fn read_removed(
+    cluster: &Cluster,
+    image: &ImageName,
+    query: &ManifestQuery,
+) -> Result<(Vec<api::RemovedManifest>, Option<String>), ApiError> {
+    let inventory = cluster.image_inventory(image)?;
+    let (mut page, mut parts) = (Vec::<api::RemovedManifest>::new(), 0);
+    for (digest, retired) in &inventory.retired {
+        if query.after.is_some_and(|after| *digest <= after) {
+            continue;
+        }
+        if page.len() == query.limit || parts > IMAGE_PARTS_READ_MAX {
+            let next = page.last().map(|last| last.digest.clone());
+            return Ok((page, next));
+        }
+
+        let manifest = &retired.stored.manifest;
+        parts += manifest.manifests().len() + retired.tags.len();
+        page.push(api::RemovedManifest {
+            digest: digest.to_string(),
+            tags: restorable_tags(cluster, image, retired)?,
+            platforms: texts(manifest.manifests()),
+            subject: manifest.subject.as_ref().map(ToString::to_string),
+            removed_by_rule: removal_to_api(&retired.retirement),
+        });
+    }
+    Ok((page, None))
+}
+
 fn find(app: &App, image: &ImageName, reference: &Reference) -> Result<StoredManifest, ApiError> {
     let digest = match reference {
         Reference::Digest(digest) => Some(*digest),
@@ -92,6 +129,11 @@ fn find(app: &App, image: &ImageName, reference: &Reference) -> Result<StoredMan
         Some(digest) => app.cluster.image_manifest(image, &digest)?,
         None => None,
     };
+    if found.is_none()
+        && let Some(removed) = manifest_removal(&app.cluster, image, reference)?
+    {
+        return Err(removed.into());
+    }
     found.ok_or_else(|| {
         let reference = match reference {
             Reference::Digest(digest) => format!("manifest {digest}"),

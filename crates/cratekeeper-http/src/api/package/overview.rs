@@ -7,13 +7,13 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, Acknowledgment, DownloadsOfDay, PackageSettings};
 use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{Format, OwnershipCommand, Scope};
+use cratekeeper_domain::{Format, Keep, OwnershipCommand, Scope};
 use cratekeeper_downloads::{Count, PackageDownloads, uses_recorded_since};
 use cratekeeper_services::app::App;
 use http::Uri;
 use time::Date;
 
-use crate::api::package::manifests::{ManifestParameters, ManifestQuery, read_page};
+use crate::api::package::manifests::{ManifestParameters, ManifestQuery, read_page, read_removed};
 use crate::api::package::{PackageParameter, texts, versions};
 use crate::error::ApiError;
 use crate::request::body::IncomingBody;
@@ -49,10 +49,15 @@ pub(crate) async fn show(
         let id = as_published(&app, wanted)?;
         let mut downloads = app.downloads.of(&id);
         let (mut manifests, mut versions) = (Vec::new(), Vec::new());
+        let mut removed_manifests = Vec::new();
         let next;
         if let Some(image) = id.image() {
             let query = ManifestQuery::parse(uri.query())?;
-            (manifests, next) = read_page(&app, &image, &query, &downloads)?;
+            if query.wants_removed {
+                (removed_manifests, next) = read_removed(&app.cluster, &image, &query)?;
+            } else {
+                (manifests, next) = read_page(&app, &image, &query, &downloads)?;
+            }
         } else {
             (versions, next) = versions::read_page(&id, &known, uri.query(), &downloads)?;
         }
@@ -69,11 +74,22 @@ pub(crate) async fn show(
             manifests,
             versions,
             dist_tags: known.dist_tags.clone(),
+            removed_manifests,
+            kept: known.keeps.iter().map(keep_to_api).collect(),
             next,
             downloads: by_day(&downloads),
         })
     });
     Ok(Json(found.await?))
+}
+
+fn keep_to_api((release, keep): (&String, &Keep)) -> api::Keep {
+    api::Keep {
+        release: release.clone(),
+        reason: keep.reason.clone(),
+        kept_by: keep.kept_by.as_ref().map(ToString::to_string),
+        kept_at: rfc3339(keep.kept_at_ms),
+    }
 }
 
 /// Adds up the downloads of all versions.

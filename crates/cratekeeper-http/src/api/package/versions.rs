@@ -9,7 +9,8 @@ use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, NewestVersion, ReadError};
 use cratekeeper_domain::{
     Command, CrateCommand, CrateName, FileOrigin, Format, Mark, Package, PackageChange,
-    PackageFile, PackageId, PackageVersion, PublishedFile, Scope, Version, VersionMark, Visibility,
+    PackageFile, PackageId, PackageVersion, PublishedFile, Retirement, Scope, Version, VersionMark,
+    Visibility,
 };
 use cratekeeper_downloads::{Count, PackageDownloads};
 use cratekeeper_formats::maven::completion::is_completion;
@@ -306,5 +307,14 @@ fn version_to_api(
         downloads: total.all,
         pipeline_downloads: total.by_jobs,
         downloaded_on: used_here.max(used_there),
+        removed_by_rule: known.retirement.as_deref().map(removal_to_api),
+    }
+}
+
+pub(super) fn removal_to_api(retirement: &Retirement) -> api::RuleRemoval {
+    api::RuleRemoval {
+        rule: retirement.rule.clone(),
+        removed_at: rfc3339(retirement.retired_at_ms),
+        restorable_until: rfc3339(retirement.restorable_until_ms),
     }
 }

@@ -67,7 +67,9 @@ fn marks(
         let found = versions.iter().map(|wanted| {
             let (version, known) = *package.equal_versions(id.format(), wanted).first()?;
             let first_sequence = known.first_sequence();
-            Some(standing(version.to_owned(), known.mark, first_sequence))
+            // A version that a rule has removed must come back yanked.
+            let mark = known.retirement.as_ref().map_or(known.mark, |it| it.mark);
+            Some(standing(version.to_owned(), mark, first_sequence))
         });
         return Ok(found.collect());
     };

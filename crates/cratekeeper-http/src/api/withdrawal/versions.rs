@@ -16,7 +16,7 @@ use crate::request::read_blocking::read_blocking;
 const ATTEMPTS_MAX: usize = 8;
 
 const RESTORED: &str = "Builds can choose a restored version again.";
-const REMOVED: &str = "an administrator has removed it permanently";
+const REMOVED: &str = "it was removed permanently";
 
 /// What a version needs.
 enum Step {

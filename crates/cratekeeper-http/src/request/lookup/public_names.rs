@@ -27,7 +27,8 @@ pub(crate) fn served(
     })
 }
 
-/// Rejects a removed version, or a branch that names one, for clients that would ask a public registry for it after "not found".
+/// Rejects a removed version, or a branch that names one, for clients that would ask a public registry for it after "not found". Leaves
+/// out what a retention rule has removed, which has another message.
 pub(crate) fn must_not_be_removed(
     app: &App,
     visibility: &Visibility,
@@ -41,7 +42,9 @@ pub(crate) fn must_not_be_removed(
     let named = package.dist_tags.get(version);
     let version = named.map_or(version, String::as_str);
     let known = package.versions.get(version);
-    if known.is_none_or(|it| it.mark != Mark::Removed) {
+    if known
+        .is_none_or(|it| it.mark != Mark::Removed || it.retention_refusal(id, version).is_some())
+    {
         return Ok(());
     }
     Err(ApiError::forbidden(format!(

@@ -50,9 +50,12 @@ impl Removal<'_> {
                 _,
             ) => self.of_crate(version, false),
             (Event::Package(event), StreamId::Package(id)) => self.of_package(id, event),
-            (Event::Image(ImageEvent::ManifestRemoved { digest }), _) => {
-                Ok(vec![cache_key(digest)])
-            }
+            (
+                Event::Image(
+                    ImageEvent::ManifestRemoved { digest } | ImageEvent::ManifestExpired { digest },
+                ),
+                _,
+            ) => Ok(vec![cache_key(digest)]),
             (Event::Image(ImageEvent::BlobsRemoved { digests }), _) => {
                 Ok(digests.iter().map(cache_key).collect())
             }
@@ -91,7 +94,8 @@ impl Removal<'_> {
                 version,
                 mark: Mark::Removed,
                 ..
-            } => {
+            }
+            | PackageEvent::VersionExpired { version } => {
                 if id.is_snapshot(version) {
                     return self.all_builds(version);
                 }

@@ -106,6 +106,9 @@ impl Image {
                 }
             }
             ImageEvent::ManifestBlocked { .. } | ImageEvent::ManifestUnblocked { .. } => {}
+            ImageEvent::ManifestRetired { .. }
+            | ImageEvent::ManifestRestored { .. }
+            | ImageEvent::ManifestExpired { .. } => panic!("this model has no retention rules"),
             ImageEvent::BlobsRemoved { digests } => {
                 self.blobs.retain(|digest, _| !digests.contains(digest));
             }

@@ -86,11 +86,16 @@ fn add_image(
         return Ok(());
     };
     let mut digests = vec![digest];
-    let stored = cluster.image_manifest(image, &digest)?;
+    // Machines can still have the platforms of an index that a rule has removed.
+    let find = |digest: &ContentDigest| -> Result<_, ReadError> {
+        let retired = cluster.retired_manifest(image, digest)?;
+        Ok((cluster.image_manifest(image, digest)?).or(retired.map(|it| it.stored)))
+    };
+    let stored = find(&digest)?;
     digests.extend(stored.iter().flat_map(|it| it.manifest.manifests()));
     let mut since_ms = u64::MAX;
     for digest in &digests {
-        let pushed = cluster.image_manifest(image, digest)?;
+        let pushed = find(digest)?;
         since_ms = since_ms.min(pushed.map_or(package.created_at_ms, |it| it.pushed_at_ms));
     }
     let texts = digests.iter().map(ToString::to_string);

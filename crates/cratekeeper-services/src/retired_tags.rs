@@ -1,0 +1,20 @@
+//! The tags that a manifest gets back when it is restored.
+
+use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::{ImageName, RetiredManifest};
+
+/// Returns the tags that a rule has removed with this manifest, except those that someone has set or removed since.
+pub fn restorable_tags(
+    cluster: &Cluster,
+    image: &ImageName,
+    retired: &RetiredManifest,
+) -> Result<Vec<String>, ReadError> {
+    let mut tags = Vec::new();
+    for tag in &retired.tags {
+        let last = cluster.removed_image_tag(image, tag)?;
+        if last.is_some_and(|it| it.digest == retired.stored.manifest.digest) {
+            tags.push(tag.to_string());
+        }
+    }
+    Ok(tags)
+}
