@@ -121,6 +121,51 @@ fn cleaning_under_pushes_loses_nothing_named() {
     }
 }
 
+/// The simulation itself checks that nothing is removed that was used lately, and that everything can be restored on its last day.
+#[test]
+fn space_stays_constant_for_three_years() {
+    let length = amount(42, 1096);
+    let seed = prove_time().map_or(1, |_| seed("years"));
+    let output = Command::new(simulate())
+        .args(["--child", "--seed", &seed.to_string()])
+        .args(["years", "--days", &length.to_string()])
+        .output()
+        .expect("it can be started");
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "seed {seed}: {said}");
+
+    let outcome: Value = serde_json::from_str(&said).expect("it prints JSON");
+    let counts = &outcome["counts"];
+    for what in [
+        "image:shop/api removed",
+        "npm:@acme/kit removed",
+        "pypi:acme-kit removed",
+        "maven:com.acme:nightly removed",
+        "go:example.com/acme/kit removed",
+        "gem:acme_kit removed",
+        "uses on the last day",
+        "uses that only a silent node has seen",
+        "restores on the last day",
+        "leaders a year ahead",
+        "nodes that are off",
+        "crashes of all",
+    ] {
+        assert!(counts[what].as_u64() > Some(0), "{what}: {counts}");
+    }
+
+    let days = outcome["days"].as_array().expect("it measures each day");
+    assert_eq!(days.len(), length, "{counts}");
+    let bytes_in = |third: usize| -> u64 {
+        let used = days[third * length / 3..][..length / 3].iter();
+        let parts = used.flat_map(|day| [&day["object_bytes"], &day["other_bytes"]]);
+        parts.filter_map(Value::as_u64).sum()
+    };
+    // Without rules, it would be 167. In a short run, the space still grows during the second third.
+    let percent = 100 * bytes_in(2) / bytes_in(1);
+    figure("space in the last third, in percent of the second", percent);
+    assert!(percent <= amount(135, 115) as u64, "seed {seed}: {said}");
+}
+
 /// `scripts/bench space` does the same with 50 modules and a week.
 #[test]
 fn snapshot_builds_need_constant_space() {

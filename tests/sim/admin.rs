@@ -18,6 +18,7 @@ use crate::packages::{DOCUMENTED, Download, NAMESPACES, download_everywhere};
 use crate::space::{self, Load};
 use crate::traffic::Traffic;
 use crate::wire::{ask, call};
+use crate::years::{self, Script};
 
 /// Time limit for a publish while one node, perhaps the leader, cannot be called.
 const REACH_WITHIN: Duration = Duration::from_secs(15);
@@ -38,6 +39,8 @@ pub(crate) enum Errand {
     Download(Vec<String>, BTreeSet<Download>),
     /// Deploy the snapshot builds of this day.
     Deploy(Load, u64),
+    /// Send the requests of clients.
+    Perform(Script),
     /// Collect the final state: the history, and every index file of each of these nodes.
     Collect(Vec<String>),
 }
@@ -98,6 +101,7 @@ pub(crate) async fn serve(
                 download_everywhere(&admin.board, &hosts, &files).await;
             }
             Errand::Deploy(load, day) => space::deploy(&admin.board, &traffic, load, day).await,
+            Errand::Perform(script) => years::perform(&admin.board, script).await,
             Errand::Reach(hosts) => {
                 for host in hosts {
                     let (admin, prover) = (admin.clone(), prover.clone());

@@ -38,6 +38,16 @@ pub(crate) fn pass(time: Duration) {
     PASSED_SECONDS.fetch_add(time.as_secs(), Ordering::Relaxed);
 }
 
+/// Makes the clock of one node wrong.
+pub(crate) fn falsify(node: Id, ahead_ms: i64) {
+    WERE_WRONG.store(true, Ordering::Relaxed);
+    *WRONG.lock() = Some((node, ahead_ms));
+}
+
+pub(crate) fn correct() {
+    *WRONG.lock() = None;
+}
+
 /// Gives the nodes these clocks.
 pub(crate) fn install() {
     shift_clocks(shift_ms);
@@ -112,13 +122,12 @@ impl Clocks {
             .board
             .say(&format!("the clock of {name} is wrong by {seconds} s"));
         stage.board.count("wrong clocks");
-        WERE_WRONG.store(true, Ordering::Relaxed);
-        *WRONG.lock() = Some((runtime, seconds * 1000));
+        falsify(runtime, seconds * 1000);
         self.wrong_until = Some(stage.now() + self.dice.pause(WRONG_FOR));
     }
 
     pub(crate) fn heal(&mut self) {
         self.wrong_until = None;
-        *WRONG.lock() = None;
+        correct();
     }
 }

@@ -25,6 +25,7 @@ mod store;
 mod swarm;
 mod traffic;
 mod wire;
+mod years;
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -82,13 +83,7 @@ struct Arguments {
     #[arg(long, hide = true)]
     child: bool,
     #[command(subcommand)]
-    measurement: Option<Measurement>,
-}
-
-#[derive(Debug, Clone, Copy, Subcommand)]
-enum Measurement {
-    /// Deploy snapshot builds of Maven without faults, and print the space in the store for each day.
-    Space(space::Load),
+    measurement: Option<run::Measurement>,
 }
 
 /// Stack size. Futures are large in builds without optimization.
@@ -134,7 +129,7 @@ fn one(arguments: &Arguments) -> anyhow::Result<bool> {
         nodes: arguments.nodes,
         faults: arguments.faults.clone(),
         packages: arguments.packages,
-        space: arguments.measurement.map(|Measurement::Space(load)| load),
+        measurement: arguments.measurement,
         trace: arguments.trace.clone(),
         loud: arguments.loud,
         home: home.0.clone(),

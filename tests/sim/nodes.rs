@@ -291,6 +291,9 @@ pub(crate) async fn live(slot: Node) -> turmoil::Result {
             return Ok(());
         }
     };
+    if slot.lock().settings.swarm.has_retention {
+        node.start_retention();
+    }
     slot.lock().peephole = Some(node.cluster.peephole());
     let mut pauses = slot.lock().pauses.subscribe();
     let pausing = async {

@@ -44,7 +44,7 @@ impl Outcome {
             if wish.packages { " --packages" } else { "" },
         );
         let mut violations = stage.board.violations();
-        if !violations.is_empty() && wish.space.is_none() {
+        if !violations.is_empty() && wish.measurement.is_none() {
             violations.push(again);
         }
         Outcome {

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::sleep;
 
 pub(crate) use download::{Download, download_everywhere};
-pub(crate) use release::{DOCUMENTED, NAMESPACES, snapshot_build};
+pub(crate) use release::{DOCUMENTED, Kind, NAMESPACES, snapshot_build};
 
 use crate::admin::Errand;
 use crate::names::Names;
@@ -22,7 +22,6 @@ use crate::run::{history_now, sound};
 use crate::stage::Stage;
 use crate::traffic::Traffic;
 use publisher::Publisher;
-use release::Kind;
 
 /// Time limit for the nodes to return all files, after everything has healed.
 const DOWNLOAD_WITHIN: Duration = Duration::from_secs(300);

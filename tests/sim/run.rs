@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use clap::Subcommand;
 use cratekeeper_domain::RecordedEvent;
 use cratekeeper_tests::history::{self, Promises};
 
@@ -21,6 +22,7 @@ use crate::space::{self, Load};
 use crate::stage::Stage;
 use crate::store::BUCKET;
 use crate::swarm::{Fault, Swarm};
+use crate::years::{self, Years};
 
 const FOUND_WITHIN: Duration = Duration::from_secs(120);
 /// Time limit for the nodes to agree after all faults have healed.
@@ -31,6 +33,14 @@ const HEARD_WITHIN: Duration = Duration::from_secs(90);
 const COLLECT_WITHIN: Duration = Duration::from_secs(600);
 const EVENTS_AT_ONCE: usize = 1000;
 
+#[derive(Debug, Clone, Copy, Subcommand)]
+pub(crate) enum Measurement {
+    /// Deploy snapshot builds of Maven without faults, and print the space in the store for each day.
+    Space(Load),
+    /// Publish and download all formats with retention rules and faults, and print the space in the store for each day.
+    Years(Years),
+}
+
 #[derive(Debug, Clone)]
 pub(crate) struct Wish {
     pub(crate) seed: u64,
@@ -40,8 +50,8 @@ pub(crate) struct Wish {
     pub(crate) faults: Vec<Fault>,
     /// Clients publish packages of all formats, whatever the seed decides.
     pub(crate) packages: bool,
-    /// Measure the space for this load instead.
-    pub(crate) space: Option<Load>,
+    /// Measure the space instead.
+    pub(crate) measurement: Option<Measurement>,
     pub(crate) trace: Option<PathBuf>,
     pub(crate) loud: bool,
     /// The directory for volumes. The caller removes it.
@@ -49,8 +59,9 @@ pub(crate) struct Wish {
 }
 
 pub(crate) fn swarm_of(wish: &Wish) -> Swarm {
-    match wish.space {
-        Some(load) => Swarm::undisturbed(load.restorable_days),
+    match wish.measurement {
+        Some(Measurement::Space(load)) => Swarm::undisturbed(load.restorable_days),
+        Some(Measurement::Years(_)) => Swarm::with_retention(),
         None => Swarm::draw(wish.seed, wish.nodes, &wish.faults, wish.packages),
     }
 }
@@ -62,9 +73,17 @@ pub(crate) fn run(wish: &Wish) -> anyhow::Result<Outcome> {
     board.say(&format!("seed {}: {}", wish.seed, swarm.describe()));
     let mut stage = Stage::build(wish.seed, swarm, &wish.home, board.clone());
     let mut days = Vec::new();
-    if let Some(load) = wish.space {
+    if let Some(measurement) = wish.measurement {
         found(&mut stage);
-        days = space::measure(&mut stage, load);
+        days = match measurement {
+            Measurement::Space(load) => space::measure(&mut stage, load),
+            Measurement::Years(length) => {
+                let lived = years::live(&mut stage, wish.seed, length);
+                stage.step_until(CONVERGE_WITHIN, |stage| converged(stage));
+                judge(&mut stage);
+                lived
+            }
+        };
     } else {
         endure(&mut stage, wish);
     }
@@ -291,9 +310,9 @@ pub(crate) fn history_now(stage: &Stage) -> Option<Vec<RecordedEvent>> {
 }
 
 fn history_of(stage: &Stage, one: usize) -> anyhow::Result<Vec<RecordedEvent>> {
-    let peephole = stage.nodes[one].lock().peephole.clone();
-    let cluster = peephole.and_then(|peephole| peephole.cluster());
-    let cluster = cluster.ok_or_else(|| anyhow::anyhow!("it does not run"))?;
+    let cluster = stage
+        .cluster(one)
+        .ok_or_else(|| anyhow::anyhow!("it does not run"))?;
     let mut events: Vec<RecordedEvent> = Vec::new();
     loop {
         let after = events.last().map_or(0, |last| last.sequence);

@@ -47,6 +47,12 @@ pub(crate) struct Day {
     used: Used,
 }
 
+impl Day {
+    pub(crate) fn of(builds: u64, used: Used) -> Day {
+        Day { builds, used }
+    }
+}
+
 pub(crate) fn measure(stage: &mut Stage, load: Load) -> Vec<Day> {
     clocks::install();
     let mut days = Vec::new();

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper::simulation::Backup;
+use cratekeeper_cluster::Cluster;
 use cratekeeper_cluster::simulation::{View, disk};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
@@ -163,6 +164,12 @@ impl Stage {
         self.sim.elapsed()
     }
 
+    /// What a right clock shows.
+    pub(crate) fn time_ms(&self) -> u64 {
+        let time = EPOCH + self.now() + clocks::passed();
+        u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+    }
+
     /// Advances by one tick, and looks at the nodes if it is time. Returns false if there is no reason to continue.
     pub(crate) fn step(&mut self) -> bool {
         if let Err(error) = self.sim.step() {
@@ -299,6 +306,10 @@ impl Stage {
 
     pub(crate) fn view(&self, number: usize) -> Option<View> {
         self.nodes[number].lock().view()
+    }
+
+    pub(crate) fn cluster(&self, number: usize) -> Option<Cluster> {
+        self.nodes[number].lock().peephole.as_ref()?.cluster()
     }
 
     /// The nodes that have power.

@@ -27,6 +27,8 @@ pub(crate) struct Swarm {
     pub(crate) store_trouble: f64,
     /// If clients also publish images, file packages and documentation: for how many days the registry keeps those that are removed.
     pub(crate) restorable_days: Option<u64>,
+    /// Whether the nodes share their downloads and run retention rules.
+    pub(crate) has_retention: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -168,6 +170,19 @@ impl Swarm {
         }
     }
 
+    /// Three nodes. The sweep waits as little as it can, so that it would soon delete what it must not.
+    pub(crate) fn with_retention() -> Swarm {
+        Swarm {
+            nodes: 3,
+            has_retention: true,
+            heartbeat: Duration::from_millis(250),
+            election: (Duration::from_secs(1), Duration::from_secs(2)),
+            snapshot_entries: 1_000,
+            keep_entries: 500,
+            ..Swarm::undisturbed(0)
+        }
+    }
+
     /// `only`: the faults to inject, unless it is empty. `packages`: whether clients publish all formats in any case.
     pub(crate) fn draw(seed: u64, nodes: Option<usize>, only: &[Fault], packages: bool) -> Swarm {
         let dice = &mut Dice::new(seed, "swarm");
@@ -192,6 +207,7 @@ impl Swarm {
         let days = *of_packages.pick(&[0, 1, 3, 7]);
         Swarm {
             restorable_days: has_packages.then_some(days),
+            has_retention: false,
             nodes: nodes.unwrap_or(drawn),
             writers: *dice.pick(&[2, 3, 4, 6]),
             readers: *dice.pick(&[1, 2, 3]),

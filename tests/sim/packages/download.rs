@@ -20,12 +20,12 @@ const CONCURRENT_DOWNLOADS: usize = 8;
 /// A file that clients must be able to get.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Download {
-    pub(super) path: String,
+    pub(crate) path: String,
     pub(super) checksum: Checksum,
 }
 
 impl Download {
-    pub(super) fn new(path: String, content: &[u8]) -> Download {
+    pub(crate) fn new(path: String, content: &[u8]) -> Download {
         let checksum = Checksum::of(content);
         Download { path, checksum }
     }
@@ -50,7 +50,7 @@ impl Download {
     }
 
     /// Asks a node once, and reports a missing or different file. Returns false if there was no complete answer.
-    pub(super) async fn check(&self, board: &Board, host: &str) -> bool {
+    pub(crate) async fn check(&self, board: &Board, host: &str) -> bool {
         let path = &self.path;
         match ask(host.to_owned(), call("GET", path, "", None)).await {
             Ok(answer) if answer.status < 500 => {

@@ -25,7 +25,7 @@ const POM: &str = "<project><groupId>com.acme</groupId><artifactId>kit</artifact
 
 /// Each kind has one package.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Npm,
     Python,
     Maven,
@@ -36,10 +36,10 @@ pub(super) enum Kind {
 }
 
 /// A version, a build of a snapshot, or the documentation of a version.
-pub(super) struct Release {
+pub(crate) struct Release {
     /// Without a token.
-    pub(super) requests: Vec<HttpRequest>,
-    pub(super) downloads: Vec<Download>,
+    pub(crate) requests: Vec<HttpRequest>,
+    pub(crate) downloads: Vec<Download>,
 }
 
 impl Kind {
@@ -67,7 +67,7 @@ impl Kind {
     }
 
     /// `number` distinguishes the releases of one version.
-    pub(super) fn release(self, version: &str, number: u64) -> Release {
+    pub(crate) fn release(self, version: &str, number: u64) -> Release {
         match self {
             Kind::Npm => npm(version),
             Kind::Python => wheel(version),
@@ -82,15 +82,22 @@ impl Kind {
         }
     }
 
-    pub(super) fn removal(self, version: &str, token: &str) -> HttpRequest {
-        let (id, exact) = match self {
+    /// Returns the ID of the package, and the version as the registry spells it. `None` for documentation.
+    pub(crate) fn exact(self, version: &str) -> Option<(&'static str, String)> {
+        Some(match self {
             Kind::Npm => ("npm:@acme/kit", version.to_owned()),
             Kind::Python => ("pypi:acme-kit", version.to_owned()),
             Kind::Maven => ("maven:com.acme:kit", version.to_owned()),
             Kind::Snapshot => ("maven:com.acme:nightly", format!("{version}-SNAPSHOT")),
             Kind::Go => ("go:example.com/acme/kit", format!("v{version}")),
             Kind::Gem => ("gem:acme_kit", version.to_owned()),
-            Kind::Docs => return call("DELETE", docs_path(version), token, None),
+            Kind::Docs => return None,
+        })
+    }
+
+    pub(super) fn removal(self, version: &str, token: &str) -> HttpRequest {
+        let Some((id, exact)) = self.exact(version) else {
+            return call("DELETE", docs_path(version), token, None);
         };
         let path = format!("/api/v1/package/version?id={id}&version={exact}");
         call("DELETE", path, token, Some(&json!({"reason": "too old"})))

@@ -1,0 +1,105 @@
+//! Years with retention rules: a company publishes and downloads all formats every day, while nodes crash or are away, and clocks are wrong. Each day
+//! passes in a moment.
+
+mod catalog;
+mod company;
+mod incident;
+mod script;
+
+use std::time::Duration;
+
+use clap::Args;
+use cratekeeper_domain::day_of;
+
+pub(crate) use script::{Script, perform};
+
+use crate::clocks::{self, DAY};
+use crate::dice::Dice;
+use crate::run::sound;
+use crate::space::Day;
+use crate::stage::Stage;
+use crate::store::BUCKET;
+use company::Company;
+use incident::Incident;
+
+/// Time limit for the run and the sweep of a day. A node whose requests to the store were held back may first have to give them up.
+const RUN_WITHIN: Duration = Duration::from_secs(180);
+/// Time for the nodes to notice a jump of the clocks, and to write the record of the day.
+const SHARE_WITHIN: Duration = Duration::from_secs(3);
+/// Nodes share their downloads after such a jump, so these count for the right day.
+const SMALL_JUMP: Duration = Duration::from_secs(120);
+
+#[derive(Debug, Clone, Copy, Args)]
+pub(crate) struct Years {
+    /// Publish on this many days.
+    #[arg(long, default_value_t = 1096)]
+    days: u32,
+}
+
+/// Returns the space in the store at the end of each day.
+pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
+    clocks::install();
+    let (mut company, mut dice) = (Company::new(seed), Dice::new(seed, "years"));
+    catalog::rules(stage).run(stage);
+
+    let (mut incident, mut days) = (Incident::default(), Vec::new());
+    for number in 0..years.days {
+        if number > 0 {
+            incident = incident.next(stage, number, &mut dice);
+            begin_day(stage, &mut company, &incident, &mut dice);
+        }
+
+        company.follow(stage);
+        company.work(stage, number, &incident).run(stage);
+        if dice.chance(0.5) {
+            clocks::pass(SMALL_JUMP);
+            stage.step_until(SHARE_WITHIN / 3, |_| false);
+        }
+        company.follow(stage);
+        if !sound(stage) {
+            break;
+        }
+        days.push(Day::of(company.published(), stage.store.used(BUCKET)));
+    }
+    days
+}
+
+/// Lets the night pass, and waits for the daily run if there can be one.
+fn begin_day(stage: &mut Stage, company: &mut Company, incident: &Incident, dice: &mut Dice) {
+    let sweeps = stage.store.sweeps();
+    clocks::pass(incident.nights() * DAY);
+    stage.board.say(&format!("day {} begins", today(stage)));
+
+    let crashed = incident.strike(stage, dice);
+    company.forget_uses_at(&crashed);
+    if incident.away().is_some() {
+        stage.step_until(SHARE_WITHIN, |_| false);
+        return;
+    }
+
+    // After a crash, the sweep may pause for minutes.
+    let has_swept = |stage: &Stage| !crashed.is_empty() || stage.store.sweeps() != sweeps;
+    if stage.step_until(RUN_WITHIN, |stage| has_run(stage) && has_swept(stage)) {
+        stage.board.count("daily runs");
+        company.confirm_uses();
+    } else if sound(stage) {
+        let what = if has_run(stage) { "sweep" } else { "run" };
+        let violation = format!("liveness: a day has passed without a {what}, during {incident:?}");
+        stage.board.violation(violation);
+    }
+}
+
+/// Returns whether all nodes know that the run of today is complete.
+fn has_run(stage: &Stage) -> bool {
+    let completed_on = |one: usize| {
+        let storage = stage.cluster(one)?.storage();
+        Some(day_of(storage.last_run.as_ref()?.completed_at_ms))
+    };
+    let mut running = stage.running().into_iter();
+    running.all(|one| completed_on(one) == Some(today(stage)))
+}
+
+/// The true day, whatever the clock of a node shows.
+fn today(stage: &Stage) -> u32 {
+    day_of(stage.time_ms())
+}
