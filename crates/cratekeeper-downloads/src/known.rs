@@ -32,6 +32,8 @@ pub(super) struct KnownRecords {
     pub(super) shared_at: Option<OffsetDateTime>,
     /// As of then.
     pub(super) nodes: Option<Nodes>,
+    /// Earlier records may have changed, and this node has not read them again yet.
+    pub(super) is_reading: bool,
 }
 
 #[derive(Clone)]
@@ -124,13 +126,34 @@ impl KnownRecords {
         // After clocks that were ahead are corrected, such days would leave no space for others.
         self.days.retain(|day, _| day.previous_day() <= Some(today));
 
-        let earlier_nodes = self.record(today).map(|it| it.shared.len());
-        for (day, known) in &mut self.days {
-            // Once a day, all records are read again. And a node may have written to that of yesterday until it appears in that of today.
-            known.is_final &= earlier_nodes
-                .is_some_and(|count| count == record.shared.len() || day.next_day() != Some(today));
+        // Once a day, all records are read again. And until a node appears in today's, it may write to those since its last known write.
+        let changed_from = self.record(today).map_or(Some(Date::MIN), |before| {
+            let nodes = record.shared.keys();
+            let new = nodes.filter(|node| !before.shared.contains_key(node));
+            new.map(|node| self.last_day_of(*node).or(today.previous_day()))
+                .min()
+                .flatten()
+        });
+        if let Some(first) = changed_from {
+            self.days
+                .range_mut(first..)
+                .for_each(|(_, day)| day.is_final = false);
+            self.is_reading = true;
         }
         self.add(today, Some(record), false);
+    }
+
+    /// Returns the first day to which a write of some node may still arrive.
+    pub(super) fn first_open_day(&self) -> Option<Date> {
+        let nodes = self.nodes.as_ref()?.all.iter();
+        nodes.filter_map(|node| self.last_day_of(*node)).min()
+    }
+
+    fn last_day_of(&self, node: u64) -> Option<Date> {
+        let written = self
+            .records()
+            .filter(|(_, it)| it.shared.contains_key(&node));
+        written.map(|(day, _)| day).max()
     }
 
     /// Returns whether downloads are missing after the day `after`, and up to `last`.

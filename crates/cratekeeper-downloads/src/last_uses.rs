@@ -94,7 +94,7 @@ impl LastUses {
             node,
             since_ms: known.last_shared().get(&node).copied(),
         });
-        let is_read = folded.is_some() && known.is_fresh(now);
+        let is_read = folded.is_some() && known.is_fresh(now) && !known.is_reading;
         let unread = (!is_read).then_some(UnknownUses::UnreadRecords);
 
         let folded = folded.unwrap_or_default();

@@ -42,7 +42,7 @@ use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Feature, Login, PackageId};
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
-use futures::future::try_join_all;
+use futures::future::{join, try_join_all};
 pub use known::milliseconds;
 use known::{DAYS, KnownRecords, Nodes, Record, day_number, time_of};
 pub use last_uses::{LastUses, UnknownUses, UseGap};
@@ -120,6 +120,12 @@ impl Downloads {
     fn now(&self) -> OffsetDateTime {
         let clock = *self.clock.lock();
         clock.map_or_else(|| time_of(now_ms()), |(time, at)| time + at.elapsed())
+    }
+
+    /// Returns whether the cluster is known to have another day by now.
+    fn has_left(&self, day: Date) -> bool {
+        let is_known = self.clock.lock().is_some();
+        is_known && self.now().date() != day
     }
 
     /// Returns the time of the cluster if this node knows it, and remembers it.
@@ -216,6 +222,17 @@ impl Downloads {
 
     /// Shares what this node counts, once a minute. Never returns.
     pub async fn keep_sharing(&self, cluster: &Cluster) {
+        // The time must also be right while the store does not answer.
+        let learning = async {
+            loop {
+                self.learn_time(cluster);
+                sleep(TICK).await;
+            }
+        };
+        join(learning, self.share_when_due(cluster)).await;
+    }
+
+    async fn share_when_due(&self, cluster: &Cluster) {
         let (mut schedule, mut adds_up_at) = (Schedule::new(), Instant::now());
         let mut was_behind = false;
         loop {
@@ -277,9 +294,11 @@ impl Downloads {
 
     /// Adds what this node has counted to the record of today, and learns what the others have counted. Returns whether that succeeded.
     async fn share(&self, nodes: anyhow::Result<Nodes>) -> bool {
-        let sharing = async { self.share_at(self.now(), nodes?).await };
-        let shared = sharing.await;
-        if let Err(error) = &shared {
+        let now = self.now();
+        let shared = async { self.share_at(now, nodes?).await }.await;
+        if let Err(error) = &shared
+            && !self.has_left(now.date())
+        {
             tracing::warn!(
                 error = %format!("{error:#}"),
                 "cannot update the numbers of downloads; trying again soon"
@@ -324,6 +343,7 @@ impl Downloads {
         let mut known = self.known.lock();
         known.shared_at = Some(now);
         known.nodes = Some(nodes);
+        known.is_reading = false;
         Ok(())
     }
 
@@ -343,6 +363,9 @@ impl Downloads {
                 .is_some_and(|content| sent.is_in(&content.shared)),
             None => true,
         };
+        // If the store was slow, downloads of later days may be waiting.
+        anyhow::ensure!(!self.has_left(today), "the day has ended");
+
         let was_known = self.known.lock().has_record(today);
         // A record that existed before is lost.
         let new_record = || Content::new(today, was_known);
@@ -908,9 +931,10 @@ mod tests {
             Some(UnknownUses::UnreadRecords)
         );
         other.share(NOON).await;
-        let next = NOON + DAY;
-        leader.lead(NOON).await;
-        leader.lead(next).await;
+        let next = NOON + 5 * DAY;
+        for day in 0..=5 {
+            leader.lead(NOON + day * DAY).await;
+        }
         let since_ms = Some(milliseconds(NOON));
         let silent = UnknownUses::SilentNode { node: 2, since_ms };
         assert_eq!(leader.uses(next).await.unknown, Some(silent));

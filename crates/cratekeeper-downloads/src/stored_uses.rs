@@ -22,6 +22,8 @@ const LAYOUT: u64 = 1;
 const ENTRIES_MAX: usize = 4_000_000;
 /// Nodes can still add to the record of yesterday.
 const FOLDED_AFTER_DAYS: u32 = 2;
+/// Days wait this long for a node that is away, because its last write may still arrive.
+const FOLDED_WITHIN_DAYS: u32 = 30;
 /// Number of days that are added again, because a write to them may have arrived late.
 const REPEATED_DAYS: u32 = 7;
 
@@ -92,8 +94,9 @@ impl StoredUses {
         today: u32,
         is_leader: bool,
     ) -> anyhow::Result<()> {
+        let last = last_finished_day(&known, today);
         let days = known.records().map(|(day, _)| day_number(day));
-        let newest = days.filter(|day| day + FOLDED_AFTER_DAYS <= today).last();
+        let newest = days.filter(|day| *day <= last).max();
         let lags = move |span: Span| Some(span.through) < newest || span.is_from_future(today);
         let is_current = |(on, it): &(u32, Arc<FoldedUses>)| *on == today && !lags(it.span);
         if self.read.lock().as_ref().is_some_and(is_current) {
@@ -130,6 +133,12 @@ impl StoredUses {
     }
 }
 
+fn last_finished_day(known: &KnownRecords, today: u32) -> u32 {
+    let open = known.first_open_day().map_or(today, day_number);
+    let waiting = today.saturating_sub(open) + 1;
+    today.saturating_sub(waiting.clamp(FOLDED_AFTER_DAYS, FOLDED_WITHIN_DAYS))
+}
+
 impl Span {
     /// Returns the span that includes the daily records up to `last`.
     pub(super) fn extended(self, known: &KnownRecords, today: u32, last: u32) -> Span {
@@ -164,7 +173,7 @@ impl Span {
 
 impl FoldedUses {
     fn fold(&mut self, known: &KnownRecords, today: u32, existing: Option<ExistingReleases>) {
-        let last = today.saturating_sub(FOLDED_AFTER_DAYS);
+        let last = last_finished_day(known, today);
         for (date, record) in known.records() {
             let day = day_number(date);
             if day <= last && !self.span.includes(day + REPEATED_DAYS, today) {
