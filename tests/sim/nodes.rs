@@ -292,7 +292,7 @@ pub(crate) async fn live(slot: Node) -> turmoil::Result {
         }
     };
     if slot.lock().settings.swarm.has_retention {
-        node.start_retention();
+        node.share_downloads();
     }
     slot.lock().peephole = Some(node.cluster.peephole());
     let mut pauses = slot.lock().pauses.subscribe();

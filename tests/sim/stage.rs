@@ -312,6 +312,11 @@ impl Stage {
         self.nodes[number].lock().peephole.as_ref()?.cluster()
     }
 
+    pub(crate) fn leader(&self) -> Option<usize> {
+        let leads = |one: &usize| self.view(*one).is_some_and(|view| view.leads);
+        self.running().into_iter().find(leads)
+    }
+
     /// The nodes that have power.
     pub(crate) fn running(&self) -> Vec<usize> {
         let all = 0..self.nodes.len();

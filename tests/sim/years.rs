@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use cratekeeper_domain::day_of;
+use cratekeeper_domain::limits::RESTORABLE_DAYS_MIN;
 
 pub(crate) use script::{Script, perform};
 
@@ -43,10 +44,27 @@ pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
     catalog::rules(stage).run(stage);
 
     let (mut incident, mut days) = (Incident::default(), Vec::new());
+    let mut known_since = today(stage);
     for number in 0..years.days {
         if number > 0 {
             incident = incident.next(stage, number, &mut dice);
-            begin_day(stage, &mut company, &incident, &mut dice);
+            let sweeps = stage.store.sweeps();
+            clocks::pass(incident.nights() * DAY);
+            stage.board.say(&format!("day {} begins", today(stage)));
+            if incident.nights() > 1 {
+                known_since = today(stage);
+            }
+
+            let crashed = incident.strike(stage, &mut dice);
+            company.forget_uses_at(&crashed);
+            // A run that cannot remove anything leaves no event.
+            if incident.away().is_some() || today(stage) < known_since + RESTORABLE_DAYS_MIN {
+                stage.step_until(SHARE_WITHIN, |_| false);
+            } else {
+                // After a crash, the sweep may pause for minutes.
+                await_run(stage, crashed.is_empty().then_some(sweeps), &incident);
+                company.confirm_uses();
+            }
         }
 
         company.follow(stage);
@@ -64,24 +82,11 @@ pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
     days
 }
 
-/// Lets the night pass, and waits for the daily run if there can be one.
-fn begin_day(stage: &mut Stage, company: &mut Company, incident: &Incident, dice: &mut Dice) {
-    let sweeps = stage.store.sweeps();
-    clocks::pass(incident.nights() * DAY);
-    stage.board.say(&format!("day {} begins", today(stage)));
-
-    let crashed = incident.strike(stage, dice);
-    company.forget_uses_at(&crashed);
-    if incident.away().is_some() {
-        stage.step_until(SHARE_WITHIN, |_| false);
-        return;
-    }
-
-    // After a crash, the sweep may pause for minutes.
-    let has_swept = |stage: &Stage| !crashed.is_empty() || stage.store.sweeps() != sweeps;
+/// Waits for the daily run. With the number of earlier sweeps, also waits for another one.
+fn await_run(stage: &mut Stage, sweeps: Option<u64>, incident: &Incident) {
+    let has_swept = |stage: &Stage| Some(stage.store.sweeps()) != sweeps;
     if stage.step_until(RUN_WITHIN, |stage| has_run(stage) && has_swept(stage)) {
         stage.board.count("daily runs");
-        company.confirm_uses();
     } else if sound(stage) {
         let what = if has_run(stage) { "sweep" } else { "run" };
         let violation = format!("liveness: a day has passed without a {what}, during {incident:?}");

@@ -298,7 +298,7 @@ pub(crate) async fn simulate(
     settings: Settings,
     restore: impl FnOnce(&Store) -> Option<Restore>,
     stop: CancellationToken,
-) -> anyhow::Result<Cluster> {
+) -> anyhow::Result<Arc<App>> {
     let listener = Listener::bind(&settings.listen).await?;
     std::fs::create_dir_all(&settings.data_dir)?;
     let store = open_store(&settings.tarballs).await?;
@@ -308,14 +308,14 @@ pub(crate) async fn simulate(
     let (freeing, stopped) = (Box::pin(sweep::free_space(Arc::clone(&app))), stop.clone());
     tokio::spawn(async move { stopped.run_until_cancelled(freeing).await });
     let router = router(
-        app,
+        Arc::clone(&app),
         BackupStatusCache::new(None),
         PageCaches::default(),
         stop.clone(),
     );
     let serving = listener.serve(router, stop);
     tokio::spawn(async move { serving.await.close(LAST_NODE_GRACE).await });
-    Ok(cluster)
+    Ok(app)
 }
 
 fn new_app(

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_cluster::{Cluster, HistoryHead, Restore};
+use cratekeeper_services::app::App;
 use cratekeeper_store::Store;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -16,6 +17,7 @@ use crate::serve::{self, TakeOver, claim_restored};
 /// A running node. It ends with its runtime, or when [`SimulatedNode::stop`] is called.
 pub struct SimulatedNode {
     pub cluster: Cluster,
+    app: Arc<App>,
     stop: CancellationToken,
 }
 
@@ -65,11 +67,21 @@ pub async fn start(
     let settings = validate(&load(&Sources::of_assignments(assignments))?)?;
     let stop = CancellationToken::new();
     let restore = |store: &Store| restored.map(|backup| backup.restore(store));
-    let cluster = serve::simulate(settings, restore, stop.clone()).await?;
-    Ok(SimulatedNode { cluster, stop })
+    let app = serve::simulate(settings, restore, stop.clone()).await?;
+    let cluster = app.cluster.clone();
+    Ok(SimulatedNode { cluster, app, stop })
 }
 
 impl SimulatedNode {
+    /// Shares the downloads, without which no retention rule runs. That needs so many requests that other simulations leave it out.
+    pub fn share_downloads(&self) {
+        let (app, stop) = (Arc::clone(&self.app), self.stop.clone());
+        tokio::spawn(async move {
+            let sharing = Box::pin(app.downloads.keep_sharing(&app.cluster));
+            stop.run_until_cancelled(sharing).await
+        });
+    }
+
     /// Stops like a process: transfers leadership, finishes running requests and closes everything.
     pub async fn stop(self) {
         self.cluster.begin_drain();
