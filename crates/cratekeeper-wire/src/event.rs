@@ -194,6 +194,7 @@ pub fn decode_event(kind: &str, schema: u32, payload: &[u8]) -> Result<Event, De
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "one line for each kind")]
 fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError> {
     Ok(match kind {
         EventKind::CrateCreated => crate_created(payload)?.into(),

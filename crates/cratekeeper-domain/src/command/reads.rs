@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     AccessCommand, AccountCommand, Command, InstallationCommand, OwnershipCommand, PackageChange,
-    PackageCommand, RecordUses, SessionCommand, UpstreamCommand,
+    PackageCommand, RecordUses, ReleaseCommand, SessionCommand, UpstreamCommand,
 };
 use crate::event::Actor;
 use crate::mirror::UsedVersion;
@@ -41,10 +41,7 @@ impl Command {
                 streams.extend([StreamId::Access, StreamId::Policy]);
             }
             Command::Package(command) => streams.extend(command.reads()),
-            Command::Release(command) => {
-                streams.extend(command.package.streams());
-                streams.extend([StreamId::Access, StreamId::Policy, StreamId::Storage]);
-            }
+            Command::Release(command) => streams.extend(command.reads()),
             Command::Storage(_) => streams.extend([StreamId::Access, StreamId::Storage]),
             Command::Account(command) => {
                 streams.insert(StreamId::Account(command.login().clone()));
@@ -75,9 +72,7 @@ impl Command {
                     streams.insert(StreamId::Policy);
                 }
             }
-            Command::Policy(_) => {
-                streams.insert(StreamId::Policy);
-            }
+            Command::Policy(_) => streams.extend([StreamId::Policy]),
             Command::Use(RecordUses(versions)) => {
                 let uses =
                     |used: &UsedVersion| StreamId::Use(used.krate.clone(), actor.login.clone());
@@ -133,6 +128,14 @@ impl PackageCommand {
         if let PackageChange::Import { owners, .. } = &self.change {
             streams.extend(accounts(owners));
         }
+        streams
+    }
+}
+
+impl ReleaseCommand {
+    fn reads(&self) -> Vec<StreamId> {
+        let mut streams = self.package.streams();
+        streams.extend([StreamId::Access, StreamId::Policy, StreamId::Storage]);
         streams
     }
 }
