@@ -96,28 +96,30 @@ pub(super) fn read_removed(
     image: &ImageName,
     query: &ManifestQuery,
 ) -> Result<(Vec<api::RemovedManifest>, Option<String>), ApiError> {
-    let inventory = cluster.image_inventory(image)?;
     let (mut page, mut parts) = (Vec::<api::RemovedManifest>::new(), 0);
-    for (digest, retired) in &inventory.retired {
-        if query.after.is_some_and(|after| *digest <= after) {
-            continue;
-        }
-        if page.len() == query.limit || parts > IMAGE_PARTS_READ_MAX {
-            let next = page.last().map(|last| last.digest.clone());
-            return Ok((page, next));
-        }
+    let mut after = query.after;
+    loop {
+        let batch = cluster.retired_manifests(image, after.as_ref(), MANIFESTS_READ_MAX)?;
+        for retired in &batch {
+            if page.len() == query.limit || parts > IMAGE_PARTS_READ_MAX {
+                return Ok((page, after.map(|it| it.to_string())));
+            }
 
-        let manifest = &retired.stored.manifest;
-        parts += manifest.manifests().len() + retired.tags.len();
-        page.push(api::RemovedManifest {
-            digest: digest.to_string(),
-            tags: restorable_tags(cluster, image, retired)?,
-            platforms: texts(manifest.manifests()),
-            subject: manifest.subject.as_ref().map(ToString::to_string),
-            removed_by_rule: removal_to_api(&retired.retirement),
-        });
+            let manifest = &retired.stored.manifest;
+            parts += manifest.manifests().len() + retired.tags.len();
+            after = Some(manifest.digest);
+            page.push(api::RemovedManifest {
+                digest: manifest.digest.to_string(),
+                tags: restorable_tags(cluster, image, retired)?,
+                platforms: texts(manifest.manifests()),
+                subject: manifest.subject.as_ref().map(ToString::to_string),
+                removed_by_rule: removal_to_api(&retired.retirement),
+            });
+        }
+        if batch.len() < MANIFESTS_READ_MAX {
+            return Ok((page, None));
+        }
     }
-    Ok((page, None))
 }
 
 fn find(app: &App, image: &ImageName, reference: &Reference) -> Result<StoredManifest, ApiError> {
