@@ -37,6 +37,7 @@ pub static STYLE: Asset = Asset {
         include_str!("style/mirrors.css"),
         include_str!("style/people.css"),
         include_str!("style/recall.css"),
+        include_str!("style/storage.css"),
     ),
     path: LazyLock::new(|| STYLE.hashed()),
 };

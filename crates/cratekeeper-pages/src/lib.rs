@@ -48,6 +48,7 @@ mod search;
 mod settings;
 mod setup;
 mod sign_in;
+mod storage;
 mod team;
 mod user;
 mod words;
@@ -85,7 +86,8 @@ pub use owners::{Contact, Contacts};
 pub use package::{
     Attachment, CleanUpPage, ContentsPage, DependenciesPage, DependencyRow, DependencySource,
     DependentRow, DependentsPage, EventRow, FileAbout, ImageAbout, OverviewPage, PackageHead,
-    PackageHistoryPage, PlatformRow, Referrers, RemovableRow, ShownImage, ShownVersion, Specifics,
+    PackageHistoryPage, PackageStoragePage, PlatformRow, Referrers, ReleaseList, ReleaseRow,
+    ReleaseStatus, RemovableRow, RuleRemoval, ShownImage, ShownVersion, Specifics, StorageNotices,
     TagRow, TagsPage, Usage, UsedLine, VersionRow, VersionsPage, dependents_address, need_of_crate,
 };
 pub use package_list::{CrateTargets, ListedPackage, Matches, PackageList, PackageOrigin};
@@ -109,5 +111,9 @@ pub use search::{Elsewhere, FoundOwner, SearchPage, limit_query, search_address,
 pub use settings::{CiSystem, OwnerRow, SettingsPage};
 pub use setup::{ClientSetup, FittingToken, NewToken, Setup, SetupPage, TokenSource};
 pub use sign_in::{ChooseLoginPage, ConfirmLoginPage, SignInPage, SignedOutPage};
+pub use storage::{
+    LeavingPackage, LeavingPackages, QuotaUse, ReleaseState, RemovedRequestRow, RetentionOverview,
+    StoragePage, StorageProblems, TeamStorage, storage_address,
+};
 pub use team::{Administrator, InvitationOptions, Member, TeamPage, TeamsPage};
 pub use user::UserPage;

@@ -14,7 +14,7 @@ use crate::krate::in_words;
 use crate::moment::day_of;
 use crate::package_list::{NAME_BYTES_MAX, VERSION_BYTES_MAX, cut, owner_in_words};
 use crate::words::counted;
-use crate::{Frame, Malware, Neighbors};
+use crate::{Frame, Malware, Neighbors, StorageProblems};
 
 /// Number of problems that a row explains.
 const PROBLEMS_SHOWN_MAX: usize = 3;
@@ -64,6 +64,7 @@ pub struct ProblemListPage<'a> {
     /// Formats for which this registry knows which public packages are vulnerable.
     pub checked: Vec<Format>,
     pub gaps: Gaps,
+    pub storage: StorageProblems,
 }
 
 impl FaultyPackage {
@@ -134,6 +135,7 @@ impl ProblemListPage<'_> {
             @if self.total + self.malware_total > 0 { (self.kinds()) }
             div.pile.start.start-problems {
                 @if !self.malware.is_empty() { (self.malware_card()) }
+                (self.storage.cards(frame.now_ms))
                 @if self.kind != "malware" || self.malware.is_empty() { (self.packages_card()) }
                 (self.neighbors.render("Previous", "Next"))
                 (self.gaps.card())
@@ -277,6 +279,7 @@ mod tests {
             advisories_ms,
             checked: Vec::new(),
             gaps: Gaps::default(),
+            storage: StorageProblems::default(),
         };
         page.render(&Frame::EXAMPLE)
     }

@@ -15,7 +15,7 @@ use crate::refused_form::form_name;
 use crate::rows::{Row, avatar};
 use crate::user::{owned_packages, profile};
 use crate::words::number;
-use crate::{Frame, Neighbors, PackageList, RefusedForm};
+use crate::{Frame, Neighbors, PackageList, RefusedForm, TeamStorage};
 
 /// Maximum size of the list of groups.
 const GROUP_LIST_BYTES_MAX: usize = 600;
@@ -32,6 +32,7 @@ pub struct TeamPage<'a> {
     /// The member that the visitor has just removed.
     pub removed_member: Option<Login>,
     pub packages: &'a PackageList,
+    pub storage: &'a TeamStorage,
     /// `None` for visitors who are signed out.
     pub inviting: Option<&'a InvitationOptions>,
     pub refused: &'a RefusedForm,
@@ -54,10 +55,12 @@ impl TeamPage<'_> {
                 (profile(name.as_str(), name.as_str(), &html! { "Team" }))
                 @if self.inviting.is_some() { a.button.jump href="#invite" { "Invite a colleague" } }
             }
+            @if let Some(quota) = &self.storage.quota { (quota.warning(frame, true)) }
             div.split {
                 (owned_packages(self.packages, &format!("team:{name}"), &none, frame.now_ms))
                 div.pile {
                     (self.members(frame.administers()))
+                    (self.storage.card(frame, name, self.team.quota_bytes, self.refused))
                     @if let Some(inviting) = self.inviting {
                         (inviting.card(frame, &[(name, self.team)], Some(name)))
                         @if frame.administers() { (self.changes(inviting.with_provider)) }
@@ -181,6 +184,7 @@ mod tests {
             neighbors: Neighbors::default(),
             removed_member: Some(samples::login("carol")),
             packages: &PackageList::example(Vec::new()),
+            storage: &TeamStorage::default(),
             inviting: Some(&InvitationOptions::example(true)),
             refused: &RefusedForm::default(),
         };
@@ -199,6 +203,7 @@ mod tests {
             assert_eq!(html.contains(">rust-dev</textarea>"), admin);
             assert_eq!(html.contains("carol is no longer a member."), admin);
             assert_eq!(html.contains(r#"value="remove""#), admin);
+            assert_eq!(html.contains("Set quota"), admin);
         }
     }
 }

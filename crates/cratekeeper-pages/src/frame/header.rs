@@ -27,6 +27,11 @@ const TEAMS: Place = Place {
     address: "/teams",
     parts: &["/admin/teams"],
 };
+const STORAGE: Place = Place {
+    name: "Storage",
+    address: "/storage",
+    parts: &[],
+};
 const ADMINISTRATION: [Place; 3] = [
     Place {
         name: "History",
@@ -77,8 +82,8 @@ impl Frame<'_> {
                     nav.places aria-label="Main" {
                         (PACKAGES.link(self.here))
                         @if self.has_mirrors { (MIRRORS.link(self.here)) }
-                        // As in the API, only accounts may list the teams.
-                        @if self.visitor.is_some() { (TEAMS.link(self.here)) }
+                        // As in the API, only accounts may list the teams and their usage.
+                        @if self.visitor.is_some() { (TEAMS.link(self.here)) (STORAGE.link(self.here)) }
                         @if self.administers() { @for place in &ADMINISTRATION { (place.link(self.here)) } }
                     }
                 }
@@ -127,6 +132,7 @@ mod tests {
             let html = header(admin, "/", Some(&state));
             assert!(html.contains(">Packages<") && !html.contains("aria-current"));
             assert_eq!(html.contains(">Teams<"), admin.is_some());
+            assert_eq!(html.contains(">Storage<"), admin.is_some());
             assert_eq!(html.contains("/admin/"), admin == Some(true));
             assert_eq!(html.contains("No backup"), admin == Some(true));
         }

@@ -8,7 +8,7 @@ use super::{PackageHead, PackageTab};
 use crate::changes::{ask_first, notice};
 use crate::krate::table;
 use crate::moment::{ago, day_of};
-use crate::setup::copyable;
+use crate::storage::storage_tab;
 use crate::words::{plural, size};
 use crate::{Frame, Neighbors};
 
@@ -39,13 +39,12 @@ pub struct RemovableRow {
     pub pulled_on_ms: Option<u64>,
     /// Size with everything that it names. `None` if it names very much.
     pub bytes: Option<u64>,
+    /// True if an owner keeps it. That holds only against rules.
+    pub is_kept: bool,
 }
 
 impl CleanUpPage {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let id = &self.head.id;
-        let prune =
-            format!("cratekeeper package prune {id} --keep 20 --unpulled 30d --untagged --dry-run");
         let content = html! {
             @if self.removed > 0 {
                 (notice(&html! { strong { (plural(self.removed, "version is", "versions are")) " removed." } }, None))
@@ -54,9 +53,11 @@ impl CleanUpPage {
             @else { section.card.sheet { h2 { "Remove old versions" } (self.form(frame.now_ms)) } }
             (self.neighbors.render("Previous", "Next"))
             section.card {
-                h2 { "Clean up regularly" }
-                p { "Without " code { "--dry-run" } ", this command removes what no one has pulled for a month, except for the 20 newest tags." }
-                (copyable("Terminal", &prune))
+                h2 { "Clean up automatically" }
+                p {
+                    "Retention rules remove old images that no one pulls. They give notice, and you can undo their removals. "
+                    a href=(storage_tab(&self.head.id)) { "Storage" } " shows the rules for this image."
+                }
             }
         };
         self.head.document(frame, PackageTab::CleanUp, &content)
@@ -98,6 +99,7 @@ impl RemovableRow {
                         input type="checkbox" name="digest" value=(digest); " "
                         @if tags.is_empty() { "no tag" span.hidden { " " (short) } } @else { (tags) }
                         @if others > 0 { " and " (others) " more" }
+                        @if self.is_kept { " " span.badge.warn { "kept" } }
                     }
                 }
                 td { a href={ "?tab=contents&digest=" (digest) } { (algorithm) ":" (short) } }
@@ -122,6 +124,7 @@ mod tests {
             pushed_at_ms: Frame::EXAMPLE.now_ms - 60_000,
             pulled_on_ms: Some(Frame::EXAMPLE.now_ms),
             bytes: Some(12_345_678),
+            is_kept: number == 1,
         };
         let page = CleanUpPage {
             head: PackageHead {
@@ -150,7 +153,8 @@ mod tests {
             r#"<td data-column="Pulled">today</td><td>12.3 MB</td>"#,
             "8 versions are removed.",
             "You cannot undo this.",
-            "cratekeeper package prune image:platform/api --keep 20",
+            r#"git-0 <span class="badge warn">kept</span>"#,
+            "Retention rules remove old images",
         ] {
             assert!(text.contains(part), "{part} in {text}");
         }

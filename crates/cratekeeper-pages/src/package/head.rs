@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use cratekeeper_domain::{Format, Job, Login, ManifestBlock, Mark, Owner, PackageId};
 use maud::{Markup, html};
 
-use super::{PackageTab, block};
+use super::{PackageTab, RuleRemoval, StorageNotices, block};
 use crate::formats::large_tile;
 use crate::krate::publisher;
 use crate::moment::ago;
@@ -49,6 +49,7 @@ pub struct PackageHead {
     pub readers: Option<BTreeSet<Owner>>,
     /// True if the visitor may change the package.
     pub manages: bool,
+    pub storage: StorageNotices,
     /// Numbers for the tabs, as far as they are known.
     pub versions: Option<usize>,
     pub dependencies: Option<usize>,
@@ -62,6 +63,8 @@ pub struct ShownVersion {
     pub mark: Mark,
     /// Why it was yanked or removed, or a warning about a version that can be used.
     pub message: String,
+    /// Set if a retention rule has removed it.
+    pub removal: Option<RuleRemoval>,
     pub published_ms: u64,
     pub published_by: Option<Login>,
     /// The job that has published it, if a pipeline did.
@@ -104,6 +107,7 @@ impl PackageHead {
             problems: Problems::default(),
             readers: None,
             manages: false,
+            storage: StorageNotices::default(),
             versions: None,
             dependencies: None,
             dependents: None,
@@ -115,7 +119,7 @@ impl PackageHead {
         self.shown.as_ref().map(|shown| shown.version.as_str())
     }
 
-    /// Returns whether there is a version, and no administrator has removed it.
+    /// Returns whether there is a version, and it is not removed.
     pub(crate) fn is_available(&self) -> bool {
         let shown = self.shown.as_ref();
         shown.is_some_and(|shown| shown.mark != Mark::Removed)
@@ -152,7 +156,8 @@ impl PackageHead {
                 }
             }
             @if let Some(block) = self.block.as_ref().filter(|_| tab.is_about_version()) { (block::notice(frame, &self.id, block)) }
-            (self.notices(tab))
+            (self.notices(tab, frame.now_ms))
+            (self.storage_notices(frame, tab))
             // The other pages about a version mark what has a problem.
             @if tab == PackageTab::Overview { (self.problems.notice()) }
             (self.tabs(tab))
@@ -209,10 +214,12 @@ impl PackageHead {
         }
     }
 
-    fn notices(&self, tab: PackageTab) -> Markup {
+    fn notices(&self, tab: PackageTab, now_ms: u64) -> Markup {
         let format = self.id.format();
         html! {
-            @if let Some(shown) = &self.shown { (shown.notice(format, tab)) }
+            @if let Some(shown) = &self.shown {
+                @if let Some(removal) = &shown.removal { (self.removal_notice(&shown.version, removal, now_ms)) } @else { (shown.notice(format, tab)) }
+            }
             @if self.newest.is_none() && self.versions > Some(0) {
                 p.notice.bad { "All versions of this " (format.noun()) " are yanked or removed, so new projects cannot use it." }
             }

@@ -1,6 +1,6 @@
 //! The first tab of every package: what is new, the readme, how to install it, whom to ask, who uses it, and facts.
 
-use cratekeeper_domain::{Format, Mark, NeededPackage};
+use cratekeeper_domain::{Format, Mark, NeededPackage, format_size};
 use maud::{Markup, html};
 
 use super::{ImageAbout, PackageHead, PackageTab};
@@ -25,6 +25,8 @@ pub struct OverviewPage {
     /// `None` if it is not known.
     pub usage: Option<Usage>,
     pub downloads: DownloadsBox,
+    /// Size of all versions. `None` while it is not known.
+    pub total_bytes: Option<u64>,
     pub license: Option<String>,
     /// Addresses of websites, each with a name such as `Repository`.
     pub links: Vec<(&'static str, String)>,
@@ -173,6 +175,7 @@ impl OverviewPage {
                     (fact("Size", file.bytes.map(size).as_deref()))
                 }
             }
+            (fact("Size of all versions", self.total_bytes.map(format_size).as_deref()))
         }
     }
 
@@ -237,6 +240,7 @@ mod tests {
                 owners: Contacts::default(),
                 usage: None,
                 downloads: DownloadsBox::example(),
+                total_bytes: Some(3 << 20),
                 license: Some("MIT".to_owned()),
                 links: vec![("Repository", "https://git.example.com/ui/".to_owned())],
                 specifics,
@@ -268,6 +272,7 @@ mod tests {
             r#"rel="nofollow noopener">git.example.com/ui</a>"#,
             "<dd>Node.js &gt;=20</dd>",
             "<dd>12.3 kB</dd>",
+            "<dt>Size of all versions</dt><dd>3 MiB</dd>",
         ] {
             rest = rest.split_once(part).expect(part).1;
         }

@@ -22,12 +22,13 @@ pub(crate) enum PackageTab {
     Files,
     Downloads,
     History,
+    Storage,
     CleanUp,
     Settings,
 }
 
 impl PackageTab {
-    const ALL: [PackageTab; 10] = [
+    const ALL: [PackageTab; 11] = [
         PackageTab::Overview,
         PackageTab::Versions,
         PackageTab::Changes,
@@ -36,6 +37,7 @@ impl PackageTab {
         PackageTab::Files,
         PackageTab::Downloads,
         PackageTab::History,
+        PackageTab::Storage,
         PackageTab::CleanUp,
         PackageTab::Settings,
     ];
@@ -55,6 +57,7 @@ impl PackageTab {
             (PackageTab::Files, _) => ("Files", "files"),
             (PackageTab::Downloads, _) => ("Downloads", "downloads"),
             (PackageTab::History, _) => ("History", "history"),
+            (PackageTab::Storage, _) => ("Storage", "storage"),
             (PackageTab::CleanUp, _) => ("Clean up", "clean-up"),
             (PackageTab::Settings, _) => ("Settings", "settings"),
         }
@@ -133,6 +136,8 @@ impl PackageHead {
             PackageTab::Dependents => !is_image,
             PackageTab::Files => self.is_available() || is_image,
             PackageTab::Downloads => format == Format::Crate,
+            // No rule removes a crate.
+            PackageTab::Storage => format != Format::Crate,
             PackageTab::CleanUp => self.manages && is_image,
             PackageTab::Settings => self.manages,
         }
@@ -187,11 +192,11 @@ mod tests {
         );
         assert_eq!(
             names("maven:com.acme:kit", false),
-            "Overview, Versions, Changes, Dependencies, Dependents, Files, History"
+            "Overview, Versions, Changes, Dependencies, Dependents, Files, History, Storage"
         );
         assert_eq!(
             names("image:api", true),
-            "Overview, Tags, Contents, History, Clean up, Settings"
+            "Overview, Tags, Contents, History, Storage, Clean up, Settings"
         );
     }
 
@@ -207,7 +212,7 @@ mod tests {
         );
         assert_eq!(
             addresses("image:platform/api").join(" "),
-            "?tag=1.0.0%2Ba ?tab=versions ?tab=contents&tag=1.0.0%2Ba ?tab=history"
+            "?tag=1.0.0%2Ba ?tab=versions ?tab=contents&tag=1.0.0%2Ba ?tab=history ?tab=storage"
         );
     }
 

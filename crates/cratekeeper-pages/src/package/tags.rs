@@ -101,7 +101,7 @@ impl TagsPage {
     fn fitting(&self, frame: &Frame<'_>) -> &[TagRow] {
         let mut bytes = self.head.render(frame, PackageTab::Versions).0.len();
         let first_left_out = self.tags.iter().position(|row| {
-            bytes += row.render(frame.now_ms).0.len();
+            bytes += row.render(&self.head, frame.now_ms).0.len();
             bytes > CONTENT_BYTES_MAX
         });
         &self.tags[..first_left_out.map_or(self.tags.len(), |place| place.max(1))]
@@ -129,16 +129,20 @@ pub(super) fn tag_table(frame: &Frame<'_>, head: &PackageHead, tags: &[TagRow]) 
     if tags.is_empty() {
         return html! { p { "There are no tags on this page." } };
     }
-    let rows = html! { @for row in tags { (row.render(frame.now_ms)) } };
+    let rows = html! { @for row in tags { (row.render(head, frame.now_ms)) } };
     let columns = ["Tag", "Set", "Size", "Last pull", "Attached"];
     html! { div.image-tags { (table("Tags", &columns, &rows)) } }
 }
 
 impl TagRow {
-    fn render(&self, now_ms: u64) -> Markup {
+    fn render(&self, head: &PackageHead, now_ms: u64) -> Markup {
         html! {
             tr {
-                th scope="row" { a.name href={ "?tag=" (self.tag) } { (self.tag) } @if self.is_blocked { " " span.badge.bad { "blocked" } } }
+                th scope="row" {
+                    a.name href={ "?tag=" (self.tag) } { (self.tag) }
+                    @if self.is_blocked { " " span.badge.bad { "blocked" } }
+                    (head.due_badge(self.tag.as_str()))
+                }
                 td {
                     (ago(now_ms, self.set_at_ms))
                     @if let Some(login) = &self.set_by { " by " (account(login.as_str())) }

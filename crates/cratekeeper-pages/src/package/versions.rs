@@ -94,8 +94,10 @@ impl VersionsPage {
                 th scope="row" {
                     (version_with_state(&self.head, version, about.mark))
                     @for tag in &row.tags { " " span.badge { (tag) } }
+                    (self.head.due_badge(version))
                     (version_marks(&row.problems))
-                    @if !about.message.is_empty() { small { (shorten(&about.message, VersionRow::MESSAGE_CHARS_MAX)) } }
+                    @if let Some(removal) = &about.removal { small { (removal.in_brief(now_ms)) } }
+                    @else if !about.message.is_empty() { small { (shorten(&about.message, VersionRow::MESSAGE_CHARS_MAX)) } }
                 }
                 td {
                     (ago(now_ms, about.published_ms)) (about.origin())
@@ -151,6 +153,7 @@ mod tests {
                     ""
                 }
                 .to_owned(),
+                removal: None,
                 published_ms: 0,
                 published_by: Some(login("alice")),
                 job: Some(job()),

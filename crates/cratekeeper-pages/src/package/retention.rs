@@ -1,0 +1,134 @@
+//! What the head of a package says about retention and quotas.
+
+use std::collections::BTreeMap;
+
+use cratekeeper_domain::limits::FORECAST_DAYS;
+use cratekeeper_domain::{ContentDigest, Keep, Retirement, start_of_day};
+use maud::{Markup, html};
+
+use super::{PackageHead, PackageTab};
+use crate::addresses::{account, encode_value};
+use crate::moment::day;
+use crate::package_list::beginning;
+use crate::refused_form::form_name;
+use crate::storage::{COMPUTING, releases, storage_tab};
+use crate::{Frame, QuotaUse};
+
+/// Length of a digest that people can still recognize, with its algorithm.
+const DIGEST_CHARS: usize = "sha256:".len() + 12;
+
+#[derive(Debug, Clone, Default)]
+pub struct StorageNotices {
+    /// Only for members of the package's team, and for administrators.
+    pub quota: Option<QuotaUse>,
+    /// The number of releases that go soon, and the day of the first.
+    pub leaving: Option<(u64, u32)>,
+    /// True if the package has rules, but no forecast yet.
+    pub is_computing: bool,
+    /// The day and the rule of each version or tag that goes soon, if the page shows such ones.
+    pub due: BTreeMap<String, (u32, String)>,
+    /// Set if an owner keeps the shown version.
+    pub keep: Option<Keep>,
+    /// True if the visitor may keep and restore releases.
+    pub may_change: bool,
+}
+
+/// The removal of a version by a rule.
+#[derive(Debug, Clone)]
+pub struct RuleRemoval {
+    pub retirement: Retirement,
+    pub is_restorable: bool,
+}
+
+impl PackageHead {
+    pub(super) fn storage_notices(&self, frame: &Frame<'_>, tab: PackageTab) -> Markup {
+        let notices = &self.storage;
+        let shown = self.version().filter(|_| tab == PackageTab::Overview);
+        let due = shown.and_then(|version| notices.due.get_key_value(version));
+        html! {
+            @if let Some(quota) = &notices.quota { (quota.warning(frame, true)) }
+            @if let (Some(keep), Some(version)) = (&notices.keep, shown) {
+                p.notice { "No retention rule removes " (version) ", because " (keeper(keep)) " keeps it: “" (beginning(&keep.reason)) "”" }
+            }
+            @if notices.is_computing { p.notice role="status" { (COMPUTING) } }
+            @if let Some((version, (on, rule))) = due {
+                p.notice.warn {
+                    strong { "The retention rule “" (rule) "” will remove " (version) " on " (day(start_of_day(*on))) "." }
+                    " It stays if someone downloads it before then, or if "
+                    @if notices.may_change { a href=(self.keep_address(version)) { "you keep it" } } @else { "an owner keeps it" } "."
+                }
+            } @else if let Some((count, first)) = notices.leaving {
+                p.notice.warn[notices.may_change] {
+                    "Retention rules will remove " (releases(self.id.format(), count)) " within " (FORECAST_DAYS) " days, from "
+                    (day(start_of_day(first))) " on. " a href=(storage_tab(&self.id)) { "See which, and how to keep them" } "."
+                }
+            }
+        }
+    }
+
+    /// Says which rule has removed a version, and how it comes back.
+    pub(super) fn removal_notice(
+        &self,
+        version: &str,
+        removal: &RuleRemoval,
+        now_ms: u64,
+    ) -> Markup {
+        let retirement = &removal.retirement;
+        html! {
+            div.notice.bad.done {
+                p {
+                    "The retention rule “" (retirement.rule) "” removed version " (version) " on " (day(retirement.retired_at_ms))
+                    ", so it cannot be downloaded. "
+                    @if removal.is_restorable { "An owner can restore it " (deadline(retirement, now_ms)) "." }
+                    @else { "It can no longer be restored." }
+                }
+                @if removal.is_restorable && self.storage.may_change {
+                    form method="post" action={ (storage_tab(&self.id)) "&show=removed" } {
+                        (form_name("restore")) button name="release" value=(version) { "Restore" }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Marks a version or a tag that goes soon.
+    pub(super) fn due_badge(&self, version: &str) -> Markup {
+        html! { @if let Some((on, _)) = self.storage.due.get(version) { " " span.badge.warn { "until " (day(start_of_day(*on))) } } }
+    }
+
+    /// Returns the address of the form that keeps this release.
+    pub(super) fn keep_address(&self, release: &str) -> String {
+        format!("{}&keep={}", storage_tab(&self.id), encode_value(release))
+    }
+}
+
+impl RuleRemoval {
+    /// For the table of versions.
+    pub(super) fn in_brief(&self, now_ms: u64) -> Markup {
+        html! {
+            "By the retention rule “" (self.retirement.rule) "”."
+            @if self.is_restorable { " Can be restored " (deadline(&self.retirement, now_ms)) "." }
+        }
+    }
+}
+
+/// Returns `until Nov 21, 2026`. A removal becomes final with a later run.
+pub(super) fn deadline(retirement: &Retirement, now_ms: u64) -> String {
+    if now_ms <= retirement.restorable_until_ms {
+        format!("until {}", day(retirement.restorable_until_ms))
+    } else {
+        "until the next run of the rules".to_owned()
+    }
+}
+
+pub(super) fn keeper(keep: &Keep) -> Markup {
+    html! { @if let Some(login) = &keep.kept_by { (account(login.as_str())) } @else { "an owner" } }
+}
+
+/// Shortens a digest. Versions and tags stay as they are.
+pub(crate) fn short_release(release: &str) -> &str {
+    match ContentDigest::parse(release) {
+        Ok(_) => release.get(..DIGEST_CHARS).unwrap_or(release),
+        Err(_) => release,
+    }
+}
