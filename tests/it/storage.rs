@@ -1,4 +1,5 @@
 //! Usage, retention and quotas.
 
+mod pages;
 mod rules;
 mod usage;

@@ -160,7 +160,7 @@ impl ApiError {
     }
 
     /// A component of the registry failed, but may recover.
-    pub(crate) fn disturbed(
+    pub fn disturbed(
         sentence: impl Into<String>,
         fault: impl Into<Box<dyn Error + Send + Sync>>,
     ) -> ApiError {

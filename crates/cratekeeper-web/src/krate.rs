@@ -189,6 +189,7 @@ fn describe(
         version: version.version.to_string(),
         mark: mark_of(version),
         message: removal.cloned().unwrap_or_default(),
+        removal: None,
         published_ms: version.published_at_ms,
         published_by: by.cloned(),
         job: job(app, by, version.published_in.as_ref())?,

@@ -31,6 +31,7 @@ mod sessions;
 mod settings;
 mod setup;
 mod sign_in;
+mod storage;
 mod team_list;
 mod teams;
 mod tokens;
@@ -102,6 +103,7 @@ pub fn routes() -> Router<Arc<App>> {
             get(recall::show).post(recall::withdrawal::change),
         )
         .route("/search", get(search::search))
+        .route("/storage", get(storage::show))
         .route("/users/{login}", get(users::user))
         .route("/teams", get(team_list::list).post(admin::teams::create))
         .route("/teams/{name}", get(teams::show).post(teams::change))
@@ -121,7 +123,10 @@ pub fn routes() -> Router<Arc<App>> {
         )
         .route("/packages/{*id}", get(package::show).post(package::change))
         .route("/admin/cluster", get(admin::cluster::cluster))
-        .route("/admin/problems", get(problems::all))
+        .route(
+            "/admin/problems",
+            get(problems::all).post(storage::problems::restore),
+        )
         .route("/admin/history", get(admin::history::history))
         .route("/admin/history.jsonl", get(admin::history::download))
         .route(

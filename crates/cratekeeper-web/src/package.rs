@@ -12,6 +12,8 @@ mod head;
 pub(super) mod history;
 mod overview;
 mod restoration;
+mod retention;
+mod storage;
 mod tags;
 pub(super) mod usage;
 pub(super) mod versions;
@@ -80,6 +82,9 @@ async fn of_image(
     if !tab.is_empty() {
         tags::try_to_describe(&visit.app, inspector, &mut open.head, &image).await?;
     }
+    if matches!(tab, "" | "versions") {
+        open.add_retention(&visit.app, !tab.is_empty()).await?;
+    }
     match tab {
         "versions" => tags::page(visit, open, image).await,
         "contents" => contents::page(visit, inspector, open, image).await,
@@ -87,6 +92,7 @@ async fn of_image(
             let may_restore = open.may_restore(visit);
             history::page(visit, open.head, may_restore).await
         }
+        "storage" => storage::page(visit, open, RefusedForm::default()).await,
         "clean-up" => clean_up::page(visit, open, image).await,
         _ => tags::overview(visit, inspector, open, image).await,
     }
@@ -101,6 +107,9 @@ async fn of_file_package(
     let version = visit.parameter("version");
     let mut open = OpenPackage::load(visit, id, version.as_deref()).await?;
     open.head.dependents = usage::count(visit, inspector, id).await;
+    if matches!(tab, "" | "versions") {
+        open.add_retention(&visit.app, !tab.is_empty()).await?;
+    }
     let page = match tab {
         "versions" => versions::page(visit, open).await,
         "changes" => return diff::show(visit, open).await,
@@ -111,6 +120,7 @@ async fn of_file_package(
         "dependents" => dependents::page(visit, inspector, open.head).await,
         "files" => return code::show(visit, open).await,
         "history" => history::page(visit, open.head, false).await,
+        "storage" => storage::page(visit, open, RefusedForm::default()).await,
         _ => overview::page(visit, inspector, open).await,
     };
     Ok(visit.answer(page))

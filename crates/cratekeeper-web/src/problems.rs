@@ -15,7 +15,7 @@ use cratekeeper_cluster::VersionSummary;
 use cratekeeper_domain::{Fault, Owner, VersionFacts, Visibility};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::read_blocking::read_blocking;
-use cratekeeper_pages::{FaultyPackage, Gaps, Malware, ProblemListPage, Problems};
+use cratekeeper_pages::{FaultyPackage, Gaps, Malware, ProblemListPage, Problems, StorageProblems};
 use cratekeeper_services::app::App;
 use cratekeeper_services::problems::Examiner;
 pub(super) use findings::Findings;
@@ -25,6 +25,7 @@ pub(super) use public::of_needs;
 
 use super::admin::administrator;
 use super::list_parts::part_at;
+use super::storage;
 use super::visit::Visit;
 
 /// Number of packages on a page. Some have several problems.
@@ -138,6 +139,11 @@ async fn page(visit: &Visit, known: &Arc<KnownFindings>, is_own: bool) -> Result
             Gaps::default()
         } else {
             gaps::find(visit).await?
+        },
+        storage: if is_own || !kind.is_empty() {
+            StorageProblems::default()
+        } else {
+            storage::problems::find(visit).await?
         },
     };
     Ok(page.render(&visit.frame()))

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{Extension, Path};
 use axum::response::Response;
-use cratekeeper_domain::{AccessCommand, Login, Rejection, SearchQuery, Team, TeamName};
+use cratekeeper_domain::{
+    AccessCommand, Login, Rejection, SearchQuery, Team, TeamName, parse_size,
+};
 use cratekeeper_http::api::teams::remove_team;
 use cratekeeper_http::error::{ApiError, see_other};
 use cratekeeper_http::response::owners::shown_name;
@@ -16,6 +18,7 @@ use super::administrators::Administrators;
 use super::form::{Form, lines, report_change, same_page, unknown_change};
 use super::list_parts::{first_and_next, page_that_fits, skipped_rows};
 use super::search::find;
+use super::storage;
 use super::visit::Visit;
 
 /// The packages need most of the page.
@@ -43,6 +46,7 @@ async fn page(
     let (name, team) = known.ok_or_else(missing)?;
     let query = SearchQuery::parse(&format!("owner:team:{name}"));
     let packages = find(visit, query, &format!("/teams/{name}?page=")).await?;
+    let storage = storage::of_team(visit, name).await?;
     let inviting = match visit.signed_in() {
         Some(visitor) => Some(administrators.inviting(visit, visitor).await),
         None => None,
@@ -61,6 +65,7 @@ async fn page(
             members: &members[..count],
             neighbors: first_and_next(&format!("/teams/{name}?"), skip..skip + count, total),
             packages: &packages,
+            storage: &storage,
             inviting: inviting.as_ref(),
             refused: &refused,
         };
@@ -113,6 +118,11 @@ async fn change_team(visit: &Visit, name: &str, form: Form) -> Result<Response, 
             team,
             groups: lines(form.text("groups")).map(str::to_owned).collect(),
         },
+        "quota" if form.text("unlimited").is_empty() => AccessCommand::SetQuota {
+            team,
+            bytes: Some(parse_size(form.text("size"))?),
+        },
+        "quota" => AccessCommand::SetQuota { team, bytes: None },
         "remove" => {
             remove_team(&visit.app, visit.caller()?, team).await?;
             return see_other("/teams");

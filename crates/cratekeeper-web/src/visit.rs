@@ -121,6 +121,11 @@ impl Visit {
         self.caller.as_ref().filter(|_| self.confirmed)
     }
 
+    /// Returns whether the visitor is certainly an administrator.
+    pub(crate) fn administers(&self) -> bool {
+        self.signed_in().is_some_and(administers)
+    }
+
     /// Returns which packages the visitor can see.
     pub(crate) fn visibility(&self) -> Visibility {
         visibility_for(&self.app, self.signed_in())

@@ -328,6 +328,7 @@ impl Tour {
         .await;
         self.visit("history-today", "/admin/history?when=today&type=rights")
             .await;
+        self.storage(cluster).await;
         self.visit("problems", "/admin/problems").await;
         self.visit("accounts", "/admin/accounts").await;
         self.visit("account-with-packages", "/admin/accounts/admin")
@@ -341,6 +342,21 @@ impl Tour {
         self.visit("webhooks", "/admin/webhooks").await;
         self.recall().await;
         self.accept_invitation().await;
+    }
+
+    /// Applies a rule and fills a quota. Later pages show that, too.
+    async fn storage(&mut self, cluster: &Cluster) {
+        self.visit("storage-without-rules", "/storage?team=smiths")
+            .await;
+        let file = cluster.scratch.path().join("rules.toml");
+        let rules = r#"rule = [{ name = "commits", packages = ["image:*"], tags = "git-*", keep = 2, unused = "7d" }]"#;
+        fs::write(&file, rules).expect("it is writable");
+        let path = file.to_str().expect("a text");
+        cluster.command(&["retention", "apply", path]).await;
+        cluster.command(&["team", "quota", "smiths", "1KiB"]).await;
+        self.visit("storage", "/storage").await;
+        self.visit("image-storage", "/packages/image:forge/server?tab=storage")
+            .await;
     }
 
     /// Asks about a mirrored crate and own releases, and blocks an image with the keyboard.

@@ -9,7 +9,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::Caller;
 
 use super::restoration::restore;
-use super::{OpenPackage, clean_up};
+use super::{OpenPackage, clean_up, storage};
 use crate::admin::administrator;
 use crate::form::{Form, report_change, unknown_change};
 use crate::settings;
@@ -35,10 +35,11 @@ impl OpenPackage {
 
 /// Answers the forms of all pages about an image or a file package.
 pub(crate) async fn change(visit: Visit, Path(id): Path<String>, body: Body) -> Response {
-    if visit.parameter("tab").as_deref() == Some("settings") {
-        return settings::change(visit, Path(id), body).await;
+    match visit.parameter("tab").as_deref() {
+        Some("settings") => settings::change(visit, Path(id), body).await,
+        Some("storage") => storage::change(visit, id, body).await,
+        _ => visit.respond(change_content(&visit, &id, body).await),
     }
-    visit.respond(change_content(&visit, &id, body).await)
 }
 
 /// Changes a tag or a version. The page then says what has happened.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    ContentDigest, ImageChange, ImageName, Rejection, RejectionKind, StoredManifest,
+    ContentDigest, ImageChange, ImageName, Package, Rejection, RejectionKind, StoredManifest,
 };
 use cratekeeper_formats::image::attached::Ties;
 use cratekeeper_http::api::package::attachments::AttachedManifests;
@@ -34,14 +34,14 @@ pub(super) async fn page(
 ) -> Result<String, ApiError> {
     let _owner = owner(visit, &open)?;
     let number = visit.parameter("page").unwrap_or_default();
-    let app = Arc::clone(&visit.app);
+    let (app, package) = (Arc::clone(&visit.app), Arc::clone(&open.package));
     let reading = read_blocking(move || {
         // Read first, so that the form never knows less than it shows.
         let newest = app.cluster.newest_tags(&image, None, 1)?.pop();
         let seen_ms = newest.map_or(0, |(_, newest)| newest.set_at_ms);
         let all = removable(&app.cluster, &image)?;
         let (part, neighbors) = part_at(all, "?tab=clean-up&page=", &number, ROWS_MAX);
-        Ok((rows(&app, &image, part)?, neighbors, seen_ms))
+        Ok((rows(&app, &image, &package, part)?, neighbors, seen_ms))
     });
     let (versions, neighbors, seen_ms) = reading.await?;
     let page = CleanUpPage {
@@ -111,6 +111,7 @@ fn exists(cluster: &Cluster, image: &ImageName, digest: &str) -> Result<bool, Re
 fn rows(
     app: &App,
     image: &ImageName,
+    package: &Package,
     manifests: Vec<(bool, u64, ContentDigest)>,
 ) -> Result<Vec<RemovableRow>, ReadError> {
     let downloads = app.downloads.of(&image.id());
@@ -125,6 +126,7 @@ fn rows(
             pushed_at_ms,
             pulled_on_ms: pulled_on_ms(&downloads, &digest),
             bytes: reader.total_bytes(digest)?,
+            is_kept: package.keeps.contains_key(&digest.to_string()),
         })
     });
     rows.collect()

@@ -22,6 +22,7 @@ use cratekeeper_services::listings::recommended;
 use cratekeeper_services::new_versions::can_choose;
 
 use super::diff::previous_version;
+use super::retention::removal_of;
 use super::versions::job_of;
 use crate::problems;
 use crate::search::suggest_similar;
@@ -59,6 +60,7 @@ impl OpenPackage {
         let mut open = loaded?;
         let owners = &open.package.ownership.owners;
         open.head.manages = visitor.is_some_and(|it| manages_package(&visit.app, it, id, owners));
+        open.head.storage.may_change = open.may_yank(visit);
         Ok(open)
     }
 
@@ -134,6 +136,11 @@ impl OpenPackage {
             Some(tag) => {
                 let missing = format!("the image `{image}` has no tag `{tag}`");
                 let known = cluster.image_tag(image, &tag)?;
+                if known.is_none()
+                    && let Some(retired) = cluster.retired_tag(image, &tag)?
+                {
+                    return Err(ApiError::missing(retired.refusal(image, tag.as_str())));
+                }
                 Some((tag, known.ok_or_else(|| ApiError::missing(missing))?))
             }
             None => newest,
@@ -200,6 +207,7 @@ pub(super) fn describe(
         version: version.to_owned(),
         mark: known.mark,
         message: known.message.clone(),
+        removal: removal_of(known),
         published_ms: first.map_or(0, |it| it.published_at_ms),
         published_by: first.and_then(|it| it.published_by.clone()),
         job: own.map_or(Ok(None), |it| job_of(app, it.sequence))?,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Format, Login, Owner};
+use cratekeeper_domain::{Format, Login, Owner, PackageId};
 use cratekeeper_formats::about::About;
 use cratekeeper_formats::maven::dependency_elements;
 use cratekeeper_http::error::ApiError;
@@ -16,6 +16,7 @@ use super::usage::usage;
 use crate::contents_cache::{Contents, Inspector};
 use crate::downloads::downloads_box;
 use crate::setup;
+use crate::storage::quota_of_package;
 use crate::visit::Visit;
 
 /// Number of owners with a row of their own.
@@ -36,10 +37,11 @@ pub(crate) struct Overview {
 impl Overview {
     /// Adds what is the same for all formats.
     pub(crate) async fn page(
-        self,
+        mut self,
         visit: &Visit,
         inspector: &Arc<Inspector>,
     ) -> Result<String, ApiError> {
+        self.head.storage.quota = quota_of_package(visit, &self.head.id).await?;
         let inspector = Arc::clone(inspector);
         let setup = setup::of(visit);
         let reading = visit.read(move |app, visibility| {
@@ -62,6 +64,7 @@ impl Overview {
                 owners: contacts(app, &head)?,
                 usage,
                 downloads,
+                total_bytes: total_bytes(app, &head.id)?,
                 links: links_of(&self.about),
                 license: self.about.license,
                 specifics: self.specifics,
@@ -106,6 +109,14 @@ pub(super) async fn page(
         specifics: Specifics::File(file),
     };
     overview.page(visit, inspector).await
+}
+
+/// Returns the size of all versions, if this node knows it.
+fn total_bytes(app: &App, id: &PackageId) -> Result<Option<u64>, ReadError> {
+    if !app.cluster.knows_usage()? {
+        return Ok(None);
+    }
+    Ok(app.cluster.package_usage(id)?.map(|it| it.history.now()))
 }
 
 /// Everyone who can read a package may see the names of its owners, and the members of teams.
