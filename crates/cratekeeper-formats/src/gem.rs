@@ -11,6 +11,7 @@ pub mod lists;
 mod marshal;
 mod needs;
 pub mod public;
+pub(crate) mod requirements;
 mod specification;
 
 pub use archive::read;

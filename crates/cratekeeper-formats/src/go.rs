@@ -11,6 +11,7 @@ pub mod lists;
 mod module_zip;
 pub mod path;
 pub mod public;
+pub(crate) mod requirements;
 mod retractions;
 
 pub use commit::{is_branch, version_of_commit};

@@ -19,5 +19,6 @@ pub mod package;
 pub mod paths;
 pub mod public;
 pub mod pypi;
+pub mod requirements;
 pub mod retention;
 pub mod settings_editor;

@@ -8,6 +8,7 @@ mod file_name;
 pub mod folder;
 pub mod hash;
 pub(crate) mod import;
+pub(crate) mod inheritance;
 pub(crate) mod layout;
 pub mod metadata;
 mod needs;
@@ -15,6 +16,7 @@ pub mod path;
 pub mod plugins;
 mod pom;
 pub mod public;
+pub(crate) mod requirements;
 pub mod upload;
 
 pub use completed::{could_choose, is_completed_by};

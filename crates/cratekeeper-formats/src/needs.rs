@@ -1,7 +1,8 @@
 //! What a version of a package needs, from the facts about its uploads. Older facts say less, and then the result does, too.
 
-use cratekeeper_domain::{Format, NeededPackage, PackageNeeds};
+use cratekeeper_domain::{Format, NeededPackage, PackageFile, PackageNeeds, PackageVersion};
 
+use crate::requirements::Statements;
 use crate::{gem, go, maven, npm, pypi};
 
 /// Maximum size of what [`stored`] returns. All versions of a package share the space for facts.
@@ -25,6 +26,28 @@ pub fn needs(format: Format, facts: &[u8]) -> PackageNeeds {
         (is_conditional(one), &one.name).cmp(&(is_conditional(other), &other.name))
     });
     needs
+}
+
+/// Adds what the facts about a version state for retention, and returns the files that state the rest.
+pub(crate) fn requirements<'a>(
+    format: Format,
+    version: &str,
+    known: &'a PackageVersion,
+    facts: &[&[u8]],
+    to: &mut Statements,
+) -> Vec<&'a PackageFile> {
+    let files = known.files.values().map(|published| &published.file);
+    match format {
+        Format::Crate | Format::Image => Vec::new(),
+        Format::Npm => npm::requirements::begin(files.collect(), facts, to),
+        Format::Pypi => pypi::requirements::begin(known, facts, to),
+        Format::Maven => maven::requirements::begin(version, known, to),
+        Format::Go => files.filter(|file| file.name.ends_with(".mod")).collect(),
+        Format::Gem => {
+            gem::requirements::add(version, facts, to);
+            Vec::new()
+        }
+    }
 }
 
 /// Prepares these packages for the facts about an upload. Leaves out the last ones if there are very many.

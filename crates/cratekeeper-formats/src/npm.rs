@@ -13,6 +13,7 @@ pub mod path;
 pub mod public;
 pub mod publication;
 pub mod request;
+pub(crate) mod requirements;
 pub mod search;
 pub mod tag;
 mod tarball;

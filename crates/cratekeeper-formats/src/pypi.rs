@@ -11,6 +11,7 @@ mod needs;
 mod page;
 pub mod public;
 mod readme;
+pub(crate) mod requirements;
 pub mod upload;
 pub mod wheel;
 

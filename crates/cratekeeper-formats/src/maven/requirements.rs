@@ -1,0 +1,161 @@
+//! What POMs and Gradle's `.module` files state for retention. All scopes and profiles count, and all builds of a snapshot.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use cratekeeper_domain::{PackageFile, PackageVersion, UNNAMED_BUILD};
+use serde_json::Value;
+use xmlparser::{ElementEnd, Token, Tokenizer};
+
+use super::completion::is_completion;
+use super::file_name::is_time;
+use super::pom::unescaped;
+use crate::requirements::{Role, Statements, UNCLEAR};
+
+const DEPTH_MAX: usize = 200;
+const COORDINATES: [&str; 4] = ["groupId", "artifactId", "version", "scope"];
+
+/// Returns whether a requirement names one version, and is no range of Maven or Gradle.
+pub(crate) fn is_plain_version(text: &str) -> bool {
+    let is_dynamic = matches!(text, "" | "LATEST" | "RELEASE") || text.starts_with("latest.");
+    !is_dynamic && !text.ends_with('+') && !text.contains(|c| "[](),$&?!".contains(c))
+}
+
+/// Returns whether a requirement is a range such as `[1,2)` or `1.+`, which chooses by the order of versions.
+pub(crate) fn is_range(text: &str) -> bool {
+    let is_numeric = |prefix: &str| prefix.chars().all(|c| c.is_ascii_digit() || c == '.');
+    text.starts_with(['[', '(']) || text.strip_suffix(".+").is_some_and(is_numeric)
+}
+
+/// Returns `1.0-SNAPSHOT` for `1.0-20261222.101500-3`, and all other versions as they are.
+pub(crate) fn folder_of(version: &str) -> Cow<'_, str> {
+    let mut parts = version.rsplitn(3, '-').skip(1);
+    match (parts.next(), parts.next()) {
+        (Some(time), Some(base)) if is_time(time) => format!("{base}-{UNNAMED_BUILD}").into(),
+        _ => version.into(),
+    }
+}
+
+/// Returns the files that describe a version.
+pub(crate) fn begin<'a>(
+    version: &str,
+    known: &'a PackageVersion,
+    to: &mut Statements,
+) -> Vec<&'a PackageFile> {
+    let base = version.strip_suffix(UNNAMED_BUILD).unwrap_or(version);
+    let mut files = Vec::new();
+    for published in known.files.values() {
+        let name = &published.file.name;
+        if is_completion(name) {
+            continue;
+        }
+        // A range can need a classifier that later versions lack, and passes over a version without its JAR.
+        let after_version = name.rsplit_once(&format!("{base}{}", published.build));
+        to.variant(after_version.map_or("", |(_, kind)| kind));
+        if name.ends_with(".pom") || name.ends_with(".module") {
+            files.push(&published.file);
+        }
+    }
+    files
+}
+
+/// Reads each element that has coordinates, wherever it is. So this also finds what the configuration of a plugin names.
+pub(crate) fn read_pom(text: &str, to: &mut Statements) -> Option<()> {
+    let mut path: Vec<&str> = Vec::new();
+    let mut children: Vec<BTreeMap<&str, String>> = Vec::new();
+    let mut content = String::new();
+    for token in Tokenizer::from(text.trim_start()) {
+        match token.ok()? {
+            Token::ElementStart { .. } if path.len() == DEPTH_MAX => return None,
+            Token::ElementStart { local, .. } => {
+                path.push(local.as_str());
+                children.push(BTreeMap::new());
+                content.clear();
+            }
+            Token::ElementEnd { end, .. } if end != ElementEnd::Open => {
+                add_element(&path, &children.pop()?, content.trim(), to);
+                let name = path.pop()?;
+                if let Some(outer) = children.last_mut().filter(|_| COORDINATES.contains(&name)) {
+                    outer.insert(name, content.trim().to_owned());
+                }
+                content.clear();
+            }
+            Token::Text { text } => content.push_str(&unescaped(text.as_str())),
+            Token::Cdata { text, .. } => content.push_str(text.as_str()),
+            _ => {}
+        }
+    }
+    path.is_empty().then_some(())
+}
+
+fn add_element(path: &[&str], children: &BTreeMap<&str, String>, text: &str, to: &mut Statements) {
+    let child = |name: &str| children.get(name).map(String::as_str);
+    let (mut group, mut artifact) = (child("groupId"), child("artifactId"));
+    let mut version = child("version").unwrap_or_default();
+    let is_managed = path.iter().any(|name| name.ends_with("Management"));
+    let role = match path {
+        [_] => return,
+        [_, "properties", name] | [.., "profile", "properties", name] => {
+            return to.add(Role::Property, name, text);
+        }
+        // Builds can replace it by another value than that in the path.
+        [_, "version"] if text.contains("${") => {
+            return to.add(Role::Property, "project.version", text);
+        }
+        [_, "parent", name] => {
+            return to.add(Role::Property, &format!("project.parent.{name}"), text);
+        }
+        [_, "parent"] => Role::Parent,
+        [.., "distributionManagement", "relocation"] => {
+            group = group.or(Some("${project.groupId}"));
+            artifact = artifact.or(Some("${project.artifactId}"));
+            version = child("version").unwrap_or("${project.version}");
+            Role::Dependency
+        }
+        // These get their version from another element.
+        _ if version.is_empty() && (is_managed || path.contains(&"configuration")) => return,
+        _ if child("scope") == Some("import") => Role::Import,
+        _ if is_managed => Role::Managed,
+        _ => Role::Dependency,
+    };
+
+    let default_group = (path.last() == Some(&"plugin")).then_some("org.apache.maven.plugins");
+    if let Some((group, artifact)) = group.or(default_group).zip(artifact) {
+        to.add(role, &format!("{group}:{artifact}"), version);
+    }
+}
+
+pub(crate) fn read_module(text: &str, to: &mut Statements) -> Option<()> {
+    let module: Value = serde_json::from_str(text).ok()?;
+    for variant in module["variants"].as_array().into_iter().flatten() {
+        add_module(Role::Dependency, &variant["available-at"], to);
+        for (field, role) in [
+            ("dependencies", Role::Dependency),
+            ("dependencyConstraints", Role::Managed),
+        ] {
+            for named in variant[field].as_array().into_iter().flatten() {
+                let is_platform = named["attributes"]["org.gradle.category"] == "platform";
+                add_module(if is_platform { Role::Import } else { role }, named, to);
+            }
+        }
+    }
+    Some(())
+}
+
+fn add_module(role: Role, named: &Value, to: &mut Statements) {
+    let Some((group, module)) = named["group"].as_str().zip(named["module"].as_str()) else {
+        return;
+    };
+    let (name, version) = (format!("{group}:{module}"), &named["version"]);
+    let kinds = ["requires", "prefers", "strictly"].map(|kind| &version[kind]);
+    let stated = kinds.into_iter().chain([version]).filter_map(Value::as_str);
+    let mut requirements = Vec::from_iter(stated);
+    if version["rejects"].is_array() {
+        requirements.push(UNCLEAR);
+    } else if requirements.is_empty() && role == Role::Dependency {
+        requirements.push("");
+    }
+    for requirement in requirements {
+        to.add(role, &name, requirement);
+    }
+}
