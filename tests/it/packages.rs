@@ -13,7 +13,7 @@ pub(crate) mod maven;
 pub(crate) mod names;
 mod npm;
 mod objects;
-mod prune;
+pub(crate) mod prune;
 mod python;
 mod readmes;
 mod release_dates;

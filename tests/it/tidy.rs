@@ -243,6 +243,7 @@ const SERVICES_LAYERS: Layers = Layers {
         "app backup",
         "usage",
         "cached_packages problems webhooks",
+        "retention",
         "listings recall",
         "issuers new_versions old_tokens other_urls refusals sign_in",
         "docs_url existing_objects listen retired_tags running_requests",
@@ -253,6 +254,7 @@ const SERVICES_LAYERS: Layers = Layers {
         ("problems", "app"),
         ("recall", "app"),
         ("usage", "app"),
+        ("retention", "app"),
         ("webhooks", "app"),
     ],
 };

@@ -32,6 +32,7 @@ mod problems;
 mod publish;
 mod recall;
 mod refusals;
+mod restores;
 mod retention;
 mod setup;
 mod teams;
@@ -93,6 +94,7 @@ pub use problems::{FaultyCrate, FaultyCrateList, FaultyDependency, Problem};
 pub use publish::{PackedVersion, PublishResponse, Warnings};
 pub use recall::{Recall, RecallQuestion, RecallWarning, RecalledRelease, RecalledVersion};
 pub use refusals::{Refusal, RefusalList, RefusedClient};
+pub use restores::{KeepRequest, KeptRelease, Restoration, RestoredDependency};
 pub use retention::{
     PlannedRelease, PlannedRemovals, Retention, RetentionDryRun, RetentionNotice, RetentionPlan,
     RetentionRule, RetentionRules, RetentionRun,

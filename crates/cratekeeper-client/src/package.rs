@@ -5,6 +5,7 @@ mod history;
 mod prune;
 mod removal;
 mod removed_manifests;
+mod restores;
 mod versions;
 
 use anyhow::ensure;
@@ -83,6 +84,27 @@ pub(super) enum PackageCommand {
     },
     /// Remove old tags of images, or old prereleases and snapshots of other packages. Try it with `--dry-run` first.
     Prune(PruneArguments),
+    /// Keep a version or an image and its dependencies, whatever the retention rules say.
+    Keep {
+        /// ID of the package, such as `npm:@acme/ui` or `image:platform/api`.
+        package: String,
+        /// Version, tag or digest. For a tag, this keeps the image that it names now.
+        reference: String,
+        /// Why it must stay. Everyone who can read the package sees this.
+        #[arg(long, value_name = "TEXT", required_unless_present = "undo")]
+        reason: Option<String>,
+        /// Let the rules decide about it again.
+        #[arg(long)]
+        undo: bool,
+    },
+    /// Restore versions or images that a retention rule has removed, with their platforms, signatures and dependencies.
+    Restore {
+        /// ID of the package, such as `npm:@acme/ui` or `image:platform/api`.
+        package: String,
+        /// Version, tag or digest.
+        #[arg(required = true, value_name = "REFERENCE")]
+        references: Vec<String>,
+    },
 }
 
 impl PackageCommand {
@@ -94,7 +116,10 @@ impl PackageCommand {
             | PackageCommand::Yank { package, .. }
             | PackageCommand::Unyank { package, .. }
             | PackageCommand::Remove { package, .. } => is_crate(package).then(|| package.clone()),
-            PackageCommand::List { .. } | PackageCommand::Prune(_) => None,
+            PackageCommand::List { .. }
+            | PackageCommand::Prune(_)
+            | PackageCommand::Keep { .. }
+            | PackageCommand::Restore { .. } => None,
         }
     }
 }
@@ -156,6 +181,16 @@ async fn execute(command: PackageCommand, api: &Api, output: Output) -> anyhow::
             }
         }
         PackageCommand::Prune(arguments) => prune::run(arguments, api, output).await,
+        PackageCommand::Keep {
+            package,
+            reference,
+            reason,
+            undo,
+        } => restores::keep(&package, &reference, reason.filter(|_| !undo), api, output).await,
+        PackageCommand::Restore {
+            package,
+            references,
+        } => restores::restore(&package, &references, api, output).await,
     }
 }
 

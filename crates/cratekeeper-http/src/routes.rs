@@ -96,6 +96,11 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
             package::owners::add,
             package::owners::remove
         ))
+        .routes(routes!(
+            package::retention::put_keep,
+            package::retention::delete_keep
+        ))
+        .routes(routes!(package::retention::post_restore))
         .routes(routes!(yank::yank))
         .routes(routes!(yank::unyank))
         .routes(routes!(download::download))

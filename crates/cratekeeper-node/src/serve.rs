@@ -39,6 +39,7 @@ use cratekeeper_services::listen::{IndexAliases, ListenSettings, Listener, OpenC
 use cratekeeper_services::listings::Listings;
 use cratekeeper_services::problems::{FaultyCrates, KnownChoices};
 use cratekeeper_services::refusals::Refusals;
+use cratekeeper_services::retention::Retention;
 use cratekeeper_services::running_requests::RunningRequests;
 use cratekeeper_services::usage::Usage;
 use cratekeeper_services::webhooks::keep_delivering;
@@ -354,6 +355,7 @@ fn new_app(
         cached_packages: CachedPackages::default(),
         usage: Usage::default(),
         listings: Listings::default(),
+        retention: Retention::default(),
         existing_objects: ExistingObjects::default(),
         known_choices: KnownChoices::default(),
         faulty_crates: FaultyCrates::default(),

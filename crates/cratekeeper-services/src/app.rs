@@ -27,6 +27,7 @@ use crate::old_tokens::OldTokens;
 use crate::other_urls::OtherUrls;
 use crate::problems::{FaultyCrates, KnownChoices};
 use crate::refusals::{Refusals, RemovedRequests};
+use crate::retention::Retention;
 use crate::running_requests::RunningRequests;
 use crate::sign_in::SignInSettings;
 use crate::usage::Usage;
@@ -46,6 +47,7 @@ pub struct App {
     pub cached_packages: CachedPackages,
     pub listings: Listings,
     pub usage: Usage,
+    pub retention: Retention,
     pub known_choices: KnownChoices,
     pub faulty_crates: FaultyCrates,
     pub running_requests: RunningRequests,

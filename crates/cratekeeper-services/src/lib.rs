@@ -16,6 +16,7 @@ pub mod other_urls;
 pub mod problems;
 pub mod recall;
 pub mod refusals;
+pub mod retention;
 pub mod retired_tags;
 pub mod running_requests;
 pub mod sign_in;

@@ -126,7 +126,7 @@ const MIRRORED_CHECKSUM: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{ver
 const MIRRORED_TARBALL: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{version}/tarball";
 
 #[rustfmt::skip]
-pub(super) const ROWS: [Row; 137] = [
+pub(super) const ROWS: [Row; 144] = [
     row("GET", "/", "/", Nothing, No, &[200]),
     row("GET", "/api/openapi.json", "/api/openapi.json", Nothing, No, &[200]),
     row("GET", "/me", "/me", NothingOrToken, No, &[200]),
@@ -222,6 +222,9 @@ pub(super) const ROWS: [Row; 137] = [
     row("PATCH", PACKAGE_VERSION, "/api/v1/package/version?id=npm:@none/x&version=1.0.0", Admin, Json(r#"{"yanked":true}"#), &[404]),
     row("DELETE", PACKAGE_VERSION, "/api/v1/package/version?id=npm:@none/x&version=1.0.0", Admin, Json(r#"{"reason":"r"}"#), &[404]),
     row("PUT", PACKAGE_VERSION, "/api/v1/package/version?id=npm:@none/x&version=1.0.0", Admin, No, &[400]),
+    row("PUT", "/api/v1/package/keep", "/api/v1/package/keep?id=npm:@none/x&version=1.0.0", Admin, Json(r#"{"reason":"r"}"#), &[404]),
+    row("DELETE", "/api/v1/package/keep", "/api/v1/package/keep?id=npm:@none/x&version=1.0.0", Admin, No, &[404]),
+    row("POST", "/api/v1/package/restore", "/api/v1/package/restore?id=npm:@none/x&version=1.0.0", Admin, No, &[404]),
     row("GET", "/api/v1/package/import", "/api/v1/package/import?id=none", Admin, No, &[400]),
     row("GET", "/api/v1/accounts", "/api/v1/accounts", Admin, No, &[200]),
     row("POST", "/api/v1/accounts", "/api/v1/accounts", Admin, Json(r#"{"login":"","role":"reader"}"#), &[400]),

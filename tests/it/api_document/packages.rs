@@ -72,6 +72,16 @@ async fn versions(calls: &mut Calls) {
         let path = format!("{PATH}/file?{id}&version=1.0.0{name}");
         calls.call("get_package_file", &path, status, None).await;
     }
+    for (operation, path, body) in [
+        ("keep_release", "keep", Some(json!({"reason": "in use"}))),
+        ("stop_keeping_release", "keep", None),
+        ("restore_release", "restore", None),
+    ] {
+        let known = format!("{PATH}/{path}?{id}&version=1.0.0");
+        calls.call(operation, &known, 200, body.clone()).await;
+        let unknown = known.replace("@acme/ui", "@acme/none");
+        calls.call(operation, &unknown, 404, body).await;
+    }
     let version = format!("{PATH}/version?{id}&version=1.0.0");
     let yanked = || Some(json!({"yanked": true, "message": "leaks sockets"}));
     let reason = || Some(json!({"reason": "It contained a key."}));

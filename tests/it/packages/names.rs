@@ -36,7 +36,7 @@ pub(super) fn in_each_format(name: &str) -> Vec<String> {
 }
 
 /// Creates a publisher with a token for everything.
-pub(super) async fn publisher(admin: &Client, login: &str) -> Client {
+pub(crate) async fn publisher(admin: &Client, login: &str) -> Client {
     admin.publisher(login).await;
     let all = [
         "*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*",

@@ -163,7 +163,7 @@ impl Registry {
 }
 
 /// Returns a prerelease as the registry lists it.
-fn prerelease(format: &str, number: u8) -> String {
+pub(crate) fn prerelease(format: &str, number: u8) -> String {
     match format {
         "npm" => format!("2.0.0-rc.{number}"),
         "pypi" => format!("2.0.0rc{number}"),
@@ -174,7 +174,7 @@ fn prerelease(format: &str, number: u8) -> String {
 }
 
 /// Returns versions that must stay although they are old.
-fn finals(format: &str) -> [&'static str; 2] {
+pub(crate) fn finals(format: &str) -> [&'static str; 2] {
     match format {
         "pypi" => ["1.0.0", "1.0.0.post1"],
         "maven" => ["1.0.0", "1.1-rc1"],
@@ -184,7 +184,7 @@ fn finals(format: &str) -> [&'static str; 2] {
 }
 
 /// Returns where builds get a version. Those of Go may need only its `go.mod`.
-fn address(format: &str, version: &str) -> String {
+pub(crate) fn address(format: &str, version: &str) -> String {
     match format {
         "npm" => format!("/npm/@acme/kit/-/kit-{version}.tgz"),
         "pypi" => format!("/pypi/files/acme-kit/acme_kit-{version}-py3-none-any.whl"),

@@ -11,6 +11,7 @@ pub mod manifests;
 pub mod needs;
 pub(crate) mod overview;
 pub mod owners;
+pub mod retention;
 pub mod sole_owners;
 pub mod versions;
 

@@ -632,6 +632,18 @@ const TARBALLS: &[Metric] = &[
         "Time of the last successful sweep, which deletes unused objects of all formats, in seconds since 1970. 0 on nodes that have not been the leader since their start.",
     )
     .only(OBJECTS),
+    counter(
+        "cratekeeper_retention_releases_total",
+        &["outcome"],
+        "Versions and manifests that daily runs on this node have changed. The label `outcome` is `removed`, `restored` (another one needs it) or `expired` (removed for good).",
+    )
+    .only("with retention rules"),
+    gauge(
+        "cratekeeper_retention_last_run_timestamp_seconds",
+        &[],
+        "Time at which the last daily run of the retention rules has completed, in seconds since 1970.",
+    )
+    .only("with retention rules"),
 ];
 
 const MIRRORS: &[Metric] = &[

@@ -1,6 +1,6 @@
 //! Frees space in the store. Only the leader does this. Once a day, a sweep deletes objects that no image, package or documentation names.
 //! Before that, [`cleaning`] removes blobs from an image if none of its manifests has named them for a day, and [`public_files`] takes
-//! the objects from public files that no client downloads.
+//! the objects from public files that no client downloads. [`retention`] removes old releases.
 //!
 //! Deletion is the only thing here that can lose data, so it has several conditions:
 //! - An object is deleted only if it was found without a name at least twice, a day apart. An upload that is in progress is named within 12
@@ -17,6 +17,7 @@ mod public_files;
 mod random_tests;
 mod record;
 mod records;
+mod retention;
 mod step;
 
 use std::sync::Arc;
@@ -54,7 +55,11 @@ impl Timer {
 /// Runs until it is aborted.
 pub(super) async fn free_space(app: Arc<App>) {
     // Cleaning asks upstreams, so the sweep must not wait for it.
-    tokio::join!(keep_sweeping(&app), public_files::keep_cleaning(&app));
+    tokio::join!(
+        keep_sweeping(&app),
+        public_files::keep_cleaning(&app),
+        retention::keep_running(&app)
+    );
 }
 
 async fn keep_sweeping(app: &App) {

@@ -1,0 +1,44 @@
+//! What owners do about retention: they keep releases, and restore those that a rule has removed.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"reason": "runs at a customer"}))]
+pub struct KeepRequest {
+    /// Why the release must stay. Everyone who can read the package sees it.
+    pub reason: String,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct KeptRelease {
+    pub package: String,
+    /// The version, or the digest of the manifest. It stays even if its tag moves.
+    pub release: String,
+    /// False after an undo.
+    pub kept: bool,
+}
+
+/// What a restore has brought back.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Restoration {
+    pub package: String,
+    /// The version, or the digest of the manifest.
+    pub release: String,
+    /// The release with its platforms and signatures. Empty if it was not removed.
+    pub restored: Vec<String>,
+    /// Versions that it needs. Those of packages that you cannot read are restored, too, but not listed.
+    pub dependencies: Vec<RestoredDependency>,
+    /// Tags that name the restored manifests again.
+    pub tags: Vec<String>,
+    /// Tags that they had, but that someone has set since. A restore never replaces those.
+    pub skipped_tags: Vec<String>,
+    /// Digests of other removed manifests that once had the requested tag. They can be restored by their digests.
+    pub earlier_manifests: Vec<String>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct RestoredDependency {
+    pub package: String,
+    pub version: String,
+}

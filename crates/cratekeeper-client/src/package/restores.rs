@@ -1,0 +1,104 @@
+//! `cratekeeper package keep` and `restore`: protect a release from the retention rules, or undo its removal.
+
+use anyhow::Context;
+use cratekeeper_api::{KeepRequest, KeptRelease, Restoration};
+use reqwest::Method;
+use serde_json::json;
+
+use crate::Output;
+use crate::client::{Api, parse};
+use crate::print::{self, commas, line, note};
+
+/// Keeps a release. Without a reason, ends that.
+pub(super) async fn keep(
+    package: &str,
+    reference: &str,
+    reason: Option<String>,
+    api: &Api,
+    output: Output,
+) -> anyhow::Result<()> {
+    let query = query(package, reference);
+    let answer = match reason {
+        Some(reason) => {
+            let body = KeepRequest { reason };
+            (api.send_with(Method::PUT, &["package", "keep"], &query, body)).await?
+        }
+        None => {
+            let path = ["api", "v1", "package", "keep"];
+            api.send_at(Method::DELETE, &path, &query).await?
+        }
+    };
+    print::answer_as(output, &answer, |it: KeptRelease| {
+        let name = name(package, reference, &it.release);
+        line(if it.kept {
+            format!("keeping {name}, whatever the retention rules say")
+        } else {
+            format!("the retention rules decide about {name} again")
+        });
+    })
+}
+
+pub(super) async fn restore(
+    package: &str,
+    references: &[String],
+    api: &Api,
+    output: Output,
+) -> anyhow::Result<()> {
+    let mut answers = Vec::new();
+    for reference in references {
+        let path = ["api", "v1", "package", "restore"];
+        let query = query(package, reference);
+        let sent = api.send_at(Method::POST, &path, &query).await;
+        let answer = sent.with_context(|| format!("cannot restore {package} {reference}"))?;
+        // A later one may fail.
+        if output != Output::Json {
+            show(reference, &parse(&answer)?);
+        }
+        answers.push(answer);
+    }
+    print::answer(output, &json!({ "restorations": answers }), || {});
+    Ok(())
+}
+
+fn show(reference: &str, done: &Restoration) {
+    let package = &done.package;
+    let name = name(package, reference, &done.release);
+    let others = done.restored.iter().filter(|it| **it != done.release);
+    line(match (done.restored.is_empty(), others.count()) {
+        (true, _) => format!("{name} is not removed"),
+        (false, 0) => format!("restored {name}"),
+        (false, count) => format!("restored {name} with its platforms and signatures ({count})"),
+    });
+
+    for needed in &done.dependencies {
+        let (id, version) = (&needed.package, &needed.version);
+        line(format!("restored its dependency {id} {version}"));
+    }
+    if !done.tags.is_empty() {
+        line(format!("restored tags: {}", commas(&done.tags)));
+    }
+    if !done.skipped_tags.is_empty() {
+        note(format!(
+            "These tags were not set again, because someone has used them since: {}. Pull the image by its digest",
+            commas(&done.skipped_tags)
+        ));
+    }
+    for digest in &done.earlier_manifests {
+        note(format!(
+            "A rule has removed an earlier image with this tag. To get it back, run `cratekeeper package restore {package} {digest}`"
+        ));
+    }
+}
+
+fn query(package: &str, reference: &str) -> [(&'static str, String); 2] {
+    [("id", package), ("version", reference)].map(|(key, value)| (key, value.to_owned()))
+}
+
+/// Names a release as the user did, and as the registry does.
+fn name(package: &str, reference: &str, release: &str) -> String {
+    if reference == release {
+        format!("{package} {release}")
+    } else {
+        format!("{package} {reference} ({release})")
+    }
+}

@@ -1,0 +1,90 @@
+//! Why the rules remove nothing now, or less than they could.
+
+use std::sync::Arc;
+
+use cratekeeper_cluster::ReadError;
+use cratekeeper_domain::limits::NOTICE_DAYS;
+use cratekeeper_domain::{Storage, day_of, utc_date};
+use cratekeeper_downloads::UseGap;
+use cratekeeper_formats::retention::date;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+
+use super::basis::notice_ends;
+use super::daily_run::trusts_calendar;
+use super::forecasts::last_forecast;
+use crate::app::App;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Obstacle {
+    /// Whole sentences. They name hidden packages, too.
+    pub reason: String,
+    /// First day without it, if that is known.
+    pub until: Option<u32>,
+}
+
+/// Returns nothing without rules.
+pub fn obstacles(app: &Arc<App>) -> BoxFuture<'_, Result<Vec<Obstacle>, ReadError>> {
+    async move {
+        let (cluster, storage) = (&app.cluster, app.cluster.storage());
+        if storage.rules().rules.is_empty() {
+            return Ok(Vec::new());
+        }
+        let today = day_of(cluster.time_ms());
+        let (known_since, gap) = app.downloads.uses_known_since(cluster);
+
+        let unknown = app
+            .downloads
+            .unknown_uses(cluster)
+            .map(|why| format!("Nothing is removed while downloads are not known: {why}."));
+        let failure = app.retention.failure.lock().clone();
+        let failed = failure
+            .filter(|_| cluster.is_leader())
+            .map(|why| format!("The daily run has failed, and is repeated soon: {why}."));
+        let stop = unknown
+            .or(failed)
+            .or_else(|| overdue_run(&storage, known_since, today));
+        let forecast = last_forecast(app);
+        let problems = forecast.iter().flat_map(|it| it.problems.iter().cloned());
+
+        let endless = stop.into_iter().chain(problems).map(|reason| Obstacle {
+            reason,
+            until: None,
+        });
+        let ending = waits(&storage, known_since, gap).into_iter();
+        Ok(endless
+            .chain(ending.filter(|it| Some(today) < it.until))
+            .collect())
+    }
+    .boxed()
+}
+
+/// Only the leader knows why a run fails, but all nodes see that it is missing.
+fn overdue_run(storage: &Storage, known_since: u32, today: u32) -> Option<String> {
+    let yesterday = today.saturating_sub(1);
+    let last_run = storage.last_run.as_ref().map_or(0, |run| run.summary.day);
+    let applied_on = day_of(storage.rule_sets.last()?.applied_at_ms);
+    let is_overdue =
+        last_run.max(applied_on) < yesterday && trusts_calendar(known_since, yesterday);
+    is_overdue.then(|| "No daily run has completed since the day before yesterday. The log of the leader has the reason.".to_owned())
+}
+
+/// Returns the obstacles that end automatically, also if they have ended.
+fn waits(storage: &Storage, known_since: u32, gap: UseGap) -> Vec<Obstacle> {
+    let mut found = Vec::new();
+    if let Some(unused_days) = storage.rules().rules.iter().map(|it| it.unused_days).min() {
+        let since = date(known_since);
+        found.push(Obstacle {
+            reason: format!("Everything counts as used on {since}, because {gap}. So no rule removes anything yet."),
+            until: Some(known_since.saturating_add(unused_days).saturating_add(1)),
+        });
+    }
+    if let Some(last) = storage.rule_sets.last() {
+        let changed = utc_date(last.applied_at_ms);
+        found.push(Obstacle {
+            reason: format!("The rules were applied on {changed}. New and stricter rules remove nothing for {NOTICE_DAYS} days."),
+            until: Some(notice_ends(last.applied_at_ms)),
+        });
+    }
+    found
+}
