@@ -1,6 +1,7 @@
 //! Usage, retention and quotas.
 
 pub(crate) mod calendar;
+mod dependencies;
 mod pages;
 mod restores;
 mod retention;
