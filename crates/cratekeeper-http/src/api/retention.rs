@@ -10,6 +10,7 @@ use axum::extract::State;
 use cratekeeper_api::{self as api, Retention, RetentionDryRun, RetentionNotice, RetentionRun};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{Pattern, RetentionRules, StorageCommand};
+use cratekeeper_formats::retention::date;
 use cratekeeper_services::app::App;
 use cratekeeper_services::retention;
 use http::Uri;
@@ -41,6 +42,10 @@ pub(crate) async fn show(
     let storage = app.cluster.storage();
     let applied = storage.rule_sets.last();
     let obstacles = retention::obstacles(&app).await?;
+    let delays = obstacles.into_iter().map(|obstacle| match obstacle.until {
+        Some(day) => format!("{} This ends on {}.", obstacle.reason, date(day)),
+        None => obstacle.reason,
+    });
 
     Ok(Json(Retention {
         rules: storage.rules().into(),
@@ -48,7 +53,7 @@ pub(crate) async fn show(
         applied_by: applied.and_then(|it| it.applied_by.as_ref().map(ToString::to_string)),
         last_run: (storage.last_run.as_ref())
             .map(|it| RetentionRun::new(&it.summary, it.completed_at_ms)),
-        delays: obstacles.into_iter().map(|it| it.reason).collect(),
+        delays: delays.collect(),
     }))
 }
 
