@@ -5,6 +5,7 @@ use cratekeeper_tests::{Cluster, ImageContent, Outcome, Setup};
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use crate::images::small_image;
 use crate::packages::names::versions::published;
 
 const PATH: &str = "/api/v1/retention";
@@ -169,4 +170,23 @@ async fn a_dry_run_shows_what_goes_and_why_the_rest_stays() {
     }
     assert_has(&text, &["Nothing was changed", "`typo` matches no package"]);
     assert_eq!(admin.get(PATH).await.json()["applied_at"], Value::Null);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn prune_leaves_what_an_owner_keeps() {
+    let cluster = start().await;
+    let image = cluster.admin().image("shop/api");
+    image.push("git-1", &small_image(1)).await;
+    published(&cluster.admin(), "npm:@acme/ui", "2.0.0-a").await;
+    published(&cluster.admin(), "npm:@acme/ui", "1.0.0").await;
+
+    for (id, release) in [("image:shop/api", "git-1"), ("npm:@acme/ui", "2.0.0-a")] {
+        cluster
+            .command(&["package", "keep", id, release, "--reason", "a demo"])
+            .await;
+        let pruned = cluster
+            .command(&["package", "prune", id, "--keep", "0"])
+            .await;
+        assert_has(&pruned, &["stays: is kept by an owner: a demo", "s: 0\n"]);
+    }
 }

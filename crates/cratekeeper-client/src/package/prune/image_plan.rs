@@ -4,7 +4,7 @@ use cratekeeper_api::{Manifest, Package};
 use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag};
 use serde::Serialize;
 
-use super::rule::{Rule, day, time_ms};
+use super::rule::{Rule, day, kept, time_ms};
 
 /// A manifest, and what happens to it.
 #[derive(Debug, Serialize)]
@@ -24,7 +24,10 @@ pub(super) struct PlannedManifest {
 /// Returns the manifests that were pushed last first. Parts and signatures are not listed.
 pub(super) fn plan(rule: &Rule, package: &Package) -> anyhow::Result<Vec<PlannedManifest>> {
     let manifests = &package.manifests;
-    let all: Vec<ReleaseFacts> = manifests.iter().map(facts).collect::<Result<_, _>>()?;
+    let all: Vec<ReleaseFacts> = manifests
+        .iter()
+        .map(|it| facts(it, package))
+        .collect::<Result<_, _>>()?;
 
     let mut planned = Vec::new();
     for verdict in rule.with(&package.downloads)?.manifests(&all) {
@@ -47,7 +50,7 @@ pub(super) fn plan(rule: &Rule, package: &Package) -> anyhow::Result<Vec<Planned
     Ok(planned)
 }
 
-fn facts(manifest: &Manifest) -> anyhow::Result<ReleaseFacts> {
+fn facts(manifest: &Manifest, package: &Package) -> anyhow::Result<ReleaseFacts> {
     let tags = manifest.tags.iter().map(|tag| {
         anyhow::Ok(ReleaseTag {
             name: tag.name.clone(),
@@ -58,6 +61,7 @@ fn facts(manifest: &Manifest) -> anyhow::Result<ReleaseFacts> {
         name: manifest.digest.clone(),
         published_at_ms: time_ms(&manifest.pushed_at)?,
         downloaded_on: manifest.downloaded_on.as_deref().map(day).transpose()?,
+        kept: kept(package, &manifest.digest),
         tags: tags.collect::<Result<_, _>>()?,
         parts: manifest.platforms.clone(),
         subject: manifest.subject.clone(),

@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use clap::{ArgGroup, Args};
-use cratekeeper_api::Downloads;
+use cratekeeper_api::{Downloads, Package};
 use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_domain::day_of;
 use cratekeeper_formats::retention::prune::PruneRule;
@@ -44,6 +44,12 @@ impl Rule {
             known_since: downloads.complete_since.as_deref().map(day).transpose()?,
         })
     }
+}
+
+/// Returns why an owner keeps a version or a manifest.
+pub(super) fn kept(package: &Package, release: &str) -> Option<String> {
+    let keep = package.kept.iter().find(|keep| keep.release == release)?;
+    Some(keep.reason.clone())
 }
 
 /// Parses a time in an answer of the registry.

@@ -8,7 +8,7 @@ use cratekeeper_domain::{Mark, PackageId, day_of};
 use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag};
 use serde::Serialize;
 
-use super::rule::{Rule, day, time_ms};
+use super::rule::{Rule, day, kept, time_ms};
 
 /// A version, and what happens to it.
 #[derive(Debug, Serialize)]
@@ -84,6 +84,7 @@ fn facts(
         published_at_ms: time_ms(updated_at)?,
         downloaded_on: version.downloaded_on.as_deref().map(day).transpose()?,
         imported_on: imported_at_ms.map(day_of),
+        kept: kept(package, &version.version),
         is_withdrawn: version.state != Mark::Usable.as_str(),
         tags: tags.collect(),
         ..ReleaseFacts::default()
