@@ -3,6 +3,7 @@
 pub(crate) mod calendar;
 mod dependencies;
 mod pages;
+mod removed_releases;
 mod restores;
 mod retention;
 mod rules;

@@ -56,7 +56,11 @@ pub(super) async fn succeeds(cluster: &Cluster, arguments: &str) -> String {
 }
 
 /// Returns the outcome for each release.
-async fn withdraw(admin: &Client, action: &str, releases: &[(&str, &str)]) -> Vec<String> {
+pub(crate) async fn withdraw(
+    admin: &Client,
+    action: &str,
+    releases: &[(&str, &str)],
+) -> Vec<String> {
     let named = releases
         .iter()
         .map(|it| json!({"id": it.0, "version": it.1}));
