@@ -20,6 +20,7 @@ mod public;
 mod public_images;
 mod recalls;
 mod replays;
+mod retention;
 mod sign_in;
 mod space;
 mod views;
@@ -88,6 +89,7 @@ fn detectors() -> Vec<&'static Detector> {
         images::DETECTORS,
         packages::DETECTORS,
         space::DETECTORS,
+        retention::DETECTORS,
         names::DETECTORS,
         imports::DETECTORS,
         old_tokens::DETECTORS,

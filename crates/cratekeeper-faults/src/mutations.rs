@@ -556,6 +556,18 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "A public tag leads to the upstream's newest manifest, even if a rule refuses it.",
     },
     FaultDescription {
+        name: "retention-ignores-a-node",
+        sentence: "The retention run does not wait for the downloads of a node that is away.",
+    },
+    FaultDescription {
+        name: "sweep-deletes-restorable-files",
+        sentence: "The sweep deletes the files of a version that can still be restored.",
+    },
+    FaultDescription {
+        name: "retention-trusts-the-clock-of-the-leader",
+        sentence: "The leader uses its own clock, and the retention run believes it even after a jump.",
+    },
+    FaultDescription {
         name: "webhook-position-before-answer",
         sentence: "The position of a webhook is stored before the receiver has answered.",
     },

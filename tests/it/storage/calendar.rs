@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use cratekeeper_tests::lab::FakeClock;
-use cratekeeper_tests::{Client, Cluster, Setup, wait_until};
+use cratekeeper_tests::{Client, Cluster, Scratch, Setup, wait_until};
 use time::{Date, Duration, OffsetDateTime};
 
 use crate::packages::all_formats::FORMATS;
@@ -23,6 +23,10 @@ pub(crate) struct Calendar {
 impl Calendar {
     /// Serves all formats. The clocks begin early in a day, so no test reaches midnight. Returns `None` without libfaketime.
     pub(crate) async fn start(setup: Setup) -> Option<Calendar> {
+        Calendar::start_in(setup, Scratch::new()).await
+    }
+
+    pub(crate) async fn start_in(setup: Setup, scratch: Scratch) -> Option<Calendar> {
         let now = OffsetDateTime::now_utc();
         let begin = now.date().midnight().assume_utc() + Duration::DAY + Duration::HOUR;
         let ahead = Duration::seconds((begin - now).whole_seconds());
@@ -31,7 +35,7 @@ impl Calendar {
         let formats = [&FORMATS[..], &["image"]].concat();
         let starting = setup
             .set("packages.formats", formats)
-            .start_with(|cluster| {
+            .start_in_with(scratch, |cluster| {
                 for node in &mut cluster.nodes {
                     let clock = FakeClock::of(node, &cluster.scratch);
                     clocks.extend(clock.inspect(|it| it.jump(ahead.whole_seconds())));
