@@ -240,6 +240,7 @@ const NODE_LAYERS: Layers = Layers {
 const SERVICES_LAYERS: Layers = Layers {
     folder: "crates/cratekeeper-services/src",
     lines: &[
+        "quotas",
         "app backup",
         "usage",
         "cached_packages problems webhooks",

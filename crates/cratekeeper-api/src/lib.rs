@@ -100,7 +100,7 @@ pub use retention::{
     RetentionRule, RetentionRules, RetentionRun,
 };
 pub use setup::{SetupNames, SetupUpstream};
-pub use teams::{Team, TeamGroups, TeamList};
+pub use teams::{Team, TeamGroups, TeamList, TeamQuota};
 pub use tokens::{ExchangedToken, IdentityToken, IssuedToken, Me, NewToken, Token, TokenList};
 pub use trusts::{CreatedTrust, Explanation, Issuer, NewTrust, Trust, TrustList};
 pub use upstream_status::{

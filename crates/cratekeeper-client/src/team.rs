@@ -2,7 +2,8 @@
 
 use anyhow::Context;
 use clap::Subcommand;
-use cratekeeper_api::{Team, TeamGroups, TeamList};
+use cratekeeper_api::{Team, TeamGroups, TeamList, TeamQuota};
+use cratekeeper_domain::{Rejection, format_size, parse_size};
 use reqwest::Method;
 use serde_json::Value;
 
@@ -46,7 +47,16 @@ pub(super) enum TeamCommand {
         #[arg(value_name = "NAME", value_parser = typed::name())]
         team: String,
     },
-    /// Show the groups and members of a team.
+    /// Limit the space of a team's packages, or show the limit. Once the team uses that much, its new uploads fail.
+    Quota {
+        /// Name of the team.
+        #[arg(value_name = "NAME", value_parser = typed::name())]
+        team: String,
+        /// A size such as `200GiB`, `200 GB` or `200G`, or `none` to remove the quota. Default: show the quota.
+        #[arg(value_name = "SIZE", value_parser = parse_quota)]
+        size: Option<TeamQuota>,
+    },
+    /// Show the groups, members and quota of a team.
     Show {
         /// Name of the team.
         #[arg(value_name = "NAME", value_parser = typed::name())]
@@ -71,15 +81,25 @@ pub(super) async fn run(command: TeamCommand, api: &Api, output: Output) -> anyh
             let answer = api.call(Method::DELETE, &["teams", &team]).await?;
             print::answer(output, &answer, || line(format!("deleted team {team}")));
         }
+        TeamCommand::Quota {
+            team,
+            size: Some(quota),
+        } => {
+            let sentence = about_quota(&team, quota.bytes);
+            let answer = api
+                .send(Method::PUT, &["teams", &team, "quota"], quota)
+                .await?;
+            print::answer(output, &answer, || line(sentence));
+        }
+        TeamCommand::Quota { team, size: None } => {
+            let (found, json) = find(&team, api).await?;
+            print::answer(output, &json, || {
+                line(about_quota(&team, found.quota_bytes))
+            });
+        }
         TeamCommand::Show { team } => {
-            let answer = api.get(&["teams"]).await?;
-            let TeamList { teams } = parse(&answer)?;
-
-            let mut with_json = teams.into_iter().zip(rows(&answer, "teams"));
-            let (found, json) = with_json.find(|(it, _)| it.name == team).with_context(|| {
-                format!("there is no team `{team}`; `cratekeeper team list` shows all teams")
-            })?;
-            print::answer(output, json, || show(found));
+            let (found, json) = find(&team, api).await?;
+            print::answer(output, &json, || show(found));
         }
         TeamCommand::List => {
             let teams = api.get(&["teams"]).await?;
@@ -87,6 +107,32 @@ pub(super) async fn run(command: TeamCommand, api: &Api, output: Output) -> anyh
         }
     }
     Ok(())
+}
+
+/// Also returns the team as the registry has sent it.
+async fn find(team: &str, api: &Api) -> anyhow::Result<(Team, Value)> {
+    let answer = api.get(&["teams"]).await?;
+    let TeamList { teams } = parse(&answer)?;
+
+    let mut with_json = teams.into_iter().zip(rows(&answer, "teams"));
+    let (found, json) = with_json.find(|(it, _)| it.name == team).with_context(|| {
+        format!("there is no team `{team}`; `cratekeeper team list` shows all teams")
+    })?;
+    Ok((found, json.clone()))
+}
+
+fn parse_quota(text: &str) -> Result<TeamQuota, Rejection> {
+    let bytes = (text != "none").then(|| parse_size(text)).transpose()?;
+    Ok(TeamQuota { bytes })
+}
+
+fn about_quota(team: &str, quota_bytes: Option<u64>) -> String {
+    match quota_bytes.map(format_size) {
+        Some(size) => format!(
+            "team:{team} has a quota of {size}; `cratekeeper usage --team {team}` shows how much it uses"
+        ),
+        None => format!("team:{team} has no quota"),
+    }
 }
 
 async fn create(team: &str, groups: Vec<String>, api: &Api, output: Output) -> anyhow::Result<()> {
@@ -141,17 +187,21 @@ fn show(team: Team) {
     for login in team.members {
         line(format!("member: {login}"));
     }
+    if let Some(bytes) = team.quota_bytes {
+        line(format!("quota: {}", format_size(bytes)));
+    }
 }
 
 fn list(list: TeamList) {
     table(
-        ["NAME", "GROUPS", "MEMBERS", "CREATED"],
+        ["NAME", "GROUPS", "MEMBERS", "CREATED", "QUOTA"],
         list.teams.into_iter().map(|team| {
             [
                 team.name,
                 commas(&team.groups),
                 commas(&team.members),
                 team.created_at,
+                print::or_dash(team.quota_bytes.map(format_size)),
             ]
         }),
     );

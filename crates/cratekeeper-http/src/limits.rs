@@ -26,6 +26,8 @@ pub(crate) const DENIALS_BODY_BYTES_MAX: usize = 512 * 1024;
 pub(crate) const PROOFS_MAX: usize = 10_000;
 pub(crate) const PROOFS_BODY_BYTES_MAX: usize = 2 * 1024 * 1024;
 
+/// Maximum number of events of an image that are read to find out whether a full quota interrupts a push.
+pub(crate) const PUSH_EVENTS_MAX: usize = 1_000;
 /// Maximum size of the rest of a rejected upload. It is read because many clients read the answer only after they have sent everything.
 pub(crate) const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
 

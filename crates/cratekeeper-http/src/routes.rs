@@ -129,6 +129,7 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(accounts::end_sessions))
         .routes(routes!(teams::list))
         .routes(routes!(teams::set, teams::remove))
+        .routes(routes!(teams::set_quota))
         .routes(routes!(teams::add_member, teams::remove_member))
         .routes(routes!(trusts::list, trusts::create))
         .routes(routes!(trusts::remove))

@@ -4,6 +4,7 @@
 pub(crate) mod missing;
 mod objects;
 pub(crate) mod package_files;
+pub mod quotas;
 mod receive;
 mod slots;
 mod space;

@@ -38,6 +38,7 @@ use cratekeeper_services::issuers::Issuers;
 use cratekeeper_services::listen::{IndexAliases, ListenSettings, Listener, OpenConnections};
 use cratekeeper_services::listings::Listings;
 use cratekeeper_services::problems::{FaultyCrates, KnownChoices};
+use cratekeeper_services::quotas::keep_warning;
 use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::retention::Retention;
 use cratekeeper_services::running_requests::RunningRequests;
@@ -406,6 +407,7 @@ fn start_background(
         tokio::spawn(supervisor::send_reports(cluster.clone())),
         tokio::spawn(store_watch::watch(cluster.clone(), app.store.clone())),
         tokio::spawn(sweep::free_space(Arc::clone(app))),
+        tokio::spawn(keep_warning(Arc::clone(app))),
         tokio::spawn(async move { mirroring.mirrors.maintain().await }),
         tokio::spawn(async move {
             tokio::join!(

@@ -14,6 +14,7 @@ pub mod new_versions;
 pub mod old_tokens;
 pub mod other_urls;
 pub mod problems;
+pub mod quotas;
 pub mod recall;
 pub mod refusals;
 pub mod retention;

@@ -242,6 +242,7 @@ pub(super) const ROWS: [Row; 144] = [
     row("GET", "/api/v1/teams", "/api/v1/teams", AnyToken, No, &[200]),
     row("PUT", "/api/v1/teams/{team}", "/api/v1/teams/none", Admin, Json(r#"{"groups":[""]}"#), &[400]),
     row("DELETE", "/api/v1/teams/{team}", "/api/v1/teams/none", Admin, No, &[404]),
+    row("PUT", "/api/v1/teams/{team}/quota", "/api/v1/teams/none/quota", Admin, Json(r#"{"bytes":1}"#), &[404]),
     row("PUT", MEMBER, NO_MEMBER, Admin, No, &[404]),
     row("DELETE", MEMBER, NO_MEMBER, Admin, No, &[404]),
     row("GET", "/api/v1/usage", "/api/v1/usage", TokenAndReading, No, &[200]),

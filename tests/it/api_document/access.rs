@@ -12,6 +12,10 @@ pub(super) async fn people(calls: &mut Calls) {
         let groups = Some(json!({"groups": [group]}));
         calls.call("set_team", team, status, groups).await;
     }
+    for (bytes, status) in [(1 << 30, 200), (0, 400)] {
+        let (path, quota) = (format!("{team}/quota"), Some(json!({"bytes": bytes})));
+        calls.call("set_team_quota", &path, status, quota).await;
+    }
     let member = |login: &str| format!("{team}/members/{login}");
     for (operation, login, status) in [
         ("add_team_member", "alice", 200),

@@ -139,7 +139,7 @@ impl Calendar {
         }
     }
 
-    async fn advance_and_share(&mut self, time: Duration) {
+    pub(super) async fn advance_and_share(&mut self, time: Duration) {
         // The time of a majority can differ from these clocks by some seconds.
         let since_ms = (self.now() + time - Duration::MINUTE).unix_timestamp() * 1000;
         self.advance(time);

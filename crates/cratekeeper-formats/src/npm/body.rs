@@ -27,6 +27,8 @@ pub struct Body {
     is_escape: bool,
     base64: Base64,
     has_tarball: bool,
+    /// The first key in `versions`.
+    version: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -90,6 +92,7 @@ impl Default for Body {
             is_escape: false,
             base64: Base64::default(),
             has_tarball: false,
+            version: None,
         }
     }
 }
@@ -104,6 +107,11 @@ impl Body {
             };
         }
         Ok(tarball)
+    }
+
+    /// Returns the first version that the document has named so far. Clients send that before the tarball.
+    pub fn version(&self) -> Option<&str> {
+        self.version.as_deref()
     }
 
     /// Call at the end of the body. Returns the document, which may still be invalid JSON.
@@ -214,6 +222,9 @@ impl Body {
         if let (Text::Key(start), Some(object)) = (text, self.open.last_mut()) {
             object.expects_key = false;
             self.next = object.what.member(&self.document[start..]);
+            if self.next == Value::Manifest && self.version.is_none() {
+                self.version = String::from_utf8(self.document[start..].to_vec()).ok();
+            }
         }
         self.keep(b"\"")
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use cratekeeper_api::{self as api, Acknowledgment, TeamGroups, TeamList};
+use cratekeeper_api::{self as api, Acknowledgment, TeamGroups, TeamList, TeamQuota};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{AccessCommand, Login, Owner, Rejection, RejectionKind, Team, TeamName};
 use cratekeeper_services::app::App;
@@ -26,6 +26,7 @@ fn to_api(name: &TeamName, team: &Team) -> api::Team {
         groups: team.groups.iter().cloned().collect(),
         members: team.members.keys().map(ToString::to_string).collect(),
         created_at: rfc3339(team.created_at_ms),
+        quota_bytes: team.quota_bytes,
     }
 }
 
@@ -74,6 +75,36 @@ pub(crate) async fn set(
     let command = AccessCommand::SetTeam {
         team: TeamName::parse(&team)?,
         groups: wanted.groups,
+    };
+    caller.execute(command).await?;
+    Ok(Json(Acknowledgment::DONE))
+}
+
+/// Set or remove the quota of a team.
+///
+/// Once the team's packages use that much space, new uploads fail. Needs the scope `admin`.
+#[utoipa::path(
+    put, path = "/api/v1/teams/{team}/quota", operation_id = "set_team_quota", tag = "accounts",
+    params(TeamPath), request_body = TeamQuota,
+    responses(
+        (status = 200, description = "The team has this quota. It may have had it before.", body = Acknowledgment),
+        (status = 400, description = "The name is invalid, the quota is 0, or the body is not valid JSON."),
+        (status = 403, description = "The token does not have the scope `admin`."),
+        (status = 404, description = "There is no such team."),
+        (status = 408, description = "The client stopped sending the body."),
+        (status = 413, description = "The body is larger than 64 KiB."),
+    ),
+    security(("token" = [])),
+)]
+pub(crate) async fn set_quota(
+    Admin(caller): Admin,
+    Path(TeamPath { team }): Path<TeamPath>,
+    body: IncomingBody,
+) -> Result<Json<Acknowledgment>, ApiError> {
+    let TeamQuota { bytes } = body.json().await?;
+    let command = AccessCommand::SetQuota {
+        team: TeamName::parse(&team)?,
+        bytes,
     };
     caller.execute(command).await?;
     Ok(Json(Acknowledgment::DONE))

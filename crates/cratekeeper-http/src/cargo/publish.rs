@@ -23,6 +23,7 @@ use warnings::{warn_if_yanked, warn_of_own_crates};
 use crate::error::ApiError;
 use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
+use crate::uploads::quotas::admit_events;
 use crate::uploads::{Slot, Uploads, receive_file, validate_file};
 
 /// A completely received body.
@@ -48,7 +49,7 @@ struct Upload {
     responses(
         (status = 200, description = "The version is published.", body = PublishResponse),
         (status = 400, description = "The frame, document, tarball or manifest is invalid. `detail` gives the reason."),
-        (status = 403, description = "The token's scopes or crate patterns do not allow this, or the account does not own the crate."),
+        (status = 403, description = "The token's scopes or crate patterns do not allow this, the account does not own the crate, or the quota of its team is used up."),
         (status = 408, description = "The client stopped sending the body."),
         (status = 409, description = "The version exists with different content, or the name is too similar to that of another crate."),
         (status = 413, description = "The document or tarball exceeds this registry's size limit."),
@@ -129,7 +130,8 @@ async fn publish_one(
     }));
     // Check first whether the leader would reject the publish, so that no unused tarball is stored.
     let request = caller.request(command).await?;
-    app.cluster.dry_run(&request, deadline).await?;
+    let predicted = app.cluster.dry_run(&request, deadline).await?;
+    admit_events(&app, &caller, &predicted).await?;
 
     point!("tarball-before-put");
     // Store the tarball first. A tarball without an event only wastes space, but an event without its tarball would be a broken version.

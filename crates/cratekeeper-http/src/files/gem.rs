@@ -312,7 +312,7 @@ async fn log_in(request: PackageRequest) -> Result<String, ApiError> {
 }
 
 async fn push(request: PackageRequest, body: IncomingBody) -> Result<&'static str, ApiError> {
-    upload::admit(&request, None).await?;
+    upload::admit_any(&request)?;
     // `gem push` sends a form only together with attestations.
     let content_type = request.headers.get(CONTENT_TYPE);
     if content_type.is_some_and(|it| it.as_bytes().starts_with(b"multipart/form-data")) {

@@ -183,8 +183,12 @@ async fn publish(
     let branch = is_branch(&version).then(|| version.clone());
     if branch.is_none() {
         version::check(module, &version)?;
+        upload::admit_file(&request, &id, &version, None).await?;
+    } else {
+        // Only the archive shows whether its commit is new.
+        upload::admit(&request, &id).await?;
     }
-    let caller = upload::admit(&request, Some(&id)).await?;
+    let caller = request.caller()?;
     let earlier = match branch {
         Some(_) => Some(earlier_versions(&request, &id).await?),
         None => None,

@@ -23,7 +23,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Request};
 use super::documents::{document, file, list, small_file};
 use super::public::{self, Subject};
 use super::request::PackageRequest;
-use super::upload::{admit, publish, receive};
+use super::upload::{admit_any, publish, receive};
 use crate::error::{ApiError, found};
 use crate::request::body::IncomingBody;
 use crate::request::browser::is_browser;
@@ -56,7 +56,7 @@ async fn receive_upload(
     request: PackageRequest,
     body: IncomingBody,
 ) -> Result<&'static str, ApiError> {
-    admit(&request, None).await?;
+    admit_any(&request)?;
     let mut form = Form::new(text_of(&request.headers, CONTENT_TYPE))?;
     let received = receive(&request, body, |piece| Ok(form.feed(piece)?.into())).await?;
     let fields = form.finish()?;

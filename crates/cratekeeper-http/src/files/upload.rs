@@ -10,6 +10,7 @@ use cratekeeper_domain::{
     PackagePart, Rejection, Scope, Upload,
 };
 use cratekeeper_formats::package::ValidatedFile;
+use cratekeeper_services::quotas::FullQuota;
 use cratekeeper_store::Fingerprint;
 use cratekeeper_store::spool::{Spool, SpoolReader, SpoolWriter, SpooledFile};
 use sha2::{Digest, Sha256};
@@ -23,6 +24,7 @@ use crate::request::caller::{Caller, visibility_for};
 use crate::request::lookup::public_packages::must_leave_public_scope;
 use crate::request::lookup::{visible, visible_parts};
 use crate::uploads::package_files::{Hashers, in_mib, one_line, small_file, too_large};
+use crate::uploads::quotas::{may_be_exempt, refusal, used_up};
 use crate::uploads::{Publication, TakenSpace, no_disk_access, validate_file};
 
 /// A file that has arrived completely. Nothing about it is validated yet.
@@ -40,22 +42,40 @@ impl ReceivedFile {
     }
 }
 
-/// Returns the caller if it may publish something, so that others do not send a large file without effect. If the package is known already, the
-/// leader checks that it may publish this one. Call this before [`receive`].
-pub(crate) async fn admit<'a>(
-    request: &'a PackageRequest,
-    package: Option<&PackageId>,
-) -> Result<&'a Caller, ApiError> {
+/// Fails unless the caller may publish something, so that others do not send a large file without effect. Call this or [`admit`] before [`receive`].
+pub(crate) fn admit_any(request: &PackageRequest) -> Result<(), ApiError> {
     let caller = request.caller()?;
-    let Some(id) = package else {
-        let grant = caller.authenticate()?;
-        let may = |scope| grant.has(scope) && caller.account.role.allows(scope);
-        if !may(Scope::PublishUpdate) && !may(Scope::PublishNew) {
-            caller.require(Scope::PublishUpdate, None)?;
+    let grant = caller.authenticate()?;
+    let may = |scope| grant.has(scope) && caller.account.role.allows(scope);
+    if !may(Scope::PublishUpdate) && !may(Scope::PublishNew) {
+        caller.require(Scope::PublishUpdate, None)?;
+    }
+    // The leader compares the patterns of the token with the package in the file.
+    Ok(())
+}
+
+/// Like [`admit`], but also fails if the quota will refuse a file of this version.
+pub(crate) async fn admit_file(
+    request: &PackageRequest,
+    id: &PackageId,
+    version: &str,
+    name: Option<&str>,
+) -> Result<(), ApiError> {
+    let app = &request.app;
+    match admit(request, id).await? {
+        Some(quota) if !may_be_exempt(&app.cluster, id, version, name)? => {
+            Err(refusal(app, request.caller()?, &quota).await)
         }
-        // The leader compares the patterns of the token with the package in the file.
-        return Ok(caller);
-    };
+        _ => Ok(()),
+    }
+}
+
+/// Fails unless the leader would let the caller publish this package. Returns its quota if that is used up.
+pub(crate) async fn admit(
+    request: &PackageRequest,
+    id: &PackageId,
+) -> Result<Option<FullQuota>, ApiError> {
+    let caller = request.caller()?;
     id.check_level(request.app.cluster.feature_level()?)?;
     let visibility = visibility_for(&request.app, Some(caller));
     let known = visible_parts(&request.app, &visibility, id, &[PackagePart::OnlyVersion])?;
@@ -75,10 +95,11 @@ pub(crate) async fn admit<'a>(
         tag: None,
     };
     match caller.dry_run(change.of(id.clone())).await {
-        Err(refusal) if refusal.outcome() == "forbidden" && may_repeat(request, caller, id)? => {
-            Ok(caller)
+        Ok(Some(_)) => used_up(&request.app, id).await,
+        Err(error) if error.outcome() == "forbidden" && may_repeat(request, caller, id)? => {
+            Ok(None)
         }
-        predicted => predicted.map(|_| caller),
+        predicted => predicted.map(|_| None),
     }
 }
 

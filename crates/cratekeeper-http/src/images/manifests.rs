@@ -36,6 +36,7 @@ use crate::request::refusal::Requester;
 use crate::response::caching::revalidated;
 use crate::response::{etag, set_header};
 use crate::time::http_date;
+use crate::uploads::quotas::admit_events;
 
 const SUBJECT: HeaderName = HeaderName::from_static("oci-subject");
 const TAG: HeaderName = HeaderName::from_static("oci-tag");
@@ -195,7 +196,7 @@ pub(super) async fn push(
     } else {
         // Check first whether the leader would reject the manifest, so that no unused object is stored.
         let push = push_of(&manifest, &tags).of(request.image.clone());
-        caller.dry_run(push).await?;
+        admit_events(app, &caller, &caller.dry_run(push).await?).await?;
         let mut content = images.begin_content(app, hasher, admitted).await?;
         content.write(text).await?;
         manifest.object = content.finish().await?;

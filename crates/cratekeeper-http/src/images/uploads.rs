@@ -25,6 +25,7 @@ use crate::request::lookup::images::find_now;
 use crate::request::query::parameter;
 use crate::response::set_header;
 use crate::uploads::missing::is_missing;
+use crate::uploads::quotas::admit_blob;
 use crate::uploads::stopped;
 
 const PART_BYTES_MIN: HeaderName = HeaderName::from_static("oci-chunk-min-length");
@@ -33,6 +34,10 @@ const PART_BYTES_MIN: HeaderName = HeaderName::from_static("oci-chunk-min-length
 pub(super) async fn begin(mut request: ImageRequest, body: Body) -> Result<Response, ApiError> {
     let caller = request.pusher().await?;
     let query = request.head.uri.query();
+    let announced = parameter(query, "mount").or_else(|| parameter(query, "digest"));
+    let known = announced.and_then(|it| ContentDigest::parse(&it).ok());
+    admit_blob(&request.app, &caller, &request.image, known.as_ref()).await?;
+
     if let Some(digest) = parameter(query, "mount") {
         let digest = parse_digest(&digest)?;
         let from = parameter(query, "from");
@@ -76,6 +81,7 @@ pub(super) async fn append(
     body: Body,
 ) -> Result<Response, ApiError> {
     let caller = request.pusher().await?;
+    admit_blob(&request.app, &caller, &request.image, None).await?;
     let mut progress = Progress::load(&request, &caller, upload).await?;
     let content = receive(&request, &caller, &progress, progress.hasher()?, body).await?;
     if content.bytes > 0 {
@@ -95,6 +101,7 @@ pub(super) async fn finish(
     let caller = request.pusher().await?;
     let digest = parameter(request.head.uri.query(), "digest").unwrap_or_default();
     let digest = parse_digest(&digest)?;
+    admit_blob(&request.app, &caller, &request.image, Some(&digest)).await?;
     let mut progress = Progress::load(&request, &caller, upload).await?;
     if progress.bytes() == 0 {
         return store(&request, &caller, &progress, digest, body).await;

@@ -15,6 +15,7 @@ use cratekeeper_store::spool::{NotWritten, SpooledFile};
 use cratekeeper_store::{StoredFile, new_object_id};
 use tracing::Instrument;
 
+use super::quotas::admit_events;
 use super::{Uploads, no_disk_access, stopped};
 use crate::error::ApiError;
 use crate::request::caller::Caller;
@@ -66,7 +67,7 @@ impl Uploads {
 
 async fn publish(
     uploads: &Uploads,
-    app: &App,
+    app: &Arc<App>,
     caller: &Caller,
     publication: Publication,
 ) -> Result<(), ApiError> {
@@ -81,6 +82,7 @@ async fn publish(
     }
     // Check first whether the leader would reject this, so that no unused file is stored.
     let predicted = caller.dry_run(command.clone()).await?;
+    admit_events(app, caller, &predicted).await?;
     let is_known = |file: &SpooledFile| {
         let adds_it = |(_, event): &(StreamId, Event)| adds(event, file.checksum);
         predicted.as_ref().is_some_and(|it| !it.iter().any(adds_it))

@@ -16,6 +16,7 @@ use cratekeeper_http::limits::DOCS_PACKED_MAX;
 use cratekeeper_http::request::body::IncomingBody;
 use cratekeeper_http::request::caller::Caller;
 use cratekeeper_http::schema::VersionPath;
+use cratekeeper_http::uploads::quotas::admit_docs;
 use cratekeeper_http::uploads::{
     Publication, TakenSpace, UploadSpace, Uploads, receive_file, validate_file,
 };
@@ -39,7 +40,7 @@ static PACKING: Semaphore = Semaphore::const_new(DOCS_PACKED_MAX);
     responses(
         (status = 200, description = "Every ready node shows the documentation.", body = Stored),
         (status = 400, description = "The archive is invalid, or does not document this crate. `detail` gives the reason."),
-        (status = 403, description = "The token's scopes or crate patterns do not allow this, or the account does not own the crate."),
+        (status = 403, description = "The token's scopes or crate patterns do not allow this, the account does not own the crate, or the quota of its team is used up."),
         (status = 404, description = "There is no such crate or version."),
         (status = 408, description = "The client stopped sending the body."),
         (status = 409, description = "This registry cannot show documentation of this crate."),
@@ -59,6 +60,7 @@ pub(crate) async fn store(
     let parsed = Version::parse(&version)?;
     admit(&caller, &krate, &parsed).await?;
     must_be_shown(&app, &krate)?;
+    admit_docs(&app, &caller, &krate, &parsed).await?;
 
     let (parts, body) = request.into_parts();
     let incoming = IncomingBody::new(&parts.headers, body, app.settings.body_idle_timeout);

@@ -10,7 +10,7 @@ use crate::images::small_image;
 pub(super) const OUR_CODE: &str = "code of acme";
 
 /// Publishes a version such as `1.0.0`. Go gets a `v` before it.
-pub(super) async fn publish(client: &Client, id: &str, version: &str) -> Answer {
+pub(crate) async fn publish(client: &Client, id: &str, version: &str) -> Answer {
     let package = PackageId::parse(id).expect("an ID");
     let name = package.name();
     let (method, path, body) = match package.format() {

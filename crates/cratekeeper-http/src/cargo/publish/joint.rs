@@ -27,6 +27,7 @@ use crate::limits::{
 use crate::request::body::{IncomingBody, parse_json};
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::query::parameter;
+use crate::uploads::quotas::admit_events;
 use crate::uploads::{Slot, Uploads, no_disk_access, validate_file};
 
 /// A completely received version.
@@ -62,7 +63,7 @@ struct Validated {
     responses(
         (status = 200, description = "All versions are published, or could be.", body = PublishResponse),
         (status = 400, description = "A frame, tarball or manifest is invalid. `detail` gives the reasons."),
-        (status = 403, description = "The token's scopes or crate patterns do not allow this, or the account does not own a crate."),
+        (status = 403, description = "The token's scopes or crate patterns do not allow this, the account does not own a crate, or the quota of its team is used up."),
         (status = 408, description = "The client stopped sending the body."),
         (status = 409, description = "A version exists with different content, or the name of a crate is too similar to that of another one."),
         (status = 413, description = "The tarballs exceed this registry's size limit."),
@@ -104,7 +105,8 @@ async fn publish_together(
     let request = caller.request(Command::PublishAll(versions)).await?;
     check_size(&request.command)?;
     // Check first whether the leader would reject a version, so that no unused tarball is stored.
-    app.cluster.dry_run(&request, deadline).await?;
+    let predicted = app.cluster.dry_run(&request, deadline).await?;
+    admit_events(&app, &caller, &predicted).await?;
     if is_dry_run {
         return Ok((published(warnings), "checked"));
     }

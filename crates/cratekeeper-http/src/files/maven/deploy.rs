@@ -17,7 +17,7 @@ use super::other_repository;
 use crate::error::{ApiError, created};
 use crate::files::documents::find_file;
 use crate::files::request::PackageRequest;
-use crate::files::upload::{admit, publish, receive};
+use crate::files::upload::{admit_file, publish, receive};
 use crate::limits::VERSION_LIST_BYTES_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
@@ -79,7 +79,7 @@ async fn store(
     let (version, name) = (version.to_owned(), name.to_owned());
     let agent = request.headers.get(USER_AGENT);
     let by_gradle = agent.is_some_and(|it| it.as_bytes().starts_with(b"Gradle/"));
-    admit(request, Some(&package)).await?;
+    admit_file(request, &package, &version, Some(&name)).await?;
     let received = receive(request, body, |piece| Ok(piece.into())).await?;
     let publishing = publish(request, received, None, move |content, _| {
         upload::upload(&package, &version, &name, by_gradle, content)

@@ -10,6 +10,7 @@ use cratekeeper_domain::{
 use cratekeeper_formats::npm;
 use cratekeeper_formats::npm::body::Body as PublishBody;
 use cratekeeper_formats::npm::request::{self, Change, Request};
+use cratekeeper_services::quotas::FullQuota;
 
 use super::done;
 use crate::error::{ApiError, NPM_NOTICE};
@@ -19,6 +20,7 @@ use crate::request::body::IncomingBody;
 use crate::request::caller::visibility_for;
 use crate::request::lookup::public_packages::must_leave_public_scope;
 use crate::request::lookup::{catch_up, package, visible_parts};
+use crate::uploads::quotas::{may_be_exempt, refusal};
 
 const PROVENANCE_DROPPED: &str = "The registry has published the package without its provenance statement, because it does not store those. Turn off `provenance`.";
 
@@ -28,12 +30,16 @@ pub(super) async fn publish_or_warn(
     id: &PackageId,
     body: IncomingBody,
 ) -> Result<Response, ApiError> {
-    let refused = refusal_of_tarball(request, id).await?;
-    let (mut parser, mut publishes) = (PublishBody::default(), false);
+    let obstacle = obstacle_to_tarball(request, id).await?;
+    let (mut parser, mut is_refused) = (PublishBody::default(), None);
     let receiving = receive(request, body, |piece| {
         let tarball = parser.feed(piece)?;
-        publishes |= !tarball.is_empty();
-        if publishes && refused.is_some() {
+        let refuses = || {
+            obstacle
+                .as_ref()
+                .is_some_and(|it| it.refuses(request, id, parser.version()))
+        };
+        if !tarball.is_empty() && *is_refused.get_or_insert_with(refuses) {
             return Err(Rejection::new(
                 RejectionKind::Forbidden,
                 "it may not publish",
@@ -41,9 +47,13 @@ pub(super) async fn publish_or_warn(
         }
         Ok(tarball.into())
     });
-    let received = match (receiving.await, refused) {
-        (Err(_), Some(refused)) if publishes => return Err(refused),
-        (received, _) => received?,
+    let outcome = receiving.await;
+    let received = match obstacle.filter(|_| is_refused == Some(true)) {
+        Some(Obstacle::Rights(refused)) => return Err(refused),
+        Some(Obstacle::Quota(quota)) => {
+            return Err(refusal(&request.app, request.caller()?, &quota).await);
+        }
+        None => outcome?,
     };
     match parse(id, parser.finish()?).await? {
         Request::Publish(publication) => {
@@ -65,23 +75,39 @@ pub(super) async fn publish_or_warn(
     }
 }
 
+/// Why a request may change warnings, but not contain a tarball.
+enum Obstacle {
+    Rights(ApiError),
+    Quota(FullQuota),
+}
+
+impl Obstacle {
+    /// `version` is the one that the request has named before its tarball. If in doubt, the quota is checked after the upload.
+    fn refuses(&self, request: &PackageRequest, id: &PackageId, version: Option<&str>) -> bool {
+        let is_new = |it| may_be_exempt(&request.app.cluster, id, it, None).is_ok_and(|may| !may);
+        matches!(self, Obstacle::Rights(_)) || version.is_some_and(is_new)
+    }
+}
+
 /// Returns why the caller may not publish, if it may still change warnings. These need another right, and not all clients say in advance what they
 /// send. Fails if the caller may do neither.
-async fn refusal_of_tarball(
+async fn obstacle_to_tarball(
     request: &PackageRequest,
     id: &PackageId,
-) -> Result<Option<ApiError>, ApiError> {
+) -> Result<Option<Obstacle>, ApiError> {
     let admitting = async {
-        let caller = admit(request, Some(id)).await?;
-        must_leave_public_scope(&request.app, caller, id).await
+        let quota = admit(request, id).await?;
+        must_leave_public_scope(&request.app, request.caller()?, id).await?;
+        Ok::<_, ApiError>(quota)
     };
-    let Err(refused) = admitting.await else {
-        return Ok(None);
+    let refused = match admitting.await {
+        Ok(quota) => return Ok(quota.map(Obstacle::Quota)),
+        Err(refused) => refused,
     };
     let command = request.headers.get("npm-command");
     let warns = command.is_some_and(|command| command.as_bytes().ends_with(b"deprecate"));
     match request.caller()?.require(Scope::Yank, Some(id)) {
-        Ok(()) => Ok(Some(refused)),
+        Ok(()) => Ok(Some(Obstacle::Rights(refused))),
         Err(may_not_warn) if warns => Err(may_not_warn),
         Err(_) => Err(refused),
     }

@@ -1,0 +1,341 @@
+//! A full quota refuses new uploads with a reason, and lets publishers finish what they have begun.
+
+use std::fs;
+
+use bytes::Bytes;
+use cratekeeper_tests::{
+    Answer, Cargo, Client, ClientNetwork, Cluster, ImageContent, MavenRepository, PackageUser,
+    WebhookReceiver, Wheel, installed_plugins, wait_until,
+};
+use futures::future::join_all;
+use reqwest::Method;
+use serde_json::Value;
+use time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use super::calendar::Calendar;
+use crate::documentation::{documentation, store};
+use crate::images::programs::{PROGRAMS, failed};
+use crate::images::{small_image, small_index};
+use crate::packages::names::publisher;
+use crate::packages::names::versions::{publish, published};
+use crate::packages::serving_everything;
+
+const NAMESPACES: [&str; 7] = [
+    "anvil*",
+    "image:web/*",
+    "npm:@acme/*",
+    "pypi:acme-*",
+    "maven:com.acme:*",
+    "go:example.com/acme/*",
+    "gem:acme_*",
+];
+const PACKAGES: [&str; 7] = [
+    "anvils",
+    "image:web/api",
+    "npm:@acme/kit",
+    "pypi:acme-kit",
+    "maven:com.acme:kit",
+    "go:example.com/acme/kit",
+    "gem:acme_kit",
+];
+const WAY_OUT: &str = "see `cratekeeper usage --team web`, or ask an administrator";
+
+async fn run(cluster: &Cluster, line: &str) -> String {
+    cluster.command(&Vec::from_iter(line.split(' '))).await
+}
+
+/// Returns a member of the team `web`, which has a namespace in each format.
+async fn member(cluster: &Cluster) -> Client {
+    let alice = publisher(&cluster.admin(), "alice").await;
+    run(cluster, "team create web").await;
+    run(cluster, "team add web alice").await;
+    for pattern in NAMESPACES {
+        run(cluster, &format!("namespace claim {pattern} --team web")).await;
+    }
+    alice
+}
+
+#[track_caller]
+fn is_refused(answer: &Answer) {
+    let text = answer.text();
+    assert!(
+        answer.status == 403 && text.contains(WAY_OUT),
+        "{} {text}",
+        answer.status
+    );
+}
+
+async fn usage(cluster: &Cluster) -> u64 {
+    let answer = cluster.admin().get("/api/v1/usage?team=web").await;
+    answer.expect_ok("usage").json()["total"]["bytes"]
+        .as_u64()
+        .expect("a number")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn quotas_name_the_way_out() {
+    let cluster = serving_everything().start().await;
+    let programs = ["npm", "twine", "uv", "mvn", "gem"];
+    let Some(network) = ClientNetwork::new(&cluster.scratch, "quotas", &programs).await else {
+        return;
+    };
+    let alice = member(&cluster).await;
+    published(&alice, "npm:@acme/first", "1.0.0").await;
+    run(&cluster, "team quota web 10B").await;
+    let before = usage(&cluster).await;
+
+    let plugins = MavenRepository::start(&[installed_plugins()]).await;
+    let connected = network.with(&cluster.public_url).with(&plugins.url());
+    let user = connected
+        .user("alice")
+        .with("URL", &cluster.public_url)
+        .with("TOKEN", alice.token());
+    let commands = prepare_clients(&user, &cluster.public_url, &plugins.url());
+    let refusals = commands
+        .iter()
+        .map(|it| user.refused(it, &["team:web uses", "--team"]));
+    tokio::join!(
+        join_all(refusals),
+        cargo_is_refused(&cluster, &alice),
+        images_are_refused(&cluster, &alice)
+    );
+    assert_eq!(usage(&cluster).await, before);
+}
+
+/// Returns the commands with which each client publishes a new package.
+fn prepare_clients(user: &PackageUser, url: &str, plugins: &str) -> [&'static str; 5] {
+    let address = url.trim_start_matches("http:");
+    user.write(
+        ".npmrc",
+        format!("registry={url}/npm/\n{address}/npm/:_authToken=${{TOKEN}}\n"),
+    );
+    user.write(
+        "npm/package.json",
+        r#"{"name": "@acme/kit", "version": "1.0.0"}"#,
+    );
+
+    let wheel = Wheel::new("acme-kit", "1.0.0");
+    user.write(&format!("dist/{}", wheel.file_name()), wheel.bytes());
+
+    user.write("gem/kit.gemspec", "Gem::Specification.new { |it| it.name = 'acme_kit'; it.version = '1.0.0'; it.summary = 'Kit'; it.authors = ['Alice'] }");
+
+    user.write(
+        "maven/settings.xml",
+        format!(
+            "<settings><servers><server><id>ours</id><username>alice</username><password>${{env.TOKEN}}</password></server></servers>\
+             <mirrors><mirror><id>plugins</id><url>{plugins}</url><mirrorOf>*</mirrorOf></mirror></mirrors></settings>"
+        ),
+    );
+    user.write(
+        "maven/pom.xml",
+        format!(
+            "<project><modelVersion>4.0.0</modelVersion><groupId>com.acme</groupId><artifactId>kit</artifactId><version>1.0.0</version><packaging>pom</packaging>\
+             <distributionManagement><repository><id>ours</id><url>{url}/maven/</url></repository></distributionManagement></project>"
+        ),
+    );
+    [
+        "cd npm; npm publish",
+        "twine upload --non-interactive --disable-progress-bar --repository-url $URL/pypi/ -u alice -p $TOKEN dist/*.whl",
+        "uv publish --publish-url $URL/pypi/ -u alice -p $TOKEN dist/*.whl",
+        "cd gem; gem build kit.gemspec --output new.gem; GEM_HOST_API_KEY=$TOKEN gem push --host $URL/gems new.gem",
+        "cd maven; JAVA_TOOL_OPTIONS=\"-Duser.home=$HOME -XX:TieredStopAtLevel=1\" mvn --batch-mode --quiet --settings settings.xml deploy",
+    ]
+}
+
+async fn cargo_is_refused(cluster: &Cluster, alice: &Client) {
+    let cargo = Cargo::new(&cluster.scratch, "alice", &cluster.index(), alice.token());
+    let library = cargo.library("anvils", "1.0.0", "");
+    let arguments = [
+        "publish",
+        "--registry",
+        "mine",
+        "--no-verify",
+        "--allow-dirty",
+    ];
+    cargo.refused(&library, &arguments).await.says(&[WAY_OUT]);
+}
+
+async fn images_are_refused(cluster: &Cluster, alice: &Client) {
+    let layout = cluster.scratch.path().join("layout");
+    fs::create_dir_all(&layout).expect("it is writable");
+    small_index(1).write_layout(&layout, "all");
+    let host = cluster.public_url.trim_start_matches("http://");
+    for program in &PROGRAMS {
+        if let Some(path) = program.path() {
+            let user = program.user(&path, &cluster.scratch, "alice", host);
+            user.login("alice", alice.token()).await;
+            failed(
+                program.name,
+                &user.push(&layout, "web/api:1").await,
+                WAY_OUT,
+            );
+        }
+    }
+}
+
+async fn put_maven(client: &Client, path: &str) -> Answer {
+    let address = format!("/maven/com/acme/kit/{path}");
+    client
+        .send(Method::PUT, &address, Some(Bytes::from_static(b"text")))
+        .await
+}
+
+/// Returns the status of a request whose body ends only with this beginning.
+async fn status_before_the_end(
+    cluster: &Cluster,
+    client: &Client,
+    path: &str,
+    beginning: &str,
+) -> String {
+    let host = cluster.public_url.trim_start_matches("http://");
+    let mut stream = TcpStream::connect(host).await.expect("it listens");
+    let request = format!(
+        "PUT {path} HTTP/1.1\r\nhost: {host}\r\nauthorization: Bearer {}\r\ncontent-length: 99999\r\n\r\n{beginning}",
+        client.token()
+    );
+    stream
+        .write_all(request.as_bytes())
+        .await
+        .expect("it reads");
+    let mut status = [0; 12];
+    stream.read_exact(&mut status).await.expect("it answers");
+    String::from_utf8_lossy(&status).into_owned()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_quota_accepts_only_the_rest_of_a_version_and_only_for_an_hour() {
+    let receiver = WebhookReceiver::start().await;
+    let setup = serving_everything().set("webhook.ci", receiver.settings());
+    let Some(mut calendar) = Calendar::start(setup).await else {
+        return;
+    };
+    let cluster = &calendar.cluster;
+    let (alice, bob) = (member(cluster).await, calendar.publisher("bob").await);
+    for package in PACKAGES {
+        published(&alice, package, "1.0.0").await;
+    }
+    assert_eq!(
+        put_maven(&alice, "2-SNAPSHOT/kit-2-20260101.101500-1.txt")
+            .await
+            .status,
+        201
+    );
+    let (shop, begun) = (alice.image("web/shop"), small_index(10));
+    shop.push_blob(&small_image(10).blobs[0])
+        .await
+        .expect("a layer");
+    alice
+        .image("web/slow")
+        .push_blob(&"first".into())
+        .await
+        .expect("a layer");
+    levels_are_reported_once(cluster, &receiver).await;
+
+    new_uploads_fail(cluster, &alice, &bob).await;
+    for package in PACKAGES.into_iter().filter(|it| !it.starts_with("image:")) {
+        published(&alice, package, "1.0.0").await;
+    }
+    let (api, platform) = (alice.image("web/api"), small_image(1));
+    assert_eq!(api.push_manifest("latest", &platform).await.status, 201);
+
+    calendar.advance_and_share(Duration::minutes(40)).await;
+    let wheel = |tag| Wheel::new("acme-kit", "1.0.0").tag(tag);
+    alice
+        .publish_wheel(&wheel("py2-none-any"))
+        .await
+        .expect_ok("a second wheel");
+    assert_eq!(put_maven(&alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
+    assert_eq!(
+        put_maven(&alice, "2-SNAPSHOT/kit-2-20260101.101500-1.csv")
+            .await
+            .status,
+        201
+    );
+    is_refused(&put_maven(&alice, "2-SNAPSHOT/kit-2-20260101.105500-2.txt").await);
+    store(&alice, "anvils/1.0.0", documentation(&[]))
+        .await
+        .expect_ok("documentation");
+    assert_eq!(
+        api.push_manifest("all", &ImageContent::index(vec![platform]))
+            .await
+            .status,
+        201
+    );
+    shop.push("1", &begun).await;
+    is_refused(&publish(&alice, "image:web/shop", "2").await);
+    alice
+        .image("web/slow")
+        .push_blob(&"second".into())
+        .await
+        .expect("another layer");
+
+    calendar.advance_and_share(Duration::minutes(40)).await;
+    is_refused(&alice.publish_wheel(&wheel("py38-none-any")).await);
+    is_refused(&put_maven(&alice, "1.0.0/kit-1.0.0.csv").await);
+    is_refused(
+        &store(
+            &alice,
+            "anvils/1.0.0",
+            documentation(&[("anvils/news.html", "new")]),
+        )
+        .await,
+    );
+    is_refused(&publish(&alice, "image:web/slow", "1").await);
+    assert_eq!(put_maven(&alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
+
+    assert_eq!(
+        run(&calendar.cluster, "team quota web none").await.trim(),
+        "team:web has no quota"
+    );
+    published(&alice, "npm:@acme/kit", "2.0.0").await;
+    assert_eq!(warnings(&receiver), ["warning", "full"]);
+}
+
+fn warnings(receiver: &WebhookReceiver) -> Vec<Value> {
+    let messages = receiver
+        .accepted()
+        .into_iter()
+        .filter(|it| it["type"] == "quota.warning");
+    messages.map(|it| it["data"]["level"].clone()).collect()
+}
+
+/// Leaves the quota full.
+async fn levels_are_reported_once(cluster: &Cluster, receiver: &WebhookReceiver) {
+    let used = usage(cluster).await;
+    for (count, quota) in [(1, used * 10 / 9), (2, used)] {
+        run(cluster, &format!("team quota web {quota}B")).await;
+        wait_until("a warning", async || warnings(receiver).len() == count).await;
+    }
+    assert!(
+        run(cluster, "team quota web")
+            .await
+            .contains("has a quota of")
+    );
+    assert!(run(cluster, "team list").await.contains(" KiB"));
+}
+
+async fn new_uploads_fail(cluster: &Cluster, alice: &Client, bob: &Client) {
+    for package in PACKAGES {
+        is_refused(&publish(alice, package, "1.1.0").await);
+        is_refused(&publish(alice, &format!("{package}2"), "1.0.0").await);
+        let to_stranger = publish(bob, package, "1.1.0").await;
+        assert!(
+            to_stranger.status == 403 && !to_stranger.text().contains(WAY_OUT),
+            "{package}: {}",
+            to_stranger.text()
+        );
+    }
+    published(bob, "ballast", "1.0.0").await;
+
+    let npm = r#"{"versions": {"1.1.0": {}}, "_attachments": {"kit-1.1.0.tgz": {"data": "AAAAAAAA"#;
+    for (path, beginning) in [
+        ("/npm/@acme%2fkit", npm),
+        ("/maven/com/acme/kit/1.1.0/kit-1.1.0.jar", ""),
+        ("/go/example.com/acme/kit/@v/v1.1.0.zip", ""),
+    ] {
+        let status = status_before_the_end(cluster, alice, path, beginning).await;
+        assert_eq!(status, "HTTP/1.1 403", "{path}");
+    }
+}
