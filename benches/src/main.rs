@@ -30,6 +30,7 @@ mod recall;
 mod report;
 mod rules;
 mod search;
+mod storage;
 mod transfers;
 mod writes;
 
@@ -84,6 +85,8 @@ enum Part {
     Bucket,
     /// Downloads and searches of packages with very many versions.
     Growth,
+    /// Usage and daily runs of retention with a million versions.
+    Storage,
     /// Pushes and pulls of container images.
     Images,
     /// Pulls of public images through the mirror.
@@ -212,6 +215,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Hits => hits::measure(effort).await,
         Part::Bucket => bucket::measure(effort).await,
         Part::Growth => growth::measure(effort).await,
+        Part::Storage => storage::measure(effort).await,
         Part::Images => images::measure(effort).await,
         Part::Pulls => images::cache::measure(effort).await,
         Part::Packages => packages::measure(effort).await,

@@ -3,6 +3,7 @@
 //! founds its cluster.
 
 mod artifacts;
+pub mod backlog;
 pub mod company;
 pub mod past;
 

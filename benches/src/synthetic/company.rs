@@ -247,7 +247,7 @@ fn client_name(client: usize) -> String {
     }
 }
 
-fn random<const BYTES: usize>(rng: &mut Rng) -> [u8; BYTES] {
+pub(super) fn random<const BYTES: usize>(rng: &mut Rng) -> [u8; BYTES] {
     let mut bytes = [0; BYTES];
     rng.fill(&mut bytes);
     bytes

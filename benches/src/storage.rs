@@ -1,0 +1,233 @@
+//! Measures `usage` and two daily runs of retention in a registry with a million versions. libfaketime lets the node live through the days before.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::ensure;
+use serde_json::Value;
+use time::{Date, OffsetDateTime};
+
+use super::Effort;
+use super::load::{percentile, read_paced};
+use super::node::{Nodes, Setup};
+use super::process::output;
+use super::report::{Demand, Row};
+use cratekeeper_bench::synthetic::backlog::{Backlog, DOWNLOAD, NEWEST_DAYS_AGO, RULES, VERSIONS};
+use cratekeeper_bench::synthetic::token;
+
+/// A reader downloads a file at this interval.
+const PAUSE: Duration = Duration::from_millis(5);
+const ROUND: Duration = Duration::from_secs(1);
+const WAIT_MAX: Duration = Duration::from_secs(900);
+/// The node records downloads for 90 days, and must have added them to its last uses by then.
+const STEP_DAYS: i64 = 50;
+
+struct Registry<'a> {
+    backlog: Backlog<'a>,
+    nodes: Nodes,
+    /// The script that starts the node.
+    launcher: &'a Path,
+    binary: &'a Path,
+    days_ago: i64,
+}
+
+pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
+    let packages = match (effort.is_tiny, effort.is_quick) {
+        (true, _) => 50,
+        (false, true) => 1_000,
+        (false, false) => 10_000,
+    };
+    let directory = tempfile::tempdir()?;
+    let [backup, home, launcher, rules] =
+        ["backup", "nodes", "launcher", "rules.toml"].map(|it| directory.path().join(it));
+    let backlog = Backlog {
+        packages,
+        store: &home.join("tarballs"),
+        today: OffsetDateTime::now_utc().date(),
+    };
+    backlog.write_history(&backup)?;
+
+    let days_ago = NEWEST_DAYS_AGO - 1;
+    write_launcher(&launcher, &effort.cratekeeper, days_ago)?;
+    let setup = Setup {
+        nodes: 1,
+        backup: Some(&backup),
+        formats: &["npm", "maven", "image"],
+        ..Setup::default()
+    };
+    let mut registry = Registry {
+        nodes: Nodes::start(&launcher, &home, &setup).await?,
+        backlog,
+        launcher: &launcher,
+        binary: &effort.cratekeeper,
+        days_ago,
+    };
+
+    registry.go_to(STEP_DAYS).await?;
+    registry.release_downloads()?;
+    registry.wait_for_last_uses().await?;
+    std::fs::write(&rules, RULES)?;
+    output(registry.command(&["retention", "apply"]).arg(&rules))?;
+
+    let size = format!("{packages} packages with {} versions", packages * VERSIONS);
+    let mut rows = Vec::new();
+    for (days_ago, what) in [(1, "the first daily run"), (0, "the next daily run")] {
+        registry.go_to(days_ago).await?;
+        rows.extend(registry.daily_run(&format!("{what}, {size}")).await?);
+    }
+    rows.push(registry.usage(&size)?);
+    Ok(rows)
+}
+
+fn write_launcher(path: &Path, binary: &Path, days_ago: i64) -> anyhow::Result<()> {
+    let clock = match days_ago {
+        0 => String::new(),
+        _ => format!(
+            "export LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1' FAKETIME=-{days_ago}d FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0\n"
+        ),
+    };
+    let script = format!("#!/bin/sh\n{clock}exec '{}' \"$@\"\n", binary.display());
+    std::fs::write(path, script)?;
+    Ok(std::fs::set_permissions(
+        path,
+        PermissionsExt::from_mode(0o755),
+    )?)
+}
+
+impl Registry<'_> {
+    fn day(&self, days_ago: i64) -> Date {
+        self.backlog.today - time::Duration::days(days_ago)
+    }
+
+    /// Starts the node on a later day. It cannot read the downloads of that day yet, so no run begins while it is busy with its start.
+    async fn go_to(&mut self, days_ago: i64) -> anyhow::Result<()> {
+        self.nodes.nodes[0].stop()?;
+        std::fs::create_dir_all(self.backlog.store.join("downloads"))?;
+        for between in days_ago..=self.days_ago {
+            self.backlog.write_downloads(self.day(between))?;
+        }
+        let record = self.backlog.record(self.day(days_ago));
+        std::fs::remove_file(&record)?;
+        std::fs::create_dir(&record)?;
+
+        self.days_ago = days_ago;
+        write_launcher(self.launcher, self.binary, days_ago)?;
+        let node = &mut self.nodes.nodes[0];
+        node.start()?;
+        node.ready().await?;
+        node.process()?.idle_within(WAIT_MAX).await
+    }
+
+    fn release_downloads(&self) -> anyhow::Result<()> {
+        let record = self.backlog.record(self.day(self.days_ago));
+        Ok(std::fs::remove_dir(record)?)
+    }
+
+    async fn wait_for_last_uses(&self) -> anyhow::Result<()> {
+        let began = Instant::now();
+        while !self.backlog.store.join("downloads/last-uses").exists() {
+            ensure!(began.elapsed() < WAIT_MAX, "the node stores no last uses");
+            tokio::time::sleep(ROUND).await;
+        }
+        Ok(())
+    }
+
+    /// The processor time includes the downloads.
+    async fn daily_run(&self, what: &str) -> anyhow::Result<Vec<Row>> {
+        let process = self.nodes.nodes[0].process()?;
+        let mut without = Vec::new();
+        for _ in 0..5 {
+            without.extend(self.download().await?);
+        }
+
+        let (before, memory) = (process.processor_time()?, process.reset_peak_memory()?);
+        self.release_downloads()?;
+        let (began, mut during) = (Instant::now(), Vec::new());
+        while !self.backlog.record(self.day(self.days_ago)).exists() {
+            ensure!(began.elapsed() < WAIT_MAX, "the node shares no downloads");
+            tokio::time::sleep(PAUSE).await;
+        }
+        let removed = loop {
+            ensure!(began.elapsed() < WAIT_MAX, "the run does not end");
+            during.extend(self.download().await?);
+            if let Some(removed) = self.removed_today().await? {
+                break removed;
+            }
+        };
+        ensure!(removed > 0, "the run has removed nothing");
+        let seconds = process
+            .processor_time()?
+            .saturating_sub(before)
+            .as_secs_f64();
+        let growth = (process.memory()?.1 - memory) / f64::from(1 << 20);
+
+        process.idle_within(WAIT_MAX).await?;
+        for _ in 0..5 {
+            without.extend(self.download().await?);
+        }
+        let latency = |percent, demand| {
+            let both = [&during, &without].map(|it| percentile(it.clone(), percent));
+            let title = format!("{percent} % of downloads during {what}");
+            Row::paired(title, "ms", "without it", &[both.into()], demand)
+        };
+        let title = format!("processor time of {what}, {removed} removals");
+        Ok(vec![
+            Row::alone(title, " s", &[seconds], Demand::AtMost(60.0)),
+            Row::alone(
+                format!("memory for {what}"),
+                " MiB",
+                &[growth],
+                Demand::AtMost(200.0),
+            ),
+            latency(50, Demand::AtMost(1.1)),
+            latency(99, Demand::Nothing),
+        ])
+    }
+
+    async fn download(&self) -> anyhow::Result<Vec<Duration>> {
+        let (reader, paths) = (self.nodes.client(0).await?, vec![DOWNLOAD.to_owned()]);
+        read_paced(vec![reader], Arc::new(paths), PAUSE, ROUND).await
+    }
+
+    /// Returns `None` until the run of the node's day is completed.
+    async fn removed_today(&self) -> anyhow::Result<Option<u64>> {
+        let answer = self.nodes.client(0).await?.get("/api/v1/retention").await?;
+        let run = &serde_json::from_slice::<Value>(&answer)?["last_run"];
+        let today = self.day(self.days_ago).to_string();
+        let is_today = run["completed_at"]
+            .as_str()
+            .is_some_and(|at| at.starts_with(&today));
+        Ok(run["removed"].as_u64().filter(|_| is_today))
+    }
+
+    fn usage(&self, size: &str) -> anyhow::Result<Row> {
+        let mut seconds = Vec::new();
+        for _ in 0..5 {
+            let began = Instant::now();
+            let answer: Value =
+                serde_json::from_str(&output(&mut self.command(&["usage", "--json"]))?)?;
+            seconds.push(began.elapsed().as_secs_f64());
+            let count = &answer["package_count"];
+            ensure!(
+                *count == self.backlog.packages,
+                "`usage` knows {count} packages"
+            );
+        }
+        let title = format!("`cratekeeper usage`, {size}");
+        Ok(Row::alone(title, " s", &seconds, Demand::AtMost(1.0)))
+    }
+
+    fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new(self.binary);
+        command.args(arguments).env_clear();
+        command.env(
+            "CRATEKEEPER_SERVER",
+            format!("http://{}", self.nodes.nodes[0].http),
+        );
+        command.env("CRATEKEEPER_TOKEN", token().as_str());
+        command
+    }
+}
