@@ -51,7 +51,7 @@ pub use package::PackageDownloads;
 use parking_lot::Mutex;
 pub use record::Count;
 use record::{Content, Counts, WriteTimes};
-use schedule::{Schedule, TICK};
+use schedule::{SHARE_INTERVAL, Schedule, TICK};
 pub use stored_uses::ExistingReleases;
 use stored_uses::StoredUses;
 use sums::Sums;
@@ -519,7 +519,6 @@ mod tests {
     use super::known::{CURRENT_FOR, KNOWN_BYTES_MAX};
     use super::last_uses::Recording;
     use super::record::PackedCounts;
-    use super::schedule::SHARE_INTERVAL;
     use super::*;
 
     const NOON: OffsetDateTime = datetime!(2026-11-21 12:00 UTC);
