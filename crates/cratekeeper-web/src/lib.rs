@@ -122,6 +122,14 @@ pub fn routes() -> Router<Arc<App>> {
             get(public_package::diff::show),
         )
         .route("/packages/{*id}", get(package::show).post(package::change))
+        .merge(admin_routes())
+        .merge(krate::routes())
+        .merge(mirrors::routes())
+        .layer(Extension(Arc::new(Administrators::default())))
+}
+
+fn admin_routes() -> Router<Arc<App>> {
+    Router::new()
         .route("/admin/cluster", get(admin::cluster::cluster))
         .route(
             "/admin/problems",
@@ -153,9 +161,6 @@ pub fn routes() -> Router<Arc<App>> {
             "/admin/webhooks",
             get(admin::webhooks::list).post(admin::webhooks::change),
         )
-        .merge(krate::routes())
-        .merge(mirrors::routes())
-        .layer(Extension(Arc::new(Administrators::default())))
 }
 
 /// Answers requests that match no route, with a page if a browser asks.
