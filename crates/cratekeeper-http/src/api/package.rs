@@ -41,6 +41,15 @@ pub(crate) struct VersionParameter {
     version: String,
 }
 
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+#[expect(dead_code, reason = "only its description is used")]
+pub(crate) struct ReleaseParameter {
+    /// Version, or the tag or digest of an image.
+    #[param(example = "1.4.0")]
+    version: String,
+}
+
 impl PackageParameter {
     /// Returns the ID in the query.
     pub(crate) fn read(uri: &Uri) -> Result<PackageId, ApiError> {

@@ -11,24 +11,14 @@ use cratekeeper_services::app::App;
 use cratekeeper_services::retention::{RestorePlan, find_release, restore_dependencies};
 use futures::future::BoxFuture;
 use http::Uri;
-use utoipa::IntoParams;
 
-use crate::api::package::PackageParameter;
+use crate::api::package::{PackageParameter, ReleaseParameter};
 use crate::error::ApiError;
 use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::lookup::{catch_up, package_parts};
 use crate::request::query::parameter;
 use crate::request::read_blocking::read_blocking;
-
-#[derive(IntoParams)]
-#[into_params(parameter_in = Query)]
-#[expect(dead_code, reason = "only its description is used")]
-struct ReleaseParameter {
-    /// Version, or the tag or digest of an image.
-    #[param(example = "1.4.0")]
-    version: String,
-}
 
 /// Keep a release, whatever the retention rules say.
 ///
