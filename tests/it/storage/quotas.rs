@@ -241,7 +241,6 @@ async fn a_full_quota_accepts_only_the_rest_of_a_version_and_only_for_an_hour() 
     assert_eq!(api.push_manifest("latest", &platform).await.status, 201);
 
     calendar.advance_and_share(Duration::minutes(40)).await;
-    let wheel = |tag| Wheel::new("acme-kit", "1.0.0").tag(tag);
     alice
         .publish_wheel(&wheel("py2-none-any"))
         .await
@@ -272,18 +271,7 @@ async fn a_full_quota_accepts_only_the_rest_of_a_version_and_only_for_an_hour() 
         .expect("another layer");
 
     calendar.advance_and_share(Duration::minutes(40)).await;
-    is_refused(&alice.publish_wheel(&wheel("py38-none-any")).await);
-    is_refused(&put_maven(&alice, "1.0.0/kit-1.0.0.csv").await);
-    is_refused(
-        &store(
-            &alice,
-            "anvils/1.0.0",
-            documentation(&[("anvils/news.html", "new")]),
-        )
-        .await,
-    );
-    is_refused(&publish(&alice, "image:web/slow", "1").await);
-    assert_eq!(put_maven(&alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
+    only_repetitions_work(&alice).await;
 
     assert_eq!(
         run(&calendar.cluster, "team quota web none").await.trim(),
@@ -291,6 +279,26 @@ async fn a_full_quota_accepts_only_the_rest_of_a_version_and_only_for_an_hour() 
     );
     published(&alice, "npm:@acme/kit", "2.0.0").await;
     assert_eq!(warnings(&receiver), ["warning", "full"]);
+}
+
+fn wheel(tag: &str) -> Wheel {
+    Wheel::new("acme-kit", "1.0.0").tag(tag)
+}
+
+/// The last files are younger than an hour, but the first ones are not.
+async fn only_repetitions_work(alice: &Client) {
+    is_refused(&alice.publish_wheel(&wheel("py38-none-any")).await);
+    is_refused(&put_maven(alice, "1.0.0/kit-1.0.0.csv").await);
+    is_refused(
+        &store(
+            alice,
+            "anvils/1.0.0",
+            documentation(&[("anvils/news.html", "new")]),
+        )
+        .await,
+    );
+    is_refused(&publish(alice, "image:web/slow", "1").await);
+    assert_eq!(put_maven(alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
 }
 
 fn warnings(receiver: &WebhookReceiver) -> Vec<Value> {
