@@ -232,7 +232,8 @@ async fn usage_equals_the_store_after_an_upgrade() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn packages_count_for_their_teams_and_only_for_those_who_may_read_them() {
-    let cluster = serving_everything().start().await;
+    let setup = serving_everything().set("registry.read_access", "authenticated");
+    let cluster = setup.start().await;
     let admin = cluster.admin();
     let (alice, bob) = (admin.publisher("alice").await, admin.publisher("bob").await);
     let run = async |line: &str| cluster.command(&Vec::from_iter(line.split(' '))).await;
