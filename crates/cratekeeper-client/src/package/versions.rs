@@ -72,7 +72,11 @@ fn state(version: &PackageVersion, tags: &BTreeMap<String, String>) -> String {
     let tags = tags.iter();
     let tags = tags.filter(|(_, tagged)| **tagged == version.version);
     let tags = tags.map(|(tag, _)| tag.clone());
-    let mut words = vec![version.state.clone()];
+    // The message about a removal by a rule begins with the state.
+    let is_repeated = version
+        .message
+        .starts_with(&format!("{} by ", version.state));
+    let mut words = Vec::from_iter((!is_repeated).then(|| version.state.clone()));
     words.extend(tags);
     words.extend((!version.message.is_empty()).then(|| version.message.clone()));
     let removal = version.removed_by_rule.iter();
