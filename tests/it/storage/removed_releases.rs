@@ -28,6 +28,7 @@ async fn removed_releases_are_explained_and_followed() {
     let mut filtered = only_npm.settings();
     filtered.insert("packages".to_owned(), vec!["npm:*"].into());
     let setup = Setup::nodes(1)
+        .set("registry.read_access", "authenticated")
         .set("webhook.everything", everything.settings())
         .set("webhook.npm", filtered);
     let Some(mut calendar) = Calendar::start(setup).await else {
@@ -75,11 +76,12 @@ async fn publish_all(alice: &Client) {
     let image = alice.image("shop/api");
     for number in 1..=3 {
         let index = small_index(number * 10);
-        image.push(&format!("git-{number}"), &index).await;
+        // A second push would count as a pull.
+        let tags = format!("git-{number}?tag=git-{number}-again");
+        image.push(&tags, &index).await;
         let signed = signature(&index);
         image.push(&signed.digest(), &signed).await;
     }
-    image.push("git-2-again", &small_index(20)).await;
     image.push("git-4", &small_image(40)).await;
 }
 
@@ -246,6 +248,10 @@ async fn a_removal_by_hand_is_final(calendar: &Calendar) {
             .await;
     }
 
+    assert_eq!(
+        calendar.versions(IMAGE).await,
+        ["git-3", "git-3-again", "git-4"]
+    );
     let path = format!("/api/v1/package?id={IMAGE}&removed=true");
     let left = cluster.admin().get(&path).await.expect_ok(&path).text();
     for gone in index.parts.iter().chain([&index, &signature(&index)]) {
