@@ -3,9 +3,9 @@
 use cratekeeper_wire::pb::event::{PackageFile, StoredArchive, StoredDocs};
 use cratekeeper_wire::pb::peer::{LogId, SnapshotFile, SnapshotManifest, StoredMembership};
 use cratekeeper_wire::pb::state::{
-    CrateRow, DistTag, Head, ImageBlobRow, ImageManifestRow, ImageTagOrderRow, ImageTagRow,
-    PackageFileRow, PackageReleaseRow, PackageRow, PackageVersionRow, SnapshotBuild, TokenRow,
-    VersionRow,
+    CrateRow, DistTag, Head, ImageBlobRow, ImageManifestRow, ImageRetiredRow, ImageTagOrderRow,
+    ImageTagRow, KeepRow, PackageFileRow, PackageReleaseRow, PackageRow, PackageVersionRow,
+    RetirementRow, SnapshotBuild, TokenRow, VersionRow,
 };
 use prost::Message;
 
@@ -196,6 +196,38 @@ fn the_encoding_of_rows_of_packages_never_changes() {
         ..PackageFileRow::default()
     };
     check("package-file", &file);
+}
+
+#[test]
+fn the_encoding_of_rows_of_retention_never_changes() {
+    let retirement = RetirementRow {
+        rule: "old".to_owned(),
+        retired_at_ms: 1_000,
+        restorable_until_ms: 2_000,
+        mark: 2,
+        message: "leaks".to_owned(),
+    };
+    let release = PackageReleaseRow {
+        retirement: Some(retirement.clone()),
+        expired: Some(retirement.clone()),
+        restored_at_ms: Some(500),
+        ..PackageReleaseRow::default()
+    };
+    check("package-release-retired", &release);
+    let manifest = ImageRetiredRow {
+        object: vec![2; 16].into(),
+        sequence: 300,
+        retirement: Some(retirement),
+        tags: vec!["git-1".to_owned()],
+        missing: vec![vec![1; 32].into()],
+    };
+    check("image-retired", &manifest);
+    let keep = KeepRow {
+        reason: "in use".to_owned(),
+        kept_at_ms: 1_000,
+        kept_by: "alice".to_owned(),
+    };
+    check("package-keep", &keep);
 }
 
 #[test]
