@@ -7,6 +7,7 @@
 //! [`PackageDownloads`] says so, because no one may take an image for unused because of that.
 //!
 //! Only what a node has counted since its last write is lost if it crashes. This is usually less than a minute.
+//! While it cannot write, it keeps the uses on its disk (`unshared.rs`).
 
 #![forbid(unsafe_code)]
 
@@ -23,10 +24,12 @@ mod schedule;
 mod stored_uses;
 mod sums;
 mod totals;
+mod unshared;
 mod use_table;
 mod uses;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,7 +45,7 @@ use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Feature, Login, PackageId};
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
-use futures::future::{join, try_join_all};
+use futures::future::{join3, try_join_all};
 pub use known::milliseconds;
 use known::{DAYS, KnownRecords, Nodes, Record, day_number, time_of};
 pub use last_uses::{LastUses, UnknownUses, UseGap};
@@ -83,6 +86,7 @@ pub struct Downloads {
     sums: Mutex<Sums>,
     /// The time of the cluster, and when this node has last learned it.
     clock: Mutex<Option<(OffsetDateTime, Instant)>>,
+    unshared_file: Option<PathBuf>,
 }
 
 /// What this node has counted.
@@ -114,6 +118,7 @@ impl Downloads {
             known: Mutex::default(),
             sums: Mutex::new(Sums::unknown()),
             clock: Mutex::default(),
+            unshared_file: None,
         }
     }
 
@@ -229,7 +234,7 @@ impl Downloads {
                 sleep(TICK).await;
             }
         };
-        join(learning, self.share_when_due(cluster)).await;
+        join3(learning, self.share_when_due(cluster), self.keep_saving()).await;
     }
 
     async fn share_when_due(&self, cluster: &Cluster) {
@@ -423,10 +428,14 @@ impl Downloads {
         let reading = spawn_blocking(move || {
             // What a corrupt record contained is lost, probably for this day.
             let content = Content::unpack(&object.bytes).unwrap_or_else(|| Content::new(day, true));
-            let stored = (content.day == day).then_some(content);
-            (stored, Some(object.stamp))
+            (content, object.stamp)
         });
-        Ok(reading.await?)
+        let (content, stamp) = reading.await?;
+        if day < content.day {
+            // The clocks were ahead, and nothing else would read these uses.
+            self.own.lock().waiting.add_uses(&content.counts);
+        }
+        Ok(((content.day == day).then_some(content), Some(stamp)))
     }
 }
 
@@ -974,6 +983,35 @@ mod tests {
             node.lead(NOON + day * DAY).await;
         }
         assert_eq!(node.last_use(NOON + 11 * DAY).await, (Some(7), 9));
+    }
+
+    #[tokio::test]
+    async fn a_use_outlives_clocks_that_are_ahead_for_an_hour() {
+        let (_store, [node]) = cluster();
+        for day in 0..5 {
+            node.lead(NOON + day * DAY).await;
+        }
+        node.pull();
+        node.lead(NOON + 369 * DAY).await;
+
+        let (restarted, now) = (node.restarted(), NOON + 4 * DAY);
+        restarted.lead(now).await;
+        assert_eq!(restarted.last_use(now).await, (Some(4), 0));
+    }
+
+    #[tokio::test]
+    async fn unshared_uses_outlive_a_restart() {
+        let (_store, [mut node]) = cluster();
+        let (records, data) = (node.downloads.records.clone(), tempfile::tempdir().unwrap());
+        node.downloads = Downloads::resume(records.clone(), data.path());
+        node.pull();
+        node.downloads.save_unshared().await;
+
+        node.downloads = Downloads::resume(records, data.path());
+        node.lead(NOON).await;
+        assert_eq!(node.last_use(NOON).await, (Some(0), 0));
+        node.downloads.save_unshared().await;
+        assert_eq!(std::fs::read_dir(data.path()).unwrap().count(), 0);
     }
 
     #[tokio::test]

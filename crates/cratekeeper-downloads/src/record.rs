@@ -129,6 +129,15 @@ impl Counts {
         self.lacks_some |= others.lacks_some;
     }
 
+    /// Adds the versions of others without their numbers and accounts, so repeating it changes nothing.
+    pub(super) fn add_uses(&mut self, others: &Counts) {
+        for (package, version, _) in others.iter() {
+            if !package.contains(BY) {
+                self.add(package, version, Count::default());
+            }
+        }
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.packages.is_empty() && !self.lacks_some
     }

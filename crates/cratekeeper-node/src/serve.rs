@@ -254,6 +254,7 @@ impl Node {
         };
         self.public.stop(finish).await;
         Box::pin(record_last_uses(&self.app)).await;
+        Box::pin(self.app.downloads.save_unshared()).await;
         (self.app.downloaded_by.pause(&self.cluster, &self.data_dir)).await;
         if handover == Handover::Lead {
             let deadline = Instant::now() + SECOND_TRANSFER_TIMEOUT;
@@ -327,7 +328,10 @@ fn new_app(
     yielding_cache: Option<DiskCache>,
 ) -> Arc<App> {
     let http = settings.http.clone();
-    let downloads = Arc::new(Downloads::new(store.download_records()));
+    let downloads = Arc::new(Downloads::resume(
+        store.download_records(),
+        &settings.data_dir,
+    ));
     downloads.answer_nodes(cluster);
     let downloaded_by = Arc::new(DownloadedBy::resume(
         store.downloader_records(),
