@@ -6,7 +6,7 @@ use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::NOTICE_DAYS;
 use cratekeeper_domain::{Storage, day_of, utc_date};
 use cratekeeper_downloads::UseGap;
-use cratekeeper_formats::retention::date;
+use cratekeeper_formats::retention::{date, first_day_unused};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
@@ -51,7 +51,7 @@ pub fn obstacles(app: &Arc<App>) -> BoxFuture<'_, Result<Vec<Obstacle>, ReadErro
             reason,
             until: None,
         });
-        let ending = waits(&storage, known_since, gap).into_iter();
+        let ending = waits(&storage, known_since, gap, today).into_iter();
         Ok(endless
             .chain(ending.filter(|it| Some(today) < it.until))
             .collect())
@@ -70,13 +70,25 @@ fn overdue_run(storage: &Storage, known_since: u32, today: u32) -> Option<String
 }
 
 /// Returns the obstacles that end automatically, also if they have ended.
-fn waits(storage: &Storage, known_since: u32, gap: UseGap) -> Vec<Obstacle> {
+fn waits(storage: &Storage, known_since: u32, gap: UseGap, today: u32) -> Vec<Obstacle> {
     let mut found = Vec::new();
-    if let Some(unused_days) = storage.rules().rules.iter().map(|it| it.unused_days).min() {
+    let rules = &storage.rules().rules;
+    let waiting = Vec::from_iter(
+        rules
+            .iter()
+            .filter(|it| today < first_day_unused(known_since, it)),
+    );
+    if let Some(next) = waiting.iter().min_by_key(|it| it.unused_days) {
         let since = date(known_since);
+        let effect = if waiting.len() == rules.len() {
+            "no rule removes anything yet".to_owned()
+        } else {
+            let names = Vec::from_iter(waiting.iter().map(|it| format!("`{}`", it.name)));
+            format!("these rules remove nothing yet: {}", names.join(", "))
+        };
         found.push(Obstacle {
-            reason: format!("Everything counts as used on {since}, because {gap}. So no rule removes anything yet."),
-            until: Some(known_since.saturating_add(unused_days).saturating_add(1)),
+            reason: format!("Everything counts as used on {since}, because {gap}. So {effect}."),
+            until: Some(first_day_unused(known_since, next)),
         });
     }
     if let Some(last) = storage.rule_sets.last() {
