@@ -169,13 +169,13 @@ fn gem((name, version): Release<'_>, needed: Option<Release<'_>>) -> Vec<u8> {
     };
     let dependency = needed.map(|(name, version)| {
         let range = requirement("<=", version);
-        format!("!ruby/object:Gem::Dependency {{name: acme-{name}, type: ':runtime', requirement: {range}}}")
+        format!("\n- !ruby/object:Gem::Dependency\n  name: acme-{name}\n  type: :runtime\n  requirement: {range}")
     });
     let description = format!(
-        "--- !ruby/object:Gem::Specification\nname: acme-{name}\nversion: {}\nplatform: ruby\ndependencies: [{}]\nrequire_paths: [lib]\n\
+        "--- !ruby/object:Gem::Specification\nname: acme-{name}\nversion: {}\nplatform: ruby\ndependencies: {}\nrequire_paths: [lib]\n\
          required_ruby_version: {any}\nrequired_rubygems_version: {any}\nauthors: [Alice]\nsummary: Made by a test\nspecification_version: 4\n",
         number(version),
-        dependency.unwrap_or_default(),
+        dependency.as_deref().unwrap_or("[]"),
         any = requirement(">=", "0"),
     );
     let files = Tar::new().file("README.md", b"# Kit\n");
