@@ -83,18 +83,13 @@ async fn rules_give_notice_and_spare_what_is_used_or_kept() {
     assert_left(&calendar.versions(KIT).await, &[2, 4, 5, 6]);
     calendar.run_after(1).await;
     assert_left(&calendar.versions(KIT).await, &[4, 6]);
+
+    a_clock_that_is_a_year_ahead_takes_nothing(&mut calendar).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_single_node_whose_clock_is_a_year_ahead_removes_nothing() {
-    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else {
-        return;
-    };
+/// A single node has no other clock to compare with. In a year, version 4 would be unused, and version 5 gone for good.
+async fn a_clock_that_is_a_year_ahead_takes_nothing(calendar: &mut Calendar) {
     let admin = calendar.cluster.admin();
-    publish_nightlies(&admin, 2).await;
-    calendar.apply(&rules(1)).await;
-    calendar.run_after(8).await;
-    published(&admin, KIT, &nightly(3)).await;
     let sequence = admin.sequence().await;
 
     calendar.jump(365);
@@ -106,10 +101,10 @@ async fn a_single_node_whose_clock_is_a_year_ahead_removes_nothing() {
     );
 
     calendar.jump(-365);
-    restore(&admin, KIT, &nightly(1))
+    restore(&admin, KIT, &nightly(5))
         .await
         .expect_ok("a restore");
-    assert_left(&calendar.versions(KIT).await, &[1, 2, 3]);
+    assert_left(&calendar.versions(KIT).await, &[4, 5, 6]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
