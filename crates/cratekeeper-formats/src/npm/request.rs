@@ -166,9 +166,17 @@ impl Change {
     }
 }
 
-/// Returns marks that yank all versions.
+/// Returns marks that yank all versions. That includes retired ones, because any new dependent can bring them back.
 pub fn yank_all(package: &Package) -> Vec<VersionMark> {
-    usable(package).map(yank).collect()
+    let retired = package.versions.iter().filter_map(|(version, known)| {
+        let retirement = known.retirement.as_ref()?;
+        (retirement.mark == Mark::Usable).then(|| VersionMark {
+            version: version.clone(),
+            mark: Mark::Yanked,
+            message: retirement.message.clone(),
+        })
+    });
+    usable(package).map(yank).chain(retired).collect()
 }
 
 /// The versions that documents for clients contain.
@@ -198,6 +206,7 @@ fn warning(manifest: &RawValue) -> Result<String, Rejection> {
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_domain::PackageEvent;
     use insta::assert_snapshot;
     use serde_json::json;
 
@@ -246,6 +255,25 @@ mod tests {
         assert_snapshot!(yanks(json!({"versions": {"1.10.0": {}, "2.0.0-rc.1": {}}})), @r#"1.2.0 Yanked "use 1.10""#);
         assert_snapshot!(yanks(json!({"versions": {"1.2.0": {}, "1.10.0": {}, "2.0.0-rc.1": {}, "9.0.0": {}}})), @"");
         assert_eq!(yank_all(&package).len(), 3);
+    }
+
+    #[test]
+    fn unpublishing_a_package_also_yanks_its_retired_versions() {
+        let (_, mut package) = package();
+        for version in ["1.2.0", "1.3.0"] {
+            let event = PackageEvent::VersionRetired {
+                version: version.to_owned(),
+                rule: "old".to_owned(),
+                restorable_until_ms: 1,
+            };
+            let known = package.versions.get_mut(version).unwrap();
+            known.fold_mark(&event, 0);
+        }
+        assert_snapshot!(shown(Ok(yank_all(&package))), @r#"
+        1.10.0 Yanked ""
+        2.0.0-rc.1 Yanked ""
+        1.2.0 Yanked "use 1.10"
+        "#);
     }
 
     #[test]
