@@ -91,7 +91,7 @@ fn answer(
 ) -> Result<api::Usage, ReadError> {
     let mut sums = Sums::new(day_of(app.cluster.time_ms()), forecast);
     let (access, policy) = (app.cluster.access(), app.cluster.policy()?);
-    for package in app.cluster.usage_of_packages()? {
+    for package in candidates(app, question)? {
         let team = counting_team(&package, &access, &policy).map(TeamName::as_str);
         if question.selects_team(team.unwrap_or(NO_TEAM)) && question.selects(&package) {
             sums.add_package(&package, team);
@@ -131,6 +131,17 @@ fn answer(
         notes,
         ..sums.into_usage(question.limit)
     })
+}
+
+/// Anyone can open the page of a package, so the question about one package must not read the rows of all.
+fn candidates(app: &App, question: &UsageQuestion) -> Result<Vec<PackageUsage>, ReadError> {
+    if let Some(id) = question.packages.as_ref().and_then(Pattern::package)
+        && let Some(package) = app.cluster.package_usage(&id)?
+        && question.selects(&package)
+    {
+        return Ok(vec![package]);
+    }
+    app.cluster.usage_of_packages()
 }
 
 fn store_total(app: &App, crates: &CrateMirrors, today: u32) -> Result<StoreTotal, ReadError> {
