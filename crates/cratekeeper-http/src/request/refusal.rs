@@ -6,7 +6,7 @@ use cratekeeper_services::refusals::{ClientKind, RefusalEntry, RefusalKey};
 
 use super::caller::Caller;
 use super::client_address::ClientAddress;
-use super::downloader::downloader;
+use super::downloader::{downloader, is_counted};
 use super::lookup::removed::RemovedRelease;
 use crate::error::ApiError;
 
@@ -35,11 +35,7 @@ impl Requester<'_> {
 
     /// Notes the request, and returns its answer. Scanners ask for everything, so accounts whose downloads are not uses are left out.
     pub(crate) fn note_removed(&self, removed: RemovedRelease) -> ApiError {
-        let cluster = &self.app.cluster;
-        if !self
-            .caller
-            .is_some_and(|it| cluster.ignores_downloads_by(&it.account.login))
-        {
+        if is_counted(self.app, self.caller) {
             let name = removed.package.to_string();
             let entry = self.entry(name, removed.release.clone(), removed.rule.clone());
             self.app.removed_requests.note(entry);
