@@ -239,6 +239,6 @@ impl StoragePage {
 
     fn share(&self, line: &UsageLine) -> Markup {
         let percent = quota::percent(line.bytes, self.usage.total.bytes);
-        html! { div.gauge { progress max="100" value=(percent) aria-hidden="true" {} span { (percent) "%" } } }
+        html! { div.portion { progress max="100" value=(percent) aria-hidden="true" {} span { (percent) "%" } } }
     }
 }

@@ -42,7 +42,8 @@ async fn assert_sent(visitor: &Visitor, path: &str, form: &[(&str, &str)], statu
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_lead_from_the_notice_to_the_restore() {
-    let Some(calendar) = Calendar::start(Setup::nodes(1)).await else {
+    let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
+    let Some(calendar) = Calendar::start(setup).await else {
         return;
     };
     let mut story = Story::begin(calendar).await;
@@ -110,7 +111,7 @@ impl Story {
         page_with(
             &self.alice,
             "/teams/web",
-            &["2 versions, from", "Rule: nightlies"],
+            &["2 versions, starting", "Rule: nightlies"],
         )
         .await;
         page_with(&self.alice, IMAGE_TAB, &[">git-1</a>", "commits"]).await;

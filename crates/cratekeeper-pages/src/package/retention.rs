@@ -57,10 +57,10 @@ impl PackageHead {
                     " It stays if someone downloads it before then, or if "
                     @if notices.may_change { a href=(self.keep_address(version)) { "you keep it" } } @else { "an owner keeps it" } "."
                 }
-            } @else if let Some((count, first)) = notices.leaving {
+            } @else if let Some((count, first)) = notices.leaving.filter(|_| !self.is_chosen) {
                 p.notice.warn[notices.may_change] {
-                    "Retention rules will remove " (releases(self.id.format(), count)) " within " (FORECAST_DAYS) " days, from "
-                    (day(start_of_day(first))) " on. " a href=(storage_tab(&self.id)) { "See which, and how to keep them" } "."
+                    "Retention rules will remove " (releases(self.id.format(), count)) " within " (FORECAST_DAYS) " days, starting "
+                    (day(start_of_day(first))) ". " a href=(storage_tab(&self.id)) { "See which, and how to keep them" } "."
                 }
             }
         }

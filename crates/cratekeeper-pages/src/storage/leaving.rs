@@ -86,7 +86,7 @@ impl LeavingPackage {
             address: storage_tab(&self.id),
             name: html! { (cut(self.id.name(), NAME_BYTES_MAX)) },
             text: html! {
-                (releases(format, self.releases)) ", from " (day(start_of_day(self.first_day))) " on. "
+                (releases(format, self.releases)) ", starting " (day(start_of_day(self.first_day))) ". "
                 @if self.rules.len() == 1 { "Rule: " } @else { "Rules: " } (cut(&self.rules.join(", "), NAME_BYTES_MAX))
             },
             end: html! { span.end { (format_size(self.freed_bytes)) } },

@@ -95,7 +95,7 @@ impl StorageProblems {
         html! {
             @if !self.requests.is_empty() {
                 section.card.sheet.fates #requests {
-                    h2 { (title) " " small { "These builds have failed, so a rule may be too strict" } }
+                    h2 { (title) " " small { "They have failed, so a rule may be too strict" } }
                     (table(title, &["Version", "Rule", "Requests", "State"], &rows))
                     (self.request_pages.render("Newer", "Older"))
                     @if self.lacks_requests { p.footnote { "There may have been further requests." } }
@@ -121,8 +121,9 @@ impl RemovedRequestRow {
                 th scope="row" { a.name href={ (storage_tab(&self.package)) "&show=removed" } { (name) } " " span.version { (release) } }
                 td data-column="Rule" { (self.rule) }
                 td data-column="Requests" {
-                    (number(self.count)) ", the last " (ago(now_ms, self.last_ms)) " "
-                    small { "by " (cut(&names, NAME_BYTES_MAX)) @if self.more_clients > 0 { " and " (self.more_clients) " more" } }
+                    (number(self.count)) " by " (cut(&names, NAME_BYTES_MAX))
+                    @if self.more_clients > 0 { " and " (self.more_clients) " more" }
+                    " " small { "Last: " (ago(now_ms, self.last_ms)) }
                 }
                 td {
                     @match self.state {

@@ -42,7 +42,7 @@ impl QuotaUse {
     pub(super) fn bar(&self) -> Markup {
         let level = self.level();
         html! {
-            div.gauge.quota.warn[level == QuotaLevel::Warning].bad[level == QuotaLevel::Full] {
+            div.portion.quota.warn[level == QuotaLevel::Warning].bad[level == QuotaLevel::Full] {
                 progress max="100" value=(self.percent().min(100)) aria-hidden="true" {}
                 span { (self.percent()) "% of " (format_size(self.quota_bytes)) }
             }
