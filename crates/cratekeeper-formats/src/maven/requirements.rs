@@ -93,8 +93,9 @@ fn add_element(path: &[&str], children: &BTreeMap<&str, String>, text: &str, to:
     let (mut group, mut artifact) = (child("groupId"), child("artifactId"));
     let mut version = child("version").unwrap_or_default();
     let is_managed = path.iter().any(|name| name.ends_with("Management"));
+    let is_plugin = path.last() == Some(&"plugin");
     let role = match path {
-        [_] => return,
+        [_] | [.., "exclusions", "exclusion"] => return,
         [_, "properties", name] | [.., "profile", "properties", name] => {
             return to.add(Role::Property, name, text);
         }
@@ -115,11 +116,12 @@ fn add_element(path: &[&str], children: &BTreeMap<&str, String>, text: &str, to:
         // These get their version from another element.
         _ if version.is_empty() && (is_managed || path.contains(&"configuration")) => return,
         _ if child("scope") == Some("import") => Role::Import,
-        _ if is_managed => Role::Managed,
+        // Children and profiles configure a plugin again without repeating its version.
+        _ if is_managed || (is_plugin && !version.is_empty()) => Role::Managed,
         _ => Role::Dependency,
     };
 
-    let default_group = (path.last() == Some(&"plugin")).then_some("org.apache.maven.plugins");
+    let default_group = is_plugin.then_some("org.apache.maven.plugins");
     if let Some((group, artifact)) = group.or(default_group).zip(artifact) {
         to.add(role, &format!("{group}:{artifact}"), version);
     }

@@ -13,6 +13,8 @@ use crate::lock_file;
 use crate::requirements::{Role, Statements, UNCLEAR};
 
 const SHRINKWRAP: &str = "npm-shrinkwrap.json";
+/// Requirements that begin like this name a folder or a file, so no client asks a registry for them.
+const LOCAL_PROTOCOLS: [&str; 4] = ["file:", "link:", "portal:", "workspace:"];
 
 #[derive(Deserialize)]
 struct Facts {
@@ -78,6 +80,9 @@ fn add_all(outer: &str, field: &Value, to: &mut Statements) {
 }
 
 fn add(name: &str, requirement: &str, to: &mut Statements) {
+    if LOCAL_PROTOCOLS.iter().any(|it| requirement.starts_with(it)) {
+        return;
+    }
     if let Some(alias) = requirement.strip_prefix("npm:") {
         let (other, versions) = split(alias);
         return to.add(Role::Dependency, other, versions);

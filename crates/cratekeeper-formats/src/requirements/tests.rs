@@ -180,6 +180,16 @@ fn npm_versions_need_aliases_peers_overrides_and_their_shrinkwrap() {
 }
 
 #[test]
+fn a_folder_is_no_version_of_an_npm_package() {
+    let mut registry = Registry::new(Format::Npm);
+    registry.offer("a", "1.0.0");
+    registry.offer("b", "1.0.0");
+    let install = json!({"dependencies": {"a": "workspace:*", "b": "file:../b"}});
+    registry.publish("app 1.0.0", &json!({"install": install, "more": {}}), &[]);
+    assert_eq!(registry.needs("app 1.0.0"), "");
+}
+
+#[test]
 #[rustfmt::skip]
 fn python_keeps_the_best_match_for_each_interpreter_and_below_each_gap() {
     let mut registry = Registry::new(Format::Pypi);
@@ -304,6 +314,28 @@ fn maven_needs_plugins_extensions_relocations_and_what_gradle_names() {
     registry.publish("g:app 7", &Value::Null, &files);
     let expected = "g:a 1, g:b 2, g:c 3, g:d 4, g:d [4,5), g:e_2 ?, new:app 7";
     assert_eq!(registry.needs("g:app 7"), expected);
+}
+
+#[test]
+fn exclusions_and_inherited_plugins_are_not_unclear() {
+    let mut registry = Registry::new(Format::Maven);
+    registry.offer("g:excluded", "1");
+    registry.offer("g:tool", "1");
+    let build = |it: &str| {
+        format!(
+            "<build><plugins>{}</plugins></build>",
+            element("plugin", it)
+        )
+    };
+    registry.pom("g:parent 1", &build("g:tool:1"));
+    let excluding = format!(
+        "<dependencies><dependency><exclusions>{}</exclusions></dependency></dependencies>",
+        element("exclusion", "g:excluded"),
+    );
+    let content = [element("parent", "g:parent:1"), build("g:tool"), excluding];
+    registry.pom("g:app 7", &content.concat());
+    assert_eq!(registry.needs("g:app 7"), "g:parent 1");
+    assert_eq!(registry.needs("g:parent 1"), "g:tool 1");
 }
 
 #[test]
