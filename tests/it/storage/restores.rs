@@ -190,3 +190,29 @@ async fn a_removed_version_is_restored_whole() {
     assert_eq!(objects(&calendar), needed);
     image.assert_has("git-2", &index).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn removals_by_hand_leave_the_platforms_that_a_restore_needs() {
+    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else {
+        return;
+    };
+    let alice = calendar.publisher("alice").await;
+    let (image, old) = (alice.image("shop/api"), small_index(10));
+    image.push("git-1", &old).await;
+    let sharing = ImageContent::index(vec![small_image(11)]);
+    assert_eq!(image.push_manifest("git-2", &sharing).await.status, 201);
+    calendar.apply(RULES).await;
+    calendar.run_after(8).await;
+    assert_eq!(calendar.versions(IMAGE).await, ["git-2"]);
+
+    let cluster = &calendar.cluster;
+    cluster
+        .command(&["package", "remove", IMAGE, "git-2"])
+        .await;
+    let prune = ["package", "prune", IMAGE, "--keep", "1", "--untagged"];
+    let printed = cluster.command(&prune).await;
+    assert!(printed.contains("can be restored"), "{printed}");
+
+    restore(&alice, IMAGE, "git-1").await.expect_ok(IMAGE);
+    image.assert_has("git-1", &old).await;
+}

@@ -1,6 +1,7 @@
 //! Removes manifests of images, and then what only they need: the parts of an image for several platforms, and signatures. These can only be removed
 //! afterwards. The registry itself removes layers that no manifest names.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -10,6 +11,7 @@ use cratekeeper_formats::image::attached::{Ties, tags_about};
 use reqwest::{Method, StatusCode};
 use serde::Serialize;
 use serde_json::json;
+use tokio::sync::OnceCell;
 
 use super::{read, removed_manifests};
 use crate::Output;
@@ -112,6 +114,7 @@ pub(super) struct Image<'a> {
     /// As in its paths below `/v2/`.
     name: String,
     api: &'a Api,
+    restorable_parts: OnceCell<BTreeSet<String>>,
 }
 
 impl Image<'_> {
@@ -120,7 +123,23 @@ impl Image<'_> {
             bail!("`{id}` is not an image: expected an ID such as `image:platform/api`");
         };
         let name = name.to_string();
-        Ok(Image { id, name, api })
+        Ok(Image {
+            id,
+            name,
+            api,
+            restorable_parts: OnceCell::new(),
+        })
+    }
+
+    /// Returns whether an index that a rule has removed names this manifest. It could not be restored without it.
+    pub(super) async fn is_needed_for_a_restore(&self, digest: &str) -> anyhow::Result<bool> {
+        let read_parts = || async {
+            let all = removed_manifests::read(self.id, self.api).await?;
+            let parts = all.into_iter().flat_map(|it| it.platforms);
+            anyhow::Ok(BTreeSet::from_iter(parts))
+        };
+        let parts = self.restorable_parts.get_or_try_init(read_parts).await?;
+        Ok(parts.contains(digest))
     }
 
     async fn manifest(&self, reference: &str) -> anyhow::Result<Manifest> {
@@ -163,7 +182,7 @@ impl Image<'_> {
         Ok(removed)
     }
 
-    /// Removes a manifest unless a tag, an index or its subject needs it. Returns what it was.
+    /// Removes a manifest unless a tag, an index, its subject or a restore needs it. Returns what it was.
     async fn remove_unneeded(
         &self,
         reference: &str,
@@ -173,7 +192,9 @@ impl Image<'_> {
             return Ok(None);
         };
         let exists = |digest: &str| anyhow::Ok(!removed.iter().any(|it| it == digest));
-        if !ties(&known).is_left_over(exists)? {
+        if !ties(&known).is_left_over(exists)?
+            || self.is_needed_for_a_restore(&known.digest).await?
+        {
             return Ok(None);
         }
         match self.delete(&known.digest).await {

@@ -71,6 +71,7 @@ fn removable(
     cluster: &Cluster,
     image: &ImageName,
 ) -> Result<Vec<(bool, u64, ContentDigest)>, ReadError> {
+    let needed = restorable_parts(cluster, image)?;
     let mut found = Vec::new();
     let mut after = None;
     while found.len() < IMAGE_VERSIONS_LISTED_MAX {
@@ -79,7 +80,10 @@ fn removable(
             break;
         };
         after = Some(last.manifest.digest);
-        for known in &batch {
+        for known in batch
+            .iter()
+            .filter(|it| !needed.contains(&it.manifest.digest))
+        {
             let ties = ties(cluster, image, known)?;
             if !ties.belongs(|digest| exists(cluster, image, digest))? {
                 let has_tags = !ties.tags.is_empty();
@@ -89,6 +93,23 @@ fn removable(
     }
     found.sort_unstable();
     Ok(found)
+}
+
+/// Returns the platforms of the indexes that a rule has removed. These could not be restored without them.
+fn restorable_parts(
+    cluster: &Cluster,
+    image: &ImageName,
+) -> Result<BTreeSet<ContentDigest>, ReadError> {
+    let mut parts = BTreeSet::<ContentDigest>::new();
+    let mut after = None;
+    loop {
+        let batch = cluster.retired_manifests(image, after.as_ref(), MANIFESTS_READ_MAX)?;
+        let Some(last) = batch.last() else {
+            return Ok(parts);
+        };
+        after = Some(last.stored.manifest.digest);
+        parts.extend(batch.iter().flat_map(|it| it.stored.manifest.manifests()));
+    }
 }
 
 fn ties(cluster: &Cluster, image: &ImageName, known: &StoredManifest) -> Result<Ties, ReadError> {
@@ -157,8 +178,11 @@ pub(super) async fn remove(
     for digest in &chosen {
         must_be_as_seen(cluster, &image, digest, seen_ms)?;
     }
+
+    let (app, name) = (Arc::clone(&visit.app), image.clone());
+    let needed = read_blocking(move || Ok(restorable_parts(&app.cluster, &name)?)).await?;
     for digest in &chosen {
-        remove_with_belongings(caller, cluster, &image, *digest).await?;
+        remove_with_belongings(caller, cluster, &image, *digest, &needed).await?;
     }
     Ok(chosen.len().to_string())
 }
@@ -188,6 +212,7 @@ async fn remove_with_belongings(
     cluster: &Cluster,
     image: &ImageName,
     digest: ContentDigest,
+    needed: &BTreeSet<ContentDigest>,
 ) -> Result<(), ApiError> {
     let mut removed = BTreeSet::<String>::new();
     let mut left = vec![digest];
@@ -216,7 +241,7 @@ async fn remove_with_belongings(
         };
         removed.insert(digest.to_string());
         if known.manifest.media_type.is_index() {
-            left.extend(known.manifest.parts);
+            left.extend(known.manifest.parts.difference(needed));
         }
         left.extend(referrers);
         left.extend(attached.into_iter().map(|(_, known)| known.manifest.digest));

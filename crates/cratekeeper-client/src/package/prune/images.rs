@@ -25,7 +25,14 @@ pub(super) async fn run(
 ) -> anyhow::Result<()> {
     let mut planned = Vec::new();
     for id in matching::ids(pattern, api).await? {
-        planned.extend(plan(&arguments.rule, &matching::read_all(&id, api).await?)?);
+        let mut manifests = plan(&arguments.rule, &matching::read_all(&id, api).await?)?;
+        let image = Image::new(id.as_str(), api)?;
+        for manifest in manifests.iter_mut().filter(|it| it.stays.is_none()) {
+            if image.is_needed_for_a_restore(&manifest.digest).await? {
+                manifest.stays = Some("is part of an image that can be restored".to_owned());
+            }
+        }
+        planned.extend(manifests);
     }
     if output == Output::Text {
         show(&planned);
