@@ -242,7 +242,7 @@ impl DailyRun<'_> {
             let overdue = (inventory.retired.into_iter())
                 .filter(|it| day_of(it.retirement.restorable_until_ms) < self.summary.day)
                 .map(|it| it.name)
-                .filter(|it| !self.protection.covers(id, it) && !inventory.lacking.contains(it));
+                .filter(|it| !self.protection.covers(id, it) && !inventory.needed.contains(it));
             let names = Vec::from_iter(overdue);
 
             let mut seen = inventory.seen;

@@ -20,6 +20,8 @@ pub(super) struct Inventory {
     pub(super) retired: Vec<RetiredRelease>,
     /// Retired parts and signatures of manifests that exist, because someone has pushed these again.
     pub(super) lacking: Vec<String>,
+    /// Retired manifests that must not expire yet: they belong to one that exists, or that can still be restored.
+    pub(super) needed: BTreeSet<String>,
     pub(super) seen: PlanPosition,
     /// For each release, the positions of what it names in `sizes`. Manifests share layers.
     contents: Vec<Vec<usize>>,
@@ -44,6 +46,7 @@ impl Inventory {
         if let Some(name) = id.image() {
             let image = cluster.image_inventory(&name)?;
             inventory.add_manifests(&image);
+            inventory.needed = needed_manifests(&image, basis.uses.today);
             for (digest, release) in image.manifests.keys().zip(&mut inventory.releases) {
                 release.is_withdrawn = cluster.image_block(&name, digest)?.is_some();
             }
@@ -149,6 +152,15 @@ impl Inventory {
         }
         self.lacking = retired_belongings(image, image.manifests.keys().copied());
     }
+}
+
+/// A shared platform goes after the first of its indexes, but its deadline is earlier if `images.restorable_days` was lowered in between.
+fn needed_manifests(image: &ImageInventory, today: u32) -> BTreeSet<String> {
+    let restorable = (image.retired.iter())
+        .filter(|(_, it)| today <= day_of(it.retirement.restorable_until_ms))
+        .map(|(digest, _)| digest);
+    let holders = image.manifests.keys().chain(restorable).copied();
+    BTreeSet::from_iter(retired_belongings(image, holders))
 }
 
 /// Leaves out what only the package knows.
