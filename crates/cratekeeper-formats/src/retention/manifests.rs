@@ -204,16 +204,18 @@ fn highest_version_tags(manifests: &[ReleaseFacts]) -> Vec<usize> {
     for (at, manifest) in manifests.iter().enumerate() {
         for tag in &manifest.tags {
             let text = tag.name.strip_prefix('v').unwrap_or(&tag.name);
-            let (start, suffix) = text.split_once('-').unwrap_or((text, ""));
+            // Helm writes `1.4.0+build` as `1.4.0_build`. Others mean a prerelease by that, so such tags displace no other.
+            let version = text.split_once('_').map_or(text, |(before, _)| before);
+            let (start, suffix) = version.split_once('-').unwrap_or((version, ""));
             let parsed = start.split('.').map(str::parse::<u64>);
             let Ok(numbers) = parsed.collect::<Result<Vec<_>, _>>() else {
                 continue;
             };
 
-            let count = numbers.len();
+            let shape = (numbers.len(), text.contains('_'));
             let rank = Some((suffix.is_empty(), numbers, tag.set_at_ms, at));
             for is_usable in [false, !manifest.is_withdrawn] {
-                let best = highest.entry((count, is_usable)).or_insert(None);
+                let best = highest.entry((shape, is_usable)).or_insert(None);
                 if rank > *best {
                     best.clone_from(&rank);
                 }

@@ -179,6 +179,13 @@ fn images_stay_for_their_tags_and_their_last_pulls() {
 }
 
 #[test]
+fn the_highest_chart_stays_also_with_build_metadata() {
+    let charts = daily("a 2.0.0_b7, b 1.9.0_b8, c 1.9.1_b9");
+    let text = by_one_rule("image:api", &charts, "tags = '*', keep = 1, unused = '90d'");
+    assert!(text.contains("a: is the highest version"), "{text}");
+}
+
+#[test]
 fn parts_and_signatures_go_with_their_last_holder() {
     let mut all = daily(
         "shared, sha256:a, one git-1, two git-2, sig sha256-a.sig, sbom, arm git-arm, new git-3, far sha256-f.sig, sha256:c sha256-c.sig",
