@@ -189,7 +189,9 @@ pub(super) async fn push(
     let mut manifest = request.parse(&text, digest)?;
     must_have_parts(app, &request.image, &manifest).await?;
     let known = app.cluster.image_manifest(&request.image, &digest)?;
-    let was_known = known.is_some();
+    let retired = app.cluster.retired_manifest(&request.image, &digest)?;
+    // A manifest that this restores keeps the time of its first push.
+    let was_known = known.is_some() || retired.is_some_and(|it| !it.is_expired);
     if let Some(known) = known {
         manifest.object = known.manifest.object;
         repair_manifest(app, &manifest, text).await?;
