@@ -32,6 +32,8 @@ pub const RULES: &str = r#"rule = [
 ]"#;
 
 const TEAMS: usize = 50;
+/// The Maven artifact from which all others inherit 200 properties.
+const PARENT: usize = 8;
 const TARBALL: [u8; 1024] = [b't'; 1024];
 /// The versions of each package that someone downloads every day.
 const IN_USE: [usize; 3] = [45, VERSIONS - 2, VERSIONS - 1];
@@ -147,8 +149,23 @@ impl Backlog<'_> {
         let public = (0..15).map(|other| ("org.example", other, format!("{}.0", nth / 25)));
         let own = Self::needs(number).map(|other| ("com.acme", other, version(nth / 10 * 10)));
         let mut pom = format!(
-            "<project><groupId>com.acme</groupId><artifactId>package-{number}</artifactId><dependencies>"
+            "<project><groupId>com.acme</groupId><artifactId>package-{number}</artifactId>"
         );
+        if number == PARENT {
+            let properties = (0..200).map(|it| format!("<v{it}>{it}.0</v{it}>"));
+            write!(
+                pom,
+                "<properties>{}</properties>",
+                String::from_iter(properties)
+            )?;
+        } else {
+            let parent = version(nth / 10 * 10);
+            write!(
+                pom,
+                "<parent><groupId>com.acme</groupId><artifactId>package-{PARENT}</artifactId><version>{parent}</version></parent>"
+            )?;
+        }
+        pom.push_str("<dependencies>");
         for (group, other, needed) in public.chain(own) {
             write!(
                 pom,
