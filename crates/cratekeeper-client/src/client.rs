@@ -16,7 +16,7 @@ pub(crate) use caller_token::{CallerToken, token_in};
 pub(crate) use connection::is_local;
 use connection::{authorities, base, built};
 pub use connection::{http_client, http_client_trusting, in_time};
-use cratekeeper_api::{Errors, Me};
+use cratekeeper_api::Me;
 use cratekeeper_domain::index_path;
 use hints::hint;
 pub(crate) use hints::{proxy_of, tls_problem};
@@ -34,6 +34,8 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(15 * 60 + 130);
 const LARGE_UPLOAD_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60 + 130);
 /// For answers that arrive as long as they need.
 const NO_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
+/// How all releases begin their answer to a path that they do not know.
+const UNKNOWN_ROUTE: &str = "there is nothing at this address; the index";
 
 /// The registry did not respond at its address.
 #[derive(Debug, thiserror::Error)]
@@ -453,10 +455,13 @@ impl Api {
             return Ok(answer);
         }
 
-        let errors = answer.json().await.map(|body: Errors| body.errors);
-        let sentences = Vec::from_iter(errors.into_iter().flatten().map(|error| error.detail));
+        let body: Value = answer.json().await.unwrap_or_default();
+        let sentences = Vec::from_iter(rows(&body, "errors").filter_map(error_message));
         let hint = if status == StatusCode::UNAUTHORIZED {
             format!(" ({})", self.token.advice(&self.index_url()))
+        } else if sentences.iter().any(|it| it.starts_with(UNKNOWN_ROUTE)) {
+            ". If the URL of the registry is correct, it is too old for this command: upgrade it"
+                .to_owned()
         } else {
             String::new()
         };
@@ -486,6 +491,11 @@ impl Api {
         serde_json::from_slice(&body)
             .with_context(|| format!("{} returned invalid JSON. Is it a registry?", self.server))
     }
+}
+
+/// The API has the text in `detail`, and the protocol for images in `message`.
+fn error_message(error: &Value) -> Option<&str> {
+    error["detail"].as_str().or(error["message"].as_str())
 }
 
 /// Receives a body of any size, as long as its parts keep arriving.
