@@ -63,7 +63,12 @@ fn show(usage: &Usage) {
         let percent = u128::from(it.bytes) * 100 / u128::from(bytes.max(1));
         Some(format!("{percent} % of {}", format_size(bytes)))
     };
-    section("TEAM", &usage.teams, "QUOTA", |it| or_dash(quota(it)));
+    // The answer about a part of a team lacks its quota, and `-` would claim that there is none.
+    if usage.teams.iter().any(|it| it.quota_bytes.is_some()) {
+        section("TEAM", &usage.teams, "QUOTA", |it| or_dash(quota(it)));
+    } else {
+        section("TEAM", &usage.teams, "", |_| String::new());
+    }
     section("FORMAT", &usage.formats, "", |_| String::new());
     if !usage.mirrors.is_empty() {
         let cells = |it: &UsageLine| {

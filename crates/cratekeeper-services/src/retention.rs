@@ -27,7 +27,7 @@ pub use forecasts::{dry_run, forecast};
 pub use obstacles::{Obstacle, obstacles};
 pub use package_plan::{Fate, PlannedRelease, plan};
 pub use restore::{RestorePlan, find_release, restore_dependencies};
-pub use survey::{Forecast, PackageForecast};
+pub use survey::{Forecast, PackageForecast, UNUSED_DAYS};
 
 /// What a node remembers about retention.
 #[derive(Default)]

@@ -32,7 +32,8 @@ async fn usage(client: &Client, query: &str) -> Usage {
     wait_for("complete usage", async || {
         let answer = client.get(&format!("/api/v1/usage?{query}")).await;
         let usage: Usage = serde_json::from_value(answer.expect_ok(query).json()).expect("usage");
-        usage.notes.is_empty().then_some(usage)
+        let is_pending = usage.notes.iter().any(|note| note.contains("Try again"));
+        (!is_pending).then_some(usage)
     })
     .await
 }

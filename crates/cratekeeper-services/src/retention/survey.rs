@@ -18,7 +18,7 @@ use super::inventory::Inventory;
 use crate::app::App;
 
 /// [`PackageForecast::unused_bytes`] is about this time.
-const UNUSED_DAYS: u32 = 90;
+pub const UNUSED_DAYS: u32 = 90;
 /// A node that stops waits for its blocking work, so each step is short.
 const PACKAGES_PER_STEP: usize = 50;
 
