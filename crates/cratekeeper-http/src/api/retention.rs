@@ -41,6 +41,10 @@ pub(crate) async fn show(
     catch_up(&app).await?;
     let storage = app.cluster.storage();
     let applied = storage.rule_sets.last();
+    if !storage.rules().rules.is_empty() {
+        // Only a forecast finds unreadable dependencies, or that they are repaired.
+        retention::forecast(&app).await;
+    }
     let obstacles = retention::obstacles(&app).await?;
     let delays = obstacles.into_iter().map(|obstacle| match obstacle.until {
         Some(day) => format!("{} This ends on {}.", obstacle.reason, date(day)),

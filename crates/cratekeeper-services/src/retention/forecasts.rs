@@ -18,6 +18,8 @@ const DRY_RUN_WAIT_MAX: Duration = Duration::from_secs(2);
 const DRY_RUN_AGE_MAX: Duration = Duration::from_secs(60);
 /// A forecast is used for this many times as long as its pass took. So passes never need more than 2 % of a processor.
 const PAUSE_FACTOR: u32 = 50;
+/// While the next one is computed, a forecast up to this age is better than none. An older one can lack what goes soon.
+const FORECAST_AGE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 /// With up to this many releases, a pass is so cheap that each event outdates the forecast.
 const SMALL_RELEASES_MAX: usize = 1_000;
 
@@ -28,7 +30,7 @@ pub(super) struct DryRun {
     finished_at: Instant,
 }
 
-/// Returns the forecast with the current rules, which can be some minutes old in a large registry. `None` if it is not ready within half a second.
+/// Returns the forecast with the current rules, which can be up to a day old in a large registry. `None` if it is not ready within half a second.
 pub fn forecast(app: &Arc<App>) -> BoxFuture<'_, Option<Arc<Forecast>>> {
     async move {
         let last = last_forecast(app);
@@ -85,11 +87,11 @@ pub fn dry_run<'a>(
     .boxed()
 }
 
-/// Returns the last forecast, unless the rules have changed since.
+/// Returns the last forecast, unless it is too old, or the rules have changed since.
 pub(super) fn last_forecast(app: &App) -> Option<Arc<Forecast>> {
     let position = app.cluster.storage().rules_position();
     let last = app.retention.forecast.lock().clone();
-    last.filter(|it| it.rules_position == position)
+    last.filter(|it| it.rules_position == position && it.began_at.elapsed() < FORECAST_AGE_MAX)
 }
 
 fn is_small(forecast: &Forecast) -> bool {

@@ -223,7 +223,7 @@ async fn find(
     finding.await?.ok_or_else(|| {
         let (image, tag) = (id.in_words(), shown(reference));
         ApiError::missing(format!(
-            "{image} has no tag `{tag}`, and no retention rule has removed it"
+            "{image} has no tag `{tag}`, and none of that name can be restored"
         ))
     })
 }
