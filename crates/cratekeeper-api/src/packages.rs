@@ -84,6 +84,10 @@ pub struct PackageVersion {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false, format = DateTime)]
     pub imported_at: Option<String>,
+    /// When it was last restored after a retention rule had removed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false, format = DateTime)]
+    pub restored_at: Option<String>,
     /// Of a Maven snapshot, only those of the newest builds.
     pub files: Vec<PackageFile>,
     /// Downloads of all files in the last 90 days.
@@ -178,6 +182,10 @@ pub struct Manifest {
     pub pushed_by: Option<String>,
     #[schema(format = DateTime)]
     pub pushed_at: String,
+    /// When it was last restored after a retention rule had removed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String, required = false, format = DateTime)]
+    pub restored_at: Option<String>,
     /// Pulls of this manifest in the last 90 days.
     pub downloads: u64,
     /// Those of pipelines.

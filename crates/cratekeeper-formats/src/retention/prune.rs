@@ -61,6 +61,7 @@ impl PruneRule<'_> {
             let uses = [
                 ("pushed", Some(day_of(manifest.changed_at_ms())), ""),
                 ("pulled", last_pull, ""),
+                ("restored", manifest.restored_on, ""),
             ];
             let stays = (reason.map(|it| it.to_string()))
                 .or_else(|| is_part.then(|| "is part of another image".to_owned()))
@@ -93,6 +94,7 @@ impl PruneRule<'_> {
             let uses = [
                 ("published", last(|it| Some(day_of(it.published_at_ms))), ""),
                 ("downloaded", last(|it| it.downloaded_on), ""),
+                ("restored", last(|it| it.restored_on), ""),
                 (
                     "imported",
                     last(|it| it.imported_on),

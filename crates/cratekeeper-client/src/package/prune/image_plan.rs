@@ -1,6 +1,7 @@
 //! The plan for an image, as the command shows it.
 
 use cratekeeper_api::{Manifest, Package};
+use cratekeeper_domain::day_of;
 use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag};
 use serde::Serialize;
 
@@ -57,10 +58,12 @@ fn facts(manifest: &Manifest, package: &Package) -> anyhow::Result<ReleaseFacts>
             set_at_ms: time_ms(&tag.set_at)?,
         })
     });
+    let restored_at_ms = manifest.restored_at.as_deref().map(time_ms).transpose()?;
     Ok(ReleaseFacts {
         name: manifest.digest.clone(),
         published_at_ms: time_ms(&manifest.pushed_at)?,
         downloaded_on: manifest.downloaded_on.as_deref().map(day).transpose()?,
+        restored_on: restored_at_ms.map(day_of),
         kept: kept(package, &manifest.digest),
         tags: tags.collect::<Result<_, _>>()?,
         parts: manifest.platforms.clone(),
@@ -98,6 +101,7 @@ mod tests {
             referrers: Vec::new(),
             pushed_by: None,
             pushed_at: time.clone(),
+            restored_at: None,
             downloads: 0,
             pipeline_downloads: 0,
             downloaded_on: pulled.map(str::to_owned),

@@ -79,11 +79,13 @@ fn facts(
         set_at_ms: 0,
     });
     let imported_at_ms = imported_without_use(version).map(time_ms).transpose()?;
+    let restored_at_ms = version.restored_at.as_deref().map(time_ms).transpose()?;
     Ok(ReleaseFacts {
         name: version.version.clone(),
         published_at_ms: time_ms(updated_at)?,
         downloaded_on: version.downloaded_on.as_deref().map(day).transpose()?,
         imported_on: imported_at_ms.map(day_of),
+        restored_on: restored_at_ms.map(day_of),
         kept: kept(package, &version.version),
         is_withdrawn: version.state != Mark::Usable.as_str(),
         tags: tags.collect(),
@@ -147,6 +149,15 @@ mod tests {
         2.0.0-tagged: `next` names it
         0.1.0: is not a prerelease
         ");
+    }
+
+    #[test]
+    fn a_restore_counts_as_a_use() {
+        let mut restored = version("1.0.0-a", "usable", 1, None);
+        restored["restored_at"] = json!("2026-12-30T12:00:00Z");
+        let rule = "npm:@acme/ui --keep 0 --unpulled 30d";
+        let plan = described(rule, &[restored], Some("2026-01-01"));
+        assert_eq!(plan, "1.0.0-a: was restored on 2026-12-30\n");
     }
 
     #[test]

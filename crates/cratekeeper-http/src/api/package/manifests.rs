@@ -194,6 +194,7 @@ impl Reader<'_> {
             referrers: texts(&referrers),
             pushed_by: known.pushed_by.as_ref().map(Login::to_string),
             pushed_at: rfc3339(known.pushed_at_ms),
+            restored_at: known.restored_at_ms.map(rfc3339),
             downloads: total.all,
             pipeline_downloads: total.by_jobs,
             downloaded_on: last.map(ToString::to_string),

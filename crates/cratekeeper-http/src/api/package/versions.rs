@@ -303,6 +303,7 @@ fn version_to_api(
         published_at: rfc3339(first.map_or(0, |it| it.published_at_ms)),
         updated_at: Some(rfc3339(updated_ms.unwrap_or_default())),
         imported_at: imports.map(|it| it.imported_at_ms).max().map(rfc3339),
+        restored_at: known.restored_at_ms.map(rfc3339),
         files: files.collect(),
         downloads: total.all,
         pipeline_downloads: total.by_jobs,
