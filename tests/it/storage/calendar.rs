@@ -7,6 +7,7 @@ use cratekeeper_tests::lab::FakeClock;
 use cratekeeper_tests::{Client, Cluster, Scratch, Setup, wait_until};
 use time::{Date, Duration, OffsetDateTime};
 
+use crate::images::passing_time::LAST_SWEEP;
 use crate::packages::all_formats::FORMATS;
 use crate::packages::names::publisher;
 
@@ -95,6 +96,17 @@ impl Calendar {
     pub(crate) async fn run_after(&mut self, days: i64) {
         self.pass_days(days).await;
         self.wait_for_run().await;
+    }
+
+    /// Lets days pass, and waits for the sweep of the last one.
+    pub(crate) async fn sweep_after(&mut self, days: i64) {
+        self.pass_days(days).await;
+        let midnight = self.today().midnight().assume_utc().unix_timestamp();
+        wait_until("a sweep", async || {
+            let leader = &self.cluster.nodes[self.cluster.leader().await];
+            leader.metric(LAST_SWEEP).await >= Some(midnight as f64)
+        })
+        .await;
     }
 
     /// Waits until all running nodes have the results of today's run.

@@ -4,7 +4,6 @@ use cratekeeper_tests::{Client, Scratch, Setup, wait_until};
 
 use super::calendar::Calendar;
 use super::restores::restore;
-use crate::images::passing_time::LAST_SWEEP;
 use crate::packages::names::versions::published;
 use crate::packages::prune::{address, prerelease};
 
@@ -82,13 +81,7 @@ pub(crate) async fn a_wrong_clock_ends_no_deadline(calendar: &mut Calendar) {
 /// Begins on the day of the removals, or a day later.
 pub(crate) async fn sweeps_spare_what_can_be_restored(calendar: &mut Calendar) {
     for _ in 0..3 {
-        calendar.pass_days(2).await;
-        let midnight = calendar.today().midnight().assume_utc().unix_timestamp();
-        wait_until("a sweep", async || {
-            let leader = &calendar.cluster.nodes[calendar.cluster.leader().await];
-            leader.metric(LAST_SWEEP).await >= Some(midnight as f64)
-        })
-        .await;
+        calendar.sweep_after(2).await;
     }
     assert_restorable(calendar, 3, "the file of a restorable version is deleted").await;
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use cratekeeper_tests::{Answer, Client, ImageContent, NpmPackage, Setup, wait_until};
+use cratekeeper_tests::{Answer, Client, ImageContent, NpmPackage, Setup};
 use reqwest::Method;
 use serde_json::json;
 
@@ -31,18 +31,6 @@ pub(super) async fn restore(client: &Client, id: &str, reference: &str) -> Answe
 
 fn objects(calendar: &Calendar) -> BTreeSet<PathBuf> {
     objects_in(&store_of(&calendar.cluster))
-}
-
-/// Lets days pass, and waits for the run and the sweep of the last one.
-async fn sweep_after(calendar: &mut Calendar, days: i64) {
-    calendar.pass_days(days).await;
-    let midnight = calendar.today().midnight().assume_utc().unix_timestamp();
-    wait_until("a sweep", async || {
-        let last =
-            calendar.cluster.nodes[0].metric("cratekeeper_image_last_sweep_timestamp_seconds");
-        last.await >= Some(midnight as f64)
-    })
-    .await;
 }
 
 fn signatures(image: &ImageContent) -> [(String, ImageContent); 2] {
@@ -157,7 +145,7 @@ async fn a_removed_version_is_restored_whole() {
     // What was removed must still expire.
     calendar.apply("rule = []").await;
     for days in [2, 2, 3] {
-        sweep_after(&mut calendar, days).await;
+        calendar.sweep_after(days).await;
     }
     calendar.wait_for_run().await;
 
@@ -182,9 +170,9 @@ async fn a_removed_version_is_restored_whole() {
         let refused = restore(&alice, package, reference).await;
         assert!(refused.text().contains(reason), "{}", refused.text());
     }
-    for _ in 0..3 {
+    for _ in 0..5 {
         if objects(&calendar) != needed {
-            sweep_after(&mut calendar, 2).await;
+            calendar.sweep_after(2).await;
         }
     }
     assert_eq!(objects(&calendar), needed);

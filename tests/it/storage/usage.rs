@@ -12,7 +12,6 @@ use serde_json::json;
 
 use super::calendar::Calendar;
 use crate::documentation::{documentation, store};
-use crate::images::passing_time::LAST_SWEEP;
 use crate::images::{small_image, small_index};
 use crate::mirror::{mirroring, tarball_path};
 use crate::packages::all_formats::{FORMATS, id};
@@ -90,10 +89,7 @@ async fn sweep(calendar: &mut Calendar) {
     assert!(needed < stored_bytes(&calendar.cluster));
 
     for _ in 0..5 {
-        let last = calendar.cluster.nodes[0].metric(LAST_SWEEP).await;
-        calendar.pass_days(2).await;
-        let node = &calendar.cluster.nodes[0];
-        wait_until("a sweep", async || node.metric(LAST_SWEEP).await > last).await;
+        calendar.sweep_after(2).await;
         if stored_bytes(&calendar.cluster) <= needed {
             break;
         }
