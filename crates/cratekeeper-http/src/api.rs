@@ -33,7 +33,7 @@ pub mod teams;
 pub mod tokens;
 pub mod trusts;
 pub mod upstreams;
-pub(crate) mod usage;
+pub mod usage;
 pub(crate) mod version_users;
 pub mod webhooks;
 pub mod withdrawal;

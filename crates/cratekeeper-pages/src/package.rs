@@ -30,7 +30,6 @@ pub use history::{EventRow, PackageHistoryPage};
 pub use image::ImageAbout;
 pub use overview::{FileAbout, OverviewPage, Specifics};
 pub(crate) use overview::{fact, link_fact, onward};
-pub(crate) use retention::short_release;
 pub use retention::{RuleRemoval, StorageNotices};
 pub use storage::{PackageStoragePage, ReleaseList, ReleaseRow, ReleaseStatus};
 pub(crate) use tab::PackageTab;

@@ -71,7 +71,7 @@ impl StoragePage {
                 h1 { (title) }
                 p.lead { (self.lead(frame)) }
                 @if let Some(quota) = &self.quota { (quota.warning(frame, false)) }
-                @for note in &self.usage.notes { p.notice role="status" { (sentence(note)) } }
+                @if !self.usage.known { @for note in &self.usage.notes { p.notice role="status" { (sentence(note)) } } }
                 div.pile {
                     @if self.usage.known { (self.summary()) (self.teams()) }
                     (self.leaving.card())
@@ -113,7 +113,7 @@ impl StoragePage {
         html! {
             section.card {
                 h2.hidden { "Total" }
-                (figures(&usage.total, self.retention.has_rules))
+                (figures(&usage.total, &usage.notes, self.retention.has_rules))
                 @if let Some(quota) = &self.quota { (quota.outlook(usage.total.growth_bytes)) }
                 (growth::chart(&usage.days, self.quota.as_ref().map(|it| it.quota_bytes)))
                 @if let Some(store) = &usage.store {

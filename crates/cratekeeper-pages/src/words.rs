@@ -1,6 +1,6 @@
 //! Numbers, messages and permissions as people read them.
 
-use cratekeeper_domain::{Format, Pattern, Scope};
+use cratekeeper_domain::{ContentDigest, Format, Pattern, Scope};
 use maud::{Markup, html};
 
 /// Maximum number of crate patterns in the description of a token or a trusted pipeline.
@@ -15,6 +15,15 @@ pub(crate) fn counted(count: u64, unit: &str) -> String {
 pub(crate) fn plural(count: u64, one: &str, several: &str) -> String {
     let words = if count == 1 { one } else { several };
     format!("{count} {words}")
+}
+
+/// Shortens a digest to what people can still recognize. Versions and tags stay as they are.
+pub(crate) fn short_release(release: &str) -> &str {
+    const DIGEST_CHARS: usize = "sha256:".len() + 12;
+    match ContentDigest::parse(release) {
+        Ok(_) => release.get(..DIGEST_CHARS).unwrap_or(release),
+        Err(_) => release,
+    }
 }
 
 /// Returns `a, b, c`.

@@ -5,9 +5,10 @@ pub(super) mod problems;
 mod rules;
 
 use axum::response::Response;
-use cratekeeper_api::{NO_TEAM, Usage};
+use cratekeeper_api::Usage;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Format, PackageId, TeamName, shown};
+use cratekeeper_domain::{PackageId, TeamName};
+use cratekeeper_http::api::usage::{format_named, team_named};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{LeavingPackages, QuotaUse, StoragePage, TeamStorage, storage_address};
 use cratekeeper_services::app::App;
@@ -29,7 +30,7 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
     visit.caller()?.may_read()?;
     let wanted = |key| visit.parameter(key).filter(|text| !text.is_empty());
     let team = wanted("team")
-        .map(|it| team_named(&visit.app, &it))
+        .map(|it| team_named(&visit.app, it))
         .transpose()?;
     let format = wanted("format").map(|it| format_named(&it)).transpose()?;
     let asked = UsageQuestion {
@@ -82,24 +83,6 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
     Ok(page.render(&visit.frame()))
 }
 
-fn team_named(app: &App, text: &str) -> Result<String, ApiError> {
-    let name = text.to_lowercase();
-    let is_known =
-        TeamName::parse(&name).is_ok_and(|it| app.cluster.access().teams.contains_key(&it));
-    if is_known || name == NO_TEAM {
-        return Ok(name);
-    }
-    Err(ApiError::missing(format!(
-        "there is no team `{}` in this registry",
-        shown(text)
-    )))
-}
-
-fn format_named(word: &str) -> Result<Format, ApiError> {
-    let known = Format::ALL.into_iter().find(|it| it.word() == word);
-    known.ok_or_else(|| ApiError::missing(format!("there is no format `{}`", shown(word))))
-}
-
 /// Returns the question about everything that the visitor can see, without a list of packages.
 pub(super) fn question(visit: &Visit) -> UsageQuestion {
     UsageQuestion {
@@ -138,6 +121,7 @@ pub(super) fn of_team<'a>(
 
         Ok(TeamStorage {
             total: usage.known.then_some(usage.total),
+            notes: usage.notes,
             has_rules: has_rules(&visit.app),
             quota: quota_of_team(visit, team.clone()).await?,
             leaving,

@@ -11,6 +11,7 @@ const UI: &str = "npm:@acme/ui";
 const PAGE: &str = "/packages/npm:@acme/ui";
 const TAB: &str = "/packages/npm:@acme/ui?tab=storage";
 const IMAGE_TAB: &str = "/packages/image:shop/api?tab=storage";
+const UNUSED_NOTE: &str = "Nothing counts as unused before";
 const RULES: &str = r#"rule = [
     { name = "nightlies", packages = ["npm:@acme/*", "npm:@secret/*"], keep = 1, unused = "7d" },
     { name = "commits", packages = ["image:*"], tags = "git-*", keep = 1, unused = "7d" },
@@ -136,7 +137,7 @@ impl Story {
             ("/teams/web", &size),
             (TAB, "nightlies"),
         ] {
-            let page = page_with(&self.bob, path, &[part, "@acme/ui"]).await;
+            let page = page_with(&self.bob, path, &[part, "@acme/ui", UNUSED_NOTE]).await;
             assert!(!page.contains("secret"), "{page}");
         }
         let hidden = "/packages/npm:@secret/plans?tab=storage";
@@ -203,7 +204,12 @@ impl Story {
             &["Restore 1.0.0-rc.1"],
         )
         .await;
-        page_with(&self.admin, "/storage", &["Last run: ", "It removed "]).await;
+        page_with(
+            &self.admin,
+            "/storage",
+            &["Last run: ", " of 3 packages, with "],
+        )
+        .await;
 
         let restore = [("change", "restore"), ("release", "1.0.0-rc.1")];
         assert_sent(&self.bob, TAB, &restore, 403).await;
@@ -237,6 +243,11 @@ impl Story {
         .await;
         page_with(&self.admin, problems, &["available again"]).await;
         image.assert_has("git-1", &small_index(10)).await;
+
+        let keep = [("change", "keep"), ("release", "git-1"), ("reason", "runs")];
+        assert_sent(&self.alice, IMAGE_TAB, &keep, 303).await;
+        let tag = "/packages/image:shop/api?tag=git-1";
+        page_with(&self.bob, tag, &["No retention rule removes git-1"]).await;
     }
 
     async fn fill_the_quota(&self) {

@@ -5,12 +5,8 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{NO_TEAM, Usage};
-use cratekeeper_domain::{
-    Format, Pattern, Rejection, RejectionKind, Scope, TeamName, day_of, shown,
-};
-use cratekeeper_formats::retention::date;
+use cratekeeper_domain::{Format, Pattern, Rejection, RejectionKind, Scope, TeamName, shown};
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::UNUSED_DAYS;
 use cratekeeper_services::usage::{UsageQuestion, report};
 use http::Uri;
 
@@ -57,24 +53,11 @@ pub(crate) async fn get(
             .transpose()?,
         limit: limit(uri.query())?,
     };
-    let mut usage = report(&app, question).await?;
-    if usage.package_count > 0 {
-        usage.notes.extend(about_unused(&app));
-    }
-    Ok(Json(usage))
+    Ok(Json(report(&app, question).await?))
 }
 
-/// Explains why nothing is unused, if downloads are not known for long enough.
-fn about_unused(app: &App) -> Option<String> {
-    let (known_since, gap) = app.downloads.uses_known_since(&app.cluster);
-    let first_day = known_since.saturating_add(UNUSED_DAYS + 1);
-    (day_of(app.cluster.time_ms()) < first_day).then(|| {
-        let (first, since) = (date(first_day), date(known_since));
-        format!("Nothing counts as unused before {first}. Everything counts as used on {since}, because {gap}.")
-    })
-}
-
-fn team_named(app: &App, name: String) -> Result<String, ApiError> {
+/// Returns the name of an existing team, or [`NO_TEAM`].
+pub fn team_named(app: &App, name: String) -> Result<String, ApiError> {
     if name == NO_TEAM {
         return Ok(name);
     }
@@ -89,7 +72,7 @@ fn team_named(app: &App, name: String) -> Result<String, ApiError> {
     }
 }
 
-fn format_named(word: &str) -> Result<Format, Rejection> {
+pub fn format_named(word: &str) -> Result<Format, Rejection> {
     let known = Format::ALL.into_iter().find(|it| it.word() == word);
     known.ok_or_else(|| {
         let (word, words) = (shown(word), Format::ALL.map(Format::word).join(", "));

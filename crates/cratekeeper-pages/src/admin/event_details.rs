@@ -3,7 +3,7 @@
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, CrateEvent, Event, ImageEvent, InstallationEvent, PackageEvent,
     Pattern, PolicyEvent, PublicEvent, RecordedEvent, SessionEvent, StorageEvent, UpstreamEvent,
-    UseEvent,
+    UseEvent, format_size,
 };
 
 use crate::moment::exact;
@@ -78,7 +78,7 @@ fn of_storage(event: &StorageEvent) -> Vec<(&'static str, String)> {
             let counts = (summary.rules.iter()).map(|it| format!("{}: {}", it.rule, it.releases));
             vec![
                 ("Rules", first_of(&texts(counts))),
-                ("Size", size(summary.retired_bytes())),
+                ("Size", format_size(summary.retired_bytes())),
                 ("Packages", summary.packages.to_string()),
                 ("Removed for good", summary.expired.to_string()),
                 ("Postponed", summary.postponed.to_string()),

@@ -7,10 +7,7 @@ use maud::{Markup, html};
 
 use super::by;
 use crate::owners::owner;
-use crate::words::plural;
-
-/// Digits of a digest that are enough to recognize a manifest.
-const DIGITS_SHOWN: usize = 12;
+use crate::words::{plural, short_release};
 
 pub(super) fn of_ownership(
     event: &OwnershipEvent,
@@ -100,8 +97,7 @@ pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: 
             html! { (package) " " (version) " can no longer be restored" }
         }
         PackageEvent::KeepSet { release, reason } => {
-            let name =
-                ContentDigest::parse(release).map_or_else(|_| release.clone(), |it| start(&it));
+            let name = short_release(release);
             html! {
                 @match reason {
                     Some(reason) => { (by) " protected " (package) " " (name) " from retention rules: " (reason) }
@@ -169,9 +165,7 @@ fn tag_or_digest(tags: &[Tag], digest: &ContentDigest) -> String {
 
 /// Returns the beginning of a digest, such as `sha256:0123456789ab`.
 fn start(digest: &ContentDigest) -> String {
-    let digest = digest.to_string();
-    let digits = digest.find(':').map_or(0, |colon| colon + 1);
-    digest.chars().take(digits + DIGITS_SHOWN).collect()
+    short_release(&digest.to_string()).to_owned()
 }
 
 #[cfg(test)]

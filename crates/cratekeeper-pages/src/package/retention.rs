@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::limits::FORECAST_DAYS;
-use cratekeeper_domain::{ContentDigest, Keep, Retirement, start_of_day};
+use cratekeeper_domain::{Keep, Retirement, start_of_day};
 use maud::{Markup, html};
 
 use super::{PackageHead, PackageTab};
@@ -13,9 +13,6 @@ use crate::package_list::beginning;
 use crate::refused_form::form_name;
 use crate::storage::{COMPUTING, releases, storage_tab};
 use crate::{Frame, QuotaUse};
-
-/// Length of a digest that people can still recognize, with its algorithm.
-const DIGEST_CHARS: usize = "sha256:".len() + 12;
 
 #[derive(Debug, Clone, Default)]
 pub struct StorageNotices {
@@ -123,12 +120,4 @@ pub(super) fn deadline(retirement: &Retirement, now_ms: u64) -> String {
 
 pub(super) fn keeper(keep: &Keep) -> Markup {
     html! { @if let Some(login) = &keep.kept_by { (account(login.as_str())) } @else { "an owner" } }
-}
-
-/// Shortens a digest. Versions and tags stay as they are.
-pub(crate) fn short_release(release: &str) -> &str {
-    match ContentDigest::parse(release) {
-        Ok(_) => release.get(..DIGEST_CHARS).unwrap_or(release),
-        Err(_) => release,
-    }
 }

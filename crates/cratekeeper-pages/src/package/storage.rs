@@ -5,7 +5,7 @@ use cratekeeper_domain::limits::{FORECAST_DAYS, REASON_CHARS_MAX};
 use cratekeeper_domain::{Format, Keep, RetentionRule, Retirement, format_size, start_of_day};
 use maud::{Markup, html};
 
-use super::retention::{deadline, keeper, short_release};
+use super::retention::{deadline, keeper};
 use super::{PackageHead, PackageTab};
 use crate::addresses::encode_value;
 use crate::changes::notice;
@@ -14,7 +14,7 @@ use crate::moment::day;
 use crate::package_list::beginning;
 use crate::refused_form::form_name;
 use crate::storage::{COMPUTING, figures, rule_list};
-use crate::words::{number, with_code};
+use crate::words::{number, short_release, with_code};
 use crate::{Frame, Neighbors, RefusedForm, storage_address};
 
 /// Number of tags of one image that are named.
@@ -25,6 +25,7 @@ pub struct PackageStoragePage {
     pub head: PackageHead,
     /// `None` while it is not known.
     pub usage: Option<UsageLine>,
+    pub notes: Vec<String>,
     /// The rules for this package, each with only the patterns that match it.
     pub rules: Vec<RetentionRule>,
     /// True if it has rules, but no forecast yet.
@@ -164,7 +165,7 @@ impl PackageStoragePage {
         html! {
             section.card {
                 h2.hidden { "Size" }
-                (figures(usage, !self.rules.is_empty()))
+                (figures(usage, &self.notes, !self.rules.is_empty()))
                 @if let (Some(team), Some(_)) = (&usage.team, frame.visitor) {
                     p.footnote { "This counts for the " a href=(storage_address(Some(team), None)) { "storage of team " (team) } "." }
                 }
@@ -354,6 +355,7 @@ mod tests {
         let page = PackageStoragePage {
             head,
             usage: None,
+            notes: Vec::new(),
             rules: Vec::new(),
             is_computing,
             counts: [10_000, 0, 0, 0],

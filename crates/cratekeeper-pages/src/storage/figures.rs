@@ -5,7 +5,10 @@ use cratekeeper_domain::format_size;
 use cratekeeper_domain::limits::FORECAST_DAYS;
 use maud::{Markup, html};
 
-pub(crate) fn figures(line: &UsageLine, has_rules: bool) -> Markup {
+use crate::words::sentence;
+
+/// `notes` explain what the numbers lack.
+pub(crate) fn figures(line: &UsageLine, notes: &[String], has_rules: bool) -> Markup {
     let forecast = |bytes: Option<u64>| match bytes {
         Some(bytes) => html! { dd { (format_size(bytes)) } },
         None => html! { dd.pending { "Being computed" } },
@@ -17,6 +20,7 @@ pub(crate) fn figures(line: &UsageLine, has_rules: bool) -> Markup {
             div { dt { "Unused for 90 days" } (forecast(line.unused_bytes)) }
             @if has_rules { div { dt { "Rules will free in " (FORECAST_DAYS) " days" } (forecast(line.freed_bytes)) } }
         }
+        @for note in notes { p.footnote { (sentence(note)) } }
     }
 }
 

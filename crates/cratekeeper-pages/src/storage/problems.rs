@@ -8,9 +8,8 @@ use crate::Neighbors;
 use crate::diff::fitting;
 use crate::krate::table;
 use crate::moment::{ago, day};
-use crate::package::short_release;
 use crate::package_list::{NAME_BYTES_MAX, cut};
-use crate::words::{counted, number, sentence};
+use crate::words::{counted, number, sentence, short_release};
 
 /// Maximum size of the reasons, and of the list of teams.
 const LIST_BYTES_MAX: usize = 2_500;

@@ -15,6 +15,7 @@ use crate::{Frame, RefusedForm};
 pub struct TeamStorage {
     /// `None` for visitors who are signed out, and while it is not known.
     pub total: Option<UsageLine>,
+    pub notes: Vec<String>,
     pub has_rules: bool,
     /// Only for members and administrators, because it includes hidden packages.
     pub quota: Option<QuotaUse>,
@@ -34,7 +35,7 @@ impl TeamStorage {
         let growth_bytes = self.total.as_ref().map_or(0, |it| it.growth_bytes);
         let others = leaving.total.saturating_sub(leaving.packages.len());
         let content = html! {
-            @if let Some(total) = &self.total { (figures(total, self.has_rules)) }
+            @if let Some(total) = &self.total { (figures(total, &self.notes, self.has_rules)) }
             @if let Some(quota) = &self.quota { (quota.outlook(growth_bytes)) }
             @if leaving.is_computing || leaving.total > 0 {
                 h3 { "Will be removed within " (FORECAST_DAYS) " days" }

@@ -8,13 +8,14 @@ use cratekeeper_api::{self as api, NO_TEAM, StoreTotal, UsageDay, UsageLine};
 use cratekeeper_base::run_in_place;
 use cratekeeper_cluster::{ByteHistory, MirrorUsage, PackageUsage, ReadError};
 use cratekeeper_domain::{Format, Pattern, TeamName, Visibility, day_of, start_of_day, utc_date};
+use cratekeeper_formats::retention::date;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
 use super::counting_team;
 use super::mirrored_crates::{CrateMirrors, crate_mirrors};
 use crate::app::App;
-use crate::retention::{self, Forecast};
+use crate::retention::{self, Forecast, UNUSED_DAYS};
 
 const GROWTH_DAYS: u32 = 30;
 
@@ -126,10 +127,23 @@ fn answer(
             crates.unmeasured
         ));
     }
+    if !sums.packages.is_empty() {
+        notes.extend(about_unused(app, sums.today));
+    }
     Ok(api::Usage {
         store,
         notes,
         ..sums.into_usage(question.limit)
+    })
+}
+
+/// Explains why nothing is unused, if downloads are not known for long enough.
+fn about_unused(app: &App, today: u32) -> Option<String> {
+    let (known_since, gap) = app.downloads.uses_known_since(&app.cluster);
+    let first_day = known_since.saturating_add(UNUSED_DAYS + 1);
+    (today < first_day).then(|| {
+        let (first, since) = (date(first_day), date(known_since));
+        format!("Nothing counts as unused before {first}. Everything counts as used on {since}, because {gap}.")
     })
 }
 

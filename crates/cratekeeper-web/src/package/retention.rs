@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::limits::FORECAST_DAYS;
-use cratekeeper_domain::{PackageId, PackageVersion};
+use cratekeeper_domain::{PackageId, PackageVersion, Tag};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::RuleRemoval;
 use cratekeeper_services::app::App;
@@ -19,18 +19,19 @@ impl OpenPackage {
         lists_releases: bool,
     ) -> Result<(), ApiError> {
         let head = &mut self.head;
-        if !app
-            .cluster
-            .storage()
-            .rules()
-            .rules
-            .iter()
-            .any(|rule| rule.covers(&head.id))
-        {
+        let storage = app.cluster.storage();
+        if !storage.rules().rules.iter().any(|it| it.covers(&head.id)) {
             return Ok(());
         }
-        let keep = head.version().and_then(|it| self.package.keeps.get(it));
-        head.storage.keep = keep.filter(|_| head.is_chosen).cloned();
+        let release = match (head.id.image(), head.version().filter(|_| head.is_chosen)) {
+            (Some(image), Some(tag)) => {
+                let stored = app.cluster.image_tag(&image, &Tag::parse(tag)?)?;
+                stored.map(|it| it.digest.to_string())
+            }
+            (_, version) => version.map(str::to_owned),
+        };
+        head.storage.keep = release.and_then(|it| self.package.keeps.get(&it)).cloned();
+
         let Some(known) = forecast(app).await else {
             head.storage.is_computing = true;
             return Ok(());

@@ -42,7 +42,8 @@ pub(super) fn page(
             limit: 1,
             ..question(visit)
         };
-        let (usage, known) = join(report(app, asked), forecast(app)).await;
+        let (answer, known) = join(report(app, asked), forecast(app)).await;
+        let mut usage = answer?;
         let is_computing = known.is_none() && !rules.is_empty();
         let (planned, last_day) = match known.filter(|_| !rules.is_empty()) {
             Some(known) => (
@@ -72,7 +73,8 @@ pub(super) fn page(
         let done = visit.done().split_once(' ');
         let page = PackageStoragePage {
             head: open.head,
-            usage: usage?.packages.pop(),
+            usage: usage.packages.pop(),
+            notes: usage.notes,
             rules,
             is_computing,
             counts,
