@@ -76,12 +76,6 @@ impl LastUses {
         day.map(|day| day.min(self.today))
     }
 
-    /// Returns the last day on which a release counts as used.
-    pub fn last_day(&self, package: &PackageId, release: &str) -> u32 {
-        let recorded = self.recorded(package, release);
-        recorded.unwrap_or_default().max(self.known_since)
-    }
-
     /// Returns the snapshot without recent uses.
     fn new(
         folded: Option<Arc<FoldedUses>>,

@@ -1,7 +1,20 @@
 //! The tags that a manifest gets back when it is restored.
 
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{ImageName, RetiredManifest};
+use cratekeeper_domain::{ContentDigest, ImageName, RetiredManifest, Tag};
+
+/// Returns what a tag names, or would name after a restore.
+pub fn tagged(
+    cluster: &Cluster,
+    image: &ImageName,
+    tag: &Tag,
+) -> Result<Option<ContentDigest>, ReadError> {
+    if let Some(current) = cluster.image_tag(image, tag)? {
+        return Ok(Some(current.digest));
+    }
+    let retired = cluster.retired_tag(image, tag)?;
+    Ok(retired.map(|it| it.stored.manifest.digest))
+}
 
 /// Returns the tags that a rule has removed with this manifest, except those that someone has set or removed since.
 pub fn restorable_tags(

@@ -8,8 +8,8 @@ use cratekeeper_cluster::{Cluster, ExecuteError, ReadError, Request};
 use cratekeeper_domain::format::without_platform;
 use cratekeeper_domain::limits::RELEASES_PER_COMMAND_MAX;
 use cratekeeper_domain::{
-    Actor, ContentDigest, ImageInventory, ImageName, Package, PackageId, ReleaseChange, Tag,
-    is_same_version, names_version,
+    Actor, ContentDigest, ImageInventory, Package, PackageId, ReleaseChange, Tag, is_same_version,
+    names_version,
 };
 use cratekeeper_formats::image::attached::subject_of;
 use futures::FutureExt;
@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use super::dependencies::Release;
 use crate::app::App;
+use crate::retired_tags::tagged;
 
 /// What a restore of one release brings back in its own package.
 #[derive(Debug, Default)]
@@ -83,18 +84,6 @@ pub fn find_release(
         .map(|(exact, _)| exact)
         .or_else(|| versions.find(|it| names_version(id.format(), reference, it)));
     Ok(Some(meant.map_or(reference, String::as_str).to_owned()))
-}
-
-fn tagged(
-    cluster: &Cluster,
-    image: &ImageName,
-    tag: &Tag,
-) -> Result<Option<ContentDigest>, ReadError> {
-    if let Some(current) = cluster.image_tag(image, tag)? {
-        return Ok(Some(current.digest));
-    }
-    let retired = cluster.retired_tag(image, tag)?;
-    Ok(retired.map(|it| it.stored.manifest.digest))
 }
 
 /// Restores the retired versions that these versions of a package need, whoever owns them. Returns them.

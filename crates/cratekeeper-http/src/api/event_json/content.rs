@@ -6,9 +6,9 @@ use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
     AccessEvent, AccountEvent, CrateEvent, Event, FetchedFile, IdentityEvent, ImageEvent,
     InstallationEvent, Job, OwnershipEvent, PackageEvent, Pattern, PolicyEvent, PublicEvent,
-    SessionEvent, StorageEvent, StoredArchive, Tag, UpstreamEvent, UseEvent, start_of_day,
-    utc_date,
+    SessionEvent, StorageEvent, StoredArchive, Tag, UpstreamEvent, UseEvent,
 };
+use cratekeeper_formats::retention::date;
 
 use crate::api::package::versions::file_to_api;
 use crate::cargo::facts::facts_to_api;
@@ -49,7 +49,7 @@ fn storage_event(event: &StorageEvent) -> EventContent {
                 bytes: it.bytes,
             });
             EventContent::RunCompleted {
-                day: utc_date(start_of_day(summary.day)),
+                day: date(summary.day),
                 rules: rules.collect(),
                 packages: summary.packages,
                 restored: summary.restored,

@@ -1,8 +1,8 @@
 //! Blocks and unblocks the manifests of one image.
 
 use cratekeeper_api::{ReleaseOutcome, WithdrawalAction};
-use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{ContentDigest, ImageChange, ImageName, ManifestBlock, Tag};
+use cratekeeper_services::retired_tags::tagged;
 
 use super::{Finding, Work};
 use crate::error::ApiError;
@@ -40,7 +40,7 @@ async fn change_one(
         (WithdrawalAction::Unblock, Err(_)) => {
             let named = Tag::parse(reference)
                 .ok()
-                .map(|tag| digest_of(cluster, image, &tag));
+                .map(|tag| tagged(cluster, image, &tag));
             match named.transpose()?.flatten() {
                 Some(digest) => digest,
                 None => return Ok(Finding::impossible("the image has no such tag")),
@@ -61,19 +61,6 @@ async fn change_one(
         }
         (_, None) => Ok(Finding::unchanged("it is not blocked")),
     }
-}
-
-/// Returns what a tag names, or would name after a restore.
-fn digest_of(
-    cluster: &Cluster,
-    image: &ImageName,
-    tag: &Tag,
-) -> Result<Option<ContentDigest>, ReadError> {
-    if let Some(known) = cluster.image_tag(image, tag)? {
-        return Ok(Some(known.digest));
-    }
-    let retired = cluster.retired_tag(image, tag)?;
-    Ok(retired.map(|it| it.stored.manifest.digest))
 }
 
 async fn block(
