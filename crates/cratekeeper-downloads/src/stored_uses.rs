@@ -16,7 +16,8 @@ use parking_lot::Mutex;
 use super::known::{KnownRecords, day_number};
 use super::use_table::{UseTable, key_of};
 
-const NAME: &str = "last-uses";
+/// Name of the object among the records of downloads.
+pub const LAST_USES: &str = "last-uses";
 const LAYOUT: u64 = 1;
 /// Maximum number of releases, which need 32 MB. Beyond it, the oldest days count as lost.
 const ENTRIES_MAX: usize = 4_000_000;
@@ -105,7 +106,7 @@ impl StoredUses {
 
         let (bytes, stamp) = self
             .records
-            .get(NAME)
+            .get(LAST_USES)
             .await?
             .map(|it| (it.bytes, it.stamp))
             .unzip();
@@ -125,7 +126,9 @@ impl StoredUses {
                 (new.pack(), Arc::new(new))
             });
             let (packed, new) = folding.await?;
-            self.records.replace(NAME, packed, stamp.as_ref()).await?;
+            self.records
+                .replace(LAST_USES, packed, stamp.as_ref())
+                .await?;
             folded = new;
         }
         *self.read.lock() = Some((today, folded));

@@ -118,6 +118,9 @@ async fn a_backup_fills_its_gaps_and_keeps_what_the_store_has_lost() {
     for name in ["lost", "corrupt"] {
         write(&records.join(name), b"record");
     }
+    let downloads = cluster.scratch.path().join("tarballs/downloads");
+    fs::create_dir_all(&downloads).expect("the store is writable");
+    write(&downloads.join("last-uses"), b"uses");
     let create = ["backup", "create", "--to", text(&place)];
     json(&cluster, &create).await;
 
@@ -143,4 +146,6 @@ async fn a_backup_fills_its_gaps_and_keeps_what_the_store_has_lost() {
     for name in ["lost", "corrupt"] {
         assert_eq!(fs::read(records.join(name)).expect(name), b"record");
     }
+    let copied = fs::read(place.join("last-uses")).expect("the backup has the last uses");
+    assert_eq!(fs::read(downloads.join("last-uses")).ok(), Some(copied));
 }

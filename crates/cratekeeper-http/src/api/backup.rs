@@ -13,7 +13,9 @@ use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Checksum, ObjectId};
 use cratekeeper_services::app::App;
-use cratekeeper_services::backup::{check_events, is_metadata_name, list_metadata, packages_at};
+use cratekeeper_services::backup::{
+    check_events, is_metadata_name, list_metadata, packages_at, read_record,
+};
 use cratekeeper_store::{ChunkStream, Store, StoreError};
 use cratekeeper_wire::backup::frame_record;
 use futures::{Stream, StreamExt, stream};
@@ -200,7 +202,7 @@ pub(crate) async fn metadata_files(
 /// Only a registry can use its content.
 #[utoipa::path(
     get, path = "/api/v1/backup/metadata/file", operation_id = "read_backup_metadata", tag = "history",
-    params(("name" = String, Query, description = "A name from the list.")),
+    params(("name" = String, Query, description = "A name from the list, or `downloads/last-uses` for the last uses of releases.")),
     responses(
         (status = 200, description = "The file, as it is stored.", content_type = "application/octet-stream"),
         (status = 400, description = "The name is invalid."),
@@ -220,7 +222,7 @@ pub(crate) async fn metadata(
         ));
     };
 
-    let read = app.store.public_records().content(&name).await;
+    let read = read_record(&app.store, &name).await;
     let found = read.map_err(|error| ApiError::disturbed(NO_STORE, error))?;
     let content = found.ok_or_else(|| ApiError::missing("the registry does not have this file"))?;
     Ok(([(CONTENT_TYPE, "application/octet-stream")], content).into_response())

@@ -18,6 +18,7 @@ use tokio::time::timeout;
 
 use super::archive::Archive;
 use super::copies::CopySpace;
+use super::last_uses::copy_last_uses;
 use super::metadata::MetadataArchive;
 use super::packages::{AddedPackages, Additions, PackageArchive};
 use super::reservation::Reservation;
@@ -130,6 +131,12 @@ pub async fn create(
         CheckTarballs::New => check_store(source, record_store, known, head.sequence).await?,
         CheckTarballs::All => check_store(source, record_store, 0, head.sequence).await?,
     };
+    if let Err(error) = Box::pin(copy_last_uses(source, record_store)).await {
+        tracing::warn!(
+            error = format!("{error:#}"),
+            "cannot back up the last uses of releases"
+        );
+    }
     Ok(CreatedBackup {
         events: head.sequence - known,
         record_bytes: backup.record_bytes,

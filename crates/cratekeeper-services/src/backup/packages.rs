@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::archive::Archive;
 use super::copies::{Copies, CopySpace, Origin, is_intact};
+use super::last_uses::restore_last_uses;
 use super::metadata::restore_metadata;
 use super::source::Source;
 use super::tarballs::{LackingTarball, NeededTarball, Removals, lacking};
@@ -276,6 +277,13 @@ pub async fn restore_packages(
     to: &Store,
     space: &CopySpace,
 ) -> anyhow::Result<RestoredPackages> {
+    if let Err(error) = restore_last_uses(&archive.record_store, to).await {
+        tracing::warn!(
+            error = format!("{error:#}"),
+            "cannot restore the last uses of releases"
+        );
+    }
+
     let mut removals = Removals::default();
     for segment in archive.segments_until(until) {
         removals.note(&archive.records_until(segment, until).await?)?;

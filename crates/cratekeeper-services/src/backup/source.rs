@@ -7,7 +7,8 @@ use bytes::Bytes;
 use cratekeeper_api::{CheckedTarballs, MetadataFile, PackagesAt};
 use cratekeeper_client::backup_api::{BATCHES_WAITING, BackupApi, Batches, Position};
 use cratekeeper_cluster::{Cluster, StoppedNode};
-use cratekeeper_store::Store;
+use cratekeeper_downloads::LAST_USES;
+use cratekeeper_store::{RecordStoreError, Store};
 use tokio::sync::mpsc;
 
 use super::metadata::list_metadata;
@@ -15,6 +16,8 @@ use super::tarballs::{Removals, check, check_events};
 
 /// Size of a batch. At most `BATCHES_WAITING` batches wait to be stored.
 pub(crate) const BATCH_BYTES: usize = 256 * 1024;
+/// The name under which a source returns the last uses. Earlier releases report it as missing.
+pub(super) const LAST_USES_PATH: &str = "downloads/last-uses";
 
 pub enum Source {
     /// The node in this process, with its tarball store.
@@ -81,11 +84,11 @@ impl Source {
         }
     }
 
-    /// Returns the content of one of them.
+    /// Returns the content of one of them, or the last uses.
     pub(super) async fn metadata(&self, name: &str) -> anyhow::Result<Option<Bytes>> {
         match self {
             Source::Here(_, store) | Source::Stopped(_, Some(store)) => {
-                Ok(store.public_records().content(name).await?)
+                Ok(read_record(store, name).await?)
             }
             Source::Api(api) => api.metadata(name).await,
             Source::Stopped(_, None) => Ok(None),
@@ -124,6 +127,14 @@ impl Source {
         }
         Ok(Some(all))
     }
+}
+
+/// Returns a record about public packages, or the last uses.
+pub async fn read_record(store: &Store, name: &str) -> Result<Option<Bytes>, RecordStoreError> {
+    if name == LAST_USES_PATH {
+        return store.download_records().content(LAST_USES).await;
+    }
+    store.public_records().content(name).await
 }
 
 pub fn packages_at(store: &Store) -> PackagesAt {
