@@ -1,6 +1,7 @@
 //! What a rule has removed is explained to readers, is seen by recalls, webhooks and backups, and can be removed for good.
 
 use cratekeeper_tests::{Client, ImageContent, Setup, Visitor, WebhookReceiver, wait_until};
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::calendar::Calendar;
@@ -54,6 +55,7 @@ async fn removed_releases_are_explained_and_followed() {
     commands_show_removals_and_keeps(&calendar).await;
     webhooks_get_sums_and_restores(&calendar, &everything, &only_npm).await;
     recalls_withdraw_removed_releases(&calendar).await;
+    a_deprecation_includes_removed_versions(&alice).await;
     a_removal_by_hand_is_final(&calendar).await;
     hidden_packages_reveal_nothing(&calendar).await;
     a_backup_contains_what_can_be_restored(&mut calendar).await;
@@ -223,6 +225,24 @@ async fn recalls_withdraw_removed_releases(calendar: &Calendar) {
             "{recall}"
         );
     }
+}
+
+async fn a_deprecation_includes_removed_versions(alice: &Client) {
+    let (path, version) = ("/npm/@acme%2fkit", "2.0.0-rc.2");
+    let writable = format!("{path}?write=true");
+    let read = async |command: &str| {
+        let headers = [("npm-command", command)];
+        let answer = alice.try_send(Method::GET, &writable, None, &headers).await;
+        answer.expect("an answer").expect_ok(&writable).json()
+    };
+    assert!(read("unpublish").await["versions"][version].is_null());
+
+    let mut document = read("deprecate").await;
+    assert_eq!(document["versions"][version]["version"], version);
+    document["versions"][version]["deprecated"] = "use 3".into();
+    alice.put_json(path, &document).await.expect_ok("a warning");
+    let changed = read("deprecate").await;
+    assert_eq!(changed["versions"][version]["deprecated"], "use 3");
 }
 
 async fn a_removal_by_hand_is_final(calendar: &Calendar) {

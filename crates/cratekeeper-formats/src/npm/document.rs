@@ -27,6 +27,8 @@ pub enum Kind {
     Abbreviated,
     /// Only what clients need to change warnings and to yank versions. They send it back with a change in it.
     Writable,
+    /// The same for `npm deprecate`, with retired versions. Only the client knows its range, and they must come back with the warning.
+    Deprecatable,
 }
 
 impl Kind {
@@ -35,6 +37,7 @@ impl Kind {
             Kind::Full => "full",
             Kind::Abbreviated => "abbreviated",
             Kind::Writable => "writable",
+            Kind::Deprecatable => "deprecatable",
         }
     }
 }
@@ -76,9 +79,21 @@ struct Shown<'a> {
 
 /// Returns the versions that clients may choose, from the lowest to the highest.
 fn usable(package: &Package) -> Vec<Shown<'_>> {
-    let versions = package.versions.iter();
-    let usable = versions.filter(|(_, known)| known.mark == Mark::Usable);
-    let shown = usable.filter_map(|(version, known)| {
+    sorted(package, |known| known.mark == Mark::Usable)
+}
+
+/// Returns the warning of a version that clients may choose now, or after a restore. `None` for all others.
+pub(super) fn lasting_warning(known: &PackageVersion) -> Option<&str> {
+    let (mark, message) = match &known.retirement {
+        Some(retirement) => (retirement.mark, &retirement.message),
+        None => (known.mark, &known.message),
+    };
+    (mark == Mark::Usable).then_some(message.as_str())
+}
+
+fn sorted(package: &Package, is_shown: fn(&PackageVersion) -> bool) -> Vec<Shown<'_>> {
+    let versions = package.versions.iter().filter(|(_, known)| is_shown(known));
+    let shown = versions.filter_map(|(version, known)| {
         Some(Shown {
             number: Version::parse(version).ok()?,
             version,
@@ -108,8 +123,12 @@ pub fn render(
     document.object("dist-tags", |tags| {
         write_tags(tags, package.package, &versions)
     });
+    let listed = match kind {
+        Kind::Deprecatable => sorted(package.package, |known| lasting_warning(known).is_some()),
+        _ => versions,
+    };
     document.object("versions", |object| {
-        for version in &versions {
+        for version in &listed {
             object.object(version.version, |fields| {
                 write_version(fields, package, tarballs, version, kind);
             });
@@ -189,23 +208,24 @@ fn write_version(
 ) {
     to.text("name", package.id.name());
     to.text("version", version.version);
+    let is_for_installs = matches!(kind, Kind::Full | Kind::Abbreviated);
     let facts = package.facts.get(&version.file.sequence);
     let facts: Option<Facts<'_>> = facts.and_then(|facts| serde_json::from_slice(facts).ok());
-    if let Some(facts) = facts.as_ref().filter(|_| kind != Kind::Writable) {
+    if let Some(facts) = facts.as_ref().filter(|_| is_for_installs) {
         to.all_of(facts.install);
         if kind == Kind::Full {
             to.text("_id", &format!("{}@{}", package.id.name(), version.version));
             to.all_of(facts.more);
         }
     }
-    if !version.known.message.is_empty() {
-        to.text("deprecated", &version.known.message);
+    if let Some(warning) = lasting_warning(version.known).filter(|it| !it.is_empty()) {
+        to.text("deprecated", warning);
     }
     to.object("dist", |dist| {
         let file = &version.file.file;
         let url = tarballs.url_of(package.id.name(), version.version, &file.name);
         dist.text("tarball", &url);
-        if let Some(hashes) = file.hashes.as_ref().filter(|_| kind != Kind::Writable) {
+        if let Some(hashes) = file.hashes.as_ref().filter(|_| is_for_installs) {
             dist.text("shasum", &hex::encode(hashes.sha1));
             let integrity = BASE64_STANDARD.encode(hashes.sha512);
             dist.text("integrity", &format!("sha512-{integrity}"));

@@ -10,6 +10,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use super::document::lasting_warning;
 use super::publication::Publication;
 use super::{invalid, not_json};
 
@@ -111,10 +112,10 @@ impl Change {
         package: &Package,
     ) -> Result<Vec<VersionMark>, Rejection> {
         let versions = self.versions(id, package)?;
-        let marks = usable(package).filter_map(|(version, known)| {
+        let marks = package.versions.iter().filter_map(|(version, known)| {
             let message = versions.get(version)?;
-            (*message != known.message).then(|| VersionMark {
-                version: version.to_owned(),
+            (message.as_str() != lasting_warning(known)?).then(|| VersionMark {
+                version: version.clone(),
                 mark: Mark::Usable,
                 message: message.clone(),
             })
@@ -168,15 +169,14 @@ impl Change {
 
 /// Returns marks that yank all versions. That includes retired ones, because any new dependent can bring them back.
 pub fn yank_all(package: &Package) -> Vec<VersionMark> {
-    let retired = package.versions.iter().filter_map(|(version, known)| {
-        let retirement = known.retirement.as_ref()?;
-        (retirement.mark == Mark::Usable).then(|| VersionMark {
+    let marks = package.versions.iter().filter_map(|(version, known)| {
+        Some(VersionMark {
             version: version.clone(),
             mark: Mark::Yanked,
-            message: retirement.message.clone(),
+            message: lasting_warning(known)?.to_owned(),
         })
     });
-    usable(package).map(yank).chain(retired).collect()
+    marks.collect()
 }
 
 /// The versions that documents for clients contain.
@@ -271,8 +271,8 @@ mod tests {
         }
         assert_snapshot!(shown(Ok(yank_all(&package))), @r#"
         1.10.0 Yanked ""
-        2.0.0-rc.1 Yanked ""
         1.2.0 Yanked "use 1.10"
+        2.0.0-rc.1 Yanked ""
         "#);
     }
 

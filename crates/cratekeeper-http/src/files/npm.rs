@@ -178,7 +178,10 @@ async fn show(request: &PackageRequest, id: &PackageId) -> Result<Response, ApiE
         .headers
         .get(ACCEPT)
         .and_then(|value| value.to_str().ok());
-    let (kind, content_type) = if parameter(request.uri.query(), "write").is_some() {
+    let writes = parameter(request.uri.query(), "write").is_some();
+    let (kind, content_type) = if writes && changes::is_deprecation(request) {
+        (Kind::Deprecatable, JSON_TYPE)
+    } else if writes {
         (Kind::Writable, JSON_TYPE)
     } else if accept.is_some_and(|types| types.contains(ABBREVIATED)) {
         (Kind::Abbreviated, ABBREVIATED)

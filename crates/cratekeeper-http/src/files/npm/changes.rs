@@ -104,13 +104,17 @@ async fn obstacle_to_tarball(
         Ok(quota) => return Ok(quota.map(Obstacle::Quota)),
         Err(refused) => refused,
     };
-    let command = request.headers.get("npm-command");
-    let warns = command.is_some_and(|command| command.as_bytes().ends_with(b"deprecate"));
     match request.caller()?.require(Scope::Yank, Some(id)) {
         Ok(()) => Ok(Some(Obstacle::Rights(refused))),
-        Err(may_not_warn) if warns => Err(may_not_warn),
+        Err(may_not_warn) if is_deprecation(request) => Err(may_not_warn),
         Err(_) => Err(refused),
     }
+}
+
+/// Returns whether the client runs `deprecate` or `undeprecate`. Not all clients name their command.
+pub(super) fn is_deprecation(request: &PackageRequest) -> bool {
+    let command = request.headers.get("npm-command");
+    command.is_some_and(|command| command.as_bytes().ends_with(b"deprecate"))
 }
 
 /// Yanks the versions that are missing in the document that a client sends back.
