@@ -39,7 +39,9 @@ impl<'a> Offer<'a> {
     pub fn new(id: &PackageId, package: &'a Package, extract: &Extract) -> Offer<'a> {
         let format = id.format();
         let (mut ranked, mut unranked) = (Vec::new(), Vec::new());
-        for (text, known) in package.versions.iter().filter(|(_, it)| !it.is_gone()) {
+        // Go has no ranges, so it needs no order.
+        let ordered = package.versions.iter().take_while(|_| format != Format::Go);
+        for (text, known) in ordered.filter(|(_, it)| !it.is_gone()) {
             let Some(version) = RankedVersion::parse(format, text) else {
                 unranked.push(text.as_str());
                 continue;

@@ -1,6 +1,7 @@
 //! What a few releases need, directly or not. Unlike a whole pass, it reads only the packages on the way.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use anyhow::ensure;
 use cratekeeper_base::run_in_place;
@@ -13,6 +14,8 @@ use crate::app::App;
 
 /// Maximum number of releases in a closure, which is in memory.
 const RELEASES_MAX: usize = 250_000;
+/// Maximum number of versions in the packages that stay in memory for their next visit.
+const KEPT_VERSIONS_MAX: usize = 50_000;
 
 #[derive(Default)]
 pub(super) struct Closure {
@@ -28,6 +31,28 @@ struct Demand {
     versions: BTreeSet<String>,
     /// `None` is an unclear one.
     requirements: BTreeSet<Option<String>>,
+}
+
+/// Modules that require each other are visited once for each version. So a package stays in memory from its second visit on.
+#[derive(Default)]
+struct Visits {
+    seen: BTreeSet<u32>,
+    kept: BTreeMap<u32, (Arc<Package>, Arc<Extract>)>,
+    kept_versions: usize,
+}
+
+impl Visits {
+    fn note(&mut self, index: u32, package: &Arc<Package>, extract: &Arc<Extract>) {
+        if self.seen.insert(index) {
+            return;
+        }
+        self.kept_versions += package.versions.len();
+        if self.kept_versions > KEPT_VERSIONS_MAX {
+            (self.kept, self.kept_versions) = (BTreeMap::new(), package.versions.len());
+        }
+        self.kept
+            .insert(index, (Arc::clone(package), Arc::clone(extract)));
+    }
 }
 
 impl Closure {
@@ -61,9 +86,17 @@ impl Closure {
                 }
             }
 
+            let mut visits = Visits::default();
             while let Some((index, mut demand)) = open.pop_first() {
                 let id = library.id(index);
-                let (package, extract) = extracts.load(app, id).await?;
+                let (package, extract) = if let Some(kept) = visits.kept.get(&index) {
+                    kept.clone()
+                } else {
+                    let (loaded, extract) = extracts.load(app, id).await?;
+                    let package = Arc::new(loaded);
+                    visits.note(index, &package, &extract);
+                    (package, extract)
+                };
                 run_in_place(|| self.choose(id, &package, &extract, &mut demand));
                 let is_small = self.needed.len() <= RELEASES_MAX;
                 ensure!(is_small, "more than {RELEASES_MAX} releases are needed");
@@ -92,7 +125,7 @@ impl Closure {
         demand: &mut Demand,
     ) {
         let mut offer = Offer::new(id, package, extract);
-        let (mut chosen, mut is_unclear) = (BTreeSet::new(), false);
+        let (mut chosen, mut is_unclear) = (BTreeSet::<&str>::new(), false);
         for requirement in &demand.requirements {
             match requirement.as_ref().and_then(|text| offer.choose(text)) {
                 Some(versions) => chosen.extend(versions),
@@ -100,10 +133,14 @@ impl Closure {
             }
         }
 
-        for (version, known) in package.versions.iter().filter(|(_, it)| !it.is_gone()) {
-            if !is_unclear && !chosen.contains(version.as_str()) {
-                continue;
-            }
+        if is_unclear {
+            let existing = package.versions.iter().filter(|(_, it)| !it.is_gone());
+            chosen.extend(existing.map(|(version, _)| version.as_str()));
+        }
+        for (version, known) in chosen
+            .into_iter()
+            .filter_map(|it| package.versions.get_key_value(it))
+        {
             let release = Release {
                 package: id.clone(),
                 version: version.clone(),
