@@ -60,7 +60,7 @@ pub enum UnknownUses {
 
 /// What the history says about the recording of uses.
 #[derive(Default)]
-pub(super) struct Recording {
+pub(super) struct RecordingHistory {
     gaps: Vec<(u32, UseGap)>,
     unknown: Option<UnknownUses>,
 }
@@ -81,7 +81,7 @@ impl LastUses {
         folded: Option<Arc<FoldedUses>>,
         known: &KnownRecords,
         now: OffsetDateTime,
-        recording: Recording,
+        recording: RecordingHistory,
     ) -> LastUses {
         let today = day_number(now.date());
         let silent = known.silent_node(now).map(|node| UnknownUses::SilentNode {
@@ -134,15 +134,15 @@ impl ExistingReleases {
     }
 }
 
-impl Recording {
-    fn of(cluster: &Cluster, now: OffsetDateTime) -> Recording {
-        Recording::read(cluster, now).unwrap_or_else(|_| Recording {
+impl RecordingHistory {
+    fn of(cluster: &Cluster, now: OffsetDateTime) -> RecordingHistory {
+        RecordingHistory::read(cluster, now).unwrap_or_else(|_| RecordingHistory {
             gaps: vec![(day_number(now.date()), UseGap::LostDay)],
             unknown: Some(UnknownUses::UnreadRecords),
         })
     }
 
-    fn read(cluster: &Cluster, now: OffsetDateTime) -> Result<Recording, ReadError> {
+    fn read(cluster: &Cluster, now: OffsetDateTime) -> Result<RecordingHistory, ReadError> {
         let first = uses_recorded_since(cluster)?.map(day_number);
         let until_ms = cluster.newest_event_time_ms()?;
         let unknown = if until_ms > milliseconds(now + CURRENT_FOR) {
@@ -166,7 +166,7 @@ impl Recording {
                 .into_iter()
                 .filter_map(|(at_ms, gap)| Some((day_of(at_ms?), gap))),
         );
-        Ok(Recording { gaps, unknown })
+        Ok(RecordingHistory { gaps, unknown })
     }
 }
 
@@ -175,11 +175,16 @@ impl Downloads {
     pub fn last_uses<'a>(&'a self, cluster: &'a Cluster) -> BoxFuture<'a, LastUses> {
         Box::pin(async move {
             let now = time_of(cluster.time_ms());
-            self.last_uses_at(now, Recording::of(cluster, now)).await
+            self.last_uses_at(now, RecordingHistory::of(cluster, now))
+                .await
         })
     }
 
-    pub(super) async fn last_uses_at(&self, now: OffsetDateTime, recording: Recording) -> LastUses {
+    pub(super) async fn last_uses_at(
+        &self,
+        now: OffsetDateTime,
+        recording: RecordingHistory,
+    ) -> LastUses {
         let (known, waiting) = self.all(Counts::clone);
         let mut uses = LastUses::new(self.stored_uses.folded(), &known, now, recording);
         let mut failed = uses.clone();
@@ -200,7 +205,7 @@ impl Downloads {
     /// Like [`Downloads::last_uses`], but knows only the releases of one package. Unpacks a part of some records, which takes a moment.
     pub fn last_uses_of(&self, cluster: &Cluster, package: &PackageId) -> LastUses {
         let (id, now) = (package.as_str(), time_of(cluster.time_ms()));
-        let recording = Recording::of(cluster, now);
+        let recording = RecordingHistory::of(cluster, now);
         let (known, waiting) = self.all_of(id);
         let mut uses = LastUses::new(self.stored_uses.folded(), &known, now, recording);
 
@@ -229,7 +234,7 @@ impl Downloads {
 
     fn without_recent_uses(&self, cluster: &Cluster) -> LastUses {
         let now = time_of(cluster.time_ms());
-        let recording = Recording::of(cluster, now);
+        let recording = RecordingHistory::of(cluster, now);
         let folded = self.stored_uses.folded();
         LastUses::new(folded, &self.known.lock(), now, recording)
     }

@@ -526,7 +526,7 @@ mod tests {
     use time::macros::{date, datetime};
 
     use super::known::{CURRENT_FOR, KNOWN_BYTES_MAX};
-    use super::last_uses::Recording;
+    use super::last_uses::RecordingHistory;
     use super::record::PackedCounts;
     use super::*;
 
@@ -592,7 +592,9 @@ mod tests {
         }
 
         async fn uses(&self, now: OffsetDateTime) -> LastUses {
-            self.downloads.last_uses_at(now, Recording::default()).await
+            self.downloads
+                .last_uses_at(now, RecordingHistory::default())
+                .await
         }
 
         /// Returns the last use of what `pull` downloads, and since when uses are known. Both are days after `NOON`.
