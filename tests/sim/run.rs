@@ -73,19 +73,19 @@ pub(crate) fn run(wish: &Wish) -> anyhow::Result<Outcome> {
     board.say(&format!("seed {}: {}", wish.seed, swarm.describe()));
     let mut stage = Stage::build(wish.seed, swarm, &wish.home, board.clone());
     let mut days = Vec::new();
-    if let Some(measurement) = wish.measurement {
-        found(&mut stage);
-        days = match measurement {
-            Measurement::Space(load) => space::measure(&mut stage, load),
-            Measurement::Years(length) => {
-                let lived = years::live(&mut stage, wish.seed, length);
-                stage.step_until(CONVERGE_WITHIN, |stage| converged(stage));
-                judge(&mut stage);
-                lived
-            }
-        };
-    } else {
-        endure(&mut stage, wish);
+    match wish.measurement {
+        Some(Measurement::Space(load)) => {
+            found(&mut stage);
+            days = space::measure(&mut stage, load);
+        }
+        Some(Measurement::Years(length)) => {
+            years::set_clocks();
+            found(&mut stage);
+            days = years::live(&mut stage, wish.seed, length);
+            stage.step_until(CONVERGE_WITHIN, |stage| converged(stage));
+            judge(&mut stage);
+        }
+        None => endure(&mut stage, wish),
     }
     board.close();
     Ok(Outcome {

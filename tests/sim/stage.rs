@@ -166,7 +166,7 @@ impl Stage {
 
     /// What a right clock shows.
     pub(crate) fn time_ms(&self) -> u64 {
-        let time = EPOCH + self.now() + clocks::passed();
+        let time = self.now() + clocks::passed();
         u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
     }
 

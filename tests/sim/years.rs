@@ -29,6 +29,8 @@ const RUN_WITHIN: Duration = Duration::from_secs(180);
 const SHARE_WITHIN: Duration = Duration::from_secs(3);
 /// Nodes share their downloads after such a jump, so these count for the right day.
 const SMALL_JUMP: Duration = Duration::from_secs(120);
+/// The clocks of the nodes begin in 1970, when none could be a year behind.
+const FIRST_MORNING: Duration = Duration::from_secs(20_833 * DAY.as_secs() + 3600);
 
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct Years {
@@ -37,19 +39,25 @@ pub(crate) struct Years {
     days: u32,
 }
 
+/// Sets the clocks before the cluster is founded.
+pub(crate) fn set_clocks() {
+    clocks::install();
+    clocks::pass(FIRST_MORNING);
+}
+
 /// Returns the space in the store at the end of each day.
 pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
-    clocks::install();
     let (mut company, mut dice) = (Company::new(seed), Dice::new(seed, "years"));
     catalog::rules(stage).run(stage);
 
     let (mut incident, mut days) = (Incident::default(), Vec::new());
-    let mut known_since = today(stage);
+    let (mut known_since, mut jumped) = (today(stage), Duration::ZERO);
     for number in 0..years.days {
         if number > 0 {
             incident = incident.next(stage, number, &mut dice);
             let sweeps = stage.store.sweeps();
-            clocks::pass(incident.nights() * DAY);
+            // Otherwise, the work would move toward midnight.
+            clocks::pass(incident.nights() * DAY - std::mem::take(&mut jumped));
             stage.board.say(&format!("day {} begins", today(stage)));
             if incident.nights() > 1 {
                 known_since = today(stage);
@@ -70,6 +78,7 @@ pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
         company.follow(stage);
         company.work(stage, number, &incident).run(stage);
         if dice.chance(0.5) {
+            jumped = SMALL_JUMP;
             clocks::pass(SMALL_JUMP);
             stage.step_until(SHARE_WITHIN / 3, |_| false);
         }
