@@ -25,8 +25,8 @@ use incident::Incident;
 
 /// Time limit for the run and the sweep of a day. A node whose requests to the store were held back may first have to give them up.
 const RUN_WITHIN: Duration = Duration::from_secs(180);
-/// Time for the nodes to notice a jump of the clocks, and to write the record of the day.
-const SHARE_WITHIN: Duration = Duration::from_secs(3);
+/// Time for the nodes to notice a jump of the clocks, and to write the record of the day. Before that, they may wait for one that is off.
+const SHARE_WITHIN: Duration = Duration::from_secs(8);
 /// Nodes share their downloads after such a jump, so these count for the right day.
 const SMALL_JUMP: Duration = Duration::from_secs(120);
 /// The clocks of the nodes begin in 1970, when none could be a year behind.
@@ -80,7 +80,7 @@ pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
         if dice.chance(0.5) {
             jumped = SMALL_JUMP;
             clocks::pass(SMALL_JUMP);
-            stage.step_until(SHARE_WITHIN / 3, |_| false);
+            stage.step_until(Duration::from_secs(1), |_| false);
         }
         company.follow(stage);
         if !sound(stage) {
@@ -88,6 +88,7 @@ pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
         }
         days.push(Day::of(company.published(), stage.store.used(BUCKET)));
     }
+    incident.end(stage);
     days
 }
 

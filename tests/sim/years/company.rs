@@ -67,6 +67,7 @@ impl Company {
             }
         }
 
+        nodes.retain(|one| !incident.refuses_uploads(*one));
         for (build, requests) in catalog::builds(stage, number) {
             let node = *self.dice.pick(&nodes);
             script.add(stage.name(node), requests.into_iter().map(Step::Send));

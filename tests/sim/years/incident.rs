@@ -27,7 +27,7 @@ pub(super) enum Incident {
     None,
     /// These nodes lose power around the daily run, and start again.
     Crash(Vec<usize>),
-    WrongClock,
+    WrongClock(usize),
     /// The node serves clients, but its requests to the store are held back.
     Silent(usize),
     Off(usize),
@@ -78,9 +78,9 @@ impl Incident {
         incident
     }
 
-    fn end(self, stage: &mut Stage) {
+    pub(super) fn end(self, stage: &mut Stage) {
         match self {
-            Incident::WrongClock => clocks::correct(),
+            Incident::WrongClock(_) => clocks::correct(),
             Incident::Silent(node) => stage.sim.release(stage.name(node), store::HOST),
             Incident::Off(node) => restart(stage, &[node]),
             Incident::None | Incident::Crash(_) | Incident::Pause => {}
@@ -122,6 +122,11 @@ impl Incident {
         }
     }
 
+    /// The leader refuses uploads through a node whose clock is wrong.
+    pub(super) fn refuses_uploads(&self, node: usize) -> bool {
+        matches!(self, Incident::WrongClock(wrong) if *wrong == node)
+    }
+
     pub(super) fn silent(&self) -> Option<usize> {
         self.away().filter(|_| matches!(self, Incident::Silent(_)))
     }
@@ -131,7 +136,7 @@ fn wrong_clock(stage: &Stage, node: usize, ahead_ms: i64) -> Incident {
     if let Some(runtime) = stage.nodes[node].lock().runtime {
         clocks::falsify(runtime, ahead_ms);
     }
-    Incident::WrongClock
+    Incident::WrongClock(node)
 }
 
 fn restart(stage: &mut Stage, nodes: &[usize]) {
