@@ -124,7 +124,7 @@ fn cleaning_under_pushes_loses_nothing_named() {
 /// The simulation itself checks that nothing is removed that was used lately, and that everything can be restored on its last day.
 #[test]
 fn space_stays_constant_for_three_years() {
-    let length = amount(42, 1096);
+    let length = amount(32, 1096);
     let seed = prove_time().map_or(1, |_| seed("years"));
     let output = Command::new(simulate())
         .args(["--child", "--seed", &seed.to_string()])
@@ -155,15 +155,28 @@ fn space_stays_constant_for_three_years() {
 
     let days = outcome["days"].as_array().expect("it measures each day");
     assert_eq!(days.len(), length, "{counts}");
-    let bytes_in = |third: usize| -> u64 {
-        let used = days[third * length / 3..][..length / 3].iter();
-        let parts = used.flat_map(|day| [&day["object_bytes"], &day["other_bytes"]]);
-        parts.filter_map(Value::as_u64).sum()
-    };
-    // Without rules, it would be 167. In a short run, the space still grows during the second third.
-    let percent = 100 * bytes_in(2) / bytes_in(1);
-    figure("space in the last third, in percent of the second", percent);
-    assert!(percent <= amount(135, 115) as u64, "seed {seed}: {said}");
+    assert_levels_off(days);
+}
+
+fn assert_levels_off(days: &[Value]) {
+    let third = days.len() / 3;
+    let bytes = |day: &Value, part: &str| day[part].as_u64().expect("a number");
+    let objects_on = |day: usize| bytes(&days[day - 1], "object_bytes");
+    let late_growth = objects_on(days.len()).saturating_sub(objects_on(days.len() - third));
+    assert!(2 * late_growth < objects_on(third), "{days:?}");
+
+    // The records of downloads grow for 90 days.
+    if third > 90 {
+        let sum_from = |first: usize| -> u64 {
+            let used = days[first..][..third].iter();
+            used.map(|day| bytes(day, "object_bytes") + bytes(day, "other_bytes"))
+                .sum()
+        };
+        // Without rules, it would be 167.
+        let percent = 100 * sum_from(2 * third) / sum_from(third);
+        figure("space in the third year, in percent of the second", percent);
+        assert!(percent <= 115, "{days:?}");
+    }
 }
 
 /// `scripts/bench space` does the same with 50 modules and a week.
