@@ -132,11 +132,13 @@ async fn a_removed_version_is_restored_whole() {
         image.push(&reference, &content).await;
     }
     image.push("git-3", &small_image(30)).await;
-    image.assert_has("git-3", &small_image(30)).await;
     publish_application(&calendar, &alice).await;
     calendar.apply(RULES).await;
 
-    calendar.run_after(8).await;
+    // A repeated push counts as a pull, and all that were pulled last on the same day stay.
+    calendar.pass_days(1).await;
+    image.assert_has("git-3", &small_image(30)).await;
+    calendar.run_after(7).await;
     assert_eq!(calendar.versions(IMAGE).await, ["git-3"]);
     for (_, path) in &files {
         let refusal = alice.get(path).await.text();
@@ -197,7 +199,7 @@ async fn removals_by_hand_leave_the_platforms_that_a_restore_needs() {
     cluster
         .command(&["package", "remove", IMAGE, "git-2"])
         .await;
-    let prune = ["package", "prune", IMAGE, "--keep", "1", "--untagged"];
+    let prune = ["package", "prune", IMAGE, "--unpulled", "2d", "--untagged"];
     let printed = cluster.command(&prune).await;
     assert!(printed.contains("can be restored"), "{printed}");
 
