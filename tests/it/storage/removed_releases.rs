@@ -78,7 +78,6 @@ async fn publish_all(alice: &Client) {
     let image = alice.image("shop/api");
     for number in 1..=3 {
         let index = small_index(number * 10);
-        // A second push would count as a pull.
         let tags = format!("git-{number}?tag=git-{number}-again");
         image.push(&tags, &index).await;
         let signed = signature(&index);

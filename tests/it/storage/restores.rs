@@ -146,9 +146,12 @@ async fn a_removed_version_is_restored_whole() {
     }
     // What was removed must still expire.
     calendar.apply("rule = []").await;
-    for days in [2, 2, 3] {
-        calendar.sweep_after(days).await;
-    }
+    calendar.sweep_after(2).await;
+    calendar.sweep_after(2).await;
+    // The sweep and the run of the last day begin now.
+    calendar.pass_days(3).await;
+    restore_image(&calendar, &alice, &index).await;
+    calendar.sweep_after(0).await;
     calendar.wait_for_run().await;
 
     for (format, (content, path)) in FORMATS.into_iter().zip(&files) {
@@ -159,7 +162,6 @@ async fn a_removed_version_is_restored_whole() {
         assert_eq!(alice.get(path).await.expect_ok(path).body, content);
     }
     restore_application(&calendar, &alice).await;
-    restore_image(&calendar, &alice, &index).await;
 
     let needed = &objects(&calendar) - &abandoned;
     calendar.run_after(1).await;

@@ -188,11 +188,7 @@ pub(super) async fn push(
     }
     let mut manifest = request.parse(&text, digest)?;
     must_have_parts(app, &request.image, &manifest).await?;
-    let known = app.cluster.image_manifest(&request.image, &digest)?;
-    let retired = app.cluster.retired_manifest(&request.image, &digest)?;
-    // A manifest that this restores keeps the time of its first push.
-    let was_known = known.is_some() || retired.is_some_and(|it| !it.is_expired);
-    if let Some(known) = known {
+    if let Some(known) = app.cluster.image_manifest(&request.image, &digest)? {
         manifest.object = known.manifest.object;
         repair_manifest(app, &manifest, text).await?;
     } else {
@@ -204,9 +200,8 @@ pub(super) async fn push(
         manifest.object = content.finish().await?;
     }
     let change = push_of(&manifest, &tags).of(request.image.clone());
-    caller.execute(change).await?;
-    if was_known {
-        // This may leave no event, and `package prune` must not remove what was just pushed. So it also counts for ignored accounts.
+    if caller.execute(change).await?.events.is_empty() {
+        // Nothing else shows this use, so it also counts for ignored accounts. A new tag is no pull: it would displace the images that pods run.
         let id = request.image.id();
         let downloads = &request.app.downloads;
         downloads.count(&id, &digest.to_string(), caller.is_job());
