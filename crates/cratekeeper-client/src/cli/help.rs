@@ -162,6 +162,7 @@ mod tests {
 
         Manage packages and container images:
           package      Show, yank and remove crates, other packages and container images, and see who changed them
+          usage        Show who uses the space, how fast it grows, and what the retention rules would free
           recall       Find who has a bad version and which releases contain it, and withdraw them
           docs         Publish and remove the documentation of crates
 
