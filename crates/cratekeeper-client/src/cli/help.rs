@@ -31,7 +31,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Publish and use crates", &["publish", "verify"]),
     (
         "Manage packages and container images",
-        &["package", "usage", "recall", "docs"],
+        &["package", "usage", "retention", "recall", "docs"],
     ),
     ("Mirror other registries", &["upstream", "policy"]),
     (
@@ -163,6 +163,7 @@ mod tests {
         Manage packages and container images:
           package      Show, yank and remove crates, other packages and container images, and see who changed them
           usage        Show who uses the space, how fast it grows, and what the retention rules would free
+          retention    Show and change the rules that remove old versions and images
           recall       Find who has a bad version and which releases contain it, and withdraw them
           docs         Publish and remove the documentation of crates
 
