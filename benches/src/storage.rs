@@ -157,7 +157,9 @@ impl Registry<'_> {
                 break removed;
             }
         };
-        ensure!(removed > 0, "the run has removed nothing");
+        // In a tiny registry, the first run leaves nothing for the next one.
+        let is_last = self.days_ago == 0;
+        ensure!(removed > 0 || is_last, "the run has removed nothing");
         let seconds = process
             .processor_time()?
             .saturating_sub(before)
