@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_base::{run_in_place, spawn_blocking};
 use cratekeeper_cluster::{ExecuteError, Request};
 use cratekeeper_domain::limits::{
     DAY_MS, RELEASE_TAGS_PER_COMMAND_MAX, RELEASES_PER_COMMAND_MAX, REMOVALS_PER_DAY_MAX,
@@ -27,6 +26,7 @@ use tokio::time::{Instant, sleep};
 use super::basis::Basis;
 use super::dependencies::Release;
 use super::inventory::Inventory;
+use super::own_thread::on_own_thread;
 use super::protection::Protection;
 use super::restore::restore_all;
 use super::survey::{Work, survey};
@@ -56,7 +56,9 @@ struct DailyRun<'a> {
 
 /// Does the run of a day. The caller must be the leader, and the store must belong to its history. After a failure, another call does the rest.
 pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
-    async move {
+    let node = Arc::clone(app);
+    let running = async move {
+        let app = &node;
         let turn = app.retention.turn.lock().await;
         let (basis, forecast, mut work) = survey(app, None).await?;
         *app.retention.forecast.lock() = Some(Arc::clone(&forecast));
@@ -92,8 +94,8 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
             date(today)
         );
         Ok(())
-    }
-    .boxed()
+    };
+    on_own_thread(running.boxed()).boxed()
 }
 
 /// Returns whether the cluster has really run for the last week. If it was off, or its clock has jumped, owners had no time for restores.
@@ -116,7 +118,7 @@ impl DailyRun<'_> {
                 self.expire(&id).await?;
             }
         }
-        self.add_up().await?;
+        self.add_up()?;
 
         // An event with the date of a wrong clock would date all later ones, so there is none without a reason.
         let changes = self.summary.retired() + self.summary.restored + self.summary.expired;
@@ -184,7 +186,7 @@ impl DailyRun<'_> {
         retired: &mut BTreeSet<String>,
     ) -> anyhow::Result<bool> {
         let id = &step.package;
-        let mut inventory = self.read(id).await?;
+        let mut inventory = self.read(id)?;
         let last_downloads = self.last_downloads(id).await?;
         for release in &mut inventory.releases {
             let late = last_downloads.get(&release.name).copied();
@@ -227,7 +229,7 @@ impl DailyRun<'_> {
             .collect();
         let may_go = |at: &usize| id.format() == Format::Image || allowed.contains(&*all[*at].name);
 
-        let mut units = run_in_place(|| self.basis.plan(id, all));
+        let mut units = self.basis.plan(id, all);
         units.retain(|unit| {
             let is_due = unit.fate.day().is_some_and(|day| day <= self.summary.day);
             is_due && unit.releases.iter().all(may_go)
@@ -237,7 +239,7 @@ impl DailyRun<'_> {
 
     async fn expire(&mut self, id: &PackageId) -> anyhow::Result<()> {
         'attempts: for _ in 0..ATTEMPTS_MAX {
-            let inventory = self.read(id).await?;
+            let inventory = self.read(id)?;
             self.protection.catch_up(self.app).await?;
             let overdue = (inventory.retired.into_iter())
                 .filter(|it| day_of(it.retirement.restorable_until_ms) < self.summary.day)
@@ -261,12 +263,12 @@ impl DailyRun<'_> {
     }
 
     /// Adds up all removals since the last completed run, including those of a leader that has crashed.
-    async fn add_up(&mut self) -> anyhow::Result<()> {
+    fn add_up(&mut self) -> anyhow::Result<()> {
         let reported_ms = self.basis.reported_until_ms();
         let mut sums = BTreeMap::<String, (u64, u64)>::new();
         for id in BTreeSet::from_iter(std::mem::take(&mut self.work.unreported)) {
             self.summary.packages += 1;
-            for release in self.read(&id).await?.retired {
+            for release in self.read(&id)?.retired {
                 if reported_ms < release.retirement.retired_at_ms {
                     let sum = sums.entry(release.retirement.rule).or_default();
                     *sum = (sum.0 + 1, sum.1 + release.bytes);
@@ -282,10 +284,8 @@ impl DailyRun<'_> {
         Ok(())
     }
 
-    async fn read(&self, id: &PackageId) -> anyhow::Result<Inventory> {
-        let (cluster, basis) = (self.app.cluster.clone(), Arc::clone(&self.basis));
-        let package = id.clone();
-        Ok(spawn_blocking(move || Inventory::read(&cluster, &package, &basis)).await??)
+    fn read(&self, id: &PackageId) -> anyhow::Result<Inventory> {
+        Ok(Inventory::read(&self.app.cluster, id, &self.basis)?)
     }
 
     /// Returns the day of the last use of each release that any node has served today or yesterday.

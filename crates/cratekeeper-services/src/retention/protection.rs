@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{Event, Format, PackageEvent, PackageId, StreamId};
 
 use super::dependencies::Release;
@@ -60,8 +59,7 @@ impl Protection {
         let newest = *app.cluster.sequence().borrow();
         let mut new = BTreeSet::new();
         while self.sequence < newest {
-            let (cluster, after) = (app.cluster.clone(), self.sequence);
-            let events = spawn_blocking(move || cluster.events(after, EVENTS_PER_READ)).await??;
+            let events = app.cluster.events(self.sequence, EVENTS_PER_READ)?;
             self.sequence = events.last().map_or(newest, |it| it.sequence);
 
             for recorded in events {

@@ -4,23 +4,22 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::FORECAST_DAYS;
 use cratekeeper_domain::{Format, PackageId, RetentionRules, day_of};
 use cratekeeper_downloads::ExistingReleases;
 use cratekeeper_formats::retention::{Fate, Unit};
+use tokio::task::yield_now;
 use tokio::time::Instant;
 
 use super::basis::Basis;
 use super::dependencies::{Departure, Departures, Findings, NEVER, Release};
 use super::inventory::Inventory;
+use super::own_thread::on_own_thread;
 use crate::app::App;
 
 /// [`PackageForecast::unused_bytes`] is about this time.
 pub const UNUSED_DAYS: u32 = 90;
-/// A node that stops waits for its blocking work, so each step is short.
-const PACKAGES_PER_STEP: usize = 50;
 
 /// What the rules will remove within [`FORECAST_DAYS`], unless someone uses it. With proposed rules, it covers all later days, too.
 pub struct Forecast {
@@ -105,24 +104,26 @@ pub(super) async fn survey(
     app: &Arc<App>,
     proposed: Option<Arc<RetentionRules>>,
 ) -> anyhow::Result<(Arc<Basis>, Arc<Forecast>, Work)> {
-    let (began_at, sequence) = (Instant::now(), *app.cluster.sequence().borrow());
-    let uses = app.downloads.last_uses(&app.cluster).await;
-    let basis = Arc::new(Basis::new(app, uses, proposed));
-    let cluster = app.cluster.clone();
-    let listing = spawn_blocking(move || cluster.package_ids());
-    let ids = listing.await??.ok_or(ReadError::NotReady)?;
+    let app = Arc::clone(app);
+    let passing = async move {
+        let (began_at, sequence) = (Instant::now(), *app.cluster.sequence().borrow());
+        let uses = app.downloads.last_uses(&app.cluster).await;
+        let basis = Arc::new(Basis::new(&app, uses, proposed));
 
-    let mut pass = Box::new(Pass::new(app, &basis, began_at, sequence));
-    for step in ids.chunks(PACKAGES_PER_STEP).map(<[PackageId]>::to_vec) {
-        let reading = move || step.iter().try_for_each(|id| pass.add(id)).map(|()| pass);
-        pass = spawn_blocking(reading).await??;
-    }
+        let mut pass = Box::new(Pass::new(&app, &basis, began_at, sequence));
+        for id in app.cluster.package_ids()?.ok_or(ReadError::NotReady)? {
+            pass.add(&id)?;
+            // A node that stops can end the pass only here.
+            yield_now().await;
+        }
 
-    let dependencies = &app.retention.dependencies;
-    let postponing = dependencies.postpone(app, &mut pass.work.versions, basis.uses.today);
-    let findings = postponing.await;
-    let (forecast, work) = spawn_blocking(move || pass.finish(findings)).await?;
-    Ok((basis, Arc::new(forecast), work))
+        let dependencies = &app.retention.dependencies;
+        let postponing = dependencies.postpone(&app, &mut pass.work.versions, basis.uses.today);
+        let findings = postponing.await;
+        let (forecast, work) = pass.finish(findings);
+        Ok((basis, Arc::new(forecast), work))
+    };
+    on_own_thread(Box::pin(passing)).await
 }
 
 impl Pass {
