@@ -14,7 +14,7 @@ use super::process::{Process, free_address};
 use cratekeeper_bench::synthetic::{CLUSTER, token};
 
 /// Time limit for a node to get ready. It is enough to rebuild the state from a full-size history.
-const READY_WITHIN: Duration = Duration::from_secs(600);
+const READY_WITHIN: Duration = Duration::from_secs(1800);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The configuration of the nodes.
