@@ -120,11 +120,12 @@ async fn check_all_nodes(company: &Company, expected: &mut Expected) {
     }
 }
 
-/// The previous release has other words in two sentences.
+/// The previous release has other words in two sentences, and does not know restorable releases.
 fn in_new_words(value: &Value) -> String {
     let old_denial = format!("The rule `{DEBUG} denied` refuses it.");
     let text = value.to_string().replace("The records show that ", "");
     text.replace(&old_denial, &format!("The policy denies `{DEBUG}`."))
+        .replace(r#""restorable":false,"#, "")
 }
 
 /// Returns the command in the refusal, which names the version and the rule. The sentences around it differ between releases.
