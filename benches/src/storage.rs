@@ -1,7 +1,7 @@
 //! Measures `usage` and two daily runs of retention in a registry with a million versions. libfaketime lets the node live through the days before.
 
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,6 +11,7 @@ use serde_json::Value;
 use time::{Date, OffsetDateTime};
 
 use super::Effort;
+use super::client::Connection;
 use super::load::{percentile, read_paced};
 use super::node::{Nodes, Setup};
 use super::process::output;
@@ -21,6 +22,8 @@ use cratekeeper_bench::synthetic::token;
 /// A reader downloads a file at this interval.
 const PAUSE: Duration = Duration::from_millis(5);
 const ROUND: Duration = Duration::from_secs(1);
+/// After its start, a node reads 90 days of downloads, and checks its disk.
+const START: Duration = Duration::from_secs(45);
 const WAIT_MAX: Duration = Duration::from_secs(900);
 /// The node records downloads for 90 days, and must have added them to its last uses by then.
 const STEP_DAYS: i64 = 50;
@@ -66,8 +69,8 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
         days_ago,
     };
 
-    registry.go_to(STEP_DAYS).await?;
-    registry.release_downloads()?;
+    registry.stop_until(STEP_DAYS)?;
+    registry.start().await?;
     registry.wait_for_last_uses().await?;
     std::fs::write(&rules, RULES)?;
     output(registry.command(&["retention", "apply"]).arg(&rules))?;
@@ -75,8 +78,11 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
     let size = format!("{packages} packages with {} versions", packages * VERSIONS);
     let mut rows = Vec::new();
     for (days_ago, what) in [(1, "the first daily run"), (0, "the next daily run")] {
-        registry.go_to(days_ago).await?;
-        rows.extend(registry.daily_run(&format!("{what}, {size}")).await?);
+        rows.extend(
+            registry
+                .daily_run(days_ago, &format!("{what}, {size}"))
+                .await?,
+        );
     }
     rows.push(registry.usage(&size)?);
     Ok(rows)
@@ -102,33 +108,51 @@ impl Registry<'_> {
         self.backlog.today - time::Duration::days(days_ago)
     }
 
-    /// Starts the node on a later day. It cannot read the downloads of that day yet, so no run begins while it is busy with its start.
-    async fn go_to(&mut self, days_ago: i64) -> anyhow::Result<()> {
+    /// Stops the node, and prepares its start on a later day.
+    fn stop_until(&mut self, days_ago: i64) -> anyhow::Result<()> {
         self.nodes.nodes[0].stop()?;
         std::fs::create_dir_all(self.backlog.store.join("downloads"))?;
-        for between in days_ago..=self.days_ago {
+        for between in days_ago + 1..=self.days_ago {
             self.backlog.write_downloads(self.day(between))?;
         }
-        let record = self.backlog.record(self.day(days_ago));
-        std::fs::remove_file(&record)?;
-        std::fs::create_dir(&record)?;
-
         self.days_ago = days_ago;
-        write_launcher(self.launcher, self.binary, days_ago)?;
-        let node = &mut self.nodes.nodes[0];
-        node.start()?;
-        node.ready().await?;
-        node.process()?.idle_within(WAIT_MAX).await
+        write_launcher(self.launcher, self.binary, days_ago)
     }
 
-    fn release_downloads(&self) -> anyhow::Result<()> {
-        let record = self.backlog.record(self.day(self.days_ago));
-        Ok(std::fs::remove_dir(record)?)
+    async fn start(&mut self) -> anyhow::Result<()> {
+        self.nodes.nodes[0].start()?;
+        self.nodes.nodes[0].ready().await.map(drop)
+    }
+
+    fn last_uses(&self) -> PathBuf {
+        self.backlog.store.join("downloads/last-uses")
+    }
+
+    /// Starts the node on a later day, but lets it read its last uses only when it is idle. Returns when the run begins, with the times of
+    /// some downloads before that.
+    async fn begin_run(&mut self, days_ago: i64) -> anyhow::Result<Vec<Duration>> {
+        let (path, aside) = (self.last_uses(), self.launcher.with_file_name("last-uses"));
+        self.stop_until(days_ago)?;
+        std::fs::rename(&path, &aside)?;
+        std::fs::create_dir(&path)?;
+        self.start().await?;
+        tokio::time::sleep(START).await;
+        self.nodes.nodes[0].process()?.idle_within(WAIT_MAX).await?;
+        let before = self.download(5 * ROUND).await?;
+
+        let (began, old) = (Instant::now(), aside.metadata()?.ino());
+        std::fs::remove_dir(&path)?;
+        std::fs::rename(&aside, &path)?;
+        while path.metadata()?.ino() == old {
+            ensure!(began.elapsed() < WAIT_MAX, "the node stores no last uses");
+            tokio::time::sleep(PAUSE).await;
+        }
+        Ok(before)
     }
 
     async fn wait_for_last_uses(&self) -> anyhow::Result<()> {
         let began = Instant::now();
-        while !self.backlog.store.join("downloads/last-uses").exists() {
+        while !self.last_uses().exists() {
             ensure!(began.elapsed() < WAIT_MAX, "the node stores no last uses");
             tokio::time::sleep(ROUND).await;
         }
@@ -136,30 +160,21 @@ impl Registry<'_> {
     }
 
     /// The processor time includes the downloads.
-    async fn daily_run(&self, what: &str) -> anyhow::Result<Vec<Row>> {
+    async fn daily_run(&mut self, days_ago: i64, what: &str) -> anyhow::Result<Vec<Row>> {
+        let mut without = self.begin_run(days_ago).await?;
         let process = self.nodes.nodes[0].process()?;
-        let mut without = Vec::new();
-        for _ in 0..5 {
-            without.extend(self.download().await?);
-        }
-
         let (before, memory) = (process.processor_time()?, process.reset_peak_memory()?);
-        self.release_downloads()?;
         let (began, mut during) = (Instant::now(), Vec::new());
-        while !self.backlog.record(self.day(self.days_ago)).exists() {
-            ensure!(began.elapsed() < WAIT_MAX, "the node shares no downloads");
-            tokio::time::sleep(PAUSE).await;
-        }
         let removed = loop {
             ensure!(began.elapsed() < WAIT_MAX, "the run does not end");
-            during.extend(self.download().await?);
+            during.extend(self.download(ROUND).await?);
             if let Some(removed) = self.removed_today().await? {
                 break removed;
             }
         };
         // In a tiny registry, the first run leaves nothing for the next one.
         let is_last = self.days_ago == 0;
-        ensure!(removed > 0 || is_last, "the run has removed nothing");
+        ensure!(removed > 0.0 || is_last, "the run has removed nothing");
         let seconds = process
             .processor_time()?
             .saturating_sub(before)
@@ -167,9 +182,7 @@ impl Registry<'_> {
         let growth = (process.memory()?.1 - memory) / f64::from(1 << 20);
 
         process.idle_within(WAIT_MAX).await?;
-        for _ in 0..5 {
-            without.extend(self.download().await?);
-        }
+        without.extend(self.download(5 * ROUND).await?);
         let latency = |percent, demand| {
             let both = [&during, &without].map(|it| percentile(it.clone(), percent));
             let title = format!("{percent} % of downloads during {what}");
@@ -189,20 +202,24 @@ impl Registry<'_> {
         ])
     }
 
-    async fn download(&self) -> anyhow::Result<Vec<Duration>> {
+    async fn download(&self, span: Duration) -> anyhow::Result<Vec<Duration>> {
         let (reader, paths) = (self.nodes.client(0).await?, vec![DOWNLOAD.to_owned()]);
-        read_paced(vec![reader], Arc::new(paths), PAUSE, ROUND).await
+        read_paced(vec![reader], Arc::new(paths), PAUSE, span).await
     }
 
-    /// Returns `None` until the run of the node's day is completed.
-    async fn removed_today(&self) -> anyhow::Result<Option<u64>> {
-        let answer = self.nodes.client(0).await?.get("/api/v1/retention").await?;
-        let run = &serde_json::from_slice::<Value>(&answer)?["last_run"];
-        let today = self.day(self.days_ago).to_string();
-        let is_today = run["completed_at"]
-            .as_str()
-            .is_some_and(|at| at.starts_with(&today));
-        Ok(run["removed"].as_u64().filter(|_| is_today))
+    /// Returns `None` until the run of the node's day is completed. It reads metrics, because a request to the API would start a forecast.
+    async fn removed_today(&self) -> anyhow::Result<Option<f64>> {
+        let mut ops = Connection::open(self.nodes.nodes[0].ops, "").await?;
+        let text = String::from_utf8(ops.get("/metrics").await?.into())?;
+        let metric = |name: &str| {
+            let line = text.lines().find(|line| line.starts_with(name))?;
+            line.rsplit(' ').next()?.parse::<f64>().ok()
+        };
+        let midnight = self.day(self.days_ago).midnight().assume_utc();
+        let last_run = metric("cratekeeper_retention_last_run_timestamp_seconds");
+        let is_today = last_run >= Some(f64::from(u32::try_from(midnight.unix_timestamp())?));
+        let removed = metric(r#"cratekeeper_retention_releases_total{outcome="removed""#);
+        Ok(is_today.then(|| removed.unwrap_or_default()))
     }
 
     fn usage(&self, size: &str) -> anyhow::Result<Row> {

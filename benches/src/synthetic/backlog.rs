@@ -90,12 +90,8 @@ impl Backlog<'_> {
             write!(text, "\n{id}{versions}")?;
         }
         let record = zstd::bulk::compress(text.as_bytes(), 1)?;
-        Ok(std::fs::write(self.record(day), record)?)
-    }
-
-    pub fn record(&self, day: Date) -> std::path::PathBuf {
-        let place = day.to_julian_day() % 90;
-        self.store.join(format!("downloads/{place:02}"))
+        let path = format!("downloads/{:02}", day.to_julian_day() % 90);
+        Ok(std::fs::write(self.store.join(path), record)?)
     }
 
     fn publish(&self, number: usize, nth: usize, rng: &mut Rng) -> anyhow::Result<Events> {
