@@ -6,6 +6,7 @@ mod artifacts;
 pub mod backlog;
 pub mod company;
 pub mod past;
+mod pushes;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

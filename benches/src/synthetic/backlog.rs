@@ -2,22 +2,22 @@
 //!
 //! Each package needs three others of its format. Only its newest versions and one old one are downloaded, so most of the others can go.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::Path;
 
 use anyhow::Context;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccessEvent, Checksum, ContentDigest, Event, Format, ImageEvent, ImageManifest, ImageName,
-    ManifestType, NEWEST_LEVEL, ObjectId, Owner, OwnershipEvent, PackageEvent, PackageFile,
-    PackageId, StreamId, Tag, TeamName, Upload,
+    AccessEvent, Checksum, ContentDigest, Event, Format, NEWEST_LEVEL, ObjectId, Owner,
+    OwnershipEvent, PackageEvent, PackageFile, PackageId, StreamId, Tag, TeamName, Upload,
 };
 use fastrand::Rng;
 use serde_json::json;
 use time::{Date, Duration};
 
 use super::company::random;
+use super::pushes::push;
 use super::{History, SEED, store_object};
 
 pub const VERSIONS: usize = 100;
@@ -31,6 +31,7 @@ pub const RULES: &str = r#"rule = [
   { name = "old builds", packages = ["npm:*", "maven:*"], versions = "all", keep = 10, unused = "90d" },
 ]"#;
 
+const LAYER_BYTES: u64 = 25_000_000;
 const TEAMS: usize = 50;
 /// The Maven artifact from which all others inherit 200 properties.
 const PARENT: usize = 8;
@@ -106,7 +107,9 @@ impl Backlog<'_> {
             Format::Npm => vec![self.npm(number, nth, rng)?],
             Format::Maven => self.maven(number, nth, rng)?,
             _ => {
-                events.extend(push(&id.image().context("an image")?, number, nth, rng)?);
+                let image = id.image().context("an image")?;
+                let name = (Tag::parse(&format!("git-{nth:07x}"))?, digest(number, nth));
+                events.extend(push(&image, name, nth == 0, LAYER_BYTES, rng));
                 Vec::new()
             }
         };
@@ -233,33 +236,4 @@ fn upload(nth: usize, file: PackageFile, facts: Vec<u8>) -> Upload {
         build: String::new(),
         imported: [].into(),
     }
-}
-
-/// An image has five layers that all images have, a new one, and a configuration.
-fn push(image: &ImageName, number: usize, nth: usize, rng: &mut Rng) -> anyhow::Result<Events> {
-    let base = [1, 2, 3, 4, 5].map(|byte| ContentDigest::Sha256([byte; 32]));
-    let own = [(); 2].map(|()| ContentDigest::Sha256(random(rng)));
-    let new = base.into_iter().filter(|_| nth == 0).chain(own);
-    let mut events = Vec::from_iter(new.map(|digest| ImageEvent::BlobAdded {
-        digest,
-        bytes: rng.u64(1_000..50_000_000),
-        object: ObjectId(random(rng)),
-    }));
-
-    let (digest, tag) = (digest(number, nth), Tag::parse(&format!("git-{nth:07x}"))?);
-    let manifest = Box::new(ImageManifest {
-        digest,
-        bytes: 1_500,
-        object: ObjectId(random(rng)),
-        media_type: ManifestType::OciManifest,
-        artifact_type: None,
-        subject: None,
-        parts: base.into_iter().chain(own).collect(),
-        index_blobs: BTreeSet::new(),
-    });
-    events.extend([
-        ImageEvent::ManifestPushed { manifest },
-        ImageEvent::TagSet { tag, digest },
-    ]);
-    Ok(events.into_iter().map(|it| it.in_stream(image)).collect())
 }

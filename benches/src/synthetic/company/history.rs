@@ -5,14 +5,15 @@ use std::path::Path;
 
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, Actor, Checksum, ContentDigest, Event, FetchedFile, ImageEvent,
-    ImageManifest, ImageName, Job, Login, ManifestType, NEWEST_LEVEL, ObjectId, OwnershipEvent,
-    PackageEvent, PackageFile, PackageId, PublicEvent, PublicId, Role, Scope, SessionEvent,
-    SessionId, StreamId, Tag, TokenHash, TokenId, TrustId, Upload,
+    AccessEvent, AccountEvent, Actor, Checksum, ContentDigest, Event, FetchedFile, Job, Login,
+    NEWEST_LEVEL, ObjectId, OwnershipEvent, PackageEvent, PackageFile, PackageId, PublicEvent,
+    PublicId, Role, Scope, SessionEvent, SessionId, StreamId, Tag, TokenHash, TokenId, TrustId,
+    Upload,
 };
 use fastrand::Rng;
 
 use super::{Company, DAYS, Dependency, client_name, is_project, random, repository, token_of};
+use crate::synthetic::pushes::push;
 use crate::synthetic::{History, SEED, store_object};
 
 /// Content of all public files, and the one object that has it.
@@ -111,7 +112,10 @@ impl History {
         }
 
         match package.image() {
-            Some(image) => events.extend(push(&image, version, is_first, rng)?),
+            Some(image) => {
+                let name = (Tag::parse(version)?, ContentDigest::Sha256(random(rng)));
+                events.extend(push(&image, name, is_first, 1, rng));
+            }
             None => events.extend(deploy(package, project, version, rng)),
         }
         self.actor = Actor {
@@ -152,36 +156,6 @@ fn first_use(version: Dependency) -> anyhow::Result<(StreamId, Event)> {
     };
     let id = PublicId::parse_stored(&format!("npm/npm:{}", version.name()))?;
     Ok(PublicEvent::PublicFileUsed { file }.in_stream(&id))
-}
-
-/// An image has five layers that all images have, a new one, and a configuration.
-fn push(image: &ImageName, tag: &str, is_first: bool, rng: &mut Rng) -> anyhow::Result<Events> {
-    let base = [1, 2, 3, 4, 5].map(|byte| ContentDigest::Sha256([byte; 32]));
-    let own = [(); 2].map(|()| ContentDigest::Sha256(random(rng)));
-    let mut events = Vec::new();
-    for digest in base.into_iter().filter(|_| is_first).chain(own) {
-        let added = ImageEvent::BlobAdded {
-            digest,
-            bytes: 1,
-            object: ObjectId(random(rng)),
-        };
-        events.push(added.in_stream(image));
-    }
-
-    let (digest, tag) = (ContentDigest::Sha256(random(rng)), Tag::parse(tag)?);
-    let manifest = Box::new(ImageManifest {
-        digest,
-        bytes: 1,
-        object: ObjectId(random(rng)),
-        media_type: ManifestType::OciManifest,
-        artifact_type: None,
-        subject: None,
-        parts: base.into_iter().chain(own).collect(),
-        index_blobs: BTreeSet::new(),
-    });
-    events.push(ImageEvent::ManifestPushed { manifest }.in_stream(image));
-    events.push(ImageEvent::TagSet { tag, digest }.in_stream(image));
-    Ok(events)
 }
 
 /// Maven uploads each file on its own.
