@@ -71,7 +71,7 @@ pub(super) struct Dependencies {
 }
 
 impl Dependencies {
-    /// Postpones each departure until nothing needs it anymore. Reads all packages of the formats that have one.
+    /// Postpones each departure until nothing needs it anymore. Reads all packages of the formats that have one, so it blocks its thread.
     pub(super) fn postpone<'a>(
         &'a self,
         app: &'a App,
@@ -82,9 +82,9 @@ impl Dependencies {
             let mut findings = Findings::default();
             for format in BTreeSet::from_iter(departures.keys().map(PackageId::format)) {
                 match self.graph(app, format, departures).await {
-                    Ok((graph, library)) => run_in_place(|| {
-                        graph.conclude(library.ids(), today, departures, &mut findings);
-                    }),
+                    Ok((graph, library)) => {
+                        graph.conclude(library.ids(), today, departures, &mut findings)
+                    }
                     Err(error) => {
                         let own = departures.iter_mut().filter(|it| it.0.format() == format);
                         own.flat_map(|it| it.1).for_each(|it| it.day = NEVER);
@@ -159,10 +159,8 @@ impl Dependencies {
         for index in graph.required_packages() {
             let id = library.id(index);
             let (package, extract) = self.extracts.load(app, id).await?;
-            run_in_place(|| {
-                let mut offer = Offer::new(id, &package, &extract);
-                graph.resolve(index, |requirement| offer.choose(requirement));
-            });
+            let mut offer = Offer::new(id, &package, &extract);
+            graph.resolve(index, |requirement| offer.choose(requirement));
         }
         Ok((graph, library))
     }

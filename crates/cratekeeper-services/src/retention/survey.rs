@@ -110,7 +110,7 @@ pub(super) async fn survey(
         let uses = app.downloads.last_uses(&app.cluster).await;
         let basis = Arc::new(Basis::new(&app, uses, proposed));
 
-        let mut pass = Box::new(Pass::new(&app, &basis, began_at, sequence));
+        let mut pass = Pass::new(&app, &basis, began_at, sequence);
         for id in app.cluster.package_ids()?.ok_or(ReadError::NotReady)? {
             pass.add(&id)?;
             // A node that stops can end the pass only here.
@@ -274,7 +274,7 @@ impl Pass {
         }
     }
 
-    fn finish(mut self: Box<Pass>, mut findings: Findings) -> (Forecast, Work) {
+    fn finish(mut self, mut findings: Findings) -> (Forecast, Work) {
         for (id, units) in std::mem::take(&mut self.units) {
             self.add_postponed(id, units);
         }
