@@ -1,6 +1,8 @@
 //! Formats of packages. A module that is named after a format has its rules for names and versions.
 //! `facts` is the table of constants, and the other modules choose the rule of a format.
 
+mod distribution;
+mod ecosystem;
 mod equality;
 mod facts;
 pub mod gem;
@@ -15,6 +17,8 @@ pub mod ranges;
 mod rule_range;
 mod semantic;
 
+pub use distribution::Distribution;
+pub use ecosystem::Ecosystem;
 pub(crate) use equality::equal_in;
 pub use equality::{is_same_version, names_version, version_numbers, without_platform};
 pub use facts::FormatFacts;

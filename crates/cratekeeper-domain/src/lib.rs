@@ -48,7 +48,7 @@ pub use event::{
 };
 pub use feature_level::{FEATURE_LEVELS, FIRST_LEVEL, Feature, FeatureLevel, NEWEST_LEVEL};
 pub use format::{
-    Format, GemOrder, MavenOrder, PythonRange, PythonVersion, UNNAMED_BUILD, VersionRange,
+    Distribution, Ecosystem, Format, GemOrder, MavenOrder, PythonRange, PythonVersion, UNNAMED_BUILD, VersionRange,
     distinct_part, is_same_version, names_version, version_numbers,
 };
 pub use id_text::{split_at_colon, split_at_upstream};
