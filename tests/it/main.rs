@@ -4,6 +4,7 @@ mod access_matrix;
 mod addresses;
 mod answers_of_other_releases;
 mod api_document;
+mod audit;
 mod backups;
 mod cargo_commands;
 mod certificates;
