@@ -7,6 +7,7 @@ mod packages;
 mod public;
 mod releases;
 mod retention;
+mod sboms;
 mod usage;
 mod version_changes;
 mod version_log;

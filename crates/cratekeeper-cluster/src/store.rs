@@ -43,6 +43,7 @@ pub(crate) mod queries;
 mod rebuild;
 mod replay;
 pub(crate) mod retired_manifests;
+pub(crate) mod sbom_rows;
 pub(crate) mod search;
 mod search_rows;
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Commands: what a client or the cluster requests. `decide` turns a command into events or a rejection.
 
+mod audit;
 mod image;
 mod neighbor_search;
 mod objects;
@@ -23,6 +24,7 @@ use crate::name::{
 };
 use crate::rejection::Rejection;
 
+pub use audit::{AuditCommand, SbomChange, SbomCommand};
 pub use image::{ImageChange, ImageCommand};
 pub use neighbor_search::NeighborSearch;
 pub use package::{PackageChange, PackageCommand, VersionMark};
@@ -61,6 +63,8 @@ pub enum Command {
     /// Retires, restores, expires or keeps releases of a file package or an image.
     Release(ReleaseCommand),
     Storage(StorageCommand),
+    Sbom(SbomCommand),
+    Audit(AuditCommand),
 }
 
 /// Changes one crate.
@@ -442,6 +446,9 @@ impl Command {
         if self.scopes().contains(&Scope::Docs) {
             Feature::DOCS.check(level)?;
         }
+        if self.scopes().contains(&Scope::Sbom) {
+            Feature::SBOMS.check(level)?;
+        }
         if let Command::Policy(command) = self {
             command.check_level(level)?;
         }
@@ -502,6 +509,7 @@ impl Command {
             Command::Crate(CrateCommand::Publish(publish)) if publish.imported.is_some() => {
                 Feature::IMPORTS.check(level)
             }
+            Command::Sbom(_) | Command::Audit(_) => Feature::SBOMS.check(level),
             Command::Public(command) => command.check_level(level),
             Command::PublishAll(_) => Feature::JOINT_PUBLISHES.check(level),
             Command::Crate(CrateCommand::StoreDocs { .. } | CrateCommand::RemoveDocs { .. }) => {

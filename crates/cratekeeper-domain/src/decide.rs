@@ -1,6 +1,7 @@
 //! Turns commands into events or a rejection. Runs on the leader before anything enters the log; nothing is validated again afterwards.
 
 mod accounts;
+mod audit;
 mod blocks;
 mod caller;
 mod docs;
@@ -17,6 +18,7 @@ mod public;
 mod publish;
 mod reading_limits;
 mod releases;
+mod sboms;
 mod sessions;
 mod sign_in;
 mod snapshots;
@@ -156,6 +158,8 @@ pub fn decide(
         Command::Public(command) => public::decide(command, actor, view, settings, now_ms),
         Command::Release(command) => releases::decide(command, actor, view, settings, now_ms),
         Command::Storage(command) => storage::decide(command, actor, view, settings, now_ms),
+        Command::Sbom(command) => sboms::decide(command, &caller()?, view),
+        Command::Audit(command) => audit::decide(command, actor, view, settings, now_ms),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Events: facts about what happened, and the envelope that each has in the history.
 
+mod audit;
 mod version_change;
 
 use std::collections::BTreeMap;
@@ -16,6 +17,7 @@ use crate::name::{
 use crate::package::{FileOrigin, Mark, PackageFile};
 use crate::retention::{QuotaLevel, RetentionRules, RunSummary};
 
+pub use audit::{AuditEvent, FindingsEvent, SbomEvent};
 pub use version_change::VersionChange;
 
 /// A fact, stored forever. A new kind of event needs a [feature level](crate::FEATURE_LEVELS), because older releases cannot read it.
@@ -36,6 +38,9 @@ pub enum Event {
     Image(ImageEvent),
     Public(PublicEvent),
     Storage(StorageEvent),
+    Sbom(SbomEvent),
+    Audit(AuditEvent),
+    Findings(FindingsEvent),
 }
 
 /// An event in the stream of a crate.

@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 19] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 20] = [
     FeatureLevel {
         level: 1,
         since: "0.1.0",
@@ -109,6 +109,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 19] = [
         level: 19,
         since: "0.5.0",
         allows: "retention rules, kept and restored versions, and quotas",
+    },
+    FeatureLevel {
+        level: 20,
+        since: "0.5.0",
+        allows: "lists of contents, dismissed findings, and tokens with the scope `sbom`",
     },
 ];
 
@@ -242,6 +247,9 @@ impl Feature {
 
     /// Retention rules, keeps and quotas. An older node would stop at their events, and at the name of the stream `storage`.
     pub const RETENTION: Feature = Feature::at(19, "retention and quotas need");
+
+    /// Lists of contents, dismissals, reported findings and the scope `sbom`. An older node would stop at their events and streams.
+    pub const SBOMS: Feature = Feature::at(20, "lists of contents and audits need");
 }
 
 impl Feature {

@@ -2,6 +2,7 @@
 //! for clients). No I/O, clock, randomness or environment: everything from outside is passed as an argument.
 
 mod access;
+mod audit;
 mod checksum;
 mod command;
 mod decide;
@@ -32,24 +33,28 @@ pub use access::{
     Claims, Grant, GrantSource, Job, NameOwner, Namespace, Role, Scope, SignInRules, TokenHash,
     TokenText, TrustedPipeline, pipeline,
 };
+pub use audit::{
+    AffectedPackage, Dismissal, FindingsReport, ReportSubject, SbomObject, SbomOrigin,
+};
 pub use checksum::Checksum;
 pub use command::{
-    AccessCommand, AccountCommand, BeginJob, Command, CrateCommand, DueRelease, ImageChange,
-    ImageCommand, InstallationCommand, IssueToken, NeighborSearch, NewCluster, OwnershipCommand,
-    PackageChange, PackageCommand, PlanPosition, PolicyCommand, PublicCommand, Publish, RecordUses,
-    ReleaseChange, ReleaseCommand, ReportedVersion, SessionCommand, SignIn, StorageCommand,
-    UpstreamCommand, VersionMark,
+    AccessCommand, AccountCommand, AuditCommand, BeginJob, Command, CrateCommand, DueRelease,
+    ImageChange, ImageCommand, InstallationCommand, IssueToken, NeighborSearch, NewCluster,
+    OwnershipCommand, PackageChange, PackageCommand, PlanPosition, PolicyCommand, PublicCommand,
+    Publish, RecordUses, ReleaseChange, ReleaseCommand, ReportedVersion, SbomChange, SbomCommand,
+    SessionCommand, SignIn, StorageCommand, UpstreamCommand, VersionMark,
 };
 pub use decide::{KnownBuilds, Settings, continue_restored_history, decide, issue_after_restore};
 pub use event::{
-    AccessEvent, AccountEvent, Actor, CrateEvent, Event, IdentityEvent, ImageEvent,
-    InstallationEvent, OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent, RecordedEvent,
-    SessionEvent, StorageEvent, Upload, UpstreamEvent, UseEvent, VersionChange,
+    AccessEvent, AccountEvent, Actor, AuditEvent, CrateEvent, Event, FindingsEvent, IdentityEvent,
+    ImageEvent, InstallationEvent, OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent,
+    RecordedEvent, SbomEvent, SessionEvent, StorageEvent, Upload, UpstreamEvent, UseEvent,
+    VersionChange,
 };
 pub use feature_level::{FEATURE_LEVELS, FIRST_LEVEL, Feature, FeatureLevel, NEWEST_LEVEL};
 pub use format::{
-    Distribution, Ecosystem, Format, GemOrder, MavenOrder, PythonRange, PythonVersion, UNNAMED_BUILD, VersionRange,
-    distinct_part, is_same_version, names_version, version_numbers,
+    Distribution, Ecosystem, Format, GemOrder, MavenOrder, PythonRange, PythonVersion,
+    UNNAMED_BUILD, VersionRange, distinct_part, is_same_version, names_version, version_numbers,
 };
 pub use id_text::{split_at_colon, split_at_upstream};
 pub use image::{
@@ -95,13 +100,15 @@ pub use search::{
 };
 pub use size::{format_size, parse_size};
 pub use state::{
-    Access, Account, AdmittedNode, AppliedRules, Choices, CompletedRun, CrateVerdicts, Credential,
-    Fault, FaultyCrate, FaultyDependency, FixParts, ImageInventory, ImageNeeds, ImageView, Import,
-    Installation, Krate, ManifestBlock, Neighbors, OwnVersion, Ownership, Package, PackagePart,
-    PackageVersion, Policy, Problem, PublicFile, PublicPackage, PublishedFile, PublishedVersion,
-    ReadingLimit, RetiredManifest, Session, Storage, StoredBlob, StoredManifest, StoredTag,
-    StreamState, TaggedManifest, Team, Token, TrustedJobs, UpstreamChanges, UpstreamCrate,
-    UpstreamVersion, UsedVersions, VersionTotals, VersionVerdict, View, Visibility, license_fault,
+    Access, Account, AdmittedNode, AppliedRules, Audit, Choices, CompletedRun, CrateVerdicts,
+    Credential, Fault, FaultyCrate, FaultyDependency, FixParts, ImageInventory, ImageNeeds,
+    ImageView, Import, Installation, Krate, ManifestBlock, Neighbors, OwnVersion, Ownership,
+    Package, PackagePart, PackageVersion, Policy, Problem, PublicFile, PublicPackage,
+    PublishedFile, PublishedVersion, ReadingLimit, RecordedDismissal, ReleaseSboms,
+    ReportedFindings, RetiredManifest, SbomFailure, Session, Storage, StoredBlob, StoredManifest,
+    StoredSbom, StoredTag, StreamState, TaggedManifest, Team, Token, TrustedJobs, UpstreamChanges,
+    UpstreamCrate, UpstreamVersion, UsedVersions, VersionTotals, VersionVerdict, View, Visibility,
+    license_fault,
 };
 pub use state::{
     AttackOutcome, CrateHistory, PolicyHistory, ProjectCost, PublicHistory, Replay, ReplayedAttack,

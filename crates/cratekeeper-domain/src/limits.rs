@@ -320,3 +320,13 @@ pub const QUOTA_WARNING_PERCENT: u64 = 80;
 pub const QUOTA_CLEARED_PERCENT: u64 = 5;
 /// Time after the first file of a version in which a full quota still accepts its other files.
 pub const QUOTA_GRACE_MS: u64 = 60 * 60 * 1000;
+
+/// Maximum number of dismissals in force for each author. All of them are in memory.
+pub const DISMISSALS_PER_AUTHOR_MAX: usize = 1_000;
+/// Maximum time for which a dismissal lasts.
+pub const DISMISSAL_DAYS_MAX: u64 = 366;
+/// Maximum length of the ID of a dismissed advisory.
+pub const DISMISSED_ID_CHARS_MAX: usize = 100;
+/// Maximum numbers of advisories and of packages in one report of new findings. It must fit into a message between nodes.
+pub const REPORTED_ADVISORIES_MAX: usize = 2_000;
+pub const REPORTED_PACKAGES_MAX: usize = 5_000;

@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 mod account;
+mod audit;
 mod credential;
 pub(crate) mod image;
 mod installation;
@@ -20,6 +21,9 @@ pub use access::team::Team;
 pub use access::visibility::Visibility;
 pub use access::{Access, ReadingLimit, TrustedJobs};
 pub use account::{Account, Token};
+pub use audit::{
+    Audit, RecordedDismissal, ReleaseSboms, ReportedFindings, SbomFailure, StoredSbom,
+};
 pub use credential::Credential;
 pub use image::{
     ImageInventory, ImageNeeds, ImageView, ManifestBlock, RetiredManifest, StoredBlob,

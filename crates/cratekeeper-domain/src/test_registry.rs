@@ -8,10 +8,10 @@ use std::sync::Arc;
 use crate::{
     AccessEvent, AccountEvent, Actor, Checksum, Command, Condition, ContentDigest, CrateCommand,
     CrateEvent, CrateName, Dependency, DependencyKind, Effect, Event, FetchedFile, IdentityEvent,
-    ImageEvent, Login, NEWEST_LEVEL, NeighborSearch, Neighbors, PackageEvent, Pattern, PolicyEvent,
-    PublicEvent, Publish, RecordedEvent, RequestId, Role, Rule, Scope, SessionEvent, SessionId,
-    Settings, StreamId, StreamState, TeamName, TokenHash, TokenId, UpstreamEvent, UpstreamLine,
-    UseEvent, Version, VersionFacts, View, decide,
+    ImageEvent, Login, NEWEST_LEVEL, NeighborSearch, Neighbors, PackageEvent, PackageId, Pattern,
+    PolicyEvent, PublicEvent, Publish, RecordedEvent, ReleaseSboms, RequestId, Role, Rule, Scope,
+    SessionEvent, SessionId, Settings, StreamId, StreamState, TeamName, TokenHash, TokenId,
+    UpstreamEvent, UpstreamLine, UseEvent, Version, VersionFacts, View, decide,
 };
 use images::Images;
 
@@ -24,6 +24,7 @@ pub(crate) struct Registry {
     pub(crate) history: Vec<Event>,
     positions: BTreeMap<StreamId, u64>,
     images: Images,
+    sboms: BTreeMap<(PackageId, String), ReleaseSboms>,
 }
 
 impl Registry {
@@ -45,6 +46,7 @@ impl Registry {
             history: Vec::new(),
             positions: BTreeMap::new(),
             images: Images::default(),
+            sboms: BTreeMap::new(),
         };
         for (login, role) in accounts {
             let scopes = Scope::ALL.into_iter().filter(|scope| role.allows(*scope));
@@ -119,6 +121,15 @@ impl Registry {
             known.insert(name.canonical(), name.clone());
         }
         self.images.fold(&recorded);
+        if let (StreamId::Sbom(id), Event::Sbom(event)) = (&stream, &recorded.event) {
+            let lists = self.sboms.entry((id.clone(), event.release().to_owned()));
+            lists
+                .or_default()
+                .fold(event, recorded.sequence, self.now_ms, None);
+        }
+        if let Some(ended) = recorded.event.ends_sboms(&stream) {
+            self.sboms.remove(&ended);
+        }
         let state = self.view.streams.entry(stream.clone());
         let state = state.or_insert_with(|| Arc::new(StreamState::new(&stream)));
         Arc::make_mut(state).fold(&recorded);
@@ -190,6 +201,18 @@ impl Registry {
             && let Some(image) = command.package.image()
         {
             view.image = self.images.view(&image, &command.image_needs());
+        }
+        if let Command::Sbom(command) = command {
+            if let Some(image) = command.package.image() {
+                view.image = self.images.view(&image, &command.image_needs());
+            }
+            let lists = self
+                .sboms
+                .iter()
+                .filter(|((id, _), _)| *id == command.package);
+            view.sboms = lists
+                .map(|((_, it), lists)| (it.clone(), lists.clone()))
+                .collect();
         }
         let with_state = |it: StreamId| Some((it.clone(), self.view.streams.get(&it)?.clone()));
         let person = command.further_reads(actor, &view);
@@ -270,6 +293,20 @@ fn in_words((stream, event): &(StreamId, Event)) -> String {
         }
         Event::Package(event) => format!("{stream} {event:?}"),
         Event::Image(event) => format!("{stream} {}", image_in_words(event)),
+        Event::Sbom(crate::SbomEvent::Stored {
+            release, origin, ..
+        }) => {
+            format!("{stream} Stored {release:.11} {}", origin.as_str())
+        }
+        Event::Sbom(crate::SbomEvent::Failed { release, reason }) => {
+            format!("{stream} Failed {release:.11} {reason}")
+        }
+        Event::Audit(event) => format!("{stream} {event:?}")
+            .split(" {")
+            .next()
+            .unwrap()
+            .to_owned(),
+        Event::Findings(_) => format!("{stream} FindingsReported"),
         Event::Storage(event) => {
             let words = format!("{stream} {event:?}");
             words.split(" {").next().unwrap().to_owned()

@@ -1,6 +1,6 @@
 //! Reads a published file, wherever it is: under its checksum, or in an object.
 
-use cratekeeper_domain::{Checksum, ObjectId, PackageFile, StoredArchive};
+use cratekeeper_domain::{Checksum, ObjectId, PackageFile, SbomObject, StoredArchive};
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
 
@@ -58,6 +58,12 @@ impl From<&PackageFile> for StoredFile {
             checksum: file.checksum,
             object: file.object.map(|object| (object, file.bytes)),
         }
+    }
+}
+
+impl From<SbomObject> for StoredFile {
+    fn from(list: SbomObject) -> StoredFile {
+        StoredFile::in_object(list.checksum, list.object, list.bytes)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Commands ⇄ protobuf. A node that does not lead forwards commands to the leader.
 
 mod access;
+mod audit;
 mod image;
 mod package;
 mod public;
@@ -9,14 +10,15 @@ mod session;
 
 use bytes::Bytes;
 use cratekeeper_domain::{
-    AccountCommand, Checksum, Command, CrateCommand, CrateName, Event, FIRST_LEVEL, IdentityHash,
-    ImportedVersion, InstallationCommand, IssueToken, Login, NewCluster, Owner, OwnershipCommand,
-    PackageId, PackedLines, PolicyCommand, Publish, RecordUses, StreamId, TokenHash, TokenId,
-    UpstreamCommand, UpstreamCrateId, UsedVersion, Version,
+    AccountCommand, AuditCommand, Checksum, Command, CrateCommand, CrateName, Event, FIRST_LEVEL,
+    IdentityHash, ImportedVersion, InstallationCommand, IssueToken, Login, NewCluster, Owner,
+    OwnershipCommand, PackageId, PackedLines, PolicyCommand, Publish, RecordUses, StreamId,
+    TokenHash, TokenId, UpstreamCommand, UpstreamCrateId, UsedVersion, Version,
 };
 use prost::Message;
 
 use crate::DecodeError;
+use crate::event::audit::{decode_dismissal, decode_report};
 use crate::event::docs::{decode_docs, encode_docs};
 use crate::event::policy::{decode_advisories, decode_rule, encode_advisories, encode_rule};
 use crate::event::upstream::{decode_license, encode_license};
@@ -57,6 +59,8 @@ fn to_oneof(command: &Command) -> Oneof {
         Command::Public(command) => public::to_oneof(command),
         Command::Release(command) => retention::release_oneof(command),
         Command::Storage(command) => retention::storage_oneof(command),
+        Command::Sbom(command) => audit::sbom_oneof(command),
+        Command::Audit(command) => audit::to_oneof(command),
     }
 }
 
@@ -248,6 +252,7 @@ pub fn decode_command(bytes: &[u8]) -> Result<Command, DecodeError> {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "one line for each command")]
 fn from_oneof(command: Oneof) -> Result<Command, DecodeError> {
     Ok(match command {
         Oneof::Publish(publish) => CrateCommand::Publish(Box::new(decode_publish(publish)?)).into(),
@@ -327,6 +332,11 @@ fn from_oneof(command: Oneof) -> Result<Command, DecodeError> {
         Oneof::ApplyRules(rules) => retention::apply_rules(rules)?.into(),
         Oneof::CompleteRun(run) => retention::complete_run(run).into(),
         Oneof::ReportQuota(report) => retention::report_quota(&report)?.into(),
+        Oneof::ChangeSboms(change) => audit::change_sboms(change)?,
+        Oneof::NameEcosystems(named) => audit::name_ecosystems(&named)?.into(),
+        Oneof::Dismiss(dismissed) => AuditCommand::Dismiss(decode_dismissal(dismissed)?).into(),
+        Oneof::EndDismissal(ended) => audit::end_dismissal(ended)?.into(),
+        Oneof::ReportFindings(it) => AuditCommand::ReportFindings(decode_report(it)?).into(),
     })
 }
 

@@ -1,6 +1,7 @@
 //! Domain events ⇄ the payloads that are stored forever.
 
 pub(crate) mod access;
+pub(crate) mod audit;
 pub(crate) mod docs;
 pub(crate) mod image;
 mod ownership;
@@ -14,8 +15,8 @@ mod uses;
 
 use bytes::Bytes;
 use cratekeeper_domain::{
-    AccountEvent, Checksum, CrateEvent, CrateName, Event, IdentityHash, InstallationEvent, Login,
-    TokenHash, TokenId, Version,
+    AccountEvent, Checksum, CrateEvent, CrateName, Event, FindingsEvent, IdentityHash,
+    InstallationEvent, Login, TokenHash, TokenId, Version,
 };
 use prost::Message;
 
@@ -54,6 +55,11 @@ pub fn encode_event(event: &Event) -> EncodedEvent {
         Event::Image(event) => image::encode(event),
         Event::Public(event) => public::encode(event),
         Event::Storage(event) => storage::encode(event),
+        Event::Sbom(event) => audit::encode_sbom_event(event),
+        Event::Audit(event) => audit::encode(event),
+        Event::Findings(FindingsEvent::FindingsReported(report)) => {
+            audit::encode_report(report).encode_to_vec()
+        }
     };
     EncodedEvent {
         kind: EventKind::of(event).name(),
@@ -277,6 +283,12 @@ fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError>
         EventKind::RulesApplied => storage::rules_applied(payload)?.into(),
         EventKind::RunCompleted => storage::run_completed(payload)?.into(),
         EventKind::QuotaLevelChanged => storage::quota_level_changed(payload)?.into(),
+        EventKind::Stored => Event::Sbom(audit::sbom_stored(payload)?),
+        EventKind::Failed => Event::Sbom(audit::sbom_failed(payload)?),
+        EventKind::EcosystemNamed => Event::Audit(audit::ecosystem_named(payload)?),
+        EventKind::Dismissed => Event::Audit(audit::dismissed(payload)?),
+        EventKind::DismissalEnded => Event::Audit(audit::dismissal_ended(payload)?),
+        EventKind::FindingsReported => Event::Findings(audit::findings_reported(payload)?),
     })
 }
 

@@ -1,9 +1,9 @@
 //! The one list of event kinds. Their names are stored, sent to other nodes and shown in the API, so they never change.
 
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, CrateEvent, Event, IdentityEvent, ImageEvent, InstallationEvent,
-    OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent, SessionEvent, StorageEvent,
-    UpstreamEvent, UseEvent,
+    AccessEvent, AccountEvent, AuditEvent, CrateEvent, Event, FindingsEvent, IdentityEvent,
+    ImageEvent, InstallationEvent, OwnershipEvent, PackageEvent, PolicyEvent, PublicEvent,
+    SbomEvent, SessionEvent, StorageEvent, UpstreamEvent, UseEvent,
 };
 
 /// Defines [`EventKind`]. The compiler rejects a list that lacks an event.
@@ -170,5 +170,17 @@ event_kinds! {
         RulesApplied = "rules_applied",
         RunCompleted = "run_completed",
         QuotaLevelChanged = "quota_level_changed",
+    }
+    Sbom(SbomEvent) {
+        Stored = "sbom_stored",
+        Failed = "sbom_failed",
+    }
+    Audit(AuditEvent) {
+        EcosystemNamed = "ecosystem_named",
+        Dismissed = "dismissed",
+        DismissalEnded = "dismissal_ended",
+    }
+    Findings(FindingsEvent) {
+        FindingsReported = "findings_reported",
     }
 }

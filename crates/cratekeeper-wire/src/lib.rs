@@ -24,6 +24,7 @@ pub use append::{Append, decode_actor, decode_append, encode_actor, encode_appen
 pub use codec::CheckedCodec;
 pub use command::{decode_command, encode_command};
 pub use error::DecodeError;
+pub use event::audit::{decode_sbom_object, encode_sbom_object};
 pub use event::docs::{decode_docs, encode_docs};
 pub use event::image::{decode_image_manifest, encode_image_manifest};
 pub use event::package::{decode_package_file, encode_package_file};

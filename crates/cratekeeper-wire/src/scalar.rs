@@ -51,6 +51,7 @@ fn encode_scope(scope: Scope) -> i32 {
         Scope::ReadMatching => pb::event::Scope::ReadMatching,
         Scope::Policy => pb::event::Scope::Policy,
         Scope::Docs => pb::event::Scope::Docs,
+        Scope::Sbom => pb::event::Scope::Sbom,
         Scope::Admin => pb::event::Scope::Admin,
     };
     scope.into()
@@ -66,6 +67,7 @@ fn decode_scope(scope: i32) -> Result<Scope, DecodeError> {
         Ok(pb::event::Scope::ReadMatching) => Ok(Scope::ReadMatching),
         Ok(pb::event::Scope::Policy) => Ok(Scope::Policy),
         Ok(pb::event::Scope::Docs) => Ok(Scope::Docs),
+        Ok(pb::event::Scope::Sbom) => Ok(Scope::Sbom),
         Ok(pb::event::Scope::Admin) => Ok(Scope::Admin),
         Ok(pb::event::Scope::Unspecified) | Err(_) => Err(DecodeError::Field("scope")),
     }

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use cratekeeper_domain::{
     Actor, CanonicalName, Command, CrateName, Credential, Event, Feature, ImageCommand, ImageView,
-    InstallationCommand, NeighborSearch, Rejection, ReleaseCommand, StreamId, View, Visibility,
-    decide,
+    InstallationCommand, NeighborSearch, Rejection, ReleaseCommand, SbomCommand, StreamId, View,
+    Visibility, decide,
 };
 
 use crate::api::{ExecuteError, Request};
 use crate::node::Node;
-use crate::store::{StorageError, image_blocks, image_queries, neighbors, queries};
+use crate::store::{StorageError, image_blocks, image_queries, neighbors, queries, sbom_rows};
 
 /// The state that a decision has read, with the position of each stream.
 pub(crate) struct DecisionInput {
@@ -92,6 +92,9 @@ impl Node {
         if let Command::Release(command) = &request.command {
             self.add_releases(command, &mut seen).map_err(storage)?;
         }
+        if let Command::Sbom(command) = &request.command {
+            self.add_sboms(command, &mut seen.view).map_err(storage)?;
+        }
         let search = NeighborSearch::of(&request.command, &request.actor, &seen.view);
         if let Some(search) = search {
             let found = neighbors::find(&self.state, &search).map_err(storage)?;
@@ -119,6 +122,22 @@ impl Node {
             let stream = StreamId::Image(image);
             let read = seen.reads.iter().find(|(it, _)| *it == stream);
             seen.view.image.position = read.map_or(0, |(_, position)| *position);
+        }
+        Ok(())
+    }
+
+    /// Like `add_releases`, for a command about lists of contents.
+    fn add_sboms(&self, command: &SbomCommand, view: &mut View) -> Result<(), StorageError> {
+        let (id, live) = (&command.package, self.state.live());
+        let package = self.state.package(id, &command.needs())?;
+        view.streams.insert(id.stream(), package.state);
+
+        if let Some(image) = id.image() {
+            view.image = image_queries::view(&live, &image, &command.image_needs())?;
+        }
+        for release in command.allowed() {
+            let lists = sbom_rows::of_release(&live, id, release)?;
+            view.sboms.insert(release.to_owned(), lists);
         }
         Ok(())
     }

@@ -15,6 +15,7 @@ use super::families::{Family, META_FORMAT, META_HEAD, format_of_level, numbered,
 use super::followers::Origin;
 use super::image_rows::project_image;
 use super::public_rows::project_public;
+use super::sbom_rows::project_sboms;
 use super::search_rows;
 use super::staged::StagedWrites;
 use super::values::number;
@@ -119,6 +120,7 @@ fn derive(
     place: &Place<'_>,
 ) -> Result<(), StorageError> {
     project(staged, stream, event, place)?;
+    project_sboms(staged, stream, event, place)?;
     search_rows::follow(staged, place.sequence, stream, event)?;
     let origin = Origin {
         sequence: place.sequence,
@@ -200,13 +202,16 @@ fn project(
             project_session(staged, login, session, event);
             Ok(())
         }
-        // Packages have rows that may have to catch up. The others are folded when they are read.
+        // Packages have rows that may have to catch up, and lists depend on other streams, too. The others are folded when they are read.
         (
             StreamId::Upstream(_)
             | StreamId::Policy
             | StreamId::Use(..)
             | StreamId::Access
             | StreamId::Storage
+            | StreamId::Sbom(_)
+            | StreamId::Audit
+            | StreamId::Findings
             | StreamId::Identity(_)
             | StreamId::Package(_),
             _,

@@ -1,9 +1,9 @@
-//! A stream that is always in memory, because most requests need it: teams and reading limits, or the retention rules.
+//! A stream that is always in memory, because many requests need it: teams and reading limits, the retention rules, or dismissals.
 
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use cratekeeper_domain::{Access, Storage, StreamId, StreamState};
+use cratekeeper_domain::{Access, Audit, Storage, StreamId, StreamState};
 
 use super::database::Database;
 use super::error::StorageError;
@@ -33,6 +33,13 @@ impl CurrentStream {
     pub(crate) fn storage(&self) -> Arc<Storage> {
         match &*self.folded.load().state {
             StreamState::Storage(storage) => storage.clone(),
+            _ => Arc::default(),
+        }
+    }
+
+    pub(crate) fn audit(&self) -> Arc<Audit> {
+        match &*self.folded.load().state {
+            StreamState::Audit(audit) => audit.clone(),
             _ => Arc::default(),
         }
     }

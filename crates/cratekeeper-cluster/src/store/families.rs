@@ -59,6 +59,9 @@ pub(crate) enum Family {
     /// role → nothing. See `administrators.rs`.
     ///
     /// `usage` → sequence of the newest event that these rows include. `usage.rs` lists them.
+    ///
+    /// `sbom` → sequence of the last event that has changed one of these rows, absent before the first · `sbom:` ‖ canonical ID ‖ 0 ‖ version or
+    /// digest → `state.v1.SbomRow`.
     Meta,
     /// sequence → record, the bytes that are hashed. Never changed, never deleted.
     Events,
@@ -100,7 +103,7 @@ impl Family {
     ///
     /// To add rows to [`Family::Meta`], add their prefix here. If the history can already contain events for them, because older releases
     /// store these events, too, also add the missing rows in the background, with a `Follower`.
-    pub(crate) const DERIVED: [(Family, &[u8]); 15] = [
+    pub(crate) const DERIVED: [(Family, &[u8]); 16] = [
         (Family::Chain, b""),
         (Family::Streams, b""),
         (Family::Heads, b""),
@@ -116,6 +119,7 @@ impl Family {
         (Family::Meta, META_PROJECTS),
         (Family::Meta, META_ADMINISTRATORS),
         (Family::Meta, META_USAGE),
+        (Family::Meta, META_SBOMS),
     ];
 
     /// Returns whether the row with this key is in [`Family::DERIVED`].
@@ -170,6 +174,9 @@ pub(crate) const META_ADMINISTRATORS: &[u8] = b"administrator";
 
 /// This key is also the prefix of all keys of rows about usage.
 pub(crate) const META_USAGE: &[u8] = b"usage";
+
+/// This key is also the prefix of all keys of rows about lists of contents.
+pub(crate) const META_SBOMS: &[u8] = b"sbom";
 
 pub(crate) const PROJECT_RELEASES: &str = "project-release";
 pub(crate) const IMAGE_BLOBS: &str = "image-blob";

@@ -18,6 +18,7 @@ use super::moment::Moment;
 use super::package_values::{corrupt, file_of, version_of};
 use super::public_rows::public_file_of;
 use super::queries::docs_of;
+use super::sbom_rows;
 use super::values::decode;
 
 /// Returns them in order, as of one moment. `None` while the rows of packages lack events.
@@ -32,6 +33,9 @@ pub(crate) fn named_objects(database: &Database) -> Result<Option<Vec<ObjectId>>
     add_files(&moment, &mut objects)?;
     add_docs(&moment, &mut objects)?;
     add_public_files(&moment, &mut objects)?;
+    sbom_rows::visit_all(&moment, |_, _, lists| {
+        objects.extend(lists.lists().map(|(_, stored)| stored.list.object));
+    })?;
     objects.sort_unstable();
     objects.dedup();
     Ok(Some(objects))

@@ -175,7 +175,10 @@ impl Texts {
                 | StreamId::Identity(_)
                 | StreamId::Session(..)
                 | StreamId::Public(_)
-                | StreamId::Storage => {}
+                | StreamId::Storage
+                | StreamId::Sbom(_)
+                | StreamId::Audit
+                | StreamId::Findings => {}
             }
         }
         Ok(())

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
-    Access, Account, CanonicalName, Login, PackageId, PackagePart, Session, SessionId, Storage,
-    StreamId, StreamState, UpstreamCrateId, Visibility,
+    Access, Account, Audit, CanonicalName, Login, PackageId, PackagePart, Session, SessionId,
+    Storage, StreamId, StreamState, UpstreamCrateId, Visibility,
 };
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -60,6 +60,7 @@ pub(crate) struct State {
     complete_policy: CurrentPolicy,
     access: CurrentStream,
     storage: CurrentStream,
+    audit: CurrentStream,
     /// Number of writes that have changed packages, namespaces, reading limits or teams.
     package_writes: AtomicU64,
     progress: watch::Sender<Progress>,
@@ -83,6 +84,7 @@ impl State {
         Ok(State {
             access: CurrentStream::load(&live, StreamId::Access)?,
             storage: CurrentStream::load(&live, StreamId::Storage)?,
+            audit: CurrentStream::load(&live, StreamId::Audit)?,
             generations,
             index_files: IndexFiles::new(index_cache_bytes),
             upstream_files: UpstreamFiles::default(),
@@ -177,19 +179,22 @@ impl State {
     pub(crate) fn folded(&self, stream: &StreamId) -> Result<FoldedStream, StorageError> {
         let streams = match stream {
             // A mirrored crate is rarely needed, but it can be large. A thousand of them would fill the memory. Uses are small, but there
-            // are too many of them to keep. An identity is only needed for a sign-in. Of an image, this is only the position.
+            // are too many of them to keep. An identity is only needed for a sign-in. Of an image or its lists, this is only the position.
             StreamId::Upstream(_)
             | StreamId::Use(..)
             | StreamId::Identity(_)
+            | StreamId::Sbom(_)
             | StreamId::Image(_) => return FoldedStream::load(&self.live(), stream),
             StreamId::Access => return Ok(self.access.folded()),
             StreamId::Storage => return Ok(self.storage.folded()),
+            StreamId::Audit => return Ok(self.audit.folded()),
             StreamId::Package(id) => return self.package(id, &[]),
             StreamId::Public(id) => return public_queries::package(&self.live(), id),
             StreamId::Policy => &self.policy,
             StreamId::Crate(_)
             | StreamId::Account(_)
             | StreamId::Installation
+            | StreamId::Findings
             | StreamId::Session(..) => &self.folded,
         };
         let written = streams.written(stream);
@@ -220,6 +225,11 @@ impl State {
     /// Retention rules, and warnings about quotas.
     pub(crate) fn storage(&self) -> Arc<Storage> {
         self.storage.storage()
+    }
+
+    /// Dismissals, and the ecosystems that lists have named.
+    pub(crate) fn audit(&self) -> Arc<Audit> {
+        self.audit.audit()
     }
 
     pub(crate) fn account(&self, login: &Login) -> Result<Option<Arc<Account>>, StorageError> {
@@ -306,6 +316,9 @@ impl State {
         if streams.contains(&StreamId::Storage) {
             self.storage.refresh(&self.live())?;
         }
+        if streams.contains(&StreamId::Audit) {
+            self.audit.refresh(&self.live())?;
+        }
         self.folded.wrote(streams);
         let crates = streams.iter().filter_map(|stream| match stream {
             StreamId::Crate(name) => Some(name),
@@ -320,7 +333,10 @@ impl State {
             | StreamId::Package(_)
             | StreamId::Image(_)
             | StreamId::Public(_)
-            | StreamId::Storage => None,
+            | StreamId::Storage
+            | StreamId::Sbom(_)
+            | StreamId::Audit
+            | StreamId::Findings => None,
         });
         self.search_texts.forget(streams);
         self.index_files.forget(crates.map(CanonicalName::as_str));
@@ -345,7 +361,10 @@ impl State {
                 | StreamId::Package(_)
                 | StreamId::Image(_)
                 | StreamId::Public(_)
-                | StreamId::Storage => None,
+                | StreamId::Storage
+                | StreamId::Sbom(_)
+                | StreamId::Audit
+                | StreamId::Findings => None,
             })
             .collect();
         if !mirrored.is_empty() {
@@ -400,6 +419,7 @@ impl State {
         // First, so that no one can read a new crate before its reading limit is known.
         self.access.refresh(&database)?;
         self.storage.refresh(&database)?;
+        self.audit.refresh(&database)?;
         self.generations.switch(number, database)?;
         self.folded.wrote_all();
         self.policy.wrote_all();

@@ -110,13 +110,18 @@ pub enum Scope {
     Policy,
     /// Stores documentation of any crate. Releases before feature level 11 do not know it.
     Docs,
+    /// Stores the lists of contents of any image, and pulls without leaving a download. Releases before feature level 20 do not know it.
+    Sbom,
     Admin,
 }
 
 impl Scope {
     /// Returns whether this scope is for a certain task, so that hardly any token needs it.
     pub fn is_rare(self) -> bool {
-        matches!(self, Scope::Policy | Scope::Docs | Scope::ReadMatching)
+        matches!(
+            self,
+            Scope::Policy | Scope::Docs | Scope::Sbom | Scope::ReadMatching
+        )
     }
 
     /// Returns the scopes of a new token. If it can only read, its patterns would be useless unless they limited that. Other tokens read
@@ -134,7 +139,7 @@ impl Scope {
         scopes.all(|scope| matches!(scope, Scope::Read | Scope::ReadMatching))
     }
 
-    pub const ALL: [Scope; 9] = [
+    pub const ALL: [Scope; 10] = [
         Scope::PublishNew,
         Scope::PublishUpdate,
         Scope::Yank,
@@ -143,6 +148,7 @@ impl Scope {
         Scope::ReadMatching,
         Scope::Policy,
         Scope::Docs,
+        Scope::Sbom,
         Scope::Admin,
     ];
 
@@ -165,12 +171,12 @@ impl Scope {
         Scope::Read,
     ];
 
-    /// `publish-new`, `publish-update`, `yank`, `change-owners`, `read`, `read-matching`, `policy`, `docs`, `admin`.
+    /// `publish-new`, `publish-update`, `yank`, `change-owners`, `read`, `read-matching`, `policy`, `docs`, `sbom`, `admin`.
     pub fn parse(text: &str) -> Result<Scope, Rejection> {
         match Scope::ALL.into_iter().find(|scope| scope.as_str() == text) {
             Some(scope) => Ok(scope),
             None => invalid(format!(
-                "invalid scope `{}`: expected one of publish-new, publish-update, yank, change-owners, read, read-matching, policy, docs, admin",
+                "invalid scope `{}`: expected one of publish-new, publish-update, yank, change-owners, read, read-matching, policy, docs, sbom, admin",
                 shown(text),
             )),
         }
@@ -187,7 +193,7 @@ impl Scope {
     pub(crate) fn must_be_given(scopes: &[Scope]) -> Result<(), Rejection> {
         match scopes {
             [] => invalid(
-                "a token needs at least one scope: publish-new, publish-update, yank, change-owners, read, policy, docs or admin",
+                "a token needs at least one scope: publish-new, publish-update, yank, change-owners, read, policy, docs, sbom or admin",
             ),
             _ => Ok(()),
         }
@@ -202,6 +208,7 @@ impl Scope {
             Scope::ReadMatching => "read-matching",
             Scope::Policy => "policy",
             Scope::Docs => "docs",
+            Scope::Sbom => "sbom",
             Scope::Admin => "admin",
         }
     }
@@ -276,7 +283,7 @@ mod tests {
         for scope in Scope::ALL {
             assert_eq!(Scope::parse(scope.as_str()), Ok(scope));
         }
-        assert_snapshot!(Scope::parse("write").unwrap_err(), @"invalid scope `write`: expected one of publish-new, publish-update, yank, change-owners, read, read-matching, policy, docs, admin");
+        assert_snapshot!(Scope::parse("write").unwrap_err(), @"invalid scope `write`: expected one of publish-new, publish-update, yank, change-owners, read, read-matching, policy, docs, sbom, admin");
     }
 
     #[test]

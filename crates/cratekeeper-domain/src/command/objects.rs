@@ -1,6 +1,6 @@
-//! The objects that commands about file packages and documentation name.
+//! The objects that commands about file packages, documentation and lists of contents name.
 
-use super::{Command, CrateCommand, PackageChange, PackageCommand};
+use super::{Command, CrateCommand, PackageChange, PackageCommand, SbomChange, SbomCommand};
 use crate::checksum::Checksum;
 use crate::name::ObjectId;
 
@@ -20,6 +20,10 @@ impl Command {
                     file.object = Some(object);
                 }
             }
+            Command::Sbom(SbomCommand {
+                change: SbomChange::Store { list, .. },
+                ..
+            }) if list.checksum == checksum => list.object = object,
             _ => {}
         }
     }

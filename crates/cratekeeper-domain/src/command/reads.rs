@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    AccessCommand, AccountCommand, Command, InstallationCommand, OwnershipCommand, PackageChange,
-    PackageCommand, RecordUses, ReleaseCommand, SessionCommand, UpstreamCommand,
+    AccessCommand, AccountCommand, AuditCommand, Command, InstallationCommand, OwnershipCommand,
+    PackageChange, PackageCommand, RecordUses, ReleaseCommand, SessionCommand, UpstreamCommand,
 };
 use crate::event::Actor;
 use crate::mirror::UsedVersion;
@@ -43,6 +43,12 @@ impl Command {
             Command::Package(command) => streams.extend(command.reads()),
             Command::Release(command) => streams.extend(command.reads()),
             Command::Storage(_) => streams.extend([StreamId::Access, StreamId::Storage]),
+            Command::Sbom(command) => {
+                streams.extend(command.package.streams());
+                streams.extend([StreamId::Sbom(command.package.clone()), StreamId::Access]);
+            }
+            Command::Audit(AuditCommand::ReportFindings(_)) => streams.extend([StreamId::Findings]),
+            Command::Audit(_) => streams.extend([StreamId::Audit]),
             Command::Account(command) => {
                 streams.insert(StreamId::Account(command.login().clone()));
                 if let AccountCommand::LinkIdentity { identity, .. } = command {

@@ -1,4 +1,4 @@
-//! Which objects the events about file packages and documentation may name.
+//! Which objects the events about file packages, documentation and lists of contents may name.
 
 use crate::name::ObjectId;
 use crate::rejection::{Rejection, RejectionKind, invalid};

@@ -117,6 +117,7 @@ fn refuse_more_than_held(
     if caller.may_administer().is_ok() {
         return Ok(());
     }
+    refuse_sbom_scope(scopes)?;
     let source = held.source;
     if let Some(scope) = scopes.iter().find(|scope| !held.has(**scope)) {
         return forbidden(format!(
@@ -149,6 +150,14 @@ fn refuse_more_than_held(
         )),
         _ => Ok(()),
     }
+}
+
+/// Callers who have this scope cannot pass it on, because recalls do not learn what it pulls.
+pub(super) fn refuse_sbom_scope(scopes: &[Scope]) -> Result<(), Rejection> {
+    if scopes.contains(&Scope::Sbom) {
+        return forbidden("only administrators can grant the scope `sbom`; ask one of them");
+    }
+    Ok(())
 }
 
 fn validate(

@@ -107,6 +107,7 @@ fn must_not_exceed(trust: &TrustedPipeline, caller: &Caller<'_>) -> Result<(), R
     if trust.crates.is_empty() {
         return forbidden("name the crates that the jobs may change, such as `anvils-*`");
     }
+    super::tokens::refuse_sbom_scope(&trust.scopes)?;
     let needed = trust.scopes.iter().chain([&Scope::ChangeOwners]);
     for scope in needed {
         if !caller.account.role.allows(*scope) || !held.has(*scope) {

@@ -38,12 +38,19 @@ pub enum StreamId {
     Public(PublicId),
     /// Retention rules, their runs, and warnings about quotas.
     Storage,
+    /// The lists of contents of a package's releases. In a stream of their own, they change no ETag and no plan of retention.
+    Sbom(PackageId),
+    /// Dismissals, and the ecosystems that lists have named.
+    Audit,
+    /// The advisories that webhooks have reported.
+    Findings,
 }
 
 impl std::fmt::Display for StreamId {
     /// Stored form: `crate:serde_json`, `account:alice`, `installation`, `upstream:crates-io/serde-json`, `policy`,
     /// `use:crates-io/serde-json/alice`, `use:crates-io/serde-json/`, `access`, `identity:` and 64 hex digits,
-    /// `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`, `public:npm/npm:react`, `storage`.
+    /// `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`, `public:npm/npm:react`, `storage`,
+    /// `sbom:image:platform/api`, `audit`, `findings`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             StreamId::Crate(name) => write!(f, "crate:{name}"),
@@ -62,6 +69,9 @@ impl std::fmt::Display for StreamId {
             StreamId::Image(name) => write!(f, "image:{name}"),
             StreamId::Public(id) => write!(f, "public:{}", id.stored()),
             StreamId::Storage => f.write_str("storage"),
+            StreamId::Sbom(id) => write!(f, "sbom:{}", id.canonical()),
+            StreamId::Audit => f.write_str("audit"),
+            StreamId::Findings => f.write_str("findings"),
         }
     }
 }
@@ -108,13 +118,18 @@ impl StreamId {
         if let Some(id) = text.strip_prefix("public:") {
             return Ok(StreamId::Public(PublicId::parse_stored(id)?));
         }
+        if let Some(id) = text.strip_prefix("sbom:") {
+            return Ok(StreamId::Sbom(PackageId::parse(id)?));
+        }
         match text {
             "installation" => Ok(StreamId::Installation),
             "policy" => Ok(StreamId::Policy),
             "access" => Ok(StreamId::Access),
             "storage" => Ok(StreamId::Storage),
+            "audit" => Ok(StreamId::Audit),
+            "findings" => Ok(StreamId::Findings),
             _ => invalid(format!(
-                "`{}` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `storage`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name` or `public:upstream/format:name`",
+                "`{}` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `storage`, `audit`, `findings`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name`, `sbom:package` or `public:upstream/format:name`",
                 shown(text),
             )),
         }
@@ -128,12 +143,15 @@ impl StreamId {
             | StreamId::Use(..)
             | StreamId::Package(_)
             | StreamId::Image(_)
-            | StreamId::Public(_) => true,
+            | StreamId::Public(_)
+            | StreamId::Sbom(_) => true,
             StreamId::Account(_)
             | StreamId::Installation
             | StreamId::Policy
             | StreamId::Access
             | StreamId::Storage
+            | StreamId::Audit
+            | StreamId::Findings
             | StreamId::Identity(_)
             | StreamId::Session(..) => false,
         }
@@ -143,7 +161,7 @@ impl StreamId {
     pub fn is_folded(&self) -> bool {
         !matches!(
             self,
-            StreamId::Package(_) | StreamId::Image(_) | StreamId::Public(_)
+            StreamId::Package(_) | StreamId::Image(_) | StreamId::Public(_) | StreamId::Sbom(_)
         )
     }
 }
@@ -181,6 +199,10 @@ mod tests {
             "use:crates-io/serde-json/",
             "access",
             "storage",
+            "audit",
+            "findings",
+            "sbom:serde_json",
+            "sbom:image:platform/api",
             "session:alice/1c9d7a20b3e4f561",
             "package:image:platform/api",
             "package:npm:@acme/ui",
@@ -211,6 +233,6 @@ mod tests {
         ] {
             assert!(StreamId::parse(bad).is_err(), "{bad}");
         }
-        insta::assert_snapshot!(StreamId::parse("team:x").unwrap_err(), @"`team:x` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `storage`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name` or `public:upstream/format:name`");
+        insta::assert_snapshot!(StreamId::parse("team:x").unwrap_err(), @"`team:x` is not a stream: write `crate:name`, `account:login`, `installation`, `upstream:name/crate`, `policy`, `use:name/crate/login`, `access`, `storage`, `audit`, `findings`, `identity:hash`, `session:login/id`, `package:format:name`, `image:name`, `sbom:package` or `public:upstream/format:name`");
     }
 }

@@ -323,6 +323,7 @@ impl Account {
             Scope::Read => grant
                 .reads_only()
                 .is_none_or(|patterns| reaches(patterns, false, package)),
+            Scope::Sbom => reaches(grant.crates, true, package),
             _ => grant.reaches(self.role, package),
         };
         // Another scope would not help.
@@ -345,7 +346,10 @@ impl Account {
             ));
         }
         // Otherwise a token for some crates could issue itself a token for all crates.
-        if !grant.crates.is_empty() && scope != Scope::Read && package.is_none() {
+        if !grant.crates.is_empty()
+            && !matches!(scope, Scope::Read | Scope::Sbom)
+            && package.is_none()
+        {
             return forbidden(format!(
                 "the {source} of `{login}` is limited to certain crates; use one without crate patterns"
             ));

@@ -6,6 +6,7 @@ use crate::event::{Event, IdentityEvent, RecordedEvent};
 use crate::name::{Login, StreamId};
 use crate::state::access::Access;
 use crate::state::account::Account;
+use crate::state::audit::{Audit, ReportedFindings};
 use crate::state::installation::Installation;
 use crate::state::krate::Krate;
 use crate::state::mirror::policy::Policy;
@@ -41,6 +42,10 @@ pub enum StreamState {
     Public(PublicPackage),
     /// Shared, because every download reads it.
     Storage(Arc<Storage>),
+    /// Never folded.
+    Sbom,
+    Audit(Arc<Audit>),
+    Findings(Arc<ReportedFindings>),
 }
 
 impl StreamState {
@@ -60,6 +65,9 @@ impl StreamState {
             StreamId::Image(_) => StreamState::Image,
             StreamId::Public(_) => StreamState::Public(PublicPackage::default()),
             StreamId::Storage => StreamState::Storage(Arc::default()),
+            StreamId::Sbom(_) => StreamState::Sbom,
+            StreamId::Audit => StreamState::Audit(Arc::default()),
+            StreamId::Findings => StreamState::Findings(Arc::default()),
         }
     }
 
@@ -115,6 +123,12 @@ impl StreamState {
             (StreamState::Storage(storage), Event::Storage(event)) => {
                 Arc::make_mut(storage).fold(event, recorded);
             }
+            (StreamState::Audit(audit), Event::Audit(event)) => {
+                Arc::make_mut(audit).fold(event, recorded);
+            }
+            (StreamState::Findings(reported), Event::Findings(event)) => {
+                Arc::make_mut(reported).fold(event);
+            }
             (
                 StreamState::Crate(_)
                 | StreamState::Account(_)
@@ -128,7 +142,10 @@ impl StreamState {
                 | StreamState::Package(_)
                 | StreamState::Image
                 | StreamState::Public(_)
-                | StreamState::Storage(_),
+                | StreamState::Storage(_)
+                | StreamState::Sbom
+                | StreamState::Audit(_)
+                | StreamState::Findings(_),
                 _,
             ) => {}
         }

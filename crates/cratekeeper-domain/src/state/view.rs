@@ -10,6 +10,7 @@ use crate::name::{
 };
 use crate::state::access::Access;
 use crate::state::account::Account;
+use crate::state::audit::{Audit, ReleaseSboms, ReportedFindings};
 use crate::state::image::ImageView;
 use crate::state::installation::Installation;
 use crate::state::krate::Krate;
@@ -33,6 +34,8 @@ pub struct View {
     /// Canonical name → published spelling, for the dependencies that exist.
     pub known_crates: BTreeMap<CanonicalName, CrateName>,
     pub image: ImageView,
+    /// The lists of the releases that an [`SbomCommand`](crate::SbomCommand) names.
+    pub sboms: BTreeMap<String, ReleaseSboms>,
     /// Found by [`NeighborSearch`](crate::NeighborSearch).
     pub neighbors: Neighbors,
     /// Level of the cluster, for decisions whose events mean more than in earlier releases.
@@ -99,6 +102,18 @@ impl View {
     pub fn storage(&self) -> Option<&Storage> {
         match self.streams.get(&StreamId::Storage)?.as_ref() {
             StreamState::Storage(storage) => Some(storage),
+            _ => None,
+        }
+    }
+    pub(crate) fn audit(&self) -> Option<&Audit> {
+        match self.streams.get(&StreamId::Audit)?.as_ref() {
+            StreamState::Audit(audit) => Some(audit),
+            _ => None,
+        }
+    }
+    pub(crate) fn reported_findings(&self) -> Option<&ReportedFindings> {
+        match self.streams.get(&StreamId::Findings)?.as_ref() {
+            StreamState::Findings(reported) => Some(reported),
             _ => None,
         }
     }

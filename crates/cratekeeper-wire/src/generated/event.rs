@@ -760,6 +760,100 @@ pub struct QuotaLevelChanged {
     #[prost(enumeration = "QuotaLevel", tag = "4")]
     pub level: i32,
 }
+/// A release has a new list of contents. Written from feature level 20 on, like all events that follow.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SbomStored {
+    /// A version as it was published, or the digest of a manifest as text.
+    #[prost(string, tag = "1")]
+    pub release: ::prost::alloc::string::String,
+    /// False: the list is from a publisher.
+    #[prost(bool, tag = "2")]
+    pub by_worker: bool,
+    #[prost(message, optional, tag = "3")]
+    pub list: ::core::option::Option<SbomObject>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SbomFailed {
+    #[prost(string, tag = "1")]
+    pub release: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EcosystemNamed {
+    /// Such as `npm` or `debian`.
+    #[prost(string, tag = "1")]
+    pub ecosystem: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Dismissed {
+    /// An ID, or `unchecked`.
+    #[prost(string, tag = "1")]
+    pub advisory: ::prost::alloc::string::String,
+    /// A pattern.
+    #[prost(string, tag = "2")]
+    pub packages: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub reason: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "4")]
+    pub until_ms: u64,
+    #[prost(bool, tag = "5")]
+    pub as_administrator: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DismissalEnded {
+    #[prost(string, tag = "1")]
+    pub advisory: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub packages: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub author: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct FindingsReported {
+    #[prost(string, repeated, tag = "1")]
+    pub advisories: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, repeated, tag = "2")]
+    pub ecosystems: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Absent for a summary of many advisories.
+    #[prost(message, optional, tag = "3")]
+    pub subject: ::core::option::Option<ReportSubject>,
+    #[prost(message, repeated, tag = "4")]
+    pub packages: ::prost::alloc::vec::Vec<AffectedPackage>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SbomObject {
+    /// 16 bytes.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub object: ::prost::bytes::Bytes,
+    /// SHA-256, 32 bytes.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub checksum: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "3")]
+    pub bytes: u64,
+    #[prost(uint32, tag = "4")]
+    pub packages: u32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportSubject {
+    #[prost(string, tag = "1")]
+    pub advisory: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub severity: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub component: ::prost::alloc::string::String,
+    #[prost(string, optional, tag = "4")]
+    pub fixed_in: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AffectedPackage {
+    #[prost(string, tag = "1")]
+    pub package: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "2")]
+    pub releases: u32,
+    #[prost(uint32, tag = "3")]
+    pub advisories: u32,
+}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RetentionRule {
     #[prost(string, tag = "1")]
@@ -1358,6 +1452,8 @@ pub enum Scope {
     Docs = 8,
     /// Written from feature level 12 on.
     ReadMatching = 9,
+    /// Written from feature level 20 on.
+    Sbom = 10,
 }
 impl Scope {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1376,6 +1472,7 @@ impl Scope {
             Self::Policy => "SCOPE_POLICY",
             Self::Docs => "SCOPE_DOCS",
             Self::ReadMatching => "SCOPE_READ_MATCHING",
+            Self::Sbom => "SCOPE_SBOM",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1391,6 +1488,7 @@ impl Scope {
             "SCOPE_POLICY" => Some(Self::Policy),
             "SCOPE_DOCS" => Some(Self::Docs),
             "SCOPE_READ_MATCHING" => Some(Self::ReadMatching),
+            "SCOPE_SBOM" => Some(Self::Sbom),
             _ => None,
         }
     }

@@ -3,12 +3,38 @@
 pub struct Command {
     #[prost(
         oneof = "command::Command",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76"
     )]
     pub command: ::core::option::Option<command::Command>,
 }
 /// Nested message and enum types in `Command`.
 pub mod command {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct ChangeSboms {
+        #[prost(string, tag = "1")]
+        pub package: ::prost::alloc::string::String,
+        #[prost(string, repeated, tag = "2")]
+        pub releases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+        #[prost(oneof = "change_sboms::Change", tags = "3, 4, 5")]
+        pub change: ::core::option::Option<change_sboms::Change>,
+    }
+    /// Nested message and enum types in `ChangeSboms`.
+    pub mod change_sboms {
+        #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+        pub enum Change {
+            #[prost(message, tag = "3")]
+            OfWorker(super::super::super::super::event::v1::SbomObject),
+            #[prost(message, tag = "4")]
+            OfPublisher(super::super::super::super::event::v1::SbomObject),
+            #[prost(string, tag = "5")]
+            Failure(::prost::alloc::string::String),
+        }
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct NameEcosystems {
+        #[prost(string, repeated, tag = "1")]
+        pub ecosystems: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    }
     /// A release is a version, or the digest of a manifest as text.
     #[derive(Clone, PartialEq, ::prost::Message)]
     pub struct ChangeReleases {
@@ -708,6 +734,18 @@ pub mod command {
         CompleteRun(super::super::super::event::v1::RunCompleted),
         #[prost(message, tag = "71")]
         ReportQuota(super::super::super::event::v1::QuotaLevelChanged),
+        /// Sent from feature level 20 on, like all that follow.
+        #[prost(message, tag = "72")]
+        ChangeSboms(ChangeSboms),
+        #[prost(message, tag = "73")]
+        NameEcosystems(NameEcosystems),
+        /// As the event contains it, like the next two. The leader chooses `as_administrator` and `author`.
+        #[prost(message, tag = "74")]
+        Dismiss(super::super::super::event::v1::Dismissed),
+        #[prost(message, tag = "75")]
+        EndDismissal(super::super::super::event::v1::DismissalEnded),
+        #[prost(message, tag = "76")]
+        ReportFindings(super::super::super::event::v1::FindingsReported),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -369,3 +369,27 @@ pub struct UsageAccountRow {
     #[prost(bytes = "bytes", tag = "4")]
     pub identity: ::prost::bytes::Bytes,
 }
+/// The lists of contents of one release.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SbomRow {
+    #[prost(message, optional, tag = "1")]
+    pub worker: ::core::option::Option<StoredSbom>,
+    #[prost(message, optional, tag = "2")]
+    pub publisher: ::core::option::Option<StoredSbom>,
+    /// Why the worker has no list.
+    #[prost(string, optional, tag = "3")]
+    pub failure: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(uint64, tag = "4")]
+    pub failed_at_ms: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StoredSbom {
+    #[prost(message, optional, tag = "1")]
+    pub list: ::core::option::Option<super::super::event::v1::SbomObject>,
+    #[prost(uint64, tag = "2")]
+    pub stored_at_ms: u64,
+    #[prost(string, optional, tag = "3")]
+    pub stored_by: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(uint64, tag = "4")]
+    pub sequence: u64,
+}

@@ -1,0 +1,55 @@
+//! Queries about lists of contents, dismissals and reported findings. They include hidden packages.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use cratekeeper_domain::{Audit, PackageId, ReleaseSboms, ReportedFindings, StreamId, StreamState};
+
+use super::Cluster;
+use crate::api::ReadError;
+use crate::store::sbom_rows;
+
+impl Cluster {
+    /// Returns the lists of a version as it was published, or of the manifest with this digest.
+    pub fn sboms(&self, package: &PackageId, release: &str) -> Result<ReleaseSboms, ReadError> {
+        self.must_have_caught_up()?;
+        let live = self.node.state().live();
+        Ok(sbom_rows::of_release(&live, package, release)?)
+    }
+
+    /// Returns the releases of a package that have a list or a failure, including retired ones.
+    pub fn package_sboms(
+        &self,
+        package: &PackageId,
+    ) -> Result<BTreeMap<String, ReleaseSboms>, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(sbom_rows::of_package(&self.node.state().live(), package)?)
+    }
+
+    /// Returns the same for all packages, as of one moment. Crates have their canonical name. Blocks for a while.
+    pub fn all_sboms(&self) -> Result<Vec<(PackageId, String, ReleaseSboms)>, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(sbom_rows::all(&self.node.state().live())?)
+    }
+
+    /// Returns the sequence of the last event that has changed any of these. 0 if there has never been a list or a failure. Read it before the lists.
+    pub fn sboms_revision(&self) -> Result<u64, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(sbom_rows::revision(&self.node.state().live())?)
+    }
+
+    /// Returns the named ecosystems and the dismissals, as applied on this node. They are always in memory.
+    pub fn audit(&self) -> Arc<Audit> {
+        self.node.state().audit()
+    }
+
+    /// Returns what webhooks have reported. The first call reads all reports.
+    pub fn reported_findings(&self) -> Result<Arc<ReportedFindings>, ReadError> {
+        self.must_have_caught_up()?;
+        let folded = self.node.state().folded(&StreamId::Findings)?;
+        Ok(match &*folded.state {
+            StreamState::Findings(reported) => reported.clone(),
+            _ => Arc::default(),
+        })
+    }
+}

@@ -1,0 +1,148 @@
+//! The rows of lists of contents. They never lack events, because no release without these rows stores a list.
+
+use std::collections::BTreeMap;
+
+use cratekeeper_domain::{
+    Event, Login, PackageId, ReleaseSboms, SbomFailure, StoredSbom, StreamId,
+};
+use cratekeeper_wire::pb::state::{self, SbomRow};
+use cratekeeper_wire::{decode_sbom_object, encode_sbom_object};
+use prost::Message;
+
+use super::append::Place;
+use super::database::Database;
+use super::error::StorageError;
+use super::families::{Family, META_SBOMS, named};
+use super::moment::Moment;
+use super::staged::StagedWrites;
+use super::values::{decode, number};
+
+/// Begins the name of each stream with lists, and so each key.
+const STREAMS: &[u8] = b"sbom:";
+
+/// With an empty `release`, this is the prefix of all keys of one package.
+fn key(package: &PackageId, release: &str) -> Vec<u8> {
+    named(&StreamId::Sbom(package.clone()).to_string(), release)
+}
+
+pub(super) fn project_sboms(
+    staged: &mut StagedWrites<'_>,
+    stream: &StreamId,
+    event: &Event,
+    place: &Place<'_>,
+) -> Result<(), StorageError> {
+    if let (StreamId::Sbom(package), Event::Sbom(change)) = (stream, event) {
+        let key = key(package, change.release());
+        let mut lists = lists_of(&staged.get(Family::Meta, &key)?.unwrap_or_default())?;
+        let author = Login::parse(place.login).ok();
+        lists.fold(change, place.sequence, place.time_ms, author);
+        staged.put(Family::Meta, &key, row_of(&lists).encode_to_vec());
+    } else if let Some((package, release)) = event.ends_sboms(stream)
+        && staged
+            .get(Family::Meta, &key(&package, &release))?
+            .is_some()
+    {
+        staged.delete(Family::Meta, &key(&package, &release));
+    } else {
+        // Older releases apply the same events, and must get the same rows.
+        return Ok(());
+    }
+    let sequence = place.sequence.to_be_bytes().to_vec();
+    staged.put(Family::Meta, META_SBOMS, sequence);
+    Ok(())
+}
+
+pub(crate) fn revision(database: &Database) -> Result<u64, StorageError> {
+    let row = database.get(Family::Meta, META_SBOMS)?;
+    row.map_or(Ok(0), |row| number(Family::Meta, &row))
+}
+
+pub(crate) fn of_release(
+    database: &Database,
+    package: &PackageId,
+    release: &str,
+) -> Result<ReleaseSboms, StorageError> {
+    let row = database.get(Family::Meta, &key(package, release))?;
+    lists_of(&row.unwrap_or_default())
+}
+
+pub(crate) fn of_package(
+    database: &Database,
+    package: &PackageId,
+) -> Result<BTreeMap<String, ReleaseSboms>, StorageError> {
+    let mut releases = BTreeMap::new();
+    Moment::now(database).visit(Family::Meta, &key(package, ""), |release, row| {
+        releases.insert(text(release)?.to_owned(), lists_of(row)?);
+        Ok(())
+    })?;
+    Ok(releases)
+}
+
+pub(crate) fn all(
+    database: &Database,
+) -> Result<Vec<(PackageId, String, ReleaseSboms)>, StorageError> {
+    let mut releases = Vec::new();
+    visit_all(&Moment::now(database), |package, release, lists| {
+        releases.push((package, release.to_owned(), lists));
+    })?;
+    Ok(releases)
+}
+
+pub(super) fn visit_all(
+    moment: &Moment<'_>,
+    mut visit: impl FnMut(PackageId, &str, ReleaseSboms),
+) -> Result<(), StorageError> {
+    moment.visit_uncached(Family::Meta, STREAMS, |key, row| {
+        let parts = text(key)?.split_once('\0');
+        let (id, release) = parts.ok_or_else(|| corrupt("the key has no release"))?;
+        let package = PackageId::parse(id).map_err(corrupt)?;
+        visit(package, release, lists_of(row)?);
+        Ok(())
+    })
+}
+
+fn row_of(lists: &ReleaseSboms) -> SbomRow {
+    let encode = |stored: &StoredSbom| state::StoredSbom {
+        list: Some(encode_sbom_object(&stored.list)),
+        stored_at_ms: stored.stored_at_ms,
+        stored_by: stored.stored_by.as_ref().map(Login::to_string),
+        sequence: stored.sequence,
+    };
+    SbomRow {
+        worker: lists.worker.as_ref().map(encode),
+        publisher: lists.publisher.as_ref().map(encode),
+        failure: lists.failure.as_ref().map(|it| it.reason.clone()),
+        failed_at_ms: lists.failure.as_ref().map_or(0, |it| it.failed_at_ms),
+    }
+}
+
+/// No bytes mean no lists.
+fn lists_of(bytes: &[u8]) -> Result<ReleaseSboms, StorageError> {
+    let row: SbomRow = decode(Family::Meta, bytes)?;
+    Ok(ReleaseSboms {
+        worker: row.worker.map(stored_of).transpose()?,
+        publisher: row.publisher.map(stored_of).transpose()?,
+        failure: row.failure.map(|reason| SbomFailure {
+            reason,
+            failed_at_ms: row.failed_at_ms,
+        }),
+    })
+}
+
+fn stored_of(row: state::StoredSbom) -> Result<StoredSbom, StorageError> {
+    let author = row.stored_by.as_deref().map(Login::parse);
+    Ok(StoredSbom {
+        list: decode_sbom_object(row.list).map_err(corrupt)?,
+        stored_at_ms: row.stored_at_ms,
+        stored_by: author.transpose().map_err(corrupt)?,
+        sequence: row.sequence,
+    })
+}
+
+fn text(key: &[u8]) -> Result<&str, StorageError> {
+    std::str::from_utf8(key).map_err(corrupt)
+}
+
+fn corrupt(cause: impl std::fmt::Display) -> StorageError {
+    StorageError::Damaged(format!("a row about lists of contents: {cause}"))
+}
