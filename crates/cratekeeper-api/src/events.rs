@@ -23,8 +23,8 @@ pub struct Event {
     pub sequence: u64,
     /// Subject of the event: `crate:NAME`, `account:LOGIN`, `installation`, `upstream:NAME/CRATE`, `policy`, `use:NAME/CRATE/LOGIN`,
     /// `access` (teams, trusted pipelines and reading limits), `identity:HASH`, `session:LOGIN/ID`, `package:FORMAT:NAME` (a
-    /// package; for an image, only its owners), `image:NAME` (the content of an image), `public:UPSTREAM/FORMAT:NAME` (a public package)
-    /// or `storage` (retention rules, their runs, and warnings about quotas).
+    /// package; for an image, only its owners), `image:NAME` (the content of an image), `public:UPSTREAM/FORMAT:NAME` (a public package),
+    /// `storage` (retention rules, their runs, and warnings about quotas), `sbom:PACKAGE` (lists of contents), `audit` (dismissals) or `findings`.
     pub stream: String,
     /// Position in the stream. Starts at 1, without gaps.
     pub position: u64,
@@ -512,6 +512,51 @@ pub enum EventContent {
         quota_bytes: u64,
         /// `normal`, `warning` (from 80 % on) or `full`.
         level: String,
+    },
+    /// The version, or the manifest with this digest, has a new list of contents.
+    SbomStored {
+        release: String,
+        /// `worker` or `publisher`. The list replaces one of the same origin.
+        origin: String,
+        /// SHA-256 of the stored form, in hex.
+        checksum: String,
+        bytes: u64,
+        /// Number of packages in the list.
+        packages: u32,
+    },
+    /// The worker could not list the manifest with this digest.
+    SbomFailed {
+        release: String,
+        reason: String,
+    },
+    /// From now on, nodes maintain the advisories of this ecosystem.
+    EcosystemNamed {
+        ecosystem: String,
+    },
+    Dismissed {
+        /// An ID, or `unchecked`.
+        advisory: String,
+        /// A pattern.
+        packages: String,
+        reason: String,
+        #[schema(format = DateTime)]
+        until: String,
+        as_administrator: bool,
+    },
+    DismissalEnded {
+        advisory: String,
+        packages: String,
+        /// Login of the account that has dismissed the advisory.
+        author: String,
+    },
+    /// The leader has compared the lists of contents with new advisories.
+    FindingsReported {
+        /// IDs and aliases that webhooks do not report again.
+        advisories: Vec<String>,
+        /// Those that were compared for the first time.
+        ecosystems: Vec<String>,
+        /// IDs of the affected packages.
+        packages: Vec<String>,
     },
 }
 

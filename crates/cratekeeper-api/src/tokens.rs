@@ -37,7 +37,7 @@ pub struct NewToken {
     /// Purpose of the token.
     #[schema(max_length = 128)]
     pub name: String,
-    /// At least one of `publish-new`, `publish-update`, `yank`, `change-owners`, `read`, `read-matching`, `policy`, `docs` and `admin`.
+    /// At least one of `publish-new`, `publish-update`, `yank`, `change-owners`, `read`, `read-matching`, `policy`, `docs`, `sbom` and `admin`.
     pub scopes: Vec<String>,
     /// Up to 100 names of crates, IDs of other packages, or prefixes that end in `*`. Default: all crates. If `read` is the only scope, the token can
     /// read nothing else.

@@ -55,7 +55,7 @@ pub(super) struct CreateArguments {
     /// Purpose of the token, such as `ci` or `laptop`.
     #[arg(long)]
     name: String,
-    /// publish-new, publish-update, yank, change-owners, read, read-matching, policy, docs or admin; may be repeated. Default: the first five.
+    /// publish-new, publish-update, yank, change-owners, read, read-matching, policy, docs, sbom or admin; may be repeated. Default: the first five.
     #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',')]
     scopes: Vec<String>,
     /// Allow changes only to these packages: the name of a crate, the ID of another package, or a prefix with `*`, such as `image:platform/*`; may be

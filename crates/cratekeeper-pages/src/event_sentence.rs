@@ -1,11 +1,13 @@
 //! What an event means, in one sentence. The history of a crate and that of the whole registry use it.
 
 mod access;
+mod audit;
 mod packages;
 mod public;
 mod storage;
 
 use access::{of_access, of_session};
+use audit::{of_audit, of_findings, of_sbom};
 use cratekeeper_domain::{
     AccountEvent, CrateEvent, CrateName, Event, IdentityEvent, ImageEvent, InstallationEvent,
     Login, OwnershipEvent, PackageEvent, Pattern, PolicyEvent, RecordedEvent, StreamId, Token,
@@ -82,7 +84,7 @@ pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Mark
             let id = names.krate.map_or_else(|| name.id(), CrateName::id);
             (id.name().to_owned(), package(&id))
         }
-        StreamId::Package(id) => (id.to_string(), package(id)),
+        StreamId::Package(id) | StreamId::Sbom(id) => (id.to_string(), package(id)),
         StreamId::Image(name) => (name.to_string(), package(&name.id())),
         StreamId::Account(login) | StreamId::Session(login, _) => {
             (login.to_string(), account(login.as_str()))
@@ -96,7 +98,9 @@ pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Mark
         | StreamId::Policy
         | StreamId::Access
         | StreamId::Identity(_)
-        | StreamId::Storage => (String::new(), Markup::default()),
+        | StreamId::Storage
+        | StreamId::Audit
+        | StreamId::Findings => (String::new(), Markup::default()),
     };
     let author = recorded.actor.login.as_ref();
     match &recorded.event {
@@ -122,6 +126,9 @@ pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Mark
         Event::Image(event) => of_image(event, author, &subject),
         Event::Public(event) => of_public(event, author, &subject),
         Event::Storage(event) => of_storage(event, author),
+        Event::Sbom(event) => of_sbom(event, author, &subject),
+        Event::Audit(event) => of_audit(event, author),
+        Event::Findings(event) => of_findings(event),
     }
 }
 

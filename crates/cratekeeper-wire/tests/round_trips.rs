@@ -5,14 +5,15 @@ mod samples;
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{
-    AccessCommand, AccountCommand, BeginJob, Checksum, Command, ContentDigest, CrateCommand,
-    CrateEvent, Dependency, DependencyKind, DueRelease, Event, IdentityHash, ImageChange,
-    ImageManifest, ImageName, ImportedVersion, InstallationCommand, IssueToken, ManifestType, Mark,
-    NameOwner, NewCluster, ObjectId, Owner, OwnershipCommand, PackageChange, PackageId,
-    PackedLines, Pattern, PlanPosition, PolicyCommand, PolicyEvent, PublicCommand, PublicId,
-    Publish, QuotaLevel, RecordUses, Rejection, RejectionKind, ReleaseChange, ReportedVersion,
-    Role, Scope, SessionCommand, SessionId, SignIn, StorageCommand, TokenHash, UnusedFile,
-    UpstreamCommand, UpstreamCrateId, UsedFile, UsedVersion, VersionFacts,
+    AccessCommand, AccountCommand, AuditCommand, BeginJob, Checksum, Command, ContentDigest,
+    CrateCommand, CrateEvent, Dependency, DependencyKind, DueRelease, Ecosystem, Event,
+    IdentityHash, ImageChange, ImageManifest, ImageName, ImportedVersion, InstallationCommand,
+    IssueToken, ManifestType, Mark, NameOwner, NewCluster, ObjectId, Owner, OwnershipCommand,
+    PackageChange, PackageId, PackedLines, Pattern, PlanPosition, PolicyCommand, PolicyEvent,
+    PublicCommand, PublicId, Publish, QuotaLevel, RecordUses, Rejection, RejectionKind,
+    ReleaseChange, ReportedVersion, Role, SbomChange, SbomCommand, SbomOrigin, Scope,
+    SessionCommand, SessionId, SignIn, StorageCommand, TokenHash, UnusedFile, UpstreamCommand,
+    UpstreamCrateId, UsedFile, UsedVersion, VersionFacts,
 };
 use cratekeeper_wire::{
     EventKind, decode_command, decode_event, decode_image_manifest, decode_rejection,
@@ -494,6 +495,29 @@ fn every_command_about_retention_survives_encoding() {
             level,
         });
     }
+}
+
+#[test]
+fn every_command_about_audits_survives_encoding() {
+    let (list, dismissal) = (samples::audit::list(), samples::audit::dismissal());
+    let stores = SbomOrigin::ALL.map(|origin| SbomChange::Store { origin, list });
+    let reason = "too large".to_owned();
+    for change in stores.into_iter().chain([SbomChange::Fail { reason }]) {
+        survives(SbomCommand {
+            package: PackageId::parse("npm:@acme/ui").expect("an ID"),
+            releases: vec!["1.0.0".to_owned(), "1.1.0".to_owned()],
+            change,
+        });
+    }
+
+    survives(AuditCommand::NameEcosystems(Ecosystem::all().collect()));
+    survives(AuditCommand::Dismiss(dismissal.clone()));
+    survives(AuditCommand::EndDismissal {
+        advisory: dismissal.advisory,
+        packages: dismissal.packages,
+    });
+    survives(AuditCommand::ReportFindings(samples::audit::report()));
+    survives(AuditCommand::ReportFindings(Box::default()));
 }
 
 #[test]

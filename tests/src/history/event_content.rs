@@ -4,13 +4,14 @@ use std::error::Error;
 
 use cratekeeper_api::{self as api, EventContent};
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, Checksum, ContentDigest, CrateEvent, CrateName, Dependency,
-    DependencyKind, Effect, Event, FetchedFile, FileOrigin, IdentityEvent, IdentityHash,
-    ImageEvent, ImageManifest, InstallationEvent, Job, Login, ManifestType, Mark, NameOwner,
-    ObjectId, Owner, OwnershipEvent, PackageEvent, PackageFile, PackedLines, Pattern, PolicyEvent,
-    PublicEvent, QuotaLevel, Rejection, RetentionRules, Role, Rule, RunSummary, Scope,
-    SessionEvent, StorageEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash, TokenId,
-    TrustId, TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
+    AccessEvent, AccountEvent, AuditEvent, Checksum, ContentDigest, CrateEvent, CrateName,
+    Dependency, DependencyKind, Dismissal, Ecosystem, Effect, Event, FetchedFile, FileOrigin,
+    FindingsEvent, IdentityEvent, IdentityHash, ImageEvent, ImageManifest, InstallationEvent, Job,
+    Login, ManifestType, Mark, NameOwner, ObjectId, Owner, OwnershipEvent, PackageEvent,
+    PackageFile, PackedLines, Pattern, PolicyEvent, PublicEvent, QuotaLevel, Rejection,
+    RetentionRules, Role, Rule, RunSummary, SbomEvent, SbomObject, SbomOrigin, Scope, SessionEvent,
+    StorageEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash, TokenId, TrustId,
+    TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
 };
 
 use super::events::time_ms;
@@ -483,6 +484,58 @@ pub(super) fn event_content(content: EventContent) -> Result<Event, Box<dyn Erro
             level: QuotaLevel::default(),
         }
         .into(),
+        EventContent::SbomStored {
+            release,
+            origin,
+            checksum,
+            bytes,
+            packages,
+        } => {
+            let named = SbomOrigin::ALL.into_iter().find(|it| it.as_str() == origin);
+            Event::Sbom(SbomEvent::Stored {
+                release,
+                origin: named.ok_or("an unknown origin")?,
+                list: SbomObject {
+                    object: ObjectId::UNSTORED,
+                    checksum: Checksum::parse(&checksum)?,
+                    bytes,
+                    packages,
+                },
+            })
+        }
+        EventContent::SbomFailed { release, reason } => {
+            Event::Sbom(SbomEvent::Failed { release, reason })
+        }
+        EventContent::EcosystemNamed { ecosystem } => Event::Audit(AuditEvent::EcosystemNamed {
+            ecosystem: Ecosystem::named(&ecosystem).ok_or("an unknown ecosystem")?,
+        }),
+        EventContent::Dismissed {
+            advisory,
+            packages,
+            reason,
+            until,
+            as_administrator,
+        } => Event::Audit(AuditEvent::Dismissed {
+            dismissal: Dismissal {
+                advisory,
+                packages: Pattern::parse(&packages)?,
+                reason,
+                until_ms: time_ms(&until)?,
+            },
+            as_administrator,
+        }),
+        EventContent::DismissalEnded {
+            advisory,
+            packages,
+            author,
+        } => Event::Audit(AuditEvent::DismissalEnded {
+            advisory,
+            packages: Pattern::parse(&packages)?,
+            author: Login::parse(&author)?,
+        }),
+        EventContent::FindingsReported { .. } => {
+            Event::Findings(FindingsEvent::FindingsReported(Box::default()))
+        }
     })
 }
 

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cratekeeper_domain::{Audit, PackageId, ReleaseSboms, ReportedFindings, StreamId, StreamState};
+use cratekeeper_domain::{
+    Audit, Checksum, PackageId, ReleaseSboms, ReportedFindings, StreamId, StreamState,
+};
 
 use super::Cluster;
 use crate::api::ReadError;
@@ -36,6 +38,11 @@ impl Cluster {
     pub fn sboms_revision(&self) -> Result<u64, ReadError> {
         self.must_have_caught_up()?;
         Ok(sbom_rows::revision(&self.node.state().live())?)
+    }
+
+    /// Returns the lists that the event with this sequence has replaced or removed. Other releases may still have the same ones.
+    pub fn dropped_sboms(&self, sequence: u64) -> Result<Vec<Checksum>, ReadError> {
+        Ok(sbom_rows::dropped(&self.node.state().live(), sequence)?)
     }
 
     /// Returns the named ecosystems and the dismissals, as applied on this node. They are always in memory.

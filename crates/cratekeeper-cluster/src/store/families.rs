@@ -61,7 +61,7 @@ pub(crate) enum Family {
     /// `usage` → sequence of the newest event that these rows include. `usage.rs` lists them.
     ///
     /// `sbom` → sequence of the last event that has changed one of these rows, absent before the first · `sbom:` ‖ canonical ID ‖ 0 ‖ version or
-    /// digest → `state.v1.SbomRow`.
+    /// digest → `state.v1.SbomRow` · `sbom-dropped` ‖ 0 ‖ sequence → checksums of the lists that this event has replaced or removed.
     Meta,
     /// sequence → record, the bytes that are hashed. Never changed, never deleted.
     Events,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cratekeeper_domain::{
-    Event, Login, PackageId, ReleaseSboms, SbomFailure, StoredSbom, StreamId,
+    Checksum, Event, Login, PackageId, ReleaseSboms, SbomFailure, StoredSbom, StreamId,
 };
 use cratekeeper_wire::pb::state::{self, SbomRow};
 use cratekeeper_wire::{decode_sbom_object, encode_sbom_object};
@@ -12,7 +12,7 @@ use prost::Message;
 use super::append::Place;
 use super::database::Database;
 use super::error::StorageError;
-use super::families::{Family, META_SBOMS, named};
+use super::families::{Family, META_SBOMS, named, numbered};
 use super::moment::Moment;
 use super::staged::StagedWrites;
 use super::values::{decode, number};
@@ -25,31 +25,57 @@ fn key(package: &PackageId, release: &str) -> Vec<u8> {
     named(&StreamId::Sbom(package.clone()).to_string(), release)
 }
 
+fn dropped_key(sequence: u64) -> Vec<u8> {
+    numbered("sbom-dropped", sequence)
+}
+
 pub(super) fn project_sboms(
     staged: &mut StagedWrites<'_>,
     stream: &StreamId,
     event: &Event,
     place: &Place<'_>,
 ) -> Result<(), StorageError> {
+    let (before, after);
     if let (StreamId::Sbom(package), Event::Sbom(change)) = (stream, event) {
         let key = key(package, change.release());
-        let mut lists = lists_of(&staged.get(Family::Meta, &key)?.unwrap_or_default())?;
-        let author = Login::parse(place.login).ok();
+        before = lists_of(&staged.get(Family::Meta, &key)?.unwrap_or_default())?;
+        let (mut lists, author) = (before.clone(), Login::parse(place.login).ok());
         lists.fold(change, place.sequence, place.time_ms, author);
         staged.put(Family::Meta, &key, row_of(&lists).encode_to_vec());
+        after = lists;
     } else if let Some((package, release)) = event.ends_sboms(stream)
-        && staged
-            .get(Family::Meta, &key(&package, &release))?
-            .is_some()
+        && let Some(row) = staged.get(Family::Meta, &key(&package, &release))?
     {
         staged.delete(Family::Meta, &key(&package, &release));
+        (before, after) = (lists_of(&row)?, ReleaseSboms::default());
     } else {
         // Older releases apply the same events, and must get the same rows.
         return Ok(());
     }
+
+    let changed = before
+        .lists()
+        .filter(|(origin, old)| after.of(*origin) != Some(*old));
+    let dropped: Vec<u8> = changed.flat_map(|(_, old)| old.list.checksum.0).collect();
+    if !dropped.is_empty() {
+        staged.put(Family::Meta, &dropped_key(place.sequence), dropped);
+    }
     let sequence = place.sequence.to_be_bytes().to_vec();
     staged.put(Family::Meta, META_SBOMS, sequence);
     Ok(())
+}
+
+pub(crate) fn dropped(database: &Database, sequence: u64) -> Result<Vec<Checksum>, StorageError> {
+    let row = database
+        .get(Family::Meta, &dropped_key(sequence))?
+        .unwrap_or_default();
+    Ok(row
+        .as_chunks::<32>()
+        .0
+        .iter()
+        .copied()
+        .map(Checksum)
+        .collect())
 }
 
 pub(crate) fn revision(database: &Database) -> Result<u64, StorageError> {

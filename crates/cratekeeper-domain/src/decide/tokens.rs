@@ -326,7 +326,7 @@ mod tests {
         let mut registry = registry();
         let root = |registry: &mut Registry, command: AccountCommand| registry.ask("root", command);
         assert_snapshot!(root(&mut registry, issue("bob", &[Scope::Admin], &[], None)), @"Invalid: the account `bob` has the role publisher, which does not allow the scope `admin`; leave it out");
-        assert_snapshot!(root(&mut registry, issue("bob", &[], &[], None)), @"Invalid: a token needs at least one scope: publish-new, publish-update, yank, change-owners, read, policy, docs or admin");
+        assert_snapshot!(root(&mut registry, issue("bob", &[], &[], None)), @"Invalid: a token needs at least one scope: publish-new, publish-update, yank, change-owners, read, policy, docs, sbom or admin");
         assert_snapshot!(root(&mut registry, issue("bob", &[Scope::Read], &[], Some(NOW_MS))), @"Invalid: the token would expire at 2025-11-21T04:40:00Z, which is in the past; choose a later time or none");
         let mut nameless = issue("bob", &[Scope::Read], &[], None);
         if let AccountCommand::IssueToken(issue) = &mut nameless {
@@ -413,7 +413,7 @@ mod tests {
         };
         assert_snapshot!(registry.ask_itself(to("alice")), @"Missing: `alice` is not an administrator; name an account that is");
         assert_snapshot!(registry.ask_itself(to("eve")), @"Missing: `eve` is not an administrator; name an account that is");
-        assert_snapshot!(registry.ask_itself(to("root")), @"account:root TokenIssued `recovered` [publish-new publish-update yank change-owners read read-matching policy docs admin] []");
+        assert_snapshot!(registry.ask_itself(to("root")), @"account:root TokenIssued `recovered` [publish-new publish-update yank change-owners read read-matching policy docs sbom admin] []");
         assert_snapshot!(registry.ask_itself(to("root")), @"nothing to do");
     }
 }

@@ -26,7 +26,7 @@ use super::{CONTENT_DIGEST, ImageRequest};
 use crate::error::{ApiError, accepted, created, not_modified};
 use crate::limits::MANIFESTS_READ_MAX;
 use crate::request::body::IncomingBody;
-use crate::request::downloader::{count_download, note_download};
+use crate::request::downloader::{count_download, lists_contents, note_download};
 use crate::request::lookup;
 use crate::request::lookup::images::{find_in, find_now};
 use crate::request::lookup::removed::manifest_removal;
@@ -53,13 +53,18 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
     let digest = known.manifest.digest.to_string();
     let etag = format!("\"{digest}\"");
     let is_head = head.method == Method::HEAD;
+    let is_download = !lists_contents(reader.caller.as_ref());
     // Also counts questions without an answer: nodes of Kubernetes that have an image only ask whether it still exists, by tag or digest.
-    count_download(app, reader.caller.as_ref(), &image.id(), &digest);
+    if is_download {
+        count_download(app, reader.caller.as_ref(), &image.id(), &digest);
+    }
     // After counting, so that `package prune` keeps a blocked image that machines still ask for.
     if let Some(block) = app.cluster.image_block(image, &known.manifest.digest)? {
         return Err(ApiError::forbidden(block.refusal(image)));
     }
-    note_download(app, reader.caller.as_ref(), &image.id(), &digest);
+    if is_download {
+        note_download(app, reader.caller.as_ref(), &image.id(), &digest);
+    }
     if is_head {
         must_have_text(app, &known.manifest).await?;
     }

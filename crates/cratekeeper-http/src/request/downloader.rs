@@ -1,6 +1,6 @@
 //! Counts downloads, and notes who downloads a version. A job counts for its project, because one account can serve all projects of a company.
 
-use cratekeeper_domain::{Actor, PackageId};
+use cratekeeper_domain::{Actor, PackageId, Scope};
 use cratekeeper_downloads::{Downloadable, Downloader};
 use cratekeeper_services::app::App;
 
@@ -17,6 +17,12 @@ pub fn count_download(app: &App, caller: Option<&Caller>, id: &PackageId, releas
 /// Returns false for the accounts in `ignore_downloads_by`, such as scanners, which would keep everything in use.
 pub(crate) fn is_counted(app: &App, caller: Option<&Caller>) -> bool {
     !caller.is_some_and(|caller| app.cluster.ignores_downloads_by(&caller.account.login))
+}
+
+/// Returns whether the caller pulls images only to list their contents. `admin` includes the scope, but the pulls of administrators count.
+pub(crate) fn lists_contents(caller: Option<&Caller>) -> bool {
+    let grant = caller.and_then(|caller| caller.authenticate().ok());
+    grant.is_some_and(|grant| grant.scopes.contains(&Scope::Sbom))
 }
 
 /// Notes that a client has a version. Never waits.

@@ -6,7 +6,7 @@ use cratekeeper_services::refusals::{ClientKind, RefusalEntry, RefusalKey};
 
 use super::caller::Caller;
 use super::client_address::ClientAddress;
-use super::downloader::{downloader, is_counted};
+use super::downloader::{downloader, is_counted, lists_contents};
 use super::lookup::removed::RemovedRelease;
 use crate::error::ApiError;
 
@@ -35,7 +35,7 @@ impl Requester<'_> {
 
     /// Notes the request, and returns its answer. Scanners ask for everything, so accounts whose downloads are not uses are left out.
     pub(crate) fn note_removed(&self, removed: RemovedRelease) -> ApiError {
-        if is_counted(self.app, self.caller) {
+        if is_counted(self.app, self.caller) && !lists_contents(self.caller) {
             let name = removed.package.to_string();
             let entry = self.entry(name, removed.release.clone(), removed.rule.clone());
             self.app.removed_requests.note(entry);

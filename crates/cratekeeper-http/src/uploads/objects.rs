@@ -1,4 +1,4 @@
-//! Stores the files of file packages and of documentation as objects, and executes the command that names them.
+//! Stores the files of file packages, documentation and lists of contents as objects, and executes the command that names them.
 //!
 //! A repeated upload stores nothing, except to repair a file. Its command names [`ObjectId::UNSTORED`], so the leader can only confirm that it knows the
 //! files. It never names an existing object, which may have lost its name since.
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use cratekeeper_domain::{
     Checksum, Command, CrateCommand, CrateEvent, Event, Feature, ObjectId, PackageCommand,
-    PackageEvent, PackagePart, StreamId, Upload,
+    PackageEvent, PackagePart, SbomChange, SbomCommand, StreamId, Upload,
 };
 use cratekeeper_services::app::App;
 use cratekeeper_store::spool::{NotWritten, SpooledFile};
@@ -120,7 +120,7 @@ fn adds(event: &Event, checksum: Checksum) -> bool {
         Event::Package(PackageEvent::FilesPublished { upload }) => {
             upload.files.iter().any(|file| file.checksum == checksum)
         }
-        Event::Crate(CrateEvent::DocsStored { .. }) => true,
+        Event::Crate(CrateEvent::DocsStored { .. }) | Event::Sbom(_) => true,
         _ => false,
     }
 }
@@ -166,6 +166,19 @@ fn known_file(
             let docs = app.cluster.docs(&krate.canonical(), version)?;
             let pages = docs.map(|docs| docs.pages);
             pages.filter(|it| it.checksum == checksum).map(Into::into)
+        }
+        Command::Sbom(SbomCommand {
+            package,
+            releases,
+            change: SbomChange::Store { origin, .. },
+        }) => {
+            let release = releases.first().map_or("", String::as_str);
+            let list = app
+                .cluster
+                .sboms(package, release)?
+                .of(*origin)
+                .map(|it| it.list);
+            list.filter(|it| it.checksum == checksum).map(Into::into)
         }
         Command::Package(PackageCommand {
             package: id,

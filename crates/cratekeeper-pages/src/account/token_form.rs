@@ -142,6 +142,7 @@ fn explanation(scope: Scope, packages: &str, members_only: bool) -> String {
         Scope::ReadMatching => format!("read only the {packages} below"),
         Scope::Policy => "change the rules for mirrored packages".to_owned(),
         Scope::Docs => "store documentation of all crates".to_owned(),
+        Scope::Sbom => "list the contents of images; its pulls are not downloads".to_owned(),
         Scope::Read => {
             format!("read {packages}; only needed if this registry stops being public")
         }

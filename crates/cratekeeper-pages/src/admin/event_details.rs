@@ -1,9 +1,9 @@
 //! What the sentence about an event leaves out.
 
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, CrateEvent, Event, ImageEvent, InstallationEvent, PackageEvent,
-    Pattern, PolicyEvent, PublicEvent, RecordedEvent, SessionEvent, StorageEvent, UpstreamEvent,
-    UseEvent, format_size,
+    AccessEvent, AccountEvent, CrateEvent, Event, FindingsEvent, ImageEvent, InstallationEvent,
+    PackageEvent, Pattern, PolicyEvent, PublicEvent, RecordedEvent, SbomEvent, SessionEvent,
+    StorageEvent, UpstreamEvent, UseEvent, format_size,
 };
 
 use crate::moment::exact;
@@ -58,6 +58,14 @@ pub(super) fn details(recorded: &RecordedEvent) -> Vec<(&'static str, String)> {
             details.extend(of_public(event));
         }
         Event::Storage(event) => details.extend(of_storage(event)),
+        Event::Sbom(SbomEvent::Stored { origin, list, .. }) => details.extend([
+            ("Origin", origin.as_str().to_owned()),
+            ("SHA-256", list.checksum.to_string()),
+        ]),
+        Event::Sbom(SbomEvent::Failed { .. }) | Event::Audit(_) => {}
+        Event::Findings(FindingsEvent::FindingsReported(report)) => {
+            details.push(("Advisories", first_of(&report.advisories)));
+        }
     }
     details
 }

@@ -52,9 +52,13 @@ impl EventGroup {
             Event::Ownership(_)
             | Event::Access(_)
             | Event::Storage(StorageEvent::QuotaLevelChanged { .. }) => EventGroup::Rights,
-            Event::Crate(_) | Event::Package(_) | Event::Image(_) | Event::Storage(_) => {
-                EventGroup::Releases
-            }
+            Event::Crate(_)
+            | Event::Package(_)
+            | Event::Image(_)
+            | Event::Storage(_)
+            | Event::Sbom(_)
+            | Event::Audit(_)
+            | Event::Findings(_) => EventGroup::Releases,
             Event::Session(_) | Event::Account(AccountEvent::GroupsSeen { .. }) => {
                 EventGroup::SignIns
             }

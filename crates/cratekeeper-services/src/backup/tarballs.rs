@@ -1,4 +1,4 @@
-//! What a history needs in the tarball store: the files of its versions and of their documentation, the parts of its images, and the public
+//! What a history needs in the tarball store: the files of its versions and of their documentation, lists of contents, the parts of its images, and the public
 //! files that builds have used. Checks that a store has all of it.
 
 use std::collections::HashMap;
@@ -12,8 +12,8 @@ use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{
     CanonicalName, Checksum, ContentDigest, CrateEvent, Event, FetchedFile, Format, ImageEvent,
     ImageName, Mark, ObjectId, PackageEvent, PackageFile, PackageId, PackagePart, PolicyEvent,
-    PublicEvent, PublicId, RecordedEvent, StoredArchive, StoredDocs, StreamId, Upload,
-    UpstreamCrate, UpstreamCrateId, UpstreamEvent, Version,
+    PublicEvent, PublicId, RecordedEvent, SbomEvent, SbomObject, SbomOrigin, StoredArchive,
+    StoredDocs, StreamId, Upload, UpstreamCrate, UpstreamCrateId, UpstreamEvent, Version,
 };
 use cratekeeper_formats::maven::completion::is_completion;
 use cratekeeper_store::{Store, StoreError};
@@ -152,6 +152,9 @@ enum Part {
     PublicFile(String),
     Manifest(ContentDigest),
     Blob(ContentDigest),
+    /// All lists of contents of this release. Like the next one, it is a part of the stream with the lists.
+    Sboms(String),
+    Sbom(String, SbomOrigin),
 }
 
 impl Part {
@@ -166,6 +169,8 @@ impl Part {
             Part::PublicFile(name) => format!("{stream} file {name}"),
             Part::Manifest(digest) => format!("{stream} manifest {digest}"),
             Part::Blob(digest) => format!("{stream} blob {digest}"),
+            Part::Sboms(release) => format!("{stream} lists {release}"),
+            Part::Sbom(release, origin) => format!("{stream} list {release} {origin:?}"),
         };
         Checksum::of(name.as_bytes())
     }
@@ -201,6 +206,10 @@ impl Removals {
         let stream = &recorded.stream;
         for part in removed(recorded) {
             self.last.insert(part.key(stream), recorded.sequence);
+        }
+        if let Some((package, release)) = recorded.event.ends_sboms(stream) {
+            let lists = Part::Sboms(release).key(&StreamId::Sbom(package));
+            self.last.insert(lists, recorded.sequence);
         }
         if let Event::Package(PackageEvent::FilesPublished { upload }) = &recorded.event
             && !upload.build.is_empty()
@@ -286,6 +295,16 @@ fn needed(recorded: &RecordedEvent) -> Vec<Need> {
             ),
         ) => needed_public(id, file).into_iter().collect(),
         (StreamId::Upstream(krate), Event::Upstream(event)) => needed_mirrored(krate, event),
+        (
+            StreamId::Sbom(id),
+            Event::Sbom(SbomEvent::Stored {
+                release,
+                origin,
+                list,
+            }),
+        ) => {
+            vec![needed_sbom(id, release, *origin, list)]
+        }
         _ => Vec::new(),
     }
 }
@@ -299,6 +318,18 @@ fn needed_docs(name: &CanonicalName, version: &Version, docs: &StoredDocs) -> Ve
     };
     let archives = [&docs.pages].into_iter().chain(&docs.static_files);
     archives.map(needed).collect()
+}
+
+fn needed_sbom(id: &PackageId, release: &str, origin: SbomOrigin, list: &SbomObject) -> Need {
+    let place = Place::of(list.checksum, Some(list.object));
+    let mut needed = NeededTarball::new(id, release, place, list.bytes);
+    needed.file = Some(format!("list of contents from the {}", origin.as_str()));
+
+    let release = || release.to_owned();
+    (
+        vec![Part::Sboms(release()), Part::Sbom(release(), origin)],
+        needed,
+    )
 }
 
 fn needed_file(id: &PackageId, upload: &Upload, file: &PackageFile) -> Need {
@@ -397,6 +428,9 @@ fn removed(recorded: &RecordedEvent) -> Vec<Part> {
         Event::Crate(
             CrateEvent::DocsStored { version, .. } | CrateEvent::DocsRemoved { version },
         ) => vec![Part::Docs(version.to_string())],
+        Event::Sbom(SbomEvent::Stored {
+            release, origin, ..
+        }) => vec![Part::Sbom(release.clone(), *origin)],
         // A part of an image can be pushed again, as another object. The sweep then deletes the first one.
         Event::Image(ImageEvent::BlobAdded { digest, .. }) => vec![Part::Blob(*digest)],
         Event::Image(ImageEvent::ManifestPushed { manifest }) => {
@@ -490,6 +524,12 @@ fn is_still_needed(
         }
         (StreamId::Crate(name), Event::Crate(CrateEvent::DocsStored { version, docs })) => {
             cluster.docs(name, version)?.as_ref() == Some(docs)
+        }
+        (StreamId::Sbom(id), Event::Sbom(event)) => {
+            let known = cluster.sboms(id, event.release())?;
+            known
+                .lists()
+                .any(|(_, it)| it.sequence == recorded.sequence)
         }
         (StreamId::Image(image), Event::Image(ImageEvent::BlobAdded { digest, object, .. })) => {
             let blob = cluster.image_blob(image, digest)?;
@@ -658,6 +698,69 @@ mod tests {
         ];
         let left = needed_after_each(events.map(|event| event.in_stream(&id)));
         assert_eq!(left, [1, 1, 1, 1, 0]);
+    }
+
+    fn list_stored(id: &PackageId, release: &str, origin: SbomOrigin) -> (StreamId, Event) {
+        let list = SbomObject {
+            object: ObjectId([7; 16]),
+            checksum: Checksum([7; 32]),
+            bytes: 1,
+            packages: 1,
+        };
+        let release = release.to_owned();
+        SbomEvent::Stored {
+            release,
+            origin,
+            list,
+        }
+        .in_stream(id)
+    }
+
+    #[test]
+    fn lists_of_an_image_are_needed_until_replaced_or_gone_for_good() {
+        let image = ImageName::parse("shop/api").expect("a name");
+        let [digest, other] = [1, 2].map(|byte| ContentDigest::Sha256([byte; 32]));
+        let stored =
+            |digest: ContentDigest, origin| list_stored(&image.id(), &digest.to_string(), origin);
+        let retired = ImageEvent::ManifestRetired {
+            digest,
+            tags: Vec::new(),
+            rule: "commits".to_owned(),
+            restorable_until_ms: 2,
+        };
+        let events = [
+            stored(digest, SbomOrigin::Worker),
+            stored(digest, SbomOrigin::Publisher),
+            stored(digest, SbomOrigin::Publisher),
+            stored(other, SbomOrigin::Publisher),
+            ImageEvent::ManifestRemoved { digest }.in_stream(&image),
+            // The digest was pushed again.
+            stored(digest, SbomOrigin::Worker),
+            retired.in_stream(&image),
+            ImageEvent::ManifestExpired { digest }.in_stream(&image),
+        ];
+        assert_eq!(needed_after_each(events), [1, 2, 2, 3, 1, 2, 2, 1]);
+    }
+
+    #[test]
+    fn lists_end_with_their_version_or_with_a_new_build() {
+        let kit = PackageId::parse("maven:com.acme:kit").expect("an ID");
+        let krate = CrateName::parse("Foo-Bar").expect("a name");
+        let removed = CrateEvent::VersionRemoved {
+            version: Version::parse("1.0.0+linux").expect("a version"),
+            reason: String::new(),
+        };
+        let events = [
+            list_stored(&kit, "1", SbomOrigin::Publisher),
+            list_stored(&kit, "2-SNAPSHOT", SbomOrigin::Publisher),
+            list_stored(&krate.id(), "1.0.0+linux", SbomOrigin::Publisher),
+            published("1", "", Vec::new()).in_stream(&kit),
+            published("2-SNAPSHOT", "20261222.101500-3", Vec::new()).in_stream(&kit),
+            marked("1", Mark::Yanked).in_stream(&kit),
+            marked("1", Mark::Removed).in_stream(&kit),
+            removed.in_stream(&krate),
+        ];
+        assert_eq!(needed_after_each(events), [1, 2, 3, 3, 2, 2, 1, 0]);
     }
 
     /// Otherwise, each new backup would contain a secret that was removed from the registry.

@@ -65,7 +65,9 @@ impl EventSearch {
         let kind = given(&filter.kind).filter(|_| filter.has_single_type());
         Ok(EventSearch {
             author: given(&filter.account).map(Login::parse).transpose()?,
-            streams: package.map_or_else(Vec::new, |it| it.streams()),
+            streams: package.map_or_else(Vec::new, |it| {
+                [it.streams(), vec![StreamId::Sbom(it)]].concat()
+            }),
             group: EventGroup::named(&filter.kind),
             kind: kind.map(parse_kind).transpose()?,
             from_ms: given(&filter.from).map(start_of_day).transpose()?,

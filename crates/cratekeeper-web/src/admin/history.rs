@@ -80,6 +80,9 @@ fn load_event(app: &App, recorded: RecordedEvent) -> Result<ListedEvent, ApiErro
         | StreamId::Package(_)
         | StreamId::Image(_)
         | StreamId::Storage
+        | StreamId::Sbom(_)
+        | StreamId::Audit
+        | StreamId::Findings
         | StreamId::Public(_) => None,
     };
     Ok(ListedEvent {

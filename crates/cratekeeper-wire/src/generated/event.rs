@@ -7,7 +7,7 @@ pub struct Record {
     pub sequence: u64,
     /// `crate:serde_json`, `account:alice`, `installation`, `upstream:crates-io/serde-json`, `policy`, `use:crates-io/serde-json/alice`,
     /// `access`, `identity:` and 64 hex digits, `session:alice/1c9d7a20b3e4f561`, `package:npm:@acme/ui`, `image:platform/api`,
-    /// `public:npm/npm:react`, or `storage`.
+    /// `public:npm/npm:react`, `storage`, `sbom:image:platform/api`, `audit`, or `findings`.
     #[prost(string, tag = "2")]
     pub stream: ::prost::alloc::string::String,
     /// Position in its stream, from 1 without gaps.

@@ -1,6 +1,7 @@
 //! Sample events: one of every kind with every field set, and arbitrary ones for round trips.
 
 pub(crate) mod access;
+pub(crate) mod audit;
 pub(crate) mod image;
 pub(crate) mod package;
 pub(crate) mod public;
@@ -352,5 +353,6 @@ pub(crate) fn events() -> Vec<(&'static str, Event)> {
     events.extend(public::events());
     events.extend(image::of_blocks());
     events.extend(retention::events());
+    events.extend(audit::events());
     events
 }

@@ -1,9 +1,9 @@
 //! Checks whether the author of each event had permission to cause it. The rules are written a second time here.
 
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, Actor, CrateEvent, Event, IdentityEvent, ImageEvent, Login, Mark,
-    NameOwner, Owner, OwnershipEvent, PackageEvent, PackageId, Pattern, RecordedEvent, Role, Scope,
-    SessionEvent, StreamId, TrustedPipeline, UNNAMED_BUILD,
+    AccessEvent, AccountEvent, Actor, AuditEvent, CrateEvent, Event, IdentityEvent, ImageEvent,
+    Login, Mark, NameOwner, Owner, OwnershipEvent, PackageEvent, PackageId, Pattern, RecordedEvent,
+    Role, SbomEvent, SbomOrigin, Scope, SessionEvent, StreamId, TrustedPipeline, UNNAMED_BUILD,
 };
 use cratekeeper_wire::EventKind;
 
@@ -43,12 +43,13 @@ impl Author<'_> {
         self.account.role().allows(scope) && self.rights.has(scope)
     }
 
-    /// A person who signs in may do all that the role allows, except that hardly any token has the scopes `policy` and `docs`. No token replaces
+    /// A person who signs in may do all that the role allows, except that hardly any token has the scopes `policy`, `docs` and `sbom`. No token replaces
     /// that person.
     fn may_link(&self) -> bool {
         let role = self.account.role();
-        let needed =
-            |scope: &Scope| role.allows(*scope) && !matches!(scope, Scope::Policy | Scope::Docs);
+        let needed = |scope: &Scope| {
+            role.allows(*scope) && !matches!(scope, Scope::Policy | Scope::Docs | Scope::Sbom)
+        };
         let mut needed = Scope::ALL.into_iter().filter(needed);
         self.account.identity.is_none()
             && !self.is_job
@@ -307,6 +308,22 @@ impl Accounts {
                 created && !author.is_job
             }
             (_, Event::Policy(_)) => author.may(Scope::Policy),
+            (
+                StreamId::Sbom(id),
+                Event::Sbom(SbomEvent::Stored {
+                    origin: SbomOrigin::Publisher,
+                    ..
+                }),
+            ) => author.may(Scope::PublishUpdate) && author.rights.covers(id.as_str()),
+            (_, Event::Sbom(_)) => author.may(Scope::Sbom),
+            (_, Event::Audit(AuditEvent::EcosystemNamed { .. })) => true,
+            (
+                _,
+                Event::Audit(AuditEvent::Dismissed {
+                    as_administrator, ..
+                }),
+            ) => author.may(Scope::Yank) && !as_administrator,
+            (_, Event::Audit(AuditEvent::DismissalEnded { author: login, .. })) => own(login),
             _ => false,
         };
         if allowed || author.administers() {

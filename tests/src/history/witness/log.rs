@@ -103,9 +103,13 @@ impl Log {
             }
             // A use is recorded after it has happened, even if the token was revoked in between.
             StreamId::Installation | StreamId::Use(..) => [Ok(()), Ok(())],
-            StreamId::Upstream(_) | StreamId::Policy | StreamId::Public(_) | StreamId::Storage => {
-                [self.accounts.allow(None, recorded), Ok(())]
-            }
+            StreamId::Upstream(_)
+            | StreamId::Policy
+            | StreamId::Public(_)
+            | StreamId::Storage
+            | StreamId::Sbom(_)
+            | StreamId::Audit
+            | StreamId::Findings => [self.accounts.allow(None, recorded), Ok(())],
         };
         let is_new = self.accounts.access.names.fold(recorded);
         let repeated = (!is_new).then(|| "it changes nothing".to_owned());

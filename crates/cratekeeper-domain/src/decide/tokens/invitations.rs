@@ -155,7 +155,7 @@ mod tests {
         assert_snapshot!(registry.ask_with("bob", "link", revoke), @"Unauthenticated: this is an invitation, not a token; open its link in a browser to get a token");
         assert_snapshot!(registry.ask_with("bob", "link", issue("root", "first", &[Scope::Read])), @"Forbidden: this invitation is for the account `bob`");
         assert_snapshot!(registry.ask_with("bob", "link", issue("bob", "first", &[Scope::Admin])), @"Invalid: the account `bob` has the role publisher, which does not allow the scope `admin`; leave it out");
-        assert_snapshot!(registry.ask_with("bob", "link", issue("bob", "first", &[])), @"Invalid: a token needs at least one scope: publish-new, publish-update, yank, change-owners, read, policy, docs or admin");
+        assert_snapshot!(registry.ask_with("bob", "link", issue("bob", "first", &[])), @"Invalid: a token needs at least one scope: publish-new, publish-update, yank, change-owners, read, policy, docs, sbom or admin");
     }
 
     #[test]

@@ -4,9 +4,10 @@ use cratekeeper_api::policy_file::rule_to_api;
 use cratekeeper_api::{self as api, EventContent};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{
-    AccessEvent, AccountEvent, CrateEvent, Event, FetchedFile, IdentityEvent, ImageEvent,
-    InstallationEvent, Job, OwnershipEvent, PackageEvent, Pattern, PolicyEvent, PublicEvent,
-    SessionEvent, StorageEvent, StoredArchive, Tag, UpstreamEvent, UseEvent,
+    AccessEvent, AccountEvent, AuditEvent, CrateEvent, Event, FetchedFile, FindingsEvent,
+    IdentityEvent, ImageEvent, InstallationEvent, Job, OwnershipEvent, PackageEvent, Pattern,
+    PolicyEvent, PublicEvent, SbomEvent, SessionEvent, StorageEvent, StoredArchive, Tag,
+    UpstreamEvent, UseEvent,
 };
 use cratekeeper_formats::retention::date;
 
@@ -34,6 +35,61 @@ pub(super) fn event_content(event: &Event) -> EventContent {
         Event::Image(event) => image_event(event),
         Event::Public(event) => public_event(event),
         Event::Storage(event) => storage_event(event),
+        Event::Sbom(event) => sbom_event(event),
+        Event::Audit(event) => audit_event(event),
+        Event::Findings(FindingsEvent::FindingsReported(report)) => {
+            EventContent::FindingsReported {
+                advisories: report.advisories.clone(),
+                ecosystems: Vec::from_iter(
+                    report.ecosystems.iter().map(|it| it.as_str().to_owned()),
+                ),
+                packages: Vec::from_iter(report.packages.iter().map(|it| it.package.to_string())),
+            }
+        }
+    }
+}
+
+fn sbom_event(event: &SbomEvent) -> EventContent {
+    match event.clone() {
+        SbomEvent::Stored {
+            release,
+            origin,
+            list,
+        } => EventContent::SbomStored {
+            release,
+            origin: origin.as_str().to_owned(),
+            checksum: list.checksum.to_string(),
+            bytes: list.bytes,
+            packages: list.packages,
+        },
+        SbomEvent::Failed { release, reason } => EventContent::SbomFailed { release, reason },
+    }
+}
+
+fn audit_event(event: &AuditEvent) -> EventContent {
+    match event.clone() {
+        AuditEvent::EcosystemNamed { ecosystem } => EventContent::EcosystemNamed {
+            ecosystem: ecosystem.as_str().to_owned(),
+        },
+        AuditEvent::Dismissed {
+            dismissal,
+            as_administrator,
+        } => EventContent::Dismissed {
+            advisory: dismissal.advisory,
+            packages: dismissal.packages.to_string(),
+            reason: dismissal.reason,
+            until: rfc3339(dismissal.until_ms),
+            as_administrator,
+        },
+        AuditEvent::DismissalEnded {
+            advisory,
+            packages,
+            author,
+        } => EventContent::DismissalEnded {
+            advisory,
+            packages: packages.to_string(),
+            author: author.to_string(),
+        },
     }
 }
 

@@ -27,6 +27,10 @@ pub(super) fn after(
     let (events, mut files) = (cluster.events(sequence, limit)?, HashSet::new());
     for recorded in &events {
         files.extend(Removal { cluster, recorded }.files()?);
+        let event = &recorded.event;
+        if matches!(event, Event::Sbom(_)) || event.ends_sboms(&recorded.stream).is_some() {
+            files.extend(cluster.dropped_sboms(recorded.sequence)?);
+        }
     }
     Ok(events.last().map(|last| (last.sequence, files)))
 }
