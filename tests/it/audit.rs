@@ -1,5 +1,8 @@
 //! Lists of contents, and the vulnerabilities that they reveal. The tests run their own OSV database.
 
+mod real_tools;
+mod uploads;
+
 use std::fs;
 use std::process::Stdio;
 use std::time::{Duration, Instant};

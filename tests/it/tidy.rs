@@ -211,11 +211,12 @@ const CLIENT_LAYERS: Layers = Layers {
         "program",
         "cli",
         "environment events import owners policy publish setup trust",
-        "accounts cluster docs limit login namespace ops package recall retention smoke team tokens upstreams usage verify webhook",
+        "accounts cluster docs limit login namespace ops package recall retention sbom smoke team tokens upstreams usage verify webhook",
         "probes user_settings version_list",
         "backup_api node persistent print",
         "global",
         "client",
+        "release_name sbom_files",
         "lock_file",
         "expiry passwords release signals terminal text_file typed",
     ],
@@ -247,7 +248,7 @@ const SERVICES_LAYERS: Layers = Layers {
         "retention",
         "listings recall",
         "issuers new_versions old_tokens other_urls refusals sign_in",
-        "docs_url existing_objects listen retired_tags running_requests",
+        "docs_url existing_objects listen retired_tags running_requests sbom_objects",
     ],
     // `App` contains their state, and their work needs `App`.
     upward: &[

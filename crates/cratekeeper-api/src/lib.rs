@@ -34,6 +34,7 @@ mod recall;
 mod refusals;
 mod restores;
 mod retention;
+mod sboms;
 mod setup;
 mod teams;
 mod tokens;
@@ -99,6 +100,7 @@ pub use retention::{
     PlannedRelease, PlannedRemovals, Retention, RetentionDryRun, RetentionNotice, RetentionPlan,
     RetentionRule, RetentionRules, RetentionRun,
 };
+pub use sboms::{ReplacedSbom, SbomRelease, SbomUpload};
 pub use setup::{SetupNames, SetupUpstream};
 pub use teams::{Team, TeamGroups, TeamList, TeamQuota};
 pub use tokens::{ExchangedToken, IdentityToken, IssuedToken, Me, NewToken, Token, TokenList};

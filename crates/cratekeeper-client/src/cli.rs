@@ -14,7 +14,7 @@ use crate::node::{self, Node, OfNode};
 use crate::tokens::TokenCommand;
 use crate::{
     accounts, cluster, docs, environment, events, import, limit, login, namespace, ops, owners,
-    package, policy, print, publish, recall, retention, setup, smoke, team, tokens, trust,
+    package, policy, print, publish, recall, retention, sbom, setup, smoke, team, tokens, trust,
     upstreams, usage, verify, webhook,
 };
 
@@ -100,6 +100,9 @@ pub(crate) enum Command {
     Policy(policy::PolicyCommand),
     /// Find who has a bad version and which releases contain it, and withdraw them.
     Recall(recall::RecallArguments),
+    /// Store and get the lists of contents (SBOMs) of releases.
+    #[command(subcommand)]
+    Sbom(sbom::SbomCommand),
     /// Show and change the rules that remove old versions and images.
     #[command(subcommand)]
     Retention(retention::RetentionCommand),
@@ -187,6 +190,7 @@ pub(crate) async fn run(matches: ArgMatches, node: Option<Node>) -> anyhow::Resu
         Command::Upstream(command) => Box::pin(upstreams::run(command, &global)).await,
         Command::Policy(command) => policy::run(command, &global.api()?, output).await,
         Command::Recall(arguments) => Box::pin(recall::run(arguments, &global)).await,
+        Command::Sbom(command) => Box::pin(sbom::run(command, &global)).await,
         Command::Retention(command) => retention::run(command, &global.api()?, output).await,
         Command::Cluster(command) => cluster::run(command, &global.api()?, output).await,
         Command::Events(command) => events::run(command, &global.api()?, output).await,

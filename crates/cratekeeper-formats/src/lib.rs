@@ -21,4 +21,5 @@ pub mod public;
 pub mod pypi;
 pub mod requirements;
 pub mod retention;
+pub mod sbom;
 pub mod settings_editor;

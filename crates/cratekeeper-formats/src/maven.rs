@@ -14,7 +14,7 @@ pub mod metadata;
 mod needs;
 pub mod path;
 pub mod plugins;
-mod pom;
+pub(crate) mod pom;
 pub mod public;
 pub(crate) mod requirements;
 pub mod upload;

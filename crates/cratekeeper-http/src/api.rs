@@ -28,6 +28,7 @@ pub mod recall;
 pub mod refusals;
 mod refused_parts;
 pub(crate) mod retention;
+pub mod sbom;
 pub(crate) mod setup;
 pub mod teams;
 pub mod tokens;

@@ -14,6 +14,7 @@ use cratekeeper_domain::{Rejection, RejectionKind, UpstreamName};
 use cratekeeper_identity::IdentityFault;
 use cratekeeper_mirror::{FailureKind, MirrorFailure, RefusedVersion};
 use cratekeeper_services::recall::RecallError;
+use cratekeeper_services::sbom_objects::SbomReadError;
 use cratekeeper_store::{Item, StoreError};
 use http::header::{
     ACCEPT_RANGES, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LOCATION,
@@ -357,6 +358,17 @@ impl From<MembershipError> for ApiError {
             MembershipError::Unfinished => ApiError::unavailable(
                 "the membership change did not finish in time and may still be applied; check `cratekeeper cluster status` before you retry",
             ),
+        }
+    }
+}
+
+impl From<SbomReadError> for ApiError {
+    fn from(error: SbomReadError) -> ApiError {
+        match error {
+            SbomReadError::Store(cause) => cause.into(),
+            SbomReadError::Content(_) => {
+                ApiError::broken("cannot read the list of contents", error)
+            }
         }
     }
 }

@@ -75,6 +75,8 @@ pub const DOCS_KEPT_BYTES_MAX: usize = 128 * 1024 * 1024;
 /// Maximum number of such archives that are read from the store, and of uploads that are packed, at the same time. Each needs up to 128 MiB.
 pub const DOCS_READ_MAX: usize = 2;
 pub const DOCS_PACKED_MAX: usize = 2;
+/// Maximum number of uploaded SBOMs that are in memory to be parsed.
+pub(crate) const SBOMS_PARSED_MAX: usize = 2;
 /// Size of the directory for uploads that all formats except crates share, in MiB. Volumes often have 10 GiB.
 pub(crate) const UPLOADS_MIB_MAX: u32 = 2048;
 /// What each upload to an image needs of it, in MiB: a part that is being sent to S3, and the next one.

@@ -13,8 +13,8 @@ use crate::api::package;
 use crate::api::{
     accounts, backup, bundle, cluster, crate_history, events, import, mirror_usage,
     mirrored_tarball, namespaces, policy, policy_denials, policy_replay, problems, proofs,
-    reading_limits, recall, refusals, retention, setup, teams, tokens, trusts, upstreams, usage,
-    version_users, webhooks, withdrawal,
+    reading_limits, recall, refusals, retention, sbom, setup, teams, tokens, trusts, upstreams,
+    usage, version_users, webhooks, withdrawal,
 };
 use crate::cargo::{
     crates, dependencies, download, downloads, index, owners, past_index, publish, search,
@@ -113,6 +113,7 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(bundle::document::get, bundle::document::put))
         .routes(routes!(bundle::file::get, bundle::file::put))
         .routes(routes!(package::file::get))
+        .routes(routes!(sbom::upload, sbom::download))
         .routes(routes!(bundle::record::get, bundle::record::put))
         .routes(routes!(mirrored_tarball::get, mirrored_tarball::put))
         .routes(routes!(policy::show, policy::replace))

@@ -20,6 +20,7 @@ pub mod refusals;
 pub mod retention;
 pub mod retired_tags;
 pub mod running_requests;
+pub mod sbom_objects;
 pub mod sign_in;
 pub mod usage;
 pub mod webhooks;

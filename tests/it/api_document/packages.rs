@@ -72,6 +72,17 @@ async fn versions(calls: &mut Calls) {
         let path = format!("{PATH}/file?{id}&version=1.0.0{name}");
         calls.call("get_package_file", &path, status, None).await;
     }
+    let sbom = format!("{PATH}/sbom?{id}&version=1.0.0");
+    let list = |components: usize| {
+        Some(
+            json!({"bomFormat": "CycloneDX", "components": vec![json!({"name": "a"}); components]}),
+        )
+    };
+    calls.call("get_sbom", &sbom, 404, None).await;
+    for (status, body) in [(400, None), (200, list(1)), (200, list(2))] {
+        calls.call("store_sbom", &sbom, status, body).await;
+    }
+    calls.call("get_sbom", &sbom, 200, None).await;
     for (operation, path, body) in [
         ("keep_release", "keep", Some(json!({"reason": "in use"}))),
         ("stop_keeping_release", "keep", None),

@@ -30,6 +30,7 @@ mod public_documents;
 mod python;
 mod python_lists;
 mod readmes;
+mod sboms;
 mod settings_files;
 mod tar_readers;
 mod tarballs;
@@ -48,7 +49,7 @@ pub struct Target {
 
 const MIB: u64 = 1 << 20;
 
-pub const TARGETS: [Target; 28] = [
+pub const TARGETS: [Target; 29] = [
     Target {
         name: "publish_frame",
         run: frames::publish_frame,
@@ -131,6 +132,12 @@ pub const TARGETS: [Target; 28] = [
         name: "lock_file",
         run: lock_files::file,
         seeds: lock_files::seeds,
+        memory_bytes_max: 16 * MIB,
+    },
+    Target {
+        name: "sbom",
+        run: sboms::file,
+        seeds: sboms::seeds,
         memory_bytes_max: 16 * MIB,
     },
     Target {

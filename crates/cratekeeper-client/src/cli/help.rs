@@ -31,7 +31,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Publish and use crates", &["publish", "verify"]),
     (
         "Manage packages and container images",
-        &["package", "usage", "retention", "recall", "docs"],
+        &["package", "usage", "retention", "recall", "sbom", "docs"],
     ),
     ("Mirror other registries", &["upstream", "policy"]),
     (

@@ -209,7 +209,7 @@ impl Pom {
 }
 
 /// Replaces the entities of XML. Others stay, because they only occur in descriptions.
-pub(super) fn unescaped(text: &str) -> String {
+pub(crate) fn unescaped(text: &str) -> String {
     let mut unescaped = String::with_capacity(text.len());
     let mut rest = text;
     while let Some((before, after)) = rest.split_once('&') {

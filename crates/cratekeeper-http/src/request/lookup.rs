@@ -5,6 +5,7 @@ pub mod crates;
 pub mod images;
 pub(crate) mod public_names;
 pub mod public_packages;
+pub mod releases;
 pub mod removed;
 
 use std::collections::BTreeSet;

@@ -1,0 +1,94 @@
+//! `cratekeeper sbom …`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use cratekeeper_api::SbomUpload;
+
+use crate::client::whole_body;
+use crate::global::Global;
+use crate::print::{self, counted, line};
+use crate::release_name::ReleaseName;
+use crate::sbom_files::read_files;
+
+const PATH: [&str; 2] = ["package", "sbom"];
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SbomCommand {
+    /// Store what a release contains, from its lock files or SBOMs.
+    ///
+    /// Replaces what you have uploaded before, so pass all files in one call. The worker's list stays. Only names, versions and licenses are sent.
+    Upload {
+        #[command(flatten)]
+        target: ReleaseArguments,
+        /// Lock files with their usual names, CycloneDX as JSON or XML, or SPDX 2 as JSON.
+        #[arg(required = true, value_name = "FILE")]
+        files: Vec<PathBuf>,
+    },
+    /// Print the list of contents of a release as CycloneDX.
+    Get(ReleaseArguments),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ReleaseArguments {
+    /// Package and its version, tag or digest, such as `npm:@acme/app@1.4.0` or `image:shop/api@1.4`.
+    release: ReleaseName,
+    /// Choose one platform of an image, such as `linux/arm64`. Default: all of them.
+    #[arg(long)]
+    platform: Option<String>,
+}
+
+impl ReleaseArguments {
+    fn query(&self) -> Vec<(&'static str, String)> {
+        let mut query = self.release.query();
+        query.extend(self.platform.clone().map(|it| ("platform", it)));
+        query
+    }
+}
+
+pub(crate) async fn run(command: SbomCommand, global: &Global) -> anyhow::Result<()> {
+    match command {
+        SbomCommand::Upload { target, files } => {
+            let document = read_files(&files)?.to_cyclonedx(None);
+            let answer = global
+                .api()?
+                .upload(&PATH, &target.query(), document)
+                .await?;
+            print::answer_as(global.output, &answer, |it| report(&target.release, it))
+        }
+        SbomCommand::Get(target) => {
+            let answer = global.api()?.download(&PATH, &target.query()).await?;
+            line(String::from_utf8(whole_body(answer).await?)?.trim_end());
+            Ok(())
+        }
+    }
+}
+
+fn report(name: &ReleaseName, upload: SbomUpload) {
+    let packages = counted(upload.packages as usize, "package");
+    for release in upload.releases {
+        let platform = release.platform.map(|it| format!(" ({it})"));
+        let what = format!("{name}{}", platform.unwrap_or_default());
+        if release.unchanged {
+            line(format!("{what} already has this list of {packages}"));
+        } else {
+            line(format!("stored a list of {packages} for {what}"));
+        }
+        if let Some(old) = release.replaced {
+            let had = counted(old.packages as usize, "package");
+            let (author, time) = (print::or_dash(old.stored_by), old.stored_at);
+            line(format!(
+                "  it replaces the list of {had} that {author} uploaded at {time}"
+            ));
+        }
+    }
+
+    if upload.packages == 0 {
+        line("the list is empty, so `cratekeeper audit` reports it as not checked");
+    } else if upload.unchecked > 0 {
+        let unchecked = counted(upload.unchecked as usize, "package");
+        line(format!(
+            "{unchecked} cannot be checked: no package URL, version or known ecosystem"
+        ));
+    }
+}

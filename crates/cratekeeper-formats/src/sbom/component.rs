@@ -1,0 +1,160 @@
+//! One package in a list, and the names under which OSV and this registry know it.
+
+use std::fmt;
+
+use cratekeeper_domain::{Distribution, Ecosystem, Format, PackageId};
+use serde::{Deserialize, Serialize};
+
+/// Maximum length of a name, a version or a license.
+pub(super) const TEXT_BYTES_MAX: usize = 300;
+
+/// The parts of a package URL that identify a package. Texts are printable ASCII. The names of the fields belong to the stored form.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Component {
+    /// Type of its package URL, such as `npm`, `cargo` or `deb`.
+    pub kind: String,
+    /// As its registry writes it: `@types/node`, `org.slf4j:slf4j-api`, `libc6`.
+    pub name: String,
+    /// Empty if it is unknown. Includes the epoch of Debian, and the `v` of Go.
+    pub version: String,
+    /// The distribution, if it is a package of one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub system: Option<OperatingSystem>,
+    /// Name of its source package, if that differs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source_name: Option<String>,
+    /// Version of its source package, if that differs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source_version: Option<String>,
+    /// Whether the list states that it is from crates.io or a mirror, so that it is not the company's own.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_public: bool,
+}
+
+/// A distribution as a list names it, which need not be one that we know.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct OperatingSystem {
+    /// Such as `debian` or `fedora`. It is `unknown` for packages in an image without `os-release`.
+    pub name: String,
+    /// Can be empty.
+    pub version: String,
+}
+
+impl Component {
+    /// Returns a component with the usual spelling of its name and version.
+    pub fn new(kind: &str, name: &str, version: &str) -> Component {
+        let mut component = Component {
+            kind: kind.to_owned(),
+            name: name.to_owned(),
+            version: plain_version(version).to_owned(),
+            ..Component::default()
+        };
+        if let Some(id) = component.package_id() {
+            id.name().clone_into(&mut component.name);
+        }
+        if component.format() == Some(Format::Go) && !component.version.is_empty() {
+            let number = component.version.trim_start_matches(['g', 'o', 'v']);
+            // Up to 1.20, the first release of a series of Go had no third number.
+            let is_short = name == "stdlib" && number.split('.').count() == 2;
+            component.version = format!("v{number}{}", if is_short { ".0" } else { "" });
+        }
+        component
+    }
+
+    /// Returns its format, if this registry has packages of its kind.
+    pub fn format(&self) -> Option<Format> {
+        let mut formats = Format::ALL.into_iter();
+        formats.find(|format| *format != Format::Image && kind_of(*format) == self.kind)
+    }
+
+    /// Returns the ID that it would have in this registry.
+    pub fn package_id(&self) -> Option<PackageId> {
+        PackageId::new(self.format()?, &self.name).ok()
+    }
+
+    pub fn ecosystem(&self) -> Option<Ecosystem> {
+        match &self.system {
+            Some(system) => system.ecosystem(),
+            None => self.format().map(Ecosystem::from),
+        }
+    }
+
+    /// Returns the release of its distribution, if we know that.
+    pub fn distribution(&self) -> Option<Distribution> {
+        self.system.as_ref()?.distribution()
+    }
+
+    /// Returns the name that advisories use. For a distribution, it is that of the source package.
+    pub fn advisory_name(&self) -> &str {
+        self.source_name.as_deref().unwrap_or(&self.name)
+    }
+
+    /// Returns the version to compare with advisories, or `None` if the list has none.
+    pub fn advisory_version(&self) -> Option<&str> {
+        let version = self.source_version.as_deref().unwrap_or(&self.version);
+        Some(version).filter(|_| !self.version.is_empty())
+    }
+
+    pub(super) fn is_valid(&self) -> bool {
+        let texts = [self.kind.as_str(), &self.name, self.advisory_name()];
+        texts.into_iter().all(is_name)
+    }
+}
+
+impl OperatingSystem {
+    pub(super) fn new(name: &str, version: &str) -> OperatingSystem {
+        let mut system = OperatingSystem {
+            name: if is_name(name) { name } else { "unknown" }.to_ascii_lowercase(),
+            version: plain_version(version).to_owned(),
+        };
+        // One tool writes Debian 12, and another one 12.5.
+        if let Some(distribution) = system.distribution() {
+            system.version = distribution.release();
+        }
+        system
+    }
+
+    pub fn ecosystem(&self) -> Option<Ecosystem> {
+        Ecosystem::named(&self.name).filter(|it| it.format().is_none())
+    }
+
+    /// Returns `None` for other distributions than ours, and for releases without a number, such as Debian testing.
+    pub fn distribution(&self) -> Option<Distribution> {
+        Distribution::new(self.ecosystem()?, &self.version)
+    }
+}
+
+impl fmt::Display for OperatingSystem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(format!("{} {}", self.name, self.version).trim_end())
+    }
+}
+
+/// Returns the type of the package URLs of a format.
+pub(super) fn kind_of(format: Format) -> &'static str {
+    match format.word() {
+        "crate" => "cargo",
+        "go" => "golang",
+        "image" => "docker",
+        same => same,
+    }
+}
+
+/// Tools write the URL of a download where they know no name or version, and that can contain a password.
+fn is_name(text: &str) -> bool {
+    let is_printable = text.bytes().all(|byte| byte.is_ascii_graphic());
+    (1..=TEXT_BYTES_MAX).contains(&text.len()) && is_printable && !text.contains("://")
+}
+
+/// Returns an empty text for what is not a version, such as `(devel)`, `UNKNOWN` or a URL.
+pub(super) fn plain_version(text: &str) -> &str {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || ".-_+~:!".contains(c);
+    let is_placeholder = ["unknown", "noassertion"].contains(&&*text.to_ascii_lowercase());
+    let is_plain = text.len() <= TEXT_BYTES_MAX && text.chars().all(is_allowed);
+    if is_plain && !is_placeholder {
+        text
+    } else {
+        ""
+    }
+}

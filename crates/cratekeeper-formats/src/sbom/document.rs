@@ -1,0 +1,224 @@
+//! Reads CycloneDX as JSON or XML, and SPDX 2 as JSON. For other files, it names the cause.
+
+use std::collections::BTreeSet;
+use std::mem::take;
+
+use cratekeeper_domain::{Rejection, decode_text};
+
+use super::cyclonedx::WITHOUT_URL_PROPERTY;
+use super::entry::Entry;
+use super::fields::{read_json, read_xml};
+use super::{OperatingSystem, SBOM_BYTES_MAX, SBOM_PACKAGES_MAX, Sbom};
+use super::{invalid, too_large, too_many};
+
+/// Maximum number of entries before duplicates are joined. syft lists a package once for each place.
+const ENTRIES_MAX: usize = 3 * SBOM_PACKAGES_MAX;
+const EXPECTED: &str = "expected CycloneDX as JSON or XML, or SPDX 2 as JSON";
+
+/// Reads an SBOM in UTF-8, UTF-16 or Windows-1252.
+pub fn read(bytes: &[u8]) -> Result<Sbom, Rejection> {
+    if bytes.len() > SBOM_BYTES_MAX {
+        return Err(too_large());
+    }
+    let other = |what: &str| invalid(format!("it is {what}; {EXPECTED}"));
+    if bytes.starts_with(b"\x1f\x8b") || bytes.starts_with(b"PK\x03\x04") {
+        return Err(other("compressed"));
+    }
+    let text = decode_text(bytes).ok_or_else(|| other("not text"))?;
+    let content = text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+
+    let mut document = Document::default();
+    let mut receiver = |path: &str, value: Option<&str>| document.receive(path, value);
+    match content.chars().next() {
+        Some('{') => read_json(content, &mut receiver)?,
+        Some('<') => read_xml(content, &mut receiver)?,
+        None => return Err(other("empty")),
+        _ if content.contains("SPDXVersion:") => return Err(other("SPDX as tags and values")),
+        _ if content.contains("spdxVersion:") => return Err(other("SPDX as YAML")),
+        _ => return Err(other("neither a JSON object nor XML")),
+    }
+
+    if !document.is_sbom {
+        let unknown = "a document without `bomFormat` or `spdxVersion`";
+        return Err(other(document.other_kind.unwrap_or(unknown)));
+    }
+    let sbom = document.into_sbom();
+    sbom.check_limits()?;
+    Ok(sbom)
+}
+
+#[derive(Default)]
+struct Document {
+    is_sbom: bool,
+    /// What the file seems to be instead.
+    other_kind: Option<&'static str>,
+    /// Entries whose end has not been read. CycloneDX can nest them.
+    open: Vec<Entry>,
+    entries: Vec<Entry>,
+    systems: BTreeSet<OperatingSystem>,
+    without_url: usize,
+    /// Texts of the property, reference or relationship that is being read. Its keys can have any order.
+    texts: [String; 3],
+    /// IDs of what an SPDX document is about.
+    subjects: BTreeSet<String>,
+    /// IDs of a package, and of another one whose files it has installed.
+    owners: Vec<(String, String)>,
+}
+
+impl Document {
+    fn receive(&mut self, path: &str, value: Option<&str>) -> Result<(), Rejection> {
+        let (depth, field) = match path.strip_prefix("/packages") {
+            Some(field) => (1, field),
+            None => {
+                let field = path.trim_start_matches("/components");
+                ((path.len() - field.len()) / "/components".len(), field)
+            }
+        };
+        let text = value.map(str::trim);
+        if depth == 0 || !(field.is_empty() || field.starts_with('/')) {
+            self.receive_outer(path, text);
+        } else {
+            self.open.resize_with(depth, Entry::default);
+            self.receive_inner(field, text);
+        }
+
+        if self.entries.len().max(self.systems.len()) > ENTRIES_MAX {
+            return Err(too_many(SBOM_PACKAGES_MAX, "packages"));
+        }
+        Ok(())
+    }
+
+    fn receive_outer(&mut self, path: &str, value: Option<&str>) {
+        let Some(text) = value else {
+            return self.end_outer(path);
+        };
+        match path {
+            "/bomFormat" => self.is_sbom = text == "CycloneDX",
+            "/spdxVersion" => self.is_sbom = text.starts_with("SPDX-2"),
+            "/documentDescribes" => self.add_subject(text.to_owned()),
+            "/metadata/properties/name" | "/relationships/spdxElementId" => self.note(0, text),
+            "/metadata/properties/value" | "/relationships/relatedSpdxElement" => {
+                self.note(1, text)
+            }
+            "/relationships/relationshipType" if text == "DESCRIBES" => self.note(2, text),
+            "/relationships/comment" if text.starts_with("ownership-by-file-overlap") => {
+                self.note(2, "OWNS");
+            }
+            "/@context" => self.other_kind = Some("SPDX 3"),
+            "/descriptor/name" => self.other_kind = Some("in the format of syft or grype"),
+            "/ArtifactName" => self.other_kind = Some("a report of trivy"),
+            "/predicateType" | "/payloadType" => self.other_kind = Some("an attestation"),
+            "/sbom/spdxVersion" | "/SPDX/spdxVersion" => {
+                self.other_kind = Some("an SBOM inside of another object");
+            }
+            _ => {}
+        }
+    }
+
+    fn end_outer(&mut self, path: &str) {
+        if !["/relationships", "/metadata/properties"].contains(&path) {
+            return;
+        }
+        let [first, second, kind] = take(&mut self.texts);
+        match kind.as_str() {
+            "DESCRIBES" => self.add_subject(second),
+            "OWNS" => self.owners.push((first, second)),
+            _ if first == WITHOUT_URL_PROPERTY => self.without_url = second.parse().unwrap_or(0),
+            _ => {}
+        }
+    }
+
+    fn receive_inner(&mut self, field: &str, value: Option<&str>) {
+        let Some(entry) = self.open.last_mut() else {
+            return;
+        };
+        let Some(text) = value else {
+            return self.end_inner(field);
+        };
+        match field {
+            "/SPDXID" => text.clone_into(&mut entry.id),
+            "/type" | "/primaryPackagePurpose" => {
+                entry.purpose = text.to_ascii_lowercase().replace('_', "-");
+            }
+            "/name" => text.clone_into(&mut entry.name),
+            "/version" | "/versionInfo" => text.clone_into(&mut entry.version),
+            "/purl" => text.clone_into(&mut entry.url),
+            "/externalRefs/referenceLocator" if text.starts_with("pkg:") => {
+                text.clone_into(&mut entry.url);
+            }
+            "/licenses/license/id" | "/licenses/license/name" | "/licenses/expression" => {
+                entry.add_license(text);
+            }
+            "/licenseDeclared" | "/licenseConcluded" => entry.add_license(text),
+            "/sourceInfo" => entry.set_source_info(text),
+            "/annotations/comment" | "/attributionTexts" => {
+                let (name, content) = text.split_once(": ").unwrap_or_default();
+                entry.set_property(name, content);
+            }
+            "/properties/name" => self.note(0, text),
+            "/properties/value" | "/properties" => self.note(1, text),
+            _ => {}
+        }
+    }
+
+    fn end_inner(&mut self, field: &str) {
+        if field == "/properties"
+            && let Some(entry) = self.open.last_mut()
+        {
+            let [name, value, _] = take(&mut self.texts);
+            entry.set_property(&name, &value);
+        }
+
+        let Some(entry) = self.open.pop_if(|_| field.is_empty()) else {
+            return;
+        };
+        if entry.purpose == "operating-system" {
+            let system = OperatingSystem::new(&entry.name, &entry.version);
+            self.systems.insert(system);
+        } else if !entry.url.is_empty() || !(entry.is_group || entry.purpose == "file") {
+            self.entries.push(entry);
+        }
+    }
+
+    fn note(&mut self, place: usize, text: &str) {
+        text.clone_into(&mut self.texts[place]);
+    }
+
+    /// Keeps at most two, because only a single subject matters.
+    fn add_subject(&mut self, id: String) {
+        if self.subjects.len() < 2 {
+            self.subjects.insert(id);
+        }
+    }
+
+    fn into_sbom(self) -> Sbom {
+        let system = self.systems.first().filter(|_| self.systems.len() == 1);
+        // The release is not a part of itself. Some tools name every package as a subject.
+        let subject = self.subjects.first().filter(|_| self.subjects.len() == 1);
+        let contents = self.entries.iter().filter(|it| Some(&it.id) != subject);
+        let entries = Vec::from_iter(contents.map(|it| (it, it.component(system))));
+
+        // A distribution patches its `python3-urllib3`, so only its own advisories apply.
+        let of_distribution = entries
+            .iter()
+            .filter_map(|(entry, component)| component.as_ref()?.distribution().map(|_| &entry.id));
+        let packagers = BTreeSet::from_iter(of_distribution);
+        let pairs = self.owners.iter().filter(|it| packagers.contains(&it.0));
+        let owned = BTreeSet::from_iter(pairs.map(|(_, id)| id));
+
+        let mut sbom = Sbom::default();
+        sbom.add_without_url(self.without_url);
+        for (entry, component) in entries {
+            let is_packaged = entry.is_in_system_directory && owned.contains(&entry.id);
+            match component {
+                Some(known) if known.system.is_some() || !is_packaged => {
+                    sbom.add(known, entry.licenses.iter().cloned());
+                }
+                None if !is_packaged => sbom.add_without_url(1),
+                _ => {}
+            }
+        }
+        sbom.systems.extend(self.systems);
+        sbom
+    }
+}

@@ -1,0 +1,159 @@
+//! One entry of CycloneDX or SPDX, and the component that it describes. Tools differ in where they write the same fact.
+
+use std::collections::BTreeSet;
+
+use packageurl::PackageUrl;
+use percent_encoding::percent_decode_str;
+
+use super::component::{Component, OperatingSystem, TEXT_BYTES_MAX, plain_version};
+use super::cyclonedx::SOURCE_PROPERTY;
+
+/// Maximum number of licenses that an entry keeps. Some packages of Debian name dozens.
+const LICENSES_MAX: usize = 16;
+/// Types of the package URLs of distributions.
+const SYSTEM_KINDS: [&str; 4] = ["deb", "apk", "rpm", "alpm"];
+
+#[derive(Default)]
+pub(super) struct Entry {
+    /// Its ID in SPDX.
+    pub(super) id: String,
+    /// Such as `library`, `file` or `operating-system`.
+    pub(super) purpose: String,
+    pub(super) name: String,
+    pub(super) version: String,
+    pub(super) url: String,
+    pub(super) licenses: BTreeSet<String>,
+    /// Whether trivy has added it to group the packages of a file.
+    pub(super) is_group: bool,
+    /// Whether syft has found it in a directory that belongs to the distribution.
+    pub(super) is_in_system_directory: bool,
+    /// What syft calls its type. It is known even without a URL.
+    syft_kind: String,
+    /// trivy's `name@version`, which alone has the original case.
+    trivy_id: String,
+    source_name: String,
+    /// Epoch, version and revision.
+    source_version: [String; 3],
+    is_public: bool,
+}
+
+impl Entry {
+    pub(super) fn add_license(&mut self, text: &str) {
+        let is_unknown = ["", "NOASSERTION", "NONE"].contains(&text);
+        let is_plain = !text.contains(char::is_control) && !text.contains("://");
+        let fits = text.len() <= TEXT_BYTES_MAX && self.licenses.len() < LICENSES_MAX;
+        if !is_unknown && is_plain && fits {
+            self.licenses.insert(text.to_owned());
+        }
+    }
+
+    pub(super) fn set_property(&mut self, name: &str, value: &str) {
+        match name.trim_start_matches("aquasecurity:trivy:") {
+            "Class" => self.is_group = true,
+            "PkgID" => value.clone_into(&mut self.trivy_id),
+            "SrcName" => value.clone_into(&mut self.source_name),
+            "SrcEpoch" => self.source_version[0] = format!("{value}:"),
+            "SrcVersion" => value.clone_into(&mut self.source_version[1]),
+            "SrcRelease" => self.source_version[2] = format!("-{value}"),
+            "syft:package:type" => value.clone_into(&mut self.syft_kind),
+            "syft:metadata:source" | SOURCE_PROPERTY => self.is_public = value == "crates.io",
+            _ => {}
+        }
+    }
+
+    /// Reads `sourceInfo` of SPDX. trivy names the source package there, and syft the file in which it has found the package.
+    pub(super) fn set_source_info(&mut self, text: &str) {
+        let (label, value) = text.split_once(": ").unwrap_or_default();
+        if label == "built package from" {
+            let (name, version) = value.split_once(' ').unwrap_or((value, ""));
+            self.set_property("SrcName", name);
+            self.set_property("SrcVersion", version);
+        }
+
+        let directories = ["/usr/", "/lib/", "/bin/", "/sbin/"];
+        self.is_in_system_directory =
+            directories.iter().any(|it| value.starts_with(it)) && !value.starts_with("/usr/local/");
+    }
+
+    /// Returns `None` if it has no valid package URL. `system` is the only distribution that the document names.
+    pub(super) fn component(&self, system: Option<&OperatingSystem>) -> Option<Component> {
+        let component = match self.url.parse::<PackageUrl<'static>>() {
+            Ok(url) if SYSTEM_KINDS.contains(&url.ty()) => self.of_system(&url, system),
+            Ok(url) => self.of_registry(&url),
+            Err(_) => self.of_unknown_system()?,
+        };
+        Some(component).filter(Component::is_valid)
+    }
+
+    fn of_registry(&self, url: &PackageUrl<'_>) -> Component {
+        let separator = if url.ty() == "maven" { ":" } else { "/" };
+        // syft can write the end of the path of a Go module as the subpath.
+        let end = url
+            .subpath()
+            .filter(|it| url.ty() == "golang" && self.name.ends_with(it));
+        let parts = [url.namespace(), Some(url.name()), end];
+        let name = Vec::from_iter(parts.into_iter().flatten()).join(separator);
+
+        let version = url.version().unwrap_or(&self.version);
+        Component {
+            is_public: self.is_public,
+            ..Component::new(url.ty(), &self.with_original_case(name), version)
+        }
+    }
+
+    /// Package URLs of npm and Go are in lowercase, but advisories are about `JSONStream` and `github.com/BurntSushi/toml`.
+    fn with_original_case(&self, name: String) -> String {
+        let url = percent_decode_str(&self.url).decode_utf8_lossy();
+        let lowercase = name.to_ascii_lowercase();
+        let texts = [self.trivy_id.as_str(), &self.name, &url];
+        let mut spellings = texts.into_iter().filter_map(|text| {
+            let start = text.to_ascii_lowercase().find(&lowercase)?;
+            text.get(start..start + lowercase.len())
+        });
+
+        let is_affected = url.starts_with("pkg:npm/") || url.starts_with("pkg:golang/");
+        let original = spellings.find(|spelling| is_affected && *spelling != lowercase);
+        original.map_or(name, str::to_owned)
+    }
+
+    fn of_system(&self, url: &PackageUrl<'_>, listed: Option<&OperatingSystem>) -> Component {
+        let qualifier = |key: &str| url.qualifiers().get(key).map_or("", |value| &**value);
+        let written = url.version().unwrap_or(&self.version);
+        let version = match qualifier("epoch") {
+            epoch if epoch.is_empty() || written.is_empty() || written.contains(':') => written,
+            epoch => &format!("{epoch}:{written}"),
+        };
+
+        let vendor = url.namespace().unwrap_or_default();
+        let release = qualifier("distro").trim_start_matches(vendor);
+        let own = OperatingSystem::new(vendor, release.trim_start_matches('-'));
+        let is_better = |it: &&OperatingSystem| it.name == vendor && own.distribution().is_none();
+        let system = listed.filter(is_better).cloned().unwrap_or(own);
+
+        let trivy_version = self.source_version.concat();
+        let (source_name, source_version) = match qualifier("upstream") {
+            "" => (self.source_name.as_str(), trivy_version.as_str()),
+            upstream => upstream.split_once('@').unwrap_or((upstream, "")),
+        };
+        let other =
+            |text: &str, own: &str| (!text.is_empty() && text != own).then(|| text.to_owned());
+        Component {
+            system: Some(system),
+            source_name: other(source_name, url.name()),
+            source_version: other(plain_version(source_version), version),
+            ..Component::new(url.ty(), url.name(), version)
+        }
+    }
+
+    /// Without `os-release`, syft gives the packages of a distribution no URL. They must not look like a few harmless entries.
+    fn of_unknown_system(&self) -> Option<Component> {
+        let of_id = self.id.strip_prefix("SPDXRef-Package-").unwrap_or_default();
+        let is_its =
+            |kind: &&str| self.syft_kind == *kind || of_id.split('-').next() == Some(*kind);
+        let kind = SYSTEM_KINDS.into_iter().find(is_its)?;
+        Some(Component {
+            system: Some(OperatingSystem::new("", "")),
+            ..Component::new(kind, &self.name, &self.version)
+        })
+    }
+}

@@ -1,0 +1,54 @@
+//! The form in which blob storage keeps a list: sorted JSON with gzip. It names neither release nor time, so equal lists have equal checksums.
+
+use std::collections::BTreeSet;
+use std::io::{self, Read, Write};
+
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+use serde::{Deserialize, Serialize};
+
+use super::{Component, OperatingSystem, SBOM_BYTES_MAX, Sbom};
+
+/// Changes if older releases would misread a list. They ignore new fields.
+const VERSION: u32 = 1;
+/// Maximum size without compression. Each component repeats its distribution, so this is more than an upload can have.
+const JSON_BYTES_MAX: u64 = 4 * SBOM_BYTES_MAX as u64;
+
+#[derive(Serialize, Deserialize)]
+struct StoredList {
+    version: u32,
+    systems: BTreeSet<OperatingSystem>,
+    without_url: u32,
+    components: Vec<(Component, BTreeSet<String>)>,
+}
+
+impl Sbom {
+    pub fn into_stored(self) -> io::Result<Vec<u8>> {
+        let list = StoredList {
+            version: VERSION,
+            systems: self.systems,
+            without_url: self.without_url,
+            components: self.components.into_iter().collect(),
+        };
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        encoder.write_all(&serde_json::to_vec(&list)?)?;
+        encoder.finish()
+    }
+
+    pub fn from_stored(bytes: &[u8]) -> io::Result<Sbom> {
+        let mut json = Vec::new();
+        let mut decoder = GzDecoder::new(bytes).take(JSON_BYTES_MAX);
+        decoder.read_to_end(&mut json)?;
+
+        let list: StoredList = serde_json::from_slice(&json)?;
+        if list.version != VERSION {
+            return Err(io::Error::other("a newer release has stored this list"));
+        }
+        Ok(Sbom {
+            components: list.components.into_iter().collect(),
+            systems: list.systems,
+            without_url: list.without_url,
+        })
+    }
+}
