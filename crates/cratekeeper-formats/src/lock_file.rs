@@ -34,6 +34,8 @@ pub struct LockFile {
     pub packages: BTreeSet<LockedVersion>,
     /// Names of the packages that come from Git or from a URL.
     pub from_elsewhere: BTreeSet<String>,
+    /// Names and versions of npm packages that are installed from the tarball of another one.
+    pub bundled: BTreeSet<(String, String)>,
     /// The downloads of npm, Python, Go and Ruby, also those from a URL.
     pub pins: Vec<Pin>,
     /// Paths of further files of the same kind, relative to this one.

@@ -110,6 +110,9 @@ impl Sbom {
                 self.add_locked(locked.format, &locked.name, &locked.version, false);
             }
         }
+        for (name, version) in &file.bundled {
+            self.add_locked(Format::Npm, name, version, false);
+        }
         self.add_without_url(file.from_elsewhere.len());
     }
 

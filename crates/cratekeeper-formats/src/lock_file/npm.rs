@@ -70,7 +70,11 @@ fn add_installed(file: &mut LockFile, folder: &str, it: &Installed) -> Result<()
     let resolved = it.resolved.as_str();
     let source = match resolved {
         _ if it.link => return Ok(()),
-        None if is_in_another || version.is_empty() => return Ok(()),
+        None if version.is_empty() => return Ok(()),
+        None if is_in_another => {
+            file.bundled.insert((name.to_owned(), version.to_owned()));
+            return Ok(());
+        }
         Some(url) if !is_of_a_registry(url, version) => url,
         _ => version,
     };

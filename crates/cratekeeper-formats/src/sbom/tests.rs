@@ -165,6 +165,14 @@ fn modules_of_which_go_only_reads_the_requirements_are_left_out() {
 }
 
 #[test]
+fn packages_that_another_one_bundles_are_listed() {
+    let lock = r#"{"lockfileVersion": 3, "packages": {"node_modules/a/node_modules/b": {"version": "1.0.0", "inBundle": true}}}"#;
+    let mut locked = Sbom::default();
+    locked.add_lock_file(&reader("package-lock.json").unwrap()(lock).unwrap());
+    assert_eq!(compared(&locked), ["npm b 1.0.0"]);
+}
+
+#[test]
 fn the_stored_form_never_changes() {
     let json = r#"{"version":1,"systems":[{"name":"debian","version":"12"}],"without_url":1,"components":[[{"kind":"cargo","name":"a","version":"1.0.0","is_public":true},[]],[{"kind":"deb","name":"a","version":"1:2","system":{"name":"debian","version":"12"},"source_name":"b","source_version":"2"},["MIT"]]]}"#;
     let url = "pkg:deb/debian/a@1:2?distro=debian-12&upstream=b%402";
