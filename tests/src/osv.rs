@@ -18,7 +18,26 @@ use crate::http_server::{HttpServer, Reply};
 use crate::upstream::like_a_cdn;
 use crate::wheel::zip;
 
-const ECOSYSTEMS: [&str; 5] = ["npm", "PyPI", "Maven", "Go", "RubyGems"];
+const ECOSYSTEMS: [&str; 9] = [
+    "npm",
+    "PyPI",
+    "Maven",
+    "Go",
+    "RubyGems",
+    "crates.io",
+    "Debian",
+    "Ubuntu",
+    "Alpine",
+];
+/// The releases about which a new database has a report. The last three do not reach their end of life in this century.
+const RELEASES: [&str; 6] = [
+    "Debian:12",
+    "Ubuntu:24.04:LTS",
+    "Alpine:v3.20",
+    "Debian:99",
+    "Ubuntu:98.04:LTS",
+    "Alpine:v3.200",
+];
 /// The folder of reports without packages.
 const EMPTIED: &str = "%5BEMPTY%5D";
 
@@ -47,6 +66,59 @@ impl OsvReport {
         report.field("database_specific", json!({"severity": severity}))
     }
 
+    /// Reports a CVE in a source package of a release such as `Debian:12`, with an ID such as `DEBIAN-CVE-2026-1`. The rating is `low`, `medium`,
+    /// `high`, `critical`, `unimportant` or empty. Each distribution writes it in another place.
+    pub fn distribution(
+        release: &str,
+        cve: &str,
+        source: &str,
+        fixed: Option<&str>,
+        rating: &str,
+    ) -> OsvReport {
+        let name = release.split(':').next().unwrap_or_default();
+        let id = format!("{}-{cve}", name.to_uppercase());
+        let mut report =
+            OsvReport::of_release(release, &id, source, fixed).field("upstream", json!([cve]));
+        let vector = match rating {
+            "low" => "AV:L/AC:L/PR:L/UI:N/S:U/C:L/I:N/A:N",
+            "medium" => "AV:N/AC:L/PR:N/UI:N/S:U/C:L/I:N/A:N",
+            "critical" => "AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:H/A:H",
+            _ => "AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:N/A:N",
+        };
+        if name == "Debian" {
+            let urgency = if rating == "unimportant" {
+                rating
+            } else {
+                "not yet assigned"
+            };
+            report.0["affected"][0]["ecosystem_specific"] = json!({"urgency": urgency});
+        }
+        let score = match (name, rating) {
+            (_, "") => return report,
+            ("Ubuntu", "unimportant") => json!({"type": "Ubuntu", "score": "negligible"}),
+            ("Ubuntu", _) => json!({"type": "Ubuntu", "score": rating}),
+            _ => json!({"type": "CVSS_V3", "score": format!("CVSS:3.1/{vector}")}),
+        };
+        report.field("severity", json!([score]))
+    }
+
+    /// Announces the fix for several CVEs, with an ID such as `DSA-1-1` or `USN-1-1`. It has no rating.
+    pub fn notice(release: &str, id: &str, source: &str, fixed: &str, cves: &[&str]) -> OsvReport {
+        OsvReport::of_release(release, id, source, Some(fixed))
+            .field("summary", format!("{source} - security update"))
+            .field("upstream", json!(cves))
+    }
+
+    fn of_release(release: &str, id: &str, source: &str, fixed: Option<&str>) -> OsvReport {
+        let mut events = vec![json!({"introduced": "0"})];
+        events.extend(fixed.map(|version| json!({"fixed": version})));
+        let mut report = OsvReport::about(id, source, "").field("schema_version", "1.7.3");
+        let affected = &mut report.0["affected"][0];
+        affected["package"]["ecosystem"] = json!(release);
+        affected["ranges"] = json!([{"type": "ECOSYSTEM", "events": events}]);
+        report
+    }
+
     fn about(id: &str, name: &str, summary: &str) -> OsvReport {
         OsvReport(json!({
             "schema_version": "1.6.0",
@@ -65,7 +137,7 @@ impl OsvReport {
         self.in_ecosystem("PyPI")
     }
 
-    /// Turns it into a report about the package with this name in `Maven`, `Go` or `RubyGems`.
+    /// Turns it into a report about the package with this name in `Maven`, `Go`, `RubyGems` or `crates.io`.
     #[must_use]
     pub fn in_ecosystem(mut self, ecosystem: &str) -> OsvReport {
         let affected = &mut self.0["affected"][0];
@@ -120,16 +192,29 @@ impl OsvDatabase {
         let database = OsvDatabase { server, state };
         database.add(OsvReport::malware("MAL-2020-1", "never-used", &[]));
         database.add(OsvReport::malware("MAL-2020-2", "never-used", &[]).python());
-        for (number, ecosystem) in (3..).zip(&ECOSYSTEMS[2..]) {
-            let report = OsvReport::malware(&format!("MAL-2020-{number}"), "never-used", &[]);
-            // The time of the last change must not run ahead of the clock.
-            let OsvReport(old) = report
+
+        let formats = (3..).zip(&ECOSYSTEMS[2..6]).map(|(number, ecosystem)| {
+            OsvReport::malware(&format!("MAL-2020-{number}"), "never-used", &[])
                 .in_ecosystem(ecosystem)
-                .field("modified", "2020-01-01T00:00:00Z");
-            let mut state = database.state.lock();
-            state.reports.push(old);
-            state.files = files(&state.reports);
-        }
+        });
+        let releases = (1..).zip(RELEASES).map(|(number, release)| {
+            OsvReport::distribution(
+                release,
+                &format!("CVE-2020-{number}"),
+                "never-used",
+                None,
+                "low",
+            )
+        });
+        // They share one time, because that of the last change must not run ahead of the clock.
+        let mut state = database.state.lock();
+        let time = state.reports[1]["modified"].clone();
+        let others = formats.chain(releases);
+        state
+            .reports
+            .extend(others.map(|it| it.field("modified", time.clone()).0));
+        state.files = files(&state.reports);
+        drop(state);
         database
     }
 
@@ -225,10 +310,11 @@ fn files_of(ecosystem: &str, reports: &[Value]) -> BTreeMap<String, Bytes> {
         if report["affected"].is_null() {
             return EMPTIED;
         }
-        let named = &report["affected"][0]["package"]["ecosystem"];
+        let release = report["affected"][0]["package"]["ecosystem"].as_str();
+        let named = release.and_then(|it| it.split(':').next());
         ECOSYSTEMS
             .into_iter()
-            .find(|it| named == it)
+            .find(|it| named == Some(it))
             .unwrap_or("npm")
     };
     let mut changes = String::new();

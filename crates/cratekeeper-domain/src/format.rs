@@ -1,7 +1,7 @@
 //! Formats of packages. A module that is named after a format has its rules for names and versions.
 //! `facts` is the table of constants, and the other modules choose the rule of a format.
 
-mod distribution;
+pub(crate) mod distribution;
 mod ecosystem;
 mod equality;
 mod facts;

@@ -226,7 +226,11 @@ pub const ADVISORY_ARCHIVE_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 pub const ADVISORIES_PER_EVENT_MAX: usize = 1_000;
 /// Maximum size of a report of the OSV database. Those that list thousands of versions have some hundred KiB.
 pub const OSV_REPORT_BYTES_MAX: u64 = 4 * 1024 * 1024;
-/// Maximum number of packages in such a report, and of ranges for one of them. Single versions do not count.
+/// The same for a distribution. Ubuntu lists all versions and binary packages of each flavor of its kernel.
+pub const OSV_DISTRIBUTION_REPORT_BYTES_MAX: u64 = 32 * 1024 * 1024;
+/// Number of CVEs that are kept of a notice such as `DSA-5764-1`.
+pub const OSV_NOTICE_CVES_MAX: usize = 500;
+/// Maximum number of packages in a report, and of ranges for one of them. Single versions do not count.
 pub const OSV_PACKAGES_MAX: usize = 5_000;
 pub const OSV_RANGES_MAX: usize = 500;
 /// Number of aliases and of weaknesses that are kept, and length of the summary.

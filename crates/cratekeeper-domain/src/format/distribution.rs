@@ -1,6 +1,10 @@
 //! Releases of Linux distributions, and how long they get security fixes.
 
+pub(crate) mod order;
+
 use std::fmt;
+
+use time::OffsetDateTime;
 
 use super::Ecosystem;
 
@@ -42,6 +46,23 @@ impl Distribution {
             Ecosystem::Ubuntu => format!("{}.{:02}", self.major, self.minor),
             _ => format!("{}.{}", self.major, self.minor),
         }
+    }
+
+    /// Returns whether its free security support has ended, so that new flaws get no reports. The dates follow from the schedules of the
+    /// distributions, so that an old program also knows those of later releases.
+    pub fn has_ended(self, now_ms: u64) -> bool {
+        let (major, minor) = (i32::from(self.major), i32::from(self.minor));
+        // The first month without support. It can be above 12, or below 1.
+        let (year, month) = match self.ecosystem {
+            Ecosystem::Debian if major == 11 => (2026, 9),
+            Ecosystem::Debian => (2004 + 2 * major, 7),
+            Ecosystem::Ubuntu if major % 2 == 0 && minor == 4 => (2005 + major, 6),
+            Ecosystem::Ubuntu => (2000 + major, minor + 9),
+            _ if major == 3 => (2026, 5 + 6 * (minor - 20)),
+            _ => return major < 3,
+        };
+        let now = OffsetDateTime::from_unix_timestamp_nanos(i128::from(now_ms) * 1_000_000);
+        now.is_ok_and(|it| 12 * year + month <= 12 * it.year() + i32::from(u8::from(it.month())))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::Format;
+use crate::limits::{OSV_DISTRIBUTION_REPORT_BYTES_MAX, OSV_REPORT_BYTES_MAX};
 
 /// A source of public packages with its own names, order of versions and advisories.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,6 +59,13 @@ impl Ecosystem {
     /// Returns whether the rules of a mirror can use its advisories.
     pub fn is_for_rules(self) -> bool {
         self.format().is_some_and(|it| it.facts().is_in_osv)
+    }
+
+    pub fn report_bytes_max(self) -> u64 {
+        match self.format() {
+            Some(_) => OSV_REPORT_BYTES_MAX,
+            None => OSV_DISTRIBUTION_REPORT_BYTES_MAX,
+        }
     }
 }
 

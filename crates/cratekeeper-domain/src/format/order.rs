@@ -20,6 +20,8 @@ pub enum VersionOrder {
     Python(Box<PythonVersion>),
     Maven(MavenOrder),
     Gem(GemOrder),
+    /// Only in advisories.
+    Distribution(Vec<i16>),
 }
 
 /// Returns the version before another one, so that people see what an update brings. `versions` also says which ones are yanked. These and
@@ -127,13 +129,13 @@ impl VersionOrder {
             VersionOrder::Invalid(text) => Some(text),
             VersionOrder::Semver(version) => Some(version),
             VersionOrder::Python(version) => Some(version),
-            VersionOrder::Maven(_) | VersionOrder::Gem(_) => None,
+            VersionOrder::Maven(_) | VersionOrder::Gem(_) | VersionOrder::Distribution(_) => None,
         }
     }
 
     fn is_release(&self, id: &PackageId, version: &str) -> bool {
         match self {
-            VersionOrder::Invalid(_) => false,
+            VersionOrder::Invalid(_) | VersionOrder::Distribution(_) => false,
             VersionOrder::Semver(parsed) => parsed.pre.is_empty(),
             VersionOrder::Python(parsed) => !parsed.is_prerelease(),
             VersionOrder::Maven(_) => !id.is_snapshot(version),

@@ -2,6 +2,7 @@
 
 mod list;
 mod range;
+mod rating;
 mod report;
 mod twins;
 mod update;
@@ -13,7 +14,7 @@ pub use report::ChangedReport;
 pub use update::{AdvisoryUpdate, UpdatedAdvisories};
 pub use version::AdvisoryVersion;
 
-use crate::format::Format;
+use crate::format::{Ecosystem, Format};
 use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
 use crate::mirror::rule::Rule;
 use crate::rejection::{Rejection, invalid, shown};
@@ -21,8 +22,8 @@ use crate::rejection::{Rejection, invalid, shown};
 /// What a report says about one package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublicAdvisory {
-    /// The format of the package, which decides how its versions are compared.
-    pub format: Format,
+    /// Decides how versions are compared.
+    pub ecosystem: Ecosystem,
     /// Such as `MAL-2025-46969` or `GHSA-pjwm-rvh2-c87w`.
     pub id: String,
     /// When the report was last changed, in seconds since 1970.
@@ -33,6 +34,8 @@ pub struct PublicAdvisory {
     pub kind: AdvisoryKind,
     /// Malware is always critical. `None` if the report has no rating.
     pub severity: Option<Severity>,
+    /// True if the distribution calls it so, for flaws of the kernel, which no image runs, and for RustSec's notes without a rating.
+    pub is_unimportant: bool,
     /// One line. It can be empty.
     pub summary: String,
     /// Kinds of weaknesses, such as `CWE-79`.
@@ -110,12 +113,13 @@ impl PublicAdvisory {
 
         let affected = AdvisoryVersion::parse(format, version).map(AffectedRange::only);
         PublicAdvisory {
-            format,
+            ecosystem: format.into(),
             id: id.to_owned(),
             changed_s: 0,
             aliases,
             kind,
             severity: Some(severity),
+            is_unimportant: false,
             summary: "This registry has lost the details of this advisory.".to_owned(),
             weaknesses: Vec::new(),
             ranges: Vec::from_iter(affected),
@@ -127,13 +131,29 @@ impl PublicAdvisory {
         self.severity.unwrap_or(Severity::High)
     }
 
+    /// Returns the ID that people know. Malware keeps its own.
+    pub fn cve_or_id(&self) -> &str {
+        let is_flaw = self.kind == AdvisoryKind::Vulnerable;
+        let cve = self.ids().find(|id| is_flaw && is_cve(id));
+        cve.unwrap_or(&self.id)
+    }
+
+    /// Returns whether this is its ID or an alias. All CVEs that a notice such as `DSA-5764-1` fixes have that as an alias.
+    pub fn is_named(&self, id: &str) -> bool {
+        self.ids().any(|known| known == id)
+    }
+
+    fn ids(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.id).chain(&self.aliases)
+    }
+
     pub fn affects(&self, version: &str) -> bool {
         self.range_of(version).is_some()
     }
 
     /// Returns the range that contains a version. A text that is no version is affected only if all versions are.
     pub fn range_of(&self, version: &str) -> Option<&AffectedRange> {
-        let parsed = AdvisoryVersion::parse(self.format, version);
+        let parsed = AdvisoryVersion::parse(self.ecosystem, version);
         self.ranges.iter().find(|range| match &parsed {
             Some(parsed) => range.contains(parsed),
             None => range.is_everything(),
@@ -142,10 +162,10 @@ impl PublicAdvisory {
 
     /// Returns whether this is the first version with a fix. Later ones do not count: most of them have nothing to do with the problem.
     pub fn is_fixed_by(&self, version: &str) -> bool {
-        let is_named = AdvisoryVersion::parse(self.format, version)
+        let is_named = AdvisoryVersion::parse(self.ecosystem, version)
             .is_some_and(|parsed| self.ranges.iter().any(|it| it.fix() == Some(&parsed)));
         // Anyone with a stolen token could add `1.1+a` years later, and pip prefers it to `1.1`.
-        let is_other_build = self.format == Format::Pypi && version.contains('+');
+        let is_other_build = self.ecosystem == Format::Pypi.into() && version.contains('+');
         is_named && !is_other_build && !self.affects(version)
     }
 
@@ -155,5 +175,16 @@ impl PublicAdvisory {
     }
 }
 
+fn is_cve(id: &str) -> bool {
+    id.starts_with("CVE-")
+}
+
+/// Returns the CVE of a report such as `DEBIAN-CVE-2024-6119`. Older ones have no prefix. Other reports of distributions are notices.
+fn cve_in(id: &str) -> Option<&str> {
+    id.find("CVE-").map(|start| &id[start..])
+}
+
+#[cfg(test)]
+mod distribution_tests;
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,8 @@
-//! The list of all advisories about the packages of one format. There are hundreds of thousands, so it stays compressed in memory, and a search unpacks only a block.
+//! The list of all advisories about the packages of one ecosystem. There are hundreds of thousands, so it stays compressed in memory, and a search unpacks only a block.
 //!
 //! Each line is about one report and one package, and has these fields, with tabs between them: package, ID, time of the last change, kind,
-//! severity, ranges, aliases, weaknesses and summary. Lines are sorted. A withdrawn report has a line without a package, so that an older state of it is recognized.
+//! severity, ranges, aliases, weaknesses, summary, and `unimportant` if it is. A package of a distribution follows its release and a space.
+//! Lines are sorted. A withdrawn report has a line without a package, so that an older state of it is recognized.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Read;
@@ -11,10 +12,10 @@ use std::sync::Arc;
 use sha2::{Digest, Sha256};
 
 use super::range::AffectedRange;
-use super::report::{ChangedReport, Report, listed_name};
+use super::report::{ChangedReport, Report, listed_name, listed_source};
 use super::{PublicAdvisory, Severity, twins};
-use crate::format::Format;
-use crate::limits::{OSV_LIST_BYTES_MAX, OSV_REPORT_BYTES_MAX};
+use crate::format::{Distribution, Ecosystem, Format};
+use crate::limits::{OSV_DISTRIBUTION_REPORT_BYTES_MAX, OSV_LIST_BYTES_MAX};
 use crate::mirror::advisory::AdvisoryKind;
 use crate::rejection::{Rejection, invalid};
 
@@ -24,7 +25,7 @@ const TRAILER_BYTES: usize = 8 + 32;
 /// A block ends with the line that reaches this size. Unpacking it takes some microseconds.
 const BLOCK_BYTES: usize = 16 * 1024;
 /// A list of short versions such as `"1"` grows to twice its size.
-const BLOCK_BYTES_MAX: u64 = 4 * OSV_REPORT_BYTES_MAX;
+const BLOCK_BYTES_MAX: u64 = 4 * OSV_DISTRIBUTION_REPORT_BYTES_MAX;
 const COMPRESSION_LEVEL: i32 = 1;
 
 /// Cheap to clone. It contains its stored form, so neither reading nor writing that needs a copy.
@@ -60,19 +61,51 @@ pub(super) struct Head<'a> {
 impl PublicAdvisories {
     /// Returns the advisories about a package. The format must be that of the list. Capital letters matter, except for Python and Go.
     pub fn about(&self, format: Format, name: &str) -> Vec<PublicAdvisory> {
-        let lines = self.with_prefix(format, &format!("{}\t", listed_name(format, name)));
-        let found = lines.into_iter().map(|(_, advisory)| advisory).collect();
+        let found = self.listed_as(format.into(), &listed_name(format, name));
         match format {
             Format::Pypi | Format::Go => twins::join(found),
             _ => found,
         }
     }
 
+    /// Returns one advisory for each flaw of a package in a list of contents. Distributions report on source packages, for each release.
+    pub fn about_component(
+        &self,
+        ecosystem: Ecosystem,
+        distribution: Option<Distribution>,
+        name: &str,
+    ) -> Vec<PublicAdvisory> {
+        match (ecosystem.format(), distribution) {
+            (Some(format), _) => twins::join_all(self.about(format, name)),
+            (None, Some(release)) if release.ecosystem() == ecosystem => {
+                twins::join_by_cve(self.listed_as(ecosystem, &listed_source(release, name)))
+            }
+            (None, _) => Vec::new(),
+        }
+    }
+
+    /// Returns whether the list of a distribution has any advisory about this release.
+    pub fn covers(&self, release: Distribution) -> bool {
+        let (blocks, prefix) = (&self.index.blocks, listed_source(release, ""));
+        let first = blocks.get(blocks.partition_point(|it| it.last < prefix));
+        first.is_some_and(|block| self.text(block).lines().any(|it| it.starts_with(&prefix)))
+    }
+
+    fn listed_as(&self, ecosystem: Ecosystem, name: &str) -> Vec<PublicAdvisory> {
+        let lines = self.with_prefix(ecosystem, &format!("{name}\t"));
+        lines.into_iter().map(|(_, advisory)| advisory).collect()
+    }
+
     /// Returns the advisories about all packages with this prefix, each with the name of its package.
-    pub fn with_prefix(&self, format: Format, prefix: &str) -> Vec<(String, PublicAdvisory)> {
+    pub fn with_prefix(
+        &self,
+        origin: impl Into<Ecosystem>,
+        prefix: &str,
+    ) -> Vec<(String, PublicAdvisory)> {
+        let ecosystem = origin.into();
         let parse = |line: &str| {
             let package = Head::parse(line)?.package;
-            Some((package.to_owned(), parse_line(format, line)?))
+            Some((package.to_owned(), parse_line(ecosystem, line)?))
         };
         let (blocks, lowest) = (&self.index.blocks, prefix.trim_end_matches('\t'));
         let start = blocks.partition_point(|it| it.last.as_str() < lowest);
@@ -317,20 +350,25 @@ pub(super) fn lines_of(report: &Report) -> String {
     let lines = report.advisories.iter().map(|(package, advisory)| {
         let ranges: Vec<String> = advisory.ranges.iter().map(AffectedRange::stored).collect();
         format!(
-            "{package}\t{id}\t{modified_s}\t{}\t{}\t{}\t{}\t{}\t{}",
+            "{package}\t{id}\t{modified_s}\t{}\t{}\t{}\t{}\t{}\t{}{}",
             advisory.kind.as_str(),
             advisory.severity.map_or("", Severity::as_str),
             ranges.join(" "),
             advisory.aliases.join(" "),
             advisory.weaknesses.join(" "),
             advisory.summary,
+            if advisory.is_unimportant {
+                "\tunimportant"
+            } else {
+                ""
+            },
         )
     });
     lines.collect::<Vec<String>>().join("\n")
 }
 
 /// Ignores further fields, which a later release may add.
-fn parse_line(format: Format, line: &str) -> Option<PublicAdvisory> {
+fn parse_line(ecosystem: Ecosystem, line: &str) -> Option<PublicAdvisory> {
     let fields: Vec<&str> = line.split('\t').collect();
     let [
         _,
@@ -346,7 +384,7 @@ fn parse_line(format: Format, line: &str) -> Option<PublicAdvisory> {
     let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
     let stored_ranges = ranges.split(' ');
     Some(PublicAdvisory {
-        format,
+        ecosystem,
         id: id.to_owned(),
         changed_s: changed_s.parse().ok()?,
         aliases: words(aliases),
@@ -354,10 +392,11 @@ fn parse_line(format: Format, line: &str) -> Option<PublicAdvisory> {
             .into_iter()
             .find(|it| it.as_str() == kind)?,
         severity: Severity::parse(severity).ok(),
+        is_unimportant: fields.get(9) == Some(&"unimportant"),
         summary: summary.to_owned(),
         weaknesses: words(weaknesses),
         ranges: stored_ranges
-            .filter_map(|range| AffectedRange::parse_stored(format, range))
+            .filter_map(|range| AffectedRange::parse_stored(ecosystem, range))
             .collect(),
     })
 }

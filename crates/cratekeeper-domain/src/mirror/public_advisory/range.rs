@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::version::AdvisoryVersion;
 
-use crate::format::Format;
+use crate::format::Ecosystem;
 
 /// Versions without a gap. It displays as npm writes ranges, such as `>=1.2.0 <1.2.5`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,8 +34,9 @@ impl AffectedRange {
     }
 
     /// Parses what [`AffectedRange::stored`] returns.
-    pub fn parse_stored(format: Format, text: &str) -> Option<AffectedRange> {
-        let parse = |version| AdvisoryVersion::parse_stored(format, version);
+    pub fn parse_stored(origin: impl Into<Ecosystem>, text: &str) -> Option<AffectedRange> {
+        let ecosystem = origin.into();
+        let parse = |version| AdvisoryVersion::parse_stored(ecosystem, version);
         let Some(at) = text.find(['*', '!', '<', '=']) else {
             return parse(text).map(AffectedRange::only);
         };

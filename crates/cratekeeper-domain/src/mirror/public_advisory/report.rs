@@ -9,25 +9,34 @@ use time::format_description::well_known::Rfc3339;
 
 use super::range::{AffectedRange, End};
 use super::version::AdvisoryVersion;
-use super::{PublicAdvisory, Severity};
-use crate::format::Format;
+use super::{PublicAdvisory, Severity, cve_in, is_cve, rating};
 use crate::format::names::canonical;
+use crate::format::{Distribution, Ecosystem, Format};
 use crate::limits::{
-    OSV_IDS_MAX, OSV_PACKAGES_MAX, OSV_RANGES_MAX, OSV_SUMMARY_CHARS_MAX, PACKAGE_NAME_CHARS_MAX,
+    OSV_IDS_MAX, OSV_NOTICE_CVES_MAX, OSV_PACKAGES_MAX, OSV_RANGES_MAX, OSV_SUMMARY_CHARS_MAX,
+    PACKAGE_NAME_CHARS_MAX,
 };
 use crate::mirror::advisory::{AdvisoryKind, is_id};
 use crate::rejection::{Rejection, invalid, shown};
 
 /// The weakness "embedded malicious code". Reports of GitHub about malware have no other mark.
 const MALICIOUS_CODE: &str = "CWE-506";
+/// Source packages with the prefix `linux-` that are not a flavor of the kernel.
+const NOT_KERNELS: [&str; 5] = ["atm", "base", "firmware", "ftpd", "pam"];
 
 /// Returns the name under which a list has a package. Hosts of Go modules often serve one repository with any capitals, so that must not get
 /// around a report.
 pub(super) fn listed_name(format: Format, name: &str) -> String {
     match format {
         Format::Go => name.to_ascii_lowercase(),
+        Format::Crate => name.to_ascii_lowercase().replace('_', "-"),
         _ => canonical(format, name).into_owned(),
     }
+}
+
+/// The same for a source package of a distribution.
+pub(super) fn listed_source(distribution: Distribution, name: &str) -> String {
+    format!("{} {name}", distribution.release())
 }
 
 /// One state of a report.
@@ -66,6 +75,12 @@ struct Json {
     modified: String,
     withdrawn: Option<String>,
     aliases: Option<Vec<String>>,
+    #[serde(default)]
+    upstream: Value,
+    #[serde(default)]
+    related: Value,
+    #[serde(default)]
+    severity: Value,
     summary: Option<String>,
     affected: Option<Vec<Affected>>,
     database_specific: Option<Specific>,
@@ -76,6 +91,7 @@ struct Affected {
     package: Option<Package>,
     ranges: Option<Vec<Range>>,
     versions: Option<Vec<String>>,
+    ecosystem_specific: Option<Specific>,
     database_specific: Option<Specific>,
 }
 
@@ -106,10 +122,16 @@ struct Specific {
     severity: Value,
     cwe_ids: Value,
     last_known_affected_version_range: Value,
+    urgency: Value,
+    ubuntu_priority: Value,
+    /// The CVEs of a notice of Ubuntu that concern one release.
+    cves_map: Value,
+    informational: Value,
+    categories: Value,
 }
 
 impl Report {
-    pub(super) fn parse(format: Format, file: &[u8]) -> Result<Report, Rejection> {
+    pub(super) fn parse(ecosystem: Ecosystem, file: &[u8]) -> Result<Report, Rejection> {
         let json: Json = match serde_json::from_slice(file) {
             Ok(json) => json,
             Err(error) => return invalid(format!("invalid JSON: {}", shown(&error.to_string()))),
@@ -120,56 +142,107 @@ impl Report {
         let Some(modified_s) = seconds(&json.modified) else {
             return invalid(format!("invalid time `{}`", shown(&json.modified)));
         };
-        let ranges = match json.withdrawn.as_deref() {
-            None | Some("") => json.ranges_by_package(format)?,
+        let advisories = match json.withdrawn.as_deref() {
+            None | Some("") => json.by_package(&json.advisory(ecosystem, modified_s))?,
             Some(_) => BTreeMap::new(),
         };
-        let general = json.advisory(format, modified_s);
-        let advisories = ranges.into_iter().map(|(name, ranges)| {
-            let advisory = PublicAdvisory {
-                ranges,
-                ..general.clone()
-            };
-            (name, advisory)
-        });
         Ok(Report {
-            id: json.id.clone(),
+            id: json.id,
             modified_s,
-            advisories: advisories.collect(),
+            advisories,
         })
     }
 }
 
 impl Json {
     /// A report without versions is invalid. Otherwise, an incomplete one would count as withdrawn.
-    fn ranges_by_package(
+    fn by_package(
         &self,
-        format: Format,
-    ) -> Result<BTreeMap<String, Vec<AffectedRange>>, Rejection> {
-        let all = self.affected.as_deref().unwrap_or_default();
-        let mut by_package: BTreeMap<String, Vec<AffectedRange>> = BTreeMap::new();
-        for affected in all {
-            if let Some(name) = affected.name(format) {
-                by_package
-                    .entry(name)
-                    .or_default()
-                    .extend(affected.ranges(format)?);
+        general: &PublicAdvisory,
+    ) -> Result<BTreeMap<String, PublicAdvisory>, Rejection> {
+        let (all, ecosystem) = (
+            self.affected.as_deref().unwrap_or_default(),
+            general.ecosystem,
+        );
+        let mut by_package: BTreeMap<String, PublicAdvisory> = BTreeMap::new();
+        for is_pro in [false, true] {
+            for affected in all.iter().filter(|it| it.is_pro() == is_pro) {
+                let Some(name) = affected.name(ecosystem) else {
+                    continue;
+                };
+                // For packages of `universe`, Ubuntu often has only the entry of Ubuntu Pro.
+                if is_pro && by_package.contains_key(&name) {
+                    continue;
+                }
+                let entry = by_package.entry(name);
+                let advisory = entry.or_insert_with(|| self.specialize(general, affected));
+                advisory.ranges.extend(affected.ranges(ecosystem)?);
             }
         }
         if by_package.len() > OSV_PACKAGES_MAX {
             return invalid(format!("it names more than {OSV_PACKAGES_MAX} packages"));
         }
-        by_package.retain(|name, ranges| is_name(name) && !ranges.is_empty());
-        let mut packages = all.iter().filter_map(|it| it.package.as_ref());
-        let is_about_others = packages.any(|package| !package.has_format(format));
-        if by_package.is_empty() && !is_about_others {
+        by_package.retain(|name, advisory| is_name(name) && !advisory.ranges.is_empty());
+        let is_other = |it: &Affected| it.package.is_some() && it.name(ecosystem).is_none();
+        if by_package.is_empty() && !all.iter().any(is_other) {
             return invalid("it names no version of a package");
         }
         Ok(by_package)
     }
 
+    /// Adds what distributions and RustSec write. For other ecosystems, that would change what existing rules refuse.
+    fn specialize(&self, general: &PublicAdvisory, affected: &Affected) -> PublicAdvisory {
+        let mut advisory = general.clone();
+        if general.ecosystem.is_for_rules() {
+            return advisory;
+        }
+        let absent = Specific::default();
+        let database = affected.database_specific.as_ref().unwrap_or(&absent);
+        let package = affected.ecosystem_specific.as_ref().unwrap_or(&absent);
+        let mapped = || items(&database.cves_map["cves"]);
+
+        let fields = mapped().map(|cve| &cve["severity"]).chain([&self.severity]);
+        let scores = Vec::from_iter(fields.flat_map(rating::scores));
+        let word = package
+            .ubuntu_priority
+            .as_str()
+            .or(package.urgency.as_str());
+        let (severity, is_unimportant) = rating::rate(word, &scores);
+        advisory.severity = general.severity.or(severity);
+
+        if general.ecosystem.format().is_some() {
+            if items(&database.categories).any(|it| it == "malicious") {
+                advisory.kind = AdvisoryKind::Malicious;
+                advisory.severity = Some(Severity::Critical);
+            }
+            advisory.is_unimportant =
+                database.informational.is_string() && advisory.severity.is_none();
+        } else {
+            let is_kernel = affected
+                .package
+                .as_ref()
+                .is_some_and(|it| it.name == "linux");
+            advisory.is_unimportant = is_unimportant || is_kernel;
+            advisory.aliases = self.cves(mapped().filter_map(|cve| cve["id"].as_str()).collect());
+        }
+        advisory
+    }
+
+    /// Returns the CVEs of a distribution's report. Over the years, notices have had them in three fields.
+    fn cves<'a>(&'a self, mut ids: BTreeSet<&'a str>) -> Vec<String> {
+        ids.extend(cve_in(&self.id));
+        if ids.is_empty() {
+            let others = items(&self.upstream).chain(items(&self.related));
+            ids.extend(others.filter_map(Value::as_str));
+            ids.extend(self.aliases.iter().flatten().map(String::as_str));
+        }
+        let cves = BTreeSet::from_iter(ids.into_iter().filter_map(cve_in));
+        let valid = cves.into_iter().filter(|id| is_id(id) && !is_cve(&self.id));
+        valid.take(OSV_NOTICE_CVES_MAX).map(str::to_owned).collect()
+    }
+
     /// Returns what holds for all packages.
-    fn advisory(&self, format: Format, changed_s: u64) -> PublicAdvisory {
+    fn advisory(&self, ecosystem: Ecosystem, changed_s: u64) -> PublicAdvisory {
         let specific = self.database_specific.as_ref();
         let cwe_ids = specific.and_then(|it| it.cwe_ids.as_array());
         let weaknesses = || cwe_ids.into_iter().flatten().filter_map(Value::as_str);
@@ -184,12 +257,13 @@ impl Json {
         let letters = self.summary.as_deref().unwrap_or_default().trim().chars();
         let on_one_line = letters.map(|letter| if letter.is_control() { ' ' } else { letter });
         PublicAdvisory {
-            format,
+            ecosystem,
             id: self.id.clone(),
             changed_s,
             aliases: valid_ids(self.aliases.iter().flatten().map(String::as_str)),
             kind,
             severity,
+            is_unimportant: false,
             summary: on_one_line.take(OSV_SUMMARY_CHARS_MAX).collect(),
             weaknesses: valid_ids(weaknesses()),
             ranges: Vec::new(),
@@ -197,34 +271,55 @@ impl Json {
     }
 }
 
-impl Package {
-    /// A report about Maven can name the repository of its artifact, as in `Maven:URL`.
-    fn has_format(&self, format: Format) -> bool {
-        self.ecosystem == format.facts().ecosystem
-            || (format == Format::Maven && self.ecosystem.starts_with("Maven:"))
-    }
-}
-
 impl Affected {
-    fn name(&self, format: Format) -> Option<String> {
+    /// Returns the name in the list, or `None` if it does not keep this package.
+    fn name(&self, ecosystem: Ecosystem) -> Option<String> {
         let package = self.package.as_ref()?;
-        package
-            .has_format(format)
-            .then(|| listed_name(format, package.name.trim()))
+        let (name, rest) = (
+            package.name.trim(),
+            package.ecosystem.strip_prefix(ecosystem.title())?,
+        );
+        if let Some(format) = ecosystem.format() {
+            // A report about Maven can name the repository of its artifact, as in `Maven:URL`.
+            let has_format = rest.is_empty() || (format == Format::Maven && rest.starts_with(':'));
+            return has_format.then(|| listed_name(format, name));
+        }
+
+        // Variants such as `Ubuntu:Pro:FIPS:22.04:LTS` have packages of their own, and are not a valid release.
+        let release = rest.trim_start_matches(":Pro").trim_end_matches(":LTS");
+        let distribution = Distribution::new(ecosystem, release.strip_prefix(':')?)?;
+        let flavor = name.strip_prefix("linux-");
+        let is_kept = flavor.is_none_or(|it| NOT_KERNELS.iter().any(|other| it.starts_with(other)));
+        is_kept.then(|| listed_source(distribution, name))
+    }
+
+    fn is_pro(&self) -> bool {
+        let package = self.package.as_ref();
+        package.is_some_and(|it| it.ecosystem.starts_with("Ubuntu:Pro:"))
     }
 
     /// A version is affected if it is in a range or in the list. Ranges of commits say nothing about versions.
-    fn ranges(&self, format: Format) -> Result<Vec<AffectedRange>, Rejection> {
+    fn ranges(&self, ecosystem: Ecosystem) -> Result<Vec<AffectedRange>, Rejection> {
         let of_versions = self.ranges.iter().flatten().filter(|it| it.kind != "GIT");
         let mut ranges: Vec<AffectedRange> = of_versions
-            .flat_map(|range| range.split(format, &self.open_end(format)))
+            .flat_map(|range| range.split(ecosystem, &self.open_end(ecosystem)))
             .collect();
         if ranges.len() > OSV_RANGES_MAX {
             return invalid(format!("it has more than {OSV_RANGES_MAX} ranges"));
         }
+        for range in ranges.iter_mut().filter(|_| self.is_pro()) {
+            // Only subscribers can install this version, so it does not count as a fix.
+            if let End::Fixed(paid) = &range.end {
+                range.end = End::Before(paid.clone());
+            }
+        }
+        // The lists of distributions are long, and only repeat their ranges.
+        if ecosystem.format().is_none() && !ranges.is_empty() {
+            return Ok(ranges);
+        }
         let listed = self.versions.iter().flatten();
         let others: BTreeSet<AdvisoryVersion> = listed
-            .filter_map(|text| AdvisoryVersion::parse(format, text))
+            .filter_map(|text| AdvisoryVersion::parse(ecosystem, text))
             .filter(|version| !ranges.iter().any(|range| range.contains(version)))
             .collect();
         ranges.extend(others.into_iter().map(AffectedRange::only));
@@ -232,13 +327,13 @@ impl Affected {
     }
 
     /// Returns the end of a range whose events have none. GitHub writes it elsewhere if no published version has the fix.
-    fn open_end(&self, format: Format) -> End {
+    fn open_end(&self, ecosystem: Ecosystem) -> End {
         let specific = self.database_specific.as_ref();
         let text = specific.and_then(|it| it.last_known_affected_version_range.as_str());
         let bound = text.and_then(|text| text.trim().strip_prefix('<'));
         let end = bound.and_then(|bound| match bound.strip_prefix('=') {
-            Some(last) => AdvisoryVersion::bound(format, last).map(End::Last),
-            None => AdvisoryVersion::bound(format, bound).map(End::Before),
+            Some(last) => AdvisoryVersion::bound(ecosystem, last).map(End::Last),
+            None => AdvisoryVersion::bound(ecosystem, bound).map(End::Before),
         });
         end.unwrap_or(End::Open)
     }
@@ -254,8 +349,8 @@ enum Step {
 
 impl Range {
     /// Events can have any order, and describe several ranges. An invalid version makes a range larger, never smaller.
-    fn split(&self, format: Format, open_end: &End) -> Vec<AffectedRange> {
-        let bound = |text: &str| AdvisoryVersion::bound(format, text);
+    fn split(&self, ecosystem: Ecosystem, open_end: &End) -> Vec<AffectedRange> {
+        let bound = |text: &str| AdvisoryVersion::bound(ecosystem, text);
         let mut steps: Vec<(Option<AdvisoryVersion>, Step)> = Vec::new();
         for event in self.events.iter().flatten() {
             if let Some(text) = &event.introduced {
@@ -273,6 +368,13 @@ impl Range {
             }
         }
         steps.sort();
+        // OSV takes the beginning of Alpine's ranges from NVD, where it can belong to a later branch than the fix.
+        if let (Ecosystem::Alpine, [(_, Step::Fixed), (_, Step::Introduced)]) =
+            (ecosystem, &steps[..])
+        {
+            steps.pop();
+            steps.insert(0, (None, Step::Introduced));
+        }
         let (mut ranges, mut begun) = (Vec::new(), None);
         for step in steps {
             let end = match step {
@@ -294,6 +396,10 @@ impl Range {
 /// Reports also name packages that are invalid today. It is enough that the name fits into a line of the list.
 fn is_name(text: &str) -> bool {
     (1..=PACKAGE_NAME_CHARS_MAX).contains(&text.len()) && !text.contains(char::is_control)
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
 }
 
 fn valid_ids<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<String> {

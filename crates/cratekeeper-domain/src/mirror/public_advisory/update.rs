@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 
 use super::list::{ListWriter, PublicAdvisories, lines_of};
 use super::report::{ChangedReport, Report};
-use crate::format::Format;
-use crate::limits::OSV_REPORT_BYTES_MAX;
+use crate::format::Ecosystem;
 use crate::rejection::{Rejection, invalid, shown};
 
 /// Reports wait in memory until their lines have this size. Then the list is written again.
@@ -14,7 +13,7 @@ const BATCH_BYTES: usize = 3 * 1024 * 1024;
 
 /// A list to which reports are being added.
 pub struct AdvisoryUpdate {
-    format: Format,
+    ecosystem: Ecosystem,
     result: UpdatedAdvisories,
     /// By ID.
     batch: BTreeMap<Box<str>, Waiting>,
@@ -45,9 +44,9 @@ pub struct UpdatedAdvisories {
 }
 
 impl AdvisoryUpdate {
-    pub fn new(format: Format, known: PublicAdvisories) -> AdvisoryUpdate {
+    pub fn new(ecosystem: impl Into<Ecosystem>, known: PublicAdvisories) -> AdvisoryUpdate {
         AdvisoryUpdate {
-            format,
+            ecosystem: ecosystem.into(),
             result: UpdatedAdvisories {
                 list: known,
                 ..UpdatedAdvisories::default()
@@ -80,10 +79,11 @@ impl AdvisoryUpdate {
     }
 
     fn parse(&mut self, name: &str, file: &[u8]) -> Option<Report> {
-        let parsed = if file.len() as u64 > OSV_REPORT_BYTES_MAX {
-            invalid(format!("it has more than {OSV_REPORT_BYTES_MAX} bytes"))
+        let bytes_max = self.ecosystem.report_bytes_max();
+        let parsed = if file.len() as u64 > bytes_max {
+            invalid(format!("it has more than {bytes_max} bytes"))
         } else {
-            Report::parse(self.format, file)
+            Report::parse(self.ecosystem, file)
         };
         match &parsed {
             Ok(_) => self.result.valid += 1,

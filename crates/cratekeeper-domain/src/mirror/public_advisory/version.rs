@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-use crate::format::Format;
 use crate::format::order::{VersionOrder, is_plain};
+use crate::format::{Ecosystem, Format, distribution};
 
 /// A version without what describes its build. Only those of one format are compared, by their order.
 #[derive(Debug, Clone)]
@@ -17,9 +17,10 @@ pub struct AdvisoryVersion {
 impl AdvisoryVersion {
     /// Parses the version of a package. Python has legacy versions from before PEP 440, such as
     /// `2004d`. Clients that accept these sort them before all others.
-    pub(super) fn parse(format: Format, text: &str) -> Option<AdvisoryVersion> {
-        AdvisoryVersion::bound(format, text).or_else(|| {
-            (format == Format::Pypi && is_plain(text)).then(|| AdvisoryVersion {
+    pub fn parse(origin: impl Into<Ecosystem>, text: &str) -> Option<AdvisoryVersion> {
+        let ecosystem = origin.into();
+        AdvisoryVersion::bound(ecosystem, text).or_else(|| {
+            (ecosystem == Format::Pypi.into() && is_plain(text)).then(|| AdvisoryVersion {
                 order: VersionOrder::Invalid(text.to_ascii_lowercase()),
                 text: Box::default(),
             })
@@ -27,21 +28,27 @@ impl AdvisoryVersion {
     }
 
     /// Parses the beginning or the end of a range. Legacy versions have no reliable order, so they cannot be one.
-    pub(crate) fn bound(format: Format, text: &str) -> Option<AdvisoryVersion> {
-        let order = VersionOrder::of_bound(format, text)?;
+    pub(crate) fn bound(ecosystem: Ecosystem, text: &str) -> Option<AdvisoryVersion> {
+        let order = match ecosystem.format() {
+            Some(format) => VersionOrder::of_bound(format, text)?,
+            None => VersionOrder::Distribution(distribution::order::key(ecosystem, text)?),
+        };
         let text = order
             .spelling()
             .map_or_else(|| text.into(), |_| Box::default());
         Some(AdvisoryVersion { order, text })
     }
 
-    /// Returns the text in a stored range, where `!` marks a fix. So an epoch ends with `:`.
+    /// Returns the text in a stored range, where `!` marks a fix. So an epoch of Python ends with `:`, like one of Debian.
     pub(super) fn stored(&self) -> String {
         self.to_string().replace('!', ":")
     }
 
-    pub(super) fn parse_stored(format: Format, text: &str) -> Option<AdvisoryVersion> {
-        AdvisoryVersion::parse(format, &text.replace(':', "!"))
+    pub(super) fn parse_stored(ecosystem: Ecosystem, text: &str) -> Option<AdvisoryVersion> {
+        match ecosystem.format() {
+            Some(_) => AdvisoryVersion::parse(ecosystem, &text.replace(':', "!")),
+            None => AdvisoryVersion::parse(ecosystem, text),
+        }
     }
 }
 

@@ -12,7 +12,8 @@ use super::*;
 
 fn answer(shape: Shape, request: &Value, ranges: [&str; 2]) -> Value {
     let advisory = PublicAdvisory {
-        format: Format::Npm,
+        ecosystem: Format::Npm.into(),
+        is_unimportant: false,
         changed_s: 0,
         id: "GHSA-1".to_owned(),
         aliases: vec!["CVE-2026-1".to_owned()],

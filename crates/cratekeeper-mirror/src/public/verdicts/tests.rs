@@ -80,7 +80,8 @@ impl Package {
     fn advise(&mut self, id: &str, severity: Option<Severity>, range: &str) {
         let format = self.verdicts.id.format();
         self.verdicts.advisories.push(PublicAdvisory {
-            format,
+            ecosystem: format.into(),
+            is_unimportant: false,
             changed_s: 0,
             id: id.to_owned(),
             aliases: vec![format!("CVE-{id}")],

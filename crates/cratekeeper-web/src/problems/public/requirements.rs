@@ -115,7 +115,8 @@ mod tests {
     /// `range` is written as [`AffectedRange::parse_stored`] expects it.
     fn has_problem(requirement: &str, recorded: &[&str], range: &str) -> bool {
         let advisory = PublicAdvisory {
-            format: Format::Npm,
+            ecosystem: Format::Npm.into(),
+            is_unimportant: false,
             changed_s: 0,
             id: "MAL-2026-1".to_owned(),
             aliases: Vec::new(),

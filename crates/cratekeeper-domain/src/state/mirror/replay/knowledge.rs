@@ -258,7 +258,8 @@ mod tests {
     #[test]
     fn a_fix_is_known_only_after_the_next_export_was_read() {
         let advisory = PublicAdvisory {
-            format: Format::Npm,
+            ecosystem: Format::Npm.into(),
+            is_unimportant: false,
             id: "GHSA-1".to_owned(),
             changed_s: 0,
             aliases: Vec::new(),
