@@ -57,7 +57,7 @@ use index_reader::{IndexReader, Names};
 use measures::Measures;
 pub use measures::Origin;
 pub use newly_refused::newly_refused;
-pub use osv::Osv;
+pub use osv::{Coverage, Osv};
 use parking_lot::Mutex;
 use past_policy::PastPolicy;
 use public::PublicMirror;

@@ -407,6 +407,10 @@ fn start_background(
         tokio::spawn(
             Arc::clone(&app.mirrors.osv).maintain(cluster.clone(), app.settings.spool_dir.clone()),
         ),
+        tokio::spawn(
+            Arc::clone(&app.mirrors.osv)
+                .maintain_named(cluster.clone(), app.settings.spool_dir.clone()),
+        ),
         tokio::spawn(advisory_watch::watch(Arc::clone(app))),
         tokio::spawn(supervisor::send_reports(cluster.clone())),
         tokio::spawn(store_watch::watch(cluster.clone(), app.store.clone())),

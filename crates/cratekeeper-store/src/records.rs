@@ -1,7 +1,7 @@
 //! Records: small files with fixed names, in which nodes keep counts, positions and progress outside of the history. Except for
 //! expired refusals, a record is only replaced, never deleted. Each subject has its own [`RecordStore`].
 
-use cratekeeper_domain::{Format, UpstreamName};
+use cratekeeper_domain::{Ecosystem, Format, UpstreamName};
 
 use crate::layout::{
     DOWNLOAD_RECORDS, DOWNLOADER_RECORDS, MIRROR_RECORDS, NODE_RECORDS, PUBLIC_RECORDS,
@@ -61,11 +61,14 @@ impl Store {
         self.records(&format!("{PUBLIC_RECORDS}/documents/{upstream}"))
     }
 
-    /// Returns the records with the advisories about the public packages of a format. Those of npm are where releases without other formats read them.
-    pub fn advisory_records(&self, format: Format) -> RecordStore {
-        match format {
-            Format::Npm => self.records(PUBLIC_RECORDS),
-            _ => self.records(&format!("{PUBLIC_RECORDS}/advisories-{}", format.as_str())),
+    /// Returns the records with the advisories about the public packages of an ecosystem. Those of npm are where releases without other formats read them.
+    pub fn advisory_records(&self, ecosystem: Ecosystem) -> RecordStore {
+        match ecosystem {
+            Ecosystem::Package(Format::Npm) => self.records(PUBLIC_RECORDS),
+            _ => self.records(&format!(
+                "{PUBLIC_RECORDS}/advisories-{}",
+                ecosystem.as_str()
+            )),
         }
     }
 

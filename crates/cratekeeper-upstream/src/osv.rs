@@ -1,4 +1,4 @@
-//! Reads the reports of the OSV database from a URL or from a directory: `npm/all.zip` has all about npm packages, and `PyPI`, `Maven`, `Go` and `RubyGems` have such an archive, too.
+//! Reads the reports of the OSV database from a URL or from a directory: `npm/all.zip` has all about npm packages, and each other ecosystem has such an archive, too.
 
 mod archive;
 mod changes;
@@ -6,9 +6,10 @@ mod host;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_domain::{AdvisoryTimes, Format, PublicAdvisories, UpdatedAdvisories};
+use cratekeeper_domain::{AdvisoryTimes, Ecosystem, PublicAdvisories, UpdatedAdvisories};
 use futures::future::BoxFuture;
 
 use crate::advisories::Place;
@@ -20,11 +21,14 @@ const ARCHIVE: &str = "all.zip";
 /// The exporter of google/osv.dev moves reports without packages to the folder `[EMPTY]`, whatever their ecosystem was.
 const EMPTIED: &str = "%5BEMPTY%5D";
 
-/// Where the reports about one format come from. Cheap to clone.
+/// Where the reports about one ecosystem come from. Cheap to clone.
 #[derive(Clone)]
 pub struct OsvSource {
-    format: Format,
+    ecosystem: Ecosystem,
     origin: Origin,
+    text: String,
+    contact: String,
+    ca_file: Option<PathBuf>,
 }
 
 #[derive(Clone)]
@@ -52,20 +56,51 @@ impl OsvSource {
     /// Validates what the operator wrote. `contact` says how the operator of another host can reach ours.
     pub fn new(
         text: &str,
-        format: Format,
+        ecosystem: Ecosystem,
         contact: &str,
         ca_file: Option<&Path>,
     ) -> Result<OsvSource, InvalidOption> {
         let expected = "the absolute path of a directory, or a URL without a password";
         let origin = match Place::new(text, contact, ca_file, expected)? {
-            Place::Path(path) => Origin::Archive(path.join(format.facts().ecosystem).join(ARCHIVE)),
-            Place::Url(url, client) => Origin::Host(Host::new(url, format, client)),
+            Place::Path(path) => Origin::Archive(path.join(ecosystem.title()).join(ARCHIVE)),
+            Place::Url(url, client) => Origin::Host(Host::new(url, ecosystem, client)),
         };
-        Ok(OsvSource { format, origin })
+        Ok(OsvSource {
+            ecosystem,
+            origin,
+            text: text.to_owned(),
+            contact: contact.to_owned(),
+            ca_file: ca_file.map(Path::to_owned),
+        })
     }
 
-    pub fn format(&self) -> Format {
-        self.format
+    /// Returns the source of an ecosystem in the same database. Each has its own client, so that its failures pause no other.
+    pub fn for_ecosystem(&self, ecosystem: Ecosystem) -> Result<OsvSource, InvalidOption> {
+        if ecosystem == self.ecosystem {
+            return Ok(self.clone());
+        }
+        OsvSource::new(
+            &self.text,
+            ecosystem,
+            &self.contact,
+            self.ca_file.as_deref(),
+        )
+    }
+
+    pub fn ecosystem(&self) -> Ecosystem {
+        self.ecosystem
+    }
+
+    /// Returns when the archive in a directory was last renewed.
+    pub fn copied_ms(&self) -> BoxFuture<'_, Option<u64>> {
+        Box::pin(async move {
+            let Origin::Archive(path) = &self.origin else {
+                return None;
+            };
+            let time = tokio::fs::metadata(path).await.ok()?.modified().ok()?;
+            let age = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+            age.as_millis().try_into().ok()
+        })
     }
 
     /// Checks that the archive exists, without reading its reports.
@@ -96,9 +131,9 @@ impl OsvSource {
             let Some((file, stamp)) = changed else {
                 return Ok(None);
             };
-            let format = self.format;
+            let ecosystem = self.ecosystem;
             Ok(Some(OsvReading {
-                updated: in_background(move || archive::read(file, format, known)).await?,
+                updated: in_background(move || archive::read(file, ecosystem, known)).await?,
                 stamp,
                 is_complete: true,
             }))

@@ -12,7 +12,7 @@ use cratekeeper_store::Stamp;
 use cratekeeper_upstream::{Fault, OsvSource, OsvStamp};
 use tokio::time::sleep;
 
-use super::ecosystem::Ecosystem;
+use super::ecosystem_list::EcosystemList;
 use super::record::Status;
 use crate::last_failure::failure;
 
@@ -23,7 +23,7 @@ const FIRST_RETRY_MS: u64 = 5 * 1000;
 const ARCHIVE_INTERVAL_MS: u64 = DAY_MS;
 /// If only that fails, it waits for this time.
 const ARCHIVE_RETRY_MS: u64 = 60 * 60 * 1000;
-/// Time after which other nodes step in, and the same while there is no list.
+/// Time after which other nodes step in, and the same while a mirror waits for the first list.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 const FIRST_LEADER_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 const TICK: Duration = Duration::from_millis(500);
@@ -31,7 +31,7 @@ const REMEDY: &str =
     "Check `policy.osv`, and whether this node can reach it. It tries again automatically.";
 
 pub(super) struct Reader<'a> {
-    ecosystem: &'a Ecosystem,
+    ecosystem: &'a EcosystemList,
     source: &'a OsvSource,
     spool_dir: &'a Path,
     /// The files of the source whose reports are recorded.
@@ -46,7 +46,7 @@ pub(super) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(super) fn new(
-        ecosystem: &'a Ecosystem,
+        ecosystem: &'a EcosystemList,
         source: &'a OsvSource,
         spool_dir: &'a Path,
     ) -> Reader<'a> {
@@ -76,11 +76,16 @@ impl<'a> Reader<'a> {
             if now_ms().abs_diff(last_ms) < pause_ms {
                 continue;
             }
+            let _turn = match &self.ecosystem.turn {
+                Some(turn) => Some(turn.lock().await),
+                None => None,
+            };
             last_ms = now_ms();
             (pause_ms, retry_ms) = match self.read().await {
                 Ok(()) => (READ_INTERVAL_MS, FIRST_RETRY_MS),
                 Err(error) => {
-                    self.report_failure(&with_causes(&*error));
+                    let reason = with_causes(&*error);
+                    report_failure(self.ecosystem, &reason).await;
                     (retry_ms, READ_INTERVAL_MS.min(2 * retry_ms))
                 }
             };
@@ -90,30 +95,10 @@ impl<'a> Reader<'a> {
     fn is_overdue(&self) -> bool {
         let known = self.ecosystem.known.borrow();
         let limit = match known.list {
-            Some(_) => LEADER_TIMEOUT,
-            None => FIRST_LEADER_TIMEOUT,
+            None if self.ecosystem.turn.is_none() => FIRST_LEADER_TIMEOUT,
+            Some(_) | None => LEADER_TIMEOUT,
         };
         known.advanced.elapsed() > limit
-    }
-
-    fn report_failure(&self, error: &str) {
-        let described = Some(failure(None, error, REMEDY));
-        (self.ecosystem.known).send_modify(|known| known.failure = described);
-
-        let format = self.ecosystem.format.as_str();
-        if self.ecosystem.revision() == 0 {
-            tracing::error!(
-                format,
-                error,
-                "cannot read the OSV advisories; until they were read once, no one can use public packages of this format"
-            );
-        } else {
-            tracing::error!(
-                format,
-                error,
-                "cannot read the OSV advisories; the known ones stay in use"
-            );
-        }
     }
 
     /// Records what the source has and the list lacks.
@@ -196,12 +181,13 @@ impl<'a> Reader<'a> {
                 return Ok(false);
             }
         }
-        self.status.read_ms = now_ms();
+        (self.status.read_ms, self.status.copied_ms) = (now_ms(), None);
         self.announce().await.map(|()| true)
     }
 
     async fn read_archive(&mut self) -> anyhow::Result<()> {
         self.archive_tried_ms = now_ms();
+        let copied_ms = self.source.copied_ms().await;
         let known = self.ecosystem.list().unwrap_or_default();
         let reading = self
             .source
@@ -211,6 +197,9 @@ impl<'a> Reader<'a> {
             self.archive = read.stamp;
         }
         (self.status.read_ms, self.status.archive_ms) = (now_ms(), now_ms());
+        // 0 would mean that the list was never read.
+        self.status.copied_ms =
+            copied_ms.map(|time_ms| time_ms.clamp(1, self.status.read_ms.max(1)));
         self.announce().await
     }
 
@@ -230,7 +219,7 @@ impl<'a> Reader<'a> {
         let revision = now_ms().max(list.revision().saturating_add(1));
         let advisories = list.len();
         self.write(list.with_revision(revision)).await?;
-        let format = self.ecosystem.format.as_str();
+        let format = self.ecosystem.ecosystem.as_str();
         tracing::info!(format, advisories, changed, "OSV advisories read");
         Ok(())
     }
@@ -247,9 +236,32 @@ impl<'a> Reader<'a> {
     }
 
     async fn announce(&mut self) -> anyhow::Result<()> {
-        self.status.revision = self.ecosystem.revision();
+        (self.status.revision, self.status.has_failed) = (self.ecosystem.revision(), false);
         self.ecosystem.record.announce(&self.status).await?;
         self.ecosystem.note_status(&self.status);
         Ok(())
+    }
+}
+
+pub(super) async fn report_failure(kept: &EcosystemList, error: &str) {
+    let described = Some(failure(None, error, REMEDY));
+    kept.known.send_modify(|known| known.failure = described);
+
+    let effect = match (kept.revision(), &kept.turn) {
+        (0, None) => "until they were read once, no one can use public packages of this format",
+        (0, Some(_)) => "until they were read once, audits cannot check these packages",
+        _ => "the known ones stay in use",
+    };
+    let format = kept.ecosystem.as_str();
+    tracing::error!(format, error, "cannot read the OSV advisories; {effect}");
+
+    if kept.turn.is_some()
+        && let Ok(mut status) = kept.record.status().await
+        && status.revision == 0
+        && !status.has_failed
+    {
+        status.has_failed = true;
+        // If the store fails, the next attempt logs that, and tries again.
+        drop(kept.record.announce(&status).await);
     }
 }

@@ -20,6 +20,17 @@ pub(super) struct Status {
     pub(super) read_ms: u64,
     /// When the whole archive was last compared with it.
     pub(super) archive_ms: u64,
+    /// When the list was current, if it comes from a directory or a bundle.
+    pub(super) copied_ms: Option<u64>,
+    /// Whether the first reading for audits has failed, so that no node lets clients wait for it.
+    pub(super) has_failed: bool,
+}
+
+impl Status {
+    /// Returns when the list last had everything from the database, or 0 if that is unknown.
+    pub(super) fn current_ms(&self) -> u64 {
+        self.copied_ms.unwrap_or(self.read_ms)
+    }
 }
 
 #[derive(Default)]

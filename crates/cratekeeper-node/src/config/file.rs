@@ -621,7 +621,8 @@ pub(super) struct Policy {
     /// Advisories about public packages, for rules and `npm audit`: the URL of the OSV database, or a directory that contains its
     /// `all.zip` in `npm`, `PyPI`, `Maven`, `Go` or `RubyGems`. The leader reads those of the formats that have an upstream, or of npm if none has one, and looks for
     /// new ones every 5 minutes. Until they were read once, no one can use public packages of that format. Without them,
-    /// no rule can recognize malware in these packages, and audits fail.
+    /// no rule can recognize malware in these packages, and audits fail. Once a list of contents names them, the leader also reads the other
+    /// formats, `crates.io`, `Debian`, `Ubuntu` and `Alpine`.
     pub(super) osv: Option<String>,
     /// PEM file with additional CA certificates for the URLs in `advisories` and `osv`.
     pub(super) ca_file: Option<String>,

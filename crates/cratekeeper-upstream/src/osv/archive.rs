@@ -4,16 +4,15 @@ use std::fmt::Display;
 use std::fs::File;
 use std::io::Read;
 
-use cratekeeper_domain::limits::OSV_REPORT_BYTES_MAX;
-use cratekeeper_domain::{AdvisoryUpdate, Format, PublicAdvisories, UpdatedAdvisories};
+use cratekeeper_domain::{AdvisoryUpdate, Ecosystem, PublicAdvisories, UpdatedAdvisories};
 use flate2::read::DeflateDecoder;
 use rawzip::{CompressionMethod, RECOMMENDED_BUFFER_SIZE, ZipArchive};
 
 use super::{ARCHIVE, unusable};
 use crate::fault::Fault;
 
-/// The real archive unpacks to less than a tenth of this.
-const UNPACKED_BYTES_MAX: u64 = 16 << 30;
+/// Over 80 times the size of Ubuntu's archive, which is the largest.
+const UNPACKED_BYTES_MAX: u64 = 64 << 30;
 
 /// Checks that the archive is complete: its directory is at its end.
 pub(super) fn check(file: File) -> Result<(), Fault> {
@@ -25,12 +24,12 @@ pub(super) fn check(file: File) -> Result<(), Fault> {
 /// Fails unless most files are reports, because then the source is probably wrong.
 pub(super) fn read(
     file: File,
-    format: Format,
+    ecosystem: Ecosystem,
     known: PublicAdvisories,
 ) -> Result<UpdatedAdvisories, Fault> {
     let mut buffer = vec![0; RECOMMENDED_BUFFER_SIZE];
     let archive = ZipArchive::from_file(file, &mut buffer).map_err(corrupt)?;
-    let mut update = AdvisoryUpdate::new(format, known);
+    let mut update = AdvisoryUpdate::new(ecosystem, known);
     let (mut entries, mut report, mut unpacked_bytes) =
         (archive.entries(&mut buffer), Vec::new(), 0);
     while let Some(header) = entries.next_entry().map_err(corrupt)? {
@@ -43,9 +42,13 @@ pub(super) fn read(
         report.clear();
         let copied = if header.compression_method() == CompressionMethod::DEFLATE {
             let unpacked = DeflateDecoder::new(entry.reader());
-            read_report(entry.verifying_reader(unpacked), &mut report)
+            read_report(entry.verifying_reader(unpacked), ecosystem, &mut report)
         } else {
-            read_report(entry.verifying_reader(entry.reader()), &mut report)
+            read_report(
+                entry.verifying_reader(entry.reader()),
+                ecosystem,
+                &mut report,
+            )
         };
         unpacked_bytes += copied?;
         if unpacked_bytes > UNPACKED_BYTES_MAX {
@@ -58,7 +61,7 @@ pub(super) fn read(
         let example = updated.first_invalid.as_deref();
         return Err(unusable(format!(
             "{ARCHIVE} has no reports about {} packages, or most are invalid: {}",
-            format.facts().ecosystem,
+            ecosystem.title(),
             example.unwrap_or("expected files like `MAL-2026-1.json`")
         )));
     }
@@ -66,8 +69,10 @@ pub(super) fn read(
 }
 
 /// One byte more than allowed shows that the report is too large.
-fn read_report(file: impl Read, report: &mut Vec<u8>) -> Result<u64, Fault> {
-    let read = file.take(OSV_REPORT_BYTES_MAX + 1).read_to_end(report);
+fn read_report(file: impl Read, ecosystem: Ecosystem, report: &mut Vec<u8>) -> Result<u64, Fault> {
+    let read = file
+        .take(ecosystem.report_bytes_max() + 1)
+        .read_to_end(report);
     read.map(|bytes| bytes as u64).map_err(corrupt)
 }
 

@@ -47,7 +47,7 @@ pub(super) async fn read(
         });
     let concurrent = requests.buffer_unordered(CONCURRENT_REQUESTS);
     let mut answers = pin!(concurrent.take_until(sleep(REPORTS_TIMEOUT)));
-    let mut update = AdvisoryUpdate::new(host.format, known);
+    let mut update = AdvisoryUpdate::new(host.ecosystem, known);
     // A report that fails must not delay the others.
     while let Some((changed, report)) = answers.next().await {
         match report {

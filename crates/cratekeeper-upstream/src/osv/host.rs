@@ -4,8 +4,7 @@ use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
-use cratekeeper_domain::Format;
-use cratekeeper_domain::limits::OSV_REPORT_BYTES_MAX;
+use cratekeeper_domain::Ecosystem;
 use reqwest::header::{HeaderMap, HeaderValue, IF_NONE_MATCH};
 use reqwest::{Response, StatusCode};
 use tokio::io::AsyncWriteExt;
@@ -19,8 +18,8 @@ use crate::fault::Fault;
 use crate::index::{etag_of, receive};
 use crate::meaning::Resource;
 
-/// The archive of npm has 210 MB.
-const DOWNLOAD_BYTES_MAX: u64 = 2 << 30;
+/// The archive of npm has 210 MB, and that of Ubuntu 800 MB.
+const DOWNLOAD_BYTES_MAX: u64 = 4 << 30;
 /// No other reports are read during a download, so it must end long before an hour has passed.
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 /// Maximum time without new bytes of a download, and for a whole report.
@@ -30,16 +29,16 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct Host {
     base: Url,
     folder: &'static str,
-    pub(super) format: Format,
+    pub(super) ecosystem: Ecosystem,
     client: Upstream,
 }
 
 impl Host {
-    pub(super) fn new(base: Url, format: Format, client: Upstream) -> Host {
+    pub(super) fn new(base: Url, ecosystem: Ecosystem, client: Upstream) -> Host {
         Host {
             base,
-            folder: format.facts().ecosystem,
-            format,
+            folder: ecosystem.title(),
+            ecosystem,
             client,
         }
     }
@@ -84,7 +83,10 @@ impl Host {
                 &OsvStamp::default(),
             )
             .await?;
-        let receiving = receive(&mut answer.response, OSV_REPORT_BYTES_MAX as usize);
+        let receiving = receive(
+            &mut answer.response,
+            self.ecosystem.report_bytes_max() as usize,
+        );
         let received = self.within(IDLE_TIMEOUT, receiving).await?;
         let report = received.map_err(|error| self.client.note_failure(error.without_url()))?;
         self.client.note_answer();

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::Write;
 
+use cratekeeper_domain::Format;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use rawzip::{CompressionMethod, ZipArchiveWriter};
@@ -36,7 +37,7 @@ fn zip(files: &[String]) -> Vec<u8> {
 }
 
 fn source(text: &str) -> OsvSource {
-    OsvSource::new(text, Format::Npm, "platform@example.com", None).unwrap()
+    OsvSource::new(text, Format::Npm.into(), "platform@example.com", None).unwrap()
 }
 
 #[tokio::test]

@@ -106,8 +106,8 @@ pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Vec<O
         formats.push(Format::Npm);
     }
     let ca_file = config.policy.ca_file.as_ref().map(AsRef::as_ref);
-    let parse = |format| {
-        OsvSource::new(text, format, public_url, ca_file).map_err(|error| match error.key {
+    let parse = |format: Format| {
+        OsvSource::new(text, format.into(), public_url, ca_file).map_err(|error| match error.key {
             "ca_file" => incorrect("policy.ca_file", error),
             _ => incorrect("policy.osv", error),
         })

@@ -1,20 +1,20 @@
-//! The advisories about one format. They are too many for the history. So the leader writes their list to a record, and every node keeps it in
+//! The advisories about one ecosystem. They are too many for the history. So the leader writes their list to a record, and every node keeps it in
 //! memory, and on its disk for a start without the store. A node only ever replaces its list with a later one.
 
 use std::path::Path;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use cratekeeper_api::UpstreamFailure;
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::{AdvisoryTimes, Format, PublicAdvisories};
+use cratekeeper_domain::{AdvisoryTimes, Ecosystem, Format, PublicAdvisories};
 use cratekeeper_store::{RecordStore, RecordStoreError, Store};
 use cratekeeper_upstream::OsvSource;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::reader::Reader;
+use super::reader::{Reader, report_failure};
 use super::record::{Record, Status};
 use crate::advisories::FIRST_TIMEOUT;
 use crate::failure::MirrorFailure;
@@ -26,9 +26,12 @@ const FIRST_FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
 /// Time for which a starting node waits for the store, before it uses the list on its disk.
 const START_TIMEOUT: Duration = Duration::from_secs(3);
 
-pub(super) struct Ecosystem {
-    pub(super) format: Format,
+pub(super) struct EcosystemList {
+    pub(super) ecosystem: Ecosystem,
+    /// It can be that of another ecosystem in the same database.
     source: Option<OsvSource>,
+    /// Lets the ecosystems that no rule uses take turns, because some are large. `None` for those of rules.
+    pub(super) turn: Option<Arc<Mutex<()>>>,
     pub(super) record: Record,
     copy: Record,
     pub(super) known: watch::Sender<AdvisoryState>,
@@ -40,31 +43,36 @@ pub(super) struct AdvisoryState {
     /// The reports of that list. Few requests need them, and collecting them unpacks all of it.
     reports: OnceLock<AdvisoryTimes>,
     /// Whether the node has looked for a list on its disk and in the store.
-    has_looked: bool,
+    pub(super) has_looked: bool,
     /// When the source was last read, as far as this list shows: by the clock of the reader, and when this node learned of it.
     pub(super) read_ms: u64,
     pub(super) advanced: Instant,
     /// Why this node could not read the source since then.
     pub(super) failure: Option<UpstreamFailure>,
+    /// As in [`Status`].
+    pub(super) current_ms: u64,
+    pub(super) has_failed: bool,
 }
 
-impl Ecosystem {
+impl EcosystemList {
     /// Without a source, the node still uses the list that others have recorded.
     pub(super) fn new(
-        format: Format,
+        ecosystem: Ecosystem,
         source: Option<OsvSource>,
+        turn: Option<Arc<Mutex<()>>>,
         store: &Store,
         data_dir: &Path,
-    ) -> Ecosystem {
+    ) -> EcosystemList {
         let started = Instant::now();
-        let folder = match format {
-            Format::Npm => "osv".to_owned(),
-            _ => format!("osv-{}", format.as_str()),
+        let folder = match ecosystem {
+            Ecosystem::Package(Format::Npm) => "osv".to_owned(),
+            _ => format!("osv-{}", ecosystem.as_str()),
         };
-        Ecosystem {
-            format,
+        EcosystemList {
+            ecosystem,
             source,
-            record: Record(store.advisory_records(format)),
+            turn,
+            record: Record(store.advisory_records(ecosystem)),
             copy: Record(RecordStore::directory(data_dir.join(folder))),
             known: watch::Sender::new(AdvisoryState {
                 list: None,
@@ -73,6 +81,8 @@ impl Ecosystem {
                 read_ms: 0,
                 advanced: started,
                 failure: None,
+                current_ms: 0,
+                has_failed: false,
             }),
             started,
         }
@@ -107,15 +117,25 @@ impl Ecosystem {
     pub(super) async fn maintain(&self, cluster: &Cluster, spool_dir: &Path) {
         self.start().await;
         let reading = async {
-            if let Some(source) = &self.source {
-                let mut reader = Reader::new(self, source, spool_dir);
-                Box::pin(reader.keep_reading(cluster)).await;
+            match self
+                .source
+                .as_ref()
+                .map(|it| it.for_ecosystem(self.ecosystem))
+            {
+                Some(Ok(source)) => {
+                    let mut reader = Reader::new(self, &source, spool_dir);
+                    Box::pin(reader.keep_reading(cluster)).await;
+                }
+                Some(Err(error)) => report_failure(self, &error.to_string()).await,
+                None => {}
             }
         };
         tokio::join!(self.keep_following(), reading);
     }
 
     async fn start(&self) {
+        self.known
+            .send_modify(|known| known.advanced = Instant::now());
         match self.copy.list().await {
             Ok(stored) => self.known.send_modify(|known| known.list = stored.list),
             Err(error) => {
@@ -131,7 +151,7 @@ impl Ecosystem {
     async fn keep_following(&self) {
         let mut has_failed = false;
         loop {
-            let is_urgent = self.has_source() && self.revision() == 0 && !has_failed;
+            let is_urgent = self.has_source() && self.is_awaited() && !has_failed;
             sleep(if is_urgent {
                 FIRST_FOLLOW_INTERVAL
             } else {
@@ -148,6 +168,12 @@ impl Ecosystem {
             }
             has_failed = !matches!(followed, Ok(true));
         }
+    }
+
+    /// Audits also wait for the time of the first reading, which is recorded after its list.
+    fn is_awaited(&self) -> bool {
+        let known = self.known.borrow();
+        (known.list.is_none() || known.current_ms == 0) && !known.has_failed
     }
 
     /// Loads the recorded list if it is later. Returns false if the record lacks the list that it announces.
@@ -197,6 +223,7 @@ impl Ecosystem {
 
     pub(super) fn note_status(&self, status: &Status) {
         self.known.send_modify(|known| {
+            (known.current_ms, known.has_failed) = (status.current_ms(), status.has_failed);
             if known.read_ms != status.read_ms {
                 (known.read_ms, known.advanced) = (status.read_ms, Instant::now());
                 known.failure = None;
