@@ -103,6 +103,10 @@ fn bundle_path<'a>(upstream: &'a str, part: &'a str) -> [&'a str; 4] {
     ["upstreams", upstream, "bundle", part]
 }
 
+fn advisories_path(ecosystem: &str) -> [&str; 3] {
+    ["advisories", ecosystem, "bundle"]
+}
+
 impl FromStr for MirroredVersion {
     type Err = String;
 

@@ -115,6 +115,7 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(package::file::get))
         .routes(routes!(sbom::upload, sbom::download))
         .routes(routes!(bundle::record::get, bundle::record::put))
+        .routes(routes!(bundle::advisories::get, bundle::advisories::put))
         .routes(routes!(mirrored_tarball::get, mirrored_tarball::put))
         .routes(routes!(policy::show, policy::replace))
         .routes(routes!(policy_denials::change))

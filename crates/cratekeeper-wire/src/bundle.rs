@@ -7,6 +7,7 @@
 //! tarballs/SHA-256.crate
 //! public/SHA-256           only if announced: files, documents and records of public packages
 //! public.json              only if announced: what these are
+//! advisories.json          only if announced: which of these are advisories for audits
 //! ```
 
 mod public;
@@ -27,6 +28,8 @@ pub use public::{
 const FORMAT: u32 = 1;
 /// Ends the release in a manifest if public packages follow the tarballs. Older releases refuse a new field, but ignore this and those files.
 const WITH_PUBLIC: &str = "+public";
+/// Comes before that if another index follows theirs. Older releases stop reading before it.
+const WITH_ADVISORIES: &str = "+advisories";
 const MANIFEST: &str = "manifest.json";
 const EVENTS: &str = "events";
 /// Maximum size of a file that is read into memory. The contents of public packages are not.
@@ -91,6 +94,12 @@ impl BundleManifest {
     /// Announces public packages. Otherwise, a bundle that is cut off before them would look complete.
     pub fn announce_public(&mut self) {
         self.release.push_str(WITH_PUBLIC);
+    }
+
+    /// Announces public packages, and advisories for audits.
+    pub fn announce_advisories(&mut self) {
+        self.release.push_str(WITH_ADVISORIES);
+        self.announce_public();
     }
 
     fn has_public(&self) -> bool {

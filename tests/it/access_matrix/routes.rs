@@ -163,6 +163,8 @@ pub(super) const ROWS: [Row; 145] = [
     row("PUT", "/api/v1/upstreams/{upstream}/bundle/file", "/api/v1/upstreams/npm/bundle/file", Admin, No, &[404]),
     row("GET", "/api/v1/upstreams/{upstream}/bundle/record", "/api/v1/upstreams/npm/bundle/record", Admin, No, &[404]),
     row("PUT", "/api/v1/upstreams/{upstream}/bundle/record", "/api/v1/upstreams/npm/bundle/record", Admin, No, &[404]),
+    row("GET", "/api/v1/advisories/{ecosystem}/bundle", "/api/v1/advisories/debian/bundle", Admin, No, &[404]),
+    row("PUT", "/api/v1/advisories/{ecosystem}/bundle", "/api/v1/advisories/debian/bundle", Admin, No, &[400]),
     row("GET", "/api/v1/policy", "/api/v1/policy", Having("policy"), No, &[200]),
     row("PUT", "/api/v1/policy", "/api/v1/policy", Having("policy"), Json(r#"{"rule":[{"name":"without an effect"}]}"#), &[400]),
     row("POST", "/api/v1/policy/denials", "/api/v1/policy/denials", Having("policy"), Json(r#"{"versions":[],"undo":true}"#), &[200]),

@@ -23,6 +23,7 @@ pub(super) async fn public_bundles(calls: &mut Calls) {
     let packed = written.and_then(|()| encoder.finish());
     let document = Bytes::from(packed.expect("memory can be written"));
     let advisories = Bytes::from_owner(PublicAdvisories::default().with_revision(1));
+    let for_audits = Bytes::from([&1_u64.to_be_bytes()[..], &advisories[..]].concat());
     let offer = Bytes::from(json!({"removed": [], "accepted": [], "files": []}).to_string());
     let file = format!(
         "/file?name=left&file=left-1.0.0.tgz&version=1.0.0&bytes={}",
@@ -45,6 +46,17 @@ pub(super) async fn public_bundles(calls: &mut Calls) {
         let sha256 = Checksum::of(body.as_deref().unwrap_or_default());
         for (name, status) in [("npm", 200), ("none", 404)] {
             let path = format!("/api/v1/upstreams/{name}/bundle{part}&sha256={sha256}");
+            let calling = calls.call_with(operation, &path, status, body.clone(), &[]);
+            calling.await;
+        }
+    }
+    let sha256 = Checksum::of(&for_audits);
+    for (operation, body) in [
+        ("store_bundle_advisories", Some(for_audits)),
+        ("get_bundle_advisories", None),
+    ] {
+        for (name, status) in [("debian", 200), ("none", 404)] {
+            let path = format!("/api/v1/advisories/{name}/bundle?sha256={sha256}");
             let calling = calls.call_with(operation, &path, status, body.clone(), &[]);
             calling.await;
         }

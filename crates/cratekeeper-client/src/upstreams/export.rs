@@ -80,9 +80,7 @@ pub(super) async fn export(arguments: &ExportArguments, global: &Global) -> anyh
     let mut manifest = BundleManifest::new(env!("CARGO_PKG_VERSION"), head.history, after, until);
     manifest.events = BundledFile::of(&events);
     manifest.tarballs = stored_tarballs(exported.versions, &api).await?;
-    if !plan.is_empty() {
-        manifest.announce_public();
-    }
+    plan.announce(&mut manifest);
     let (packages, files) = plan.counts();
     write(to, &manifest, &events, plan, &api)
         .await

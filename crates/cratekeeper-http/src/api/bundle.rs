@@ -1,5 +1,6 @@
 //! `/api/v1/upstreams/{upstream}/bundle…`: transfers public packages between registries, without their upstream.
 
+pub(crate) mod advisories;
 pub(crate) mod document;
 pub(crate) mod file;
 pub(crate) mod package;
@@ -98,19 +99,28 @@ impl BundleRequest {
     }
 
     fn checksum(&self) -> Result<Checksum, ApiError> {
-        Ok(Checksum::parse(&self.required("sha256")?)?)
+        checksum(&self.uri)
     }
 
-    /// Reads a body into memory, and compares it with the parameter `sha256`.
     async fn verify(&self, body: IncomingBody, bytes_max: usize) -> Result<Vec<u8>, ApiError> {
-        let expected = self.checksum()?;
-        let bytes = body.read_up_to(bytes_max).await?;
-        let hashing = spawn_blocking(move || (Checksum::of(&bytes), bytes));
-        let broken = |error| ApiError::broken("cannot verify the body", error);
-        let (received, content) = hashing.await.map_err(broken)?;
-        must_match(received, expected)?;
-        Ok(content)
+        verify(&self.uri, body, bytes_max).await
     }
+}
+
+fn checksum(uri: &Uri) -> Result<Checksum, ApiError> {
+    let text = parameter(uri.query(), "sha256").filter(|it| !it.is_empty());
+    Ok(Checksum::parse(&text.ok_or_else(|| absent("sha256"))?)?)
+}
+
+/// Reads a body into memory, and compares it with the parameter `sha256`.
+async fn verify(uri: &Uri, body: IncomingBody, bytes_max: usize) -> Result<Vec<u8>, ApiError> {
+    let expected = checksum(uri)?;
+    let bytes = body.read_up_to(bytes_max).await?;
+    let hashing = spawn_blocking(move || (Checksum::of(&bytes), bytes));
+    let broken = |error| ApiError::broken("cannot verify the body", error);
+    let (received, content) = hashing.await.map_err(broken)?;
+    must_match(received, expected)?;
+    Ok(content)
 }
 
 /// List what a bundle can contain for an upstream.

@@ -8,11 +8,13 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::{
-    BrokenBundle, BundleReader, BundleWriter, BundledFile, broken, content_of, header, unreadable,
+    BrokenBundle, BundleReader, BundleWriter, BundledFile, WITH_ADVISORIES, broken, content_of,
+    header, unreadable,
 };
 use crate::backup::seal;
 
 const INDEX: &str = "public.json";
+const ADVISORY_INDEX: &str = "advisories.json";
 const FOLDER: &str = "public/";
 /// Each file in a tar file is padded to a multiple of this.
 const BLOCK_BYTES: u64 = 512;
@@ -21,6 +23,11 @@ const BUFFER_BYTES: usize = 256 * 1024;
 #[derive(Serialize, Deserialize)]
 struct Index {
     upstreams: Vec<BundledUpstream>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct AdvisoryIndex {
+    ecosystems: Vec<BundledRecord>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,6 +82,8 @@ pub struct BundledPublicFile {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct PublicPart {
     pub upstreams: Vec<BundledUpstream>,
+    /// Each has the name of its ecosystem.
+    pub advisories: Vec<BundledRecord>,
     /// Position and size of each content, by its SHA-256.
     places: BTreeMap<String, (u64, u64)>,
 }
@@ -175,6 +184,11 @@ impl<W: Write> BundleWriter<W> {
     pub fn add_public(&mut self, upstreams: Vec<BundledUpstream>) -> io::Result<()> {
         self.add(INDEX, &seal(&Index { upstreams }))
     }
+
+    /// Describes the advisories for audits, after [`BundleWriter::add_public`]. The manifest must have announced them.
+    pub fn add_advisories(&mut self, ecosystems: Vec<BundledRecord>) -> io::Result<()> {
+        self.add(ADVISORY_INDEX, &seal(&AdvisoryIndex { ecosystems }))
+    }
 }
 
 impl<R: Read> BundleReader<'_, R> {
@@ -205,7 +219,15 @@ impl<R: Read> BundleReader<'_, R> {
             part.places.insert(content.sha256, place);
         };
         part.upstreams = decode(&index)?.upstreams;
-        for content in part.upstreams.iter().flat_map(BundledUpstream::contents) {
+        if self.manifest.release.contains(WITH_ADVISORIES) {
+            let next = self.files.next();
+            let file = next.ok_or_else(|| broken(format!("{ADVISORY_INDEX} is missing")))?;
+            part.advisories =
+                decode_advisories(&content_of(file.map_err(unreadable)?, ADVISORY_INDEX)?)?;
+        }
+
+        let of_upstreams = part.upstreams.iter().flat_map(BundledUpstream::contents);
+        for content in of_upstreams.chain(part.advisories.iter().map(|it| &it.content)) {
             part.position(content)?;
         }
         Ok(part)
@@ -233,6 +255,16 @@ fn decode(text: &[u8]) -> Result<Index, BrokenBundle> {
     match invalid {
         Some(name) => Err(broken(format!("{INDEX} has the invalid name `{name}`"))),
         None => Ok(index),
+    }
+}
+
+fn decode_advisories(text: &[u8]) -> Result<Vec<BundledRecord>, BrokenBundle> {
+    let is_word = |it: &BundledRecord| it.name.chars().all(char::is_alphanumeric);
+    match serde_json::from_slice::<AdvisoryIndex>(text) {
+        Ok(index) if seal(&index) == text && index.ecosystems.iter().all(is_word) => {
+            Ok(index.ecosystems)
+        }
+        _ => Err(broken(format!("{ADVISORY_INDEX} is corrupt"))),
     }
 }
 
@@ -331,6 +363,27 @@ mod tests {
                 assert!(bundle[place] == 0 && part == intact, "changed at {place}");
             }
         }
+    }
+
+    #[test]
+    fn announced_advisories_must_follow_the_public_packages() {
+        let mut manifest = BundleManifest::new("0.5.0", "h1".to_owned(), 10, 20);
+        manifest.announce_advisories();
+        assert_eq!(manifest.release, "0.5.0+advisories+public");
+        let records = upstream().records;
+        let write = |is_complete: bool| {
+            let mut writer = BundleWriter::new(Vec::new(), &manifest, &[]).unwrap();
+            let mut content = writer.begin_content(&records[0].content).unwrap();
+            content.write(CONTENTS[0]).unwrap();
+            content.finish().unwrap();
+            writer.add_public(Vec::new()).unwrap();
+            if is_complete {
+                writer.add_advisories(records.clone()).unwrap();
+            }
+            writer.finish().unwrap()
+        };
+        assert_eq!(read(&write(true)).unwrap().advisories, records);
+        assert!(read(&write(false)).is_err());
     }
 
     #[test]

@@ -5,10 +5,10 @@ use std::io::Write;
 
 use anyhow::{Context, ensure};
 use cratekeeper_api::{BundleContents, BundleFile, BundlePackage, ExportablePackage, UpstreamList};
-use cratekeeper_domain::{Event, PublicEvent, RecordedEvent, StreamId};
+use cratekeeper_domain::{Ecosystem, Event, PublicEvent, RecordedEvent, StreamId};
 use cratekeeper_wire::bundle::{
-    AcceptedFile, BundleWriter, BundledFile, BundledPackage, BundledPublicFile, BundledRecord,
-    BundledUpstream,
+    AcceptedFile, BundleManifest, BundleWriter, BundledFile, BundledPackage, BundledPublicFile,
+    BundledRecord, BundledUpstream,
 };
 use futures::{StreamExt, TryStreamExt, stream};
 use reqwest::StatusCode;
@@ -16,7 +16,7 @@ use reqwest::StatusCode;
 use super::REQUESTS_MAX;
 use crate::client::{Api, in_time, parse, status, whole_body};
 use crate::print::note;
-use crate::upstreams::bundle_path;
+use crate::upstreams::{advisories_path, bundle_path};
 
 /// Documents and records have no sequence, so times decide whether they are new. This allows for the clocks of different nodes.
 const OVERLAP_MS: u64 = 5 * 60 * 1000;
@@ -37,8 +37,12 @@ struct Changed {
     accepted: BTreeMap<String, AcceptedFile>,
 }
 
-/// The upstreams that are in use, and the names of their records. Documents and records are added while they are written.
-pub(super) struct Plan(Vec<(BundledUpstream, Vec<String>)>);
+pub(super) struct Plan {
+    /// Those that are in use, and the names of their records. Documents and records are added while they are written.
+    upstreams: Vec<(BundledUpstream, Vec<String>)>,
+    /// The record of each ecosystem. Every bundle has all, because even an unchanged list needs its new time.
+    advisories: Vec<(Ecosystem, Vec<u8>)>,
+}
 
 /// The contents that the bundle already has. Images share many layers.
 struct Contents<'a, W: Write> {
@@ -163,16 +167,23 @@ impl Plan {
             };
             planned.push((upstream, contents.records));
         }
-        Ok(Plan(planned))
+        Ok(Plan {
+            upstreams: planned,
+            advisories: advisories(api).await?,
+        })
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+    pub(super) fn announce(&self, manifest: &mut BundleManifest) {
+        if !self.advisories.is_empty() {
+            manifest.announce_advisories();
+        } else if !self.upstreams.is_empty() {
+            manifest.announce_public();
+        }
     }
 
     /// Returns the numbers of packages and of files.
     pub(super) fn counts(&self) -> (usize, usize) {
-        let packages = || self.0.iter().flat_map(|(it, _)| &it.packages);
+        let packages = || self.upstreams.iter().flat_map(|(it, _)| &it.packages);
         (
             packages().count(),
             packages().map(|it| it.files.len()).sum(),
@@ -184,13 +195,13 @@ impl Plan {
         bundle: &mut BundleWriter<W>,
         api: &Api,
     ) -> anyhow::Result<()> {
-        if self.is_empty() {
+        if self.upstreams.is_empty() && self.advisories.is_empty() {
             return Ok(());
         }
         let written = BTreeSet::new();
         let mut contents = Contents { bundle, written };
         let mut upstreams = Vec::new();
-        for (mut upstream, records) in self.0 {
+        for (mut upstream, records) in self.upstreams {
             let names = Vec::from_iter(upstream.packages.iter().map(|it| it.name.clone()));
             let path = bundle_path(&upstream.name, "document");
             let documents = contents.add_named(api, &path, &names).await?;
@@ -206,8 +217,34 @@ impl Plan {
             contents.add_files(api, &upstream).await?;
             upstreams.push(upstream);
         }
-        Ok(contents.bundle.add_public(upstreams)?)
+
+        let mut ecosystems = Vec::new();
+        for (ecosystem, bytes) in self.advisories {
+            let (name, content) = (ecosystem.as_str().to_owned(), BundledFile::of(&bytes));
+            contents.add(&content, &bytes)?;
+            ecosystems.push(BundledRecord { name, content });
+        }
+        contents.bundle.add_public(upstreams)?;
+        if !ecosystems.is_empty() {
+            contents.bundle.add_advisories(ecosystems)?;
+        }
+        Ok(())
     }
+}
+
+/// Returns the advisories for audits that the registry has. Older releases have none.
+async fn advisories(api: &Api) -> anyhow::Result<Vec<(Ecosystem, Vec<u8>)>> {
+    let mut found = Vec::new();
+    for ecosystem in Ecosystem::all() {
+        match download(api, &advisories_path(ecosystem.as_str()), &[]).await {
+            Ok(bytes) => found.push((ecosystem, bytes)),
+            Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => {}
+            Err(error) => {
+                return Err(error.context(format!("cannot export the advisories of {ecosystem}")));
+            }
+        }
+    }
+    Ok(found)
 }
 
 /// Returns the names and formats of the upstreams whose public packages are exported.

@@ -6,7 +6,8 @@ use std::io::SeekFrom;
 use anyhow::{Context, ensure};
 use cratekeeper_api::{BundleOffer, BundlePosition, BundleWishes, OfferedFile, UpstreamList};
 use cratekeeper_wire::bundle::{
-    BundleManifest, BundledFile, BundledPackage, BundledPublicFile, BundledUpstream, PublicPart,
+    BundleManifest, BundledFile, BundledPackage, BundledPublicFile, BundledRecord, BundledUpstream,
+    PublicPart,
 };
 use futures::{StreamExt, TryStreamExt, stream};
 use reqwest::{Body, Method, StatusCode};
@@ -17,7 +18,7 @@ use tokio_util::io::ReaderStream;
 use super::ImportArguments;
 use crate::client::{Api, parse, status};
 use crate::print::note;
-use crate::upstreams::{MirroredVersion, bundle_path};
+use crate::upstreams::{MirroredVersion, advisories_path, bundle_path};
 
 /// Maximum number of packages or records that are sent at the same time.
 const REQUESTS_MAX: usize = 8;
@@ -113,6 +114,7 @@ impl<'a> PublicImport<'a> {
             left_out: self.left_out.clone(),
             ..ImportCounts::default()
         };
+        self.advisories().await?;
         for (upstream, imported_until) in &self.upstreams {
             // The advisories must be there before the packages that they refuse.
             self.records(upstream).await?;
@@ -143,6 +145,18 @@ impl<'a> PublicImport<'a> {
         query.extend(until.map(|until| ("until", until.to_string())));
         let path = ["api", "v1", "upstreams", &upstream.name, "bundle"];
         parse(&self.api.send_at(Method::POST, &path, &query).await?)
+    }
+
+    async fn advisories(&self) -> anyhow::Result<()> {
+        for BundledRecord { name, content } in &self.part.advisories {
+            match self.send(&advisories_path(name), &[], content).await {
+                Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => note(format!(
+                    "left out the advisories of `{name}` for audits: upgrade this registry, and import again"
+                )),
+                sent => sent.with_context(|| format!("cannot store the advisories of `{name}`"))?,
+            }
+        }
+        Ok(())
     }
 
     async fn records(&self, upstream: &BundledUpstream) -> anyhow::Result<()> {

@@ -8,7 +8,9 @@ use axum::response::Response;
 use bytes::Bytes;
 use cratekeeper_api::Acknowledgment;
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_domain::{Checksum, PublicAdvisories, PublicId, Rejection, RejectionKind, shown};
+use cratekeeper_domain::{
+    Checksum, Ecosystem, PublicAdvisories, PublicId, Rejection, RejectionKind, shown,
+};
 use cratekeeper_mirror::FailureKind;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_services::app::App;
@@ -156,7 +158,7 @@ pub(crate) async fn put(
     let (app, mirror, name) = (&request.app, &request.mirror, request.required("name")?);
     let bytes = request.verify(body, BUNDLE_RECORD_BYTES_MAX).await?;
     if name == ADVISORIES {
-        import_advisories(app, mirror, bytes).await?;
+        import_advisories(app, mirror.upstream.format().into(), bytes, None).await?;
     } else {
         let wanted = Excerpt::parse(&name).and(mirror.prober.go_checksums());
         let checksums = wanted.ok_or_else(|| unknown(&name))?;
@@ -171,14 +173,15 @@ pub(crate) async fn put(
     Ok(Json(Acknowledgment::DONE))
 }
 
-async fn import_advisories(
+pub(super) async fn import_advisories(
     app: &App,
-    mirror: &PublicMirror,
+    ecosystem: Ecosystem,
     bytes: Vec<u8>,
+    current_ms: Option<u64>,
 ) -> Result<(), ApiError> {
     let decoded = spawn_blocking(move || PublicAdvisories::decode(bytes)).await;
     let list = decoded.map_err(|error| ApiError::broken("cannot read the advisories", error))??;
-    let imported = app.mirrors.osv.import(mirror.upstream.format(), list).await;
+    let imported = app.mirrors.osv.import(ecosystem, list, current_ms).await;
     imported.map_err(|error| ApiError::disturbed("cannot record the advisories; try again", error))
 }
 
