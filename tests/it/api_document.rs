@@ -1,6 +1,7 @@
 //! The OpenAPI document describes what a node does: every route, every method, and the shape of every response.
 
 mod access;
+mod audits;
 mod packages;
 mod public_bundles;
 
@@ -36,6 +37,7 @@ async fn every_operation_matches_the_openapi_document() {
     pages_and_accounts(&mut calls).await;
     crates(&mut calls).await;
     packages::packages(&mut calls).await;
+    audits::audits(&mut calls).await;
     access::people(&mut calls).await;
     access::namespaces(&mut calls).await;
     access::jobs(&mut calls, &gitlab, &cluster.public_url).await;

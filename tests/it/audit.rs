@@ -1,5 +1,7 @@
 //! Lists of contents, and the vulnerabilities that they reveal. The tests run their own OSV database.
 
+mod findings;
+pub(crate) mod gaps;
 mod real_tools;
 mod uploads;
 

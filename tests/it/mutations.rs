@@ -1,6 +1,7 @@
 //! Mutations are deliberate errors in the nodes, each a plausible mistake of a maintainer. The scenarios here must detect them. They test
 //! what Cratekeeper promises, not the changed line. Every scenario first runs without a mutation, and must pass.
 
+mod audits;
 mod decisions;
 mod documentation;
 mod images;
@@ -96,6 +97,7 @@ fn detectors() -> Vec<&'static Detector> {
         joint_publishes::DETECTORS,
         past_index::DETECTORS,
         recalls::DETECTORS,
+        audits::DETECTORS,
         replays::DETECTORS,
         lock_files::DETECTORS,
         documentation::DETECTORS,

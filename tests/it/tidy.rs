@@ -244,7 +244,7 @@ const SERVICES_LAYERS: Layers = Layers {
         "quotas",
         "app backup",
         "usage",
-        "cached_packages problems webhooks",
+        "audit cached_packages problems webhooks",
         "retention",
         "listings recall",
         "issuers new_versions old_tokens other_urls refusals sign_in",
@@ -252,6 +252,7 @@ const SERVICES_LAYERS: Layers = Layers {
     ],
     // `App` contains their state, and their work needs `App`.
     upward: &[
+        ("audit", "app"),
         ("cached_packages", "app"),
         ("problems", "app"),
         ("recall", "app"),

@@ -6,6 +6,7 @@
 //! OpenAPI document.
 
 mod accounts;
+mod audit;
 mod backup;
 mod bundles;
 mod cluster;
@@ -48,6 +49,9 @@ mod webhooks;
 mod withdrawal;
 
 pub use accounts::{Account, AccountList, NewAccount, NewIdentity, NewRole, Role};
+pub use audit::{
+    AuditGap, AuditReport, AuditedPackage, Dismissal, DismissalList, Finding, NewDismissal, Upgrade,
+};
 pub use backup::{
     CheckedTarballs, MetadataFile, MetadataPage, MissingTarball, PackagesAt, Position, PositionAt,
 };

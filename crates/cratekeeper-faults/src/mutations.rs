@@ -568,6 +568,10 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "The leader uses its own clock, and the retention run believes it even after a jump.",
     },
     FaultDescription {
+        name: "audit-skips-unlisted-platforms",
+        sentence: "The audit of an index ignores platforms that have no list of contents.",
+    },
+    FaultDescription {
         name: "webhook-position-before-answer",
         sentence: "The position of a webhook is stored before the receiver has answered.",
     },

@@ -3,10 +3,12 @@
 
 pub mod accounts;
 pub mod actors;
+pub mod audit;
 pub mod backup;
 pub(crate) mod bundle;
 pub mod cluster;
 pub(crate) mod crate_history;
+pub mod dismissals;
 pub mod event_json;
 pub mod events;
 pub(crate) mod import;

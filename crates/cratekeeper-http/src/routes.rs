@@ -9,13 +9,13 @@ use http_body_util::Full;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::api::package;
 use crate::api::{
     accounts, backup, bundle, cluster, crate_history, events, import, mirror_usage,
     mirrored_tarball, namespaces, policy, policy_denials, policy_replay, problems, proofs,
     reading_limits, recall, refusals, retention, sbom, setup, teams, tokens, trusts, upstreams,
     usage, version_users, webhooks, withdrawal,
 };
+use crate::api::{audit, dismissals, package};
 use crate::cargo::{
     crates, dependencies, download, downloads, index, owners, past_index, publish, search,
     settings, trusted_publishing, yank,
@@ -61,6 +61,7 @@ pub fn quick_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(webhooks::list))
         .routes(routes!(usage::get))
         .routes(routes!(problems::list))
+        .routes(routes!(audit::show))
 }
 
 /// Routes of the index, which get by far the most requests. They have as little middleware as possible, and their waits have their
@@ -123,6 +124,12 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(retention::show, retention::apply))
         .routes(routes!(retention::dry_run))
         .routes(routes!(withdrawal::withdraw))
+        .routes(routes!(audit::file))
+        .routes(routes!(
+            dismissals::list,
+            dismissals::create,
+            dismissals::end
+        ))
         .routes(routes!(accounts::list, accounts::create))
         .routes(routes!(accounts::show, accounts::disable))
         .routes(routes!(accounts::enable))

@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 pub mod app;
+pub mod audit;
 pub mod backup;
 pub mod cached_packages;
 pub mod docs_url;

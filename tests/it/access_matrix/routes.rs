@@ -118,6 +118,7 @@ const EXCHANGE: &str = "/api/v1/trusted_publishing/tokens";
 const MEMBER: &str = "/api/v1/teams/{team}/members/{login}";
 const NO_MEMBER: &str = "/api/v1/teams/none/members/alice";
 const NAMESPACE: &str = "/api/v1/namespaces/{pattern}";
+const DISMISSALS: &str = "/api/v1/audit/dismissals";
 const NEW: &str = "/api/v1/crates/new";
 const PACKAGE: &str = "/api/v1/package";
 const PACKAGE_OWNERS: &str = "/api/v1/package/owners";
@@ -265,6 +266,11 @@ pub(super) const ROWS: [Row; 145] = [
     row("POST", "/api/v1/namespaces", "/api/v1/namespaces", Admin, Json(r#"{"dry_run":1}"#), &[400]),
     row("PUT", NAMESPACE, "/api/v1/namespaces/none", Admin, Json(r#"{"owner":""}"#), &[400]),
     row("DELETE", NAMESPACE, "/api/v1/namespaces/none", Admin, No, &[200]),
+    row("GET", "/api/v1/package/audit", "/api/v1/package/audit?id=alices&version=1.0.0", Reading, No, &[200]),
+    row("POST", "/api/v1/audit", "/api/v1/audit?id=alices", TokenAndReading, Json(r#"{"bomFormat":"CycloneDX","specVersion":"1.6","components":[]}"#), &[200]),
+    row("GET", DISMISSALS, DISMISSALS, TokenAndReading, No, &[200]),
+    row("POST", DISMISSALS, DISMISSALS, Owning("yank"), Json(r#"{"advisory":"CVE-2020-1","packages":"alices","reason":"r","until":"2020-01-01T00:00:00Z"}"#), &[400]),
+    row("DELETE", DISMISSALS, "/api/v1/audit/dismissals?advisory=CVE-2020-1&packages=alices", Having("yank"), No, &[404]),
     row("GET", "/api/v1/problems", "/api/v1/problems", Admin, No, &[200]),
     row("GET", "/api/v1/events", "/api/v1/events?after=0", Admin, No, &[200]),
     row("GET", "/api/v1/backup", "/api/v1/backup", Admin, No, &[200]),

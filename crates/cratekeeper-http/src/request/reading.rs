@@ -4,9 +4,9 @@ use http::{Method, Uri};
 
 /// Audits of npm packages are sent with POST.
 const AUDITS: &str = "/npm/-/npm/v1/security/";
-/// So are questions about many versions.
-const RECALLS: &str = "/api/v1/recall/question";
+/// So are questions about many versions, and audits of files.
+const QUESTIONS: [&str; 2] = ["/api/v1/recall/question", "/api/v1/audit"];
 
 pub(crate) fn only_reads(method: &Method, uri: &Uri) -> bool {
-    method.is_safe() || uri.path().starts_with(AUDITS) || uri.path() == RECALLS
+    method.is_safe() || uri.path().starts_with(AUDITS) || QUESTIONS.contains(&uri.path())
 }

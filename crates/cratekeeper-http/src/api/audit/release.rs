@@ -1,0 +1,81 @@
+//! Collects the lists of a release from the store. It never uses the index in memory, which can be incomplete.
+
+use std::collections::BTreeMap;
+
+use cratekeeper_domain::{PackageId, SbomOrigin};
+use cratekeeper_services::app::App;
+use cratekeeper_services::audit::gaps::Gap;
+use cratekeeper_services::audit::report::Contents;
+use cratekeeper_services::sbom_objects::load;
+use cratekeeper_services::sbom_workers::has_worker;
+
+use crate::error::ApiError;
+use crate::limits::AUDITED_PACKAGES_MAX;
+use crate::request::lookup::releases::ResolvedRelease;
+
+const NO_PUBLISHER_LIST: &str = "The publisher has uploaded no lock file. The worker misses bundled JavaScript, and crates in programs that were built without `cargo auditable`.";
+const NO_WORKER_LIST: &str =
+    "No worker has listed the image. Only the publisher's list was checked.";
+
+/// Joins the lists of a version, or those of all platforms of an image.
+pub(super) async fn contents(
+    app: &App,
+    id: &PackageId,
+    parts: &[ResolvedRelease],
+) -> Result<Contents, ApiError> {
+    let (mut contents, mut worker_runs) = (Contents::default(), None);
+    // Platforms often share a list. This has the gaps of each, and whether it names a distribution.
+    let mut read = BTreeMap::<_, (Vec<Gap>, bool)>::new();
+    for part in parts {
+        let sboms = app.cluster.sboms(id, &part.release)?;
+        if let (None, None, Some(image)) = (worker_runs, &sboms.worker, id.image()) {
+            worker_runs = Some(has_worker(app, &image).await);
+        }
+
+        let (mut gaps, mut names_system) = (Vec::new(), false);
+        for origin in SbomOrigin::ALL {
+            let Some(object) = sboms.of(origin).map(|stored| stored.list) else {
+                continue;
+            };
+            let outcome = match read.get(&(object.checksum, origin)) {
+                Some(known) => known.clone(),
+                None if contents.list.packages() > AUDITED_PACKAGES_MAX => {
+                    (vec![Gap::TooManyPackages], false)
+                }
+                None => match load(&app.store, object).await {
+                    Ok(list) => {
+                        let has_system = !list.systems().is_empty();
+                        let in_list = Gap::in_list(&list, Some(origin));
+                        contents.list.merge(list);
+                        (in_list, has_system)
+                    }
+                    Err(error) => {
+                        tracing::warn!(%id, ?error, "cannot read a list of contents");
+                        (vec![Gap::Unreadable(origin)], false)
+                    }
+                },
+            };
+            gaps.extend_from_slice(&outcome.0);
+            names_system |= outcome.1;
+            read.insert((object.checksum, origin), outcome);
+        }
+
+        let is_awaited = worker_runs == Some(true);
+        let lack = if part.is_present {
+            Gap::of_release(&sboms, part.is_container, is_awaited, names_system)
+        } else {
+            Some(Gap::NoManifest)
+        };
+        contents
+            .notes
+            .extend(match (&sboms.worker, &sboms.publisher) {
+                (Some(_), None) => Some(NO_PUBLISHER_LIST),
+                (None, Some(_)) if part.is_container && lack.is_none() => Some(NO_WORKER_LIST),
+                _ => None,
+            });
+        for gap in lack.iter().chain(&gaps) {
+            contents.gaps.push(gap.to_api(part.platform.as_deref()));
+        }
+    }
+    Ok(contents)
+}

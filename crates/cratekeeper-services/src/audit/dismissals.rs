@@ -1,0 +1,60 @@
+//! Which dismissals count for a package. The rights of their authors are checked now, because owners and roles change.
+
+use cratekeeper_api as api;
+use cratekeeper_base::timestamp::rfc3339;
+use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::{Dismissal, PackageId, RecordedDismissal, Role};
+
+use super::findings::Finding;
+
+/// The dismissals that count for one package. The default has none.
+#[derive(Debug, Clone, Default)]
+pub struct Dismissals(Vec<RecordedDismissal>);
+
+impl Dismissals {
+    /// Reads nothing from the disk unless a pattern matches.
+    pub fn of(cluster: &Cluster, id: &PackageId) -> Result<Dismissals, ReadError> {
+        let (audit, access, mut counting) = (cluster.audit(), cluster.access(), Vec::new());
+        let in_force = audit.in_force(cluster.time_ms());
+        for recorded in in_force.filter(|it| it.dismissal.packages.matches(id)) {
+            let Some(author) = cluster.account(&recorded.author)?.filter(|it| !it.disabled) else {
+                continue;
+            };
+            let as_administrator = recorded.as_administrator && author.role == Role::Admin;
+            if as_administrator || access.includes(&cluster.owners(id)?, &author) {
+                counting.push(RecordedDismissal {
+                    as_administrator,
+                    ..recorded.clone()
+                });
+            }
+        }
+        Ok(Dismissals(counting))
+    }
+
+    /// Returns a dismissal that names one of the IDs of a finding.
+    pub fn covering(&self, finding: &Finding) -> Option<&RecordedDismissal> {
+        let ids = || std::iter::once(&finding.advisory.id).chain(&finding.advisory.aliases);
+        self.0.iter().find(|recorded| {
+            (recorded.as_administrator || !finding.is_malware())
+                && ids().any(|id| id.eq_ignore_ascii_case(&recorded.dismissal.advisory))
+        })
+    }
+
+    /// Returns a dismissal of what was not checked.
+    pub fn covering_gaps(&self) -> Option<&RecordedDismissal> {
+        let mut all = self.0.iter();
+        all.find(|it| Dismissal::UNCHECKED.eq_ignore_ascii_case(&it.dismissal.advisory))
+    }
+}
+
+pub fn dismissal_to_api(recorded: &RecordedDismissal) -> api::Dismissal {
+    let dismissal = &recorded.dismissal;
+    api::Dismissal {
+        advisory: dismissal.advisory.clone(),
+        packages: dismissal.packages.to_string(),
+        reason: dismissal.reason.clone(),
+        author: recorded.author.to_string(),
+        created_at: rfc3339(recorded.dismissed_at_ms),
+        until: rfc3339(dismissal.until_ms),
+    }
+}

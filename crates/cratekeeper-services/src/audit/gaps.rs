@@ -1,0 +1,139 @@
+//! What was not checked. Every answer about findings gets its gaps from here, so that none of them looks clean by mistake.
+
+use std::fmt;
+
+use cratekeeper_api::AuditGap;
+use cratekeeper_domain::{Distribution, Ecosystem, ReleaseSboms, SbomOrigin};
+use cratekeeper_formats::sbom::{OperatingSystem, Sbom};
+use cratekeeper_mirror::{Coverage, Osv};
+
+use super::findings::comparable_in;
+
+/// Something that was not checked. It displays as sentences. The origin of a list is `None` for a file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Gap {
+    NoList,
+    /// An index names a platform that no one has pushed.
+    NoManifest,
+    NoWorker,
+    AwaitsWorker,
+    WorkerFailed(String),
+    Unreadable(SbomOrigin),
+    TooManyPackages,
+    Empty(Option<SbomOrigin>),
+    NothingComparable(Option<SbomOrigin>),
+    UnknownDistribution(OperatingSystem),
+    /// A list names a distribution, but none of its packages.
+    NoSystemPackages(Distribution),
+    /// The coverage is not current.
+    Advisories(Ecosystem, Option<Distribution>, Coverage),
+}
+
+impl Gap {
+    /// Returns which list a release lacks. `is_container` means that a worker can list it, and `has_worker` that one runs and can read it.
+    /// `names_system` means that the publisher's list names a distribution.
+    pub fn of_release(
+        sboms: &ReleaseSboms,
+        is_container: bool,
+        has_worker: bool,
+        names_system: bool,
+    ) -> Option<Gap> {
+        if !is_container {
+            return sboms.lists().next().is_none().then_some(Gap::NoList);
+        }
+        match (&sboms.worker, &sboms.failure) {
+            (Some(_), _) => None,
+            (None, Some(failure)) => Some(Gap::WorkerFailed(failure.reason.clone())),
+            (None, None) if has_worker => Some(Gap::AwaitsWorker),
+            // A scanner in CI can do the worker's job, but a lock file says nothing about the base image.
+            (None, None) => (!names_system).then_some(Gap::NoWorker),
+        }
+    }
+
+    /// Returns the gaps that follow from the contents of one list. They never change.
+    pub fn in_list(list: &Sbom, origin: Option<SbomOrigin>) -> Vec<Gap> {
+        let mut gaps = Vec::new();
+        if list.packages() == 0 {
+            gaps.push(Gap::Empty(origin));
+        } else if !list.components().any(|it| comparable_in(it).is_some()) {
+            gaps.push(Gap::NothingComparable(origin));
+        }
+
+        for system in list.systems() {
+            let mut packages = (list.components()).filter(|it| it.system.as_ref() == Some(system));
+            match system.distribution() {
+                None => gaps.push(Gap::UnknownDistribution(system.clone())),
+                Some(_) if packages.any(|it| comparable_in(it).is_some()) => {}
+                Some(distribution) => gaps.push(Gap::NoSystemPackages(distribution)),
+            }
+        }
+        gaps
+    }
+
+    /// Returns what is wrong with the advisories for the components of an ecosystem, or of one release of a distribution.
+    pub fn of_advisories(
+        osv: &Osv,
+        ecosystem: Ecosystem,
+        distribution: Option<Distribution>,
+        now_ms: u64,
+    ) -> Option<Gap> {
+        let coverage = osv.coverage(ecosystem, distribution, now_ms);
+        let is_current = coverage == Coverage::Current;
+        (!is_current).then_some(Gap::Advisories(ecosystem, distribution, coverage))
+    }
+
+    /// Returns whether the gap closes without anyone's help.
+    pub fn is_pending(&self) -> bool {
+        matches!(
+            self,
+            Gap::AwaitsWorker | Gap::Advisories(_, _, Coverage::FirstReading)
+        )
+    }
+
+    /// `platform` is the one of an index that has the gap.
+    pub fn to_api(&self, platform: Option<&str>) -> AuditGap {
+        let (kind, text) = self.describe();
+        AuditGap {
+            kind: kind.to_owned(),
+            text: platform.map(|it| format!("{it}: {text}")).unwrap_or(text),
+            pending: self.is_pending(),
+        }
+    }
+
+    fn describe(&self) -> (&'static str, String) {
+        let list = |origin: Option<SbomOrigin>| match origin {
+            Some(origin) => format!("The {}'s list of contents", origin.as_str()),
+            None => "The list of contents".to_owned(),
+        };
+        match self {
+            Gap::NoList => ("no_list", "There is no list of contents. Upload one with `cratekeeper sbom upload`.".to_owned()),
+            Gap::NoManifest => ("no_list", "The index names this platform, but the registry does not have it.".to_owned()),
+            Gap::NoWorker => ("no_list", "No worker has listed the contents of the image. Run `cratekeeper sbom worker`, or upload an SBOM of the entire image.".to_owned()),
+            Gap::AwaitsWorker => ("no_list", "The worker has not listed the contents of the image yet.".to_owned()),
+            Gap::WorkerFailed(reason) => ("worker_failed", format!("The worker cannot list the contents of the image: {reason}")),
+            Gap::Unreadable(origin) => ("unreadable_list", format!("{} cannot be read from blob storage. The log of the node has the cause.", list(Some(*origin)))),
+            Gap::TooManyPackages => ("unreadable_list", "The lists of all platforms together are too large. Audit this platform by its digest.".to_owned()),
+            Gap::Empty(origin) => ("empty_list", format!("{} is empty.", list(*origin))),
+            Gap::NothingComparable(origin) => ("empty_list", format!("{} has no package that can be compared with advisories.", list(*origin))),
+            Gap::NoSystemPackages(distribution) => ("empty_list", format!("A list of contents names {distribution}, but none of its packages.")),
+            Gap::UnknownDistribution(system) => ("unknown_distribution", format!("The packages of the distribution `{system}` were not checked. The registry has advisories only for numbered releases of Debian, Ubuntu and Alpine.")),
+            Gap::Advisories(ecosystem, distribution, coverage) => {
+                let release = distribution.map_or(ecosystem.to_string(), |it| it.to_string());
+                match coverage {
+                    Coverage::Current | Coverage::FirstReading => ("not_read", format!("The registry is reading the advisories of {ecosystem} for the first time.")),
+                    Coverage::Failed => ("not_read", format!("The registry cannot read the advisories of {ecosystem}. The log of the leader has the cause.")),
+                    Coverage::NoSource => ("no_source", format!("The registry has no advisories of {ecosystem}. Ask its operator to set `policy.osv`, or to import a bundle.")),
+                    Coverage::Outdated { .. } => ("outdated", format!("The advisories of {ecosystem} have not been updated for more than 7 days.")),
+                    Coverage::UnknownRelease => ("no_advisories", format!("The database has no advisories about {release}.")),
+                    Coverage::EndOfLife => ("end_of_life", format!("{release} is past its end of life, so new vulnerabilities get no advisories. Use a newer base image.")),
+                }
+            }
+        }
+    }
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.describe().1)
+    }
+}

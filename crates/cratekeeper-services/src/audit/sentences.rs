@@ -1,0 +1,75 @@
+//! The summary and the notes of an audit. The command line and the pages show them as they are.
+
+use std::collections::BTreeSet;
+
+use cratekeeper_api::{AuditReport, Upgrade};
+
+/// Numbers of the entries that a client can see.
+#[derive(Default)]
+pub(super) struct Counts {
+    pub(super) own: u64,
+    pub(super) unchecked: u64,
+}
+
+pub(super) fn notes(counts: &Counts) -> impl Iterator<Item = String> {
+    let unchecked = counted(counts.unchecked, "entry was", "entries were")
+        + " not checked, for lack of a package URL, a valid version or a supported ecosystem.";
+    let own = counted(counts.own, "package is", "packages are")
+        + " from this registry, so advisories about public packages do not apply.";
+    let notes = [(counts.unchecked, unchecked), (counts.own, own)].into_iter();
+    notes.filter_map(|(count, note)| (count > 0).then_some(note))
+}
+
+pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
+    if report.packages == 0 && !report.gaps.is_empty() {
+        return "not checked".to_owned();
+    }
+    let mut parts = vec![counted(report.packages, "package", "packages")];
+
+    let is_malware = |upgrade: &&Upgrade| upgrade.findings.iter().any(|it| it.malware);
+    let (malware, upgrades): (Vec<_>, Vec<_>) = report.upgrades.iter().partition(is_malware);
+    if !malware.is_empty() {
+        parts.push(counted(malware.len() as u64, "is malware", "are malware"));
+    }
+    if !upgrades.is_empty() {
+        let findings = upgrades.iter().flat_map(|upgrade| &upgrade.findings);
+        let fixed = BTreeSet::from_iter(findings.map(|finding| &finding.advisory)).len();
+        parts.push(format!(
+            "{} {}",
+            counted(upgrades.len() as u64, "upgrade fixes", "upgrades fix"),
+            counted(fixed as u64, "vulnerability", "vulnerabilities"),
+        ));
+    }
+
+    let has_others = report.folded_count > 0 || !report.dismissed.is_empty();
+    let verdict = match counts.unchecked {
+        _ if !report.gaps.is_empty() => Some("not completely checked"),
+        _ if !report.upgrades.is_empty() => None,
+        _ if has_others => Some("nothing to upgrade"),
+        0 => Some("no known vulnerabilities"),
+        _ => Some("no known vulnerabilities in those that were checked"),
+    };
+    parts.extend(verdict.map(str::to_owned));
+    parts.join("; ")
+}
+
+/// Returns a sentence such as "41 more have no fix", without a period.
+pub(super) fn folded(report: &AuditReport, all_lack_a_fix: bool) -> Option<String> {
+    let count = report.folded_count;
+    let subject = match (count, report.upgrades.is_empty()) {
+        (0, _) => return None,
+        (_, true) => counted(count, "vulnerability", "vulnerabilities"),
+        (_, false) => format!("{count} more"),
+    };
+    let reason = match (count, all_lack_a_fix) {
+        (1, true) => "has no fix",
+        (_, true) => "have no fix",
+        (1, false) => "is unimportant or concerns only the kernel",
+        (_, false) => "have no fix, are unimportant or concern only the kernel",
+    };
+    Some(format!("{subject} {reason}"))
+}
+
+fn counted(count: u64, one: &str, several: &str) -> String {
+    format!("{count} {}", if count == 1 { one } else { several })
+}

@@ -1,0 +1,163 @@
+//! Which findings an audit shows, folds or dismisses, and to whom.
+
+use cratekeeper_base::timestamp::{now_ms, rfc3339};
+use cratekeeper_tests::{Client, NpmPackage, OsvReport, Setup, wait_for};
+use serde_json::{Value, json};
+
+use super::{Registry, cyclonedx, settled_audit};
+use crate::packages::all_formats::limit;
+
+const DISMISSALS: &str = "/api/v1/audit/dismissals";
+const LODASH: &str = "pkg:npm/lodash@4.17.15";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn audits_name_the_few_upgrades_that_matter() {
+    let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
+    let registry = Registry::start_with(setup).await;
+    let debian =
+        |id, source, fixed, rating| OsvReport::distribution("Debian:99", id, source, fixed, rating);
+    let events = json!([{"introduced": "0"}, {"fixed": "4.17.19"}, {"introduced": "4.17.20"}, {"fixed": "4.18.0"}]);
+    let twice = json!([{"package": {"ecosystem": "npm", "name": "lodash"}, "ranges": [{"type": "SEMVER", "events": events}]}]);
+    for report in [
+        OsvReport::vulnerability("GHSA-1", "lodash", "4.17.21", "HIGH")
+            .field("aliases", json!(["CVE-2021-1"])),
+        OsvReport::vulnerability("GHSA-2", "lodash", "0.0.1", "LOW").field("affected", twice),
+        OsvReport::malware("MAL-2026-1", "evil", &[]).field("aliases", json!(["GHSA-3"])),
+        OsvReport::malware("MAL-2026-2", "@acme/secret", &[]),
+        debian("CVE-2024-1", "openssl", Some("3.0.15-1"), ""),
+        debian("CVE-2024-2", "openssl", None, "high"),
+        debian("CVE-2024-3", "openssl", Some("3.0.16-1"), "unimportant"),
+        debian("CVE-2024-4", "linux", Some("6.2-1"), "high"),
+    ] {
+        registry.osv.add(report);
+    }
+
+    noise_is_folded(&registry.cluster.admin()).await;
+    own_packages_are_not_public_ones(&registry).await;
+    dismissals_need_ownership(&registry).await;
+}
+
+async fn noise_is_folded(admin: &Client) {
+    let urls = [
+        LODASH,
+        "pkg:npm/evil",
+        "pkg:deb/debian/libssl3@3.0.11-1?distro=debian-99&upstream=openssl",
+        "pkg:deb/debian/openssl@3.0.11-1?distro=debian-99",
+        "pkg:deb/debian/linux-libc-dev@6.1-1?distro=debian-99&upstream=linux",
+    ];
+    let report = audit_file(admin, "", &urls).await;
+    let expected = [
+        "critical evil -",
+        "high openssl 3.0.15-1",
+        "high lodash 4.18.0",
+    ];
+    assert_eq!(upgrades(&report), expected);
+    let summary = "5 packages; 1 is malware; 2 upgrades fix 3 vulnerabilities";
+    assert_eq!(report["summary"], summary);
+    assert_eq!(report["folded_count"], 3);
+    assert_eq!(report["folded"], json!([]));
+
+    let all = audit_file(admin, "all=true", &urls).await;
+    let mut reasons = texts(&all["folded"], "folded");
+    reasons.sort_unstable();
+    assert_eq!(reasons, ["kernel", "no_fix", "unimportant"]);
+}
+
+async fn own_packages_are_not_public_ones(registry: &Registry) {
+    let admin = registry.cluster.admin();
+    let (own, confused) = (
+        "pkg:npm/%40acme/secret@1.0.0",
+        "pkg:npm/%40acme/secret@9.0.0",
+    );
+    let (stranger, list) = (admin.publisher("stranger").await, [own, LODASH]);
+    let before = audit_file(&stranger, "", &list).await;
+
+    registry.publish("@acme/secret", "1.0.0").await;
+    let report = audit_file(&admin, "", &[own, confused]).await;
+    assert_eq!(upgrades(&report), ["critical @acme/secret -"]);
+    assert_eq!(report["upgrades"][0]["package"]["version"], "9.0.0");
+
+    limit(&admin, "npm:@acme/secret").await;
+    assert_eq!(audit_file(&stranger, "", &list).await, before);
+    registry.publish("@acme/app", "1.0.0").await;
+    registry
+        .upload("npm:@acme/app@1.0.0", &cyclonedx(&list))
+        .await;
+    for (client, packages) in [(&admin, 2), (&stranger, 1)] {
+        let stored = settled_audit(client, "npm:@acme/app", "1.0.0").await;
+        assert_eq!(stored["packages"], packages, "{stored}");
+        assert!(!stored.to_string().contains("secret"), "{stored}");
+    }
+}
+
+async fn dismissals_need_ownership(registry: &Registry) {
+    let admin = registry.cluster.admin();
+    let mut people = Vec::new();
+    for login in ["alice", "bob"] {
+        admin.publisher(login).await;
+        let scopes = ["read", "publish-new", "yank"];
+        let token = json!({"name": "npm", "scopes": scopes, "crates": ["npm:*"]});
+        people.push(admin.with_token(&admin.create_token(login, &token).await.1));
+    }
+    let (alice, bob) = (&people[0], &people[1]);
+    let package = NpmPackage::new("@acme/shop", "1.0.0");
+    alice.publish_npm(&package).await.expect_ok("the package");
+    let dismiss = async |client: &Client, advisory: &str, packages: &str| {
+        let until = rfc3339(now_ms() + 86_400_000);
+        let body = json!({"advisory": advisory, "packages": packages, "reason": "not reachable", "until": until});
+        client.post(DISMISSALS, &body).await.status
+    };
+    let dismissed = async || {
+        let report = audit_file(bob, "id=npm:@acme/shop", &[LODASH, "pkg:npm/evil@1.0.0"]).await;
+        texts(&report["dismissed"], "advisory")
+    };
+
+    assert_eq!(dismiss(bob, "GHSA-2", "npm:@acme/shop").await, 403);
+    assert_eq!(dismiss(bob, "GHSA-2", "npm:@acme/*").await, 200);
+    assert_eq!(dismiss(alice, "MAL-2026-1", "npm:@acme/*").await, 403);
+    assert_eq!(dismiss(alice, "GHSA-3", "npm:@acme/*").await, 200);
+    assert_eq!(dismiss(alice, "ghsa-1", "npm:@acme/*").await, 200);
+    assert_eq!(dismissed().await, ["CVE-2021-1"]);
+    assert_eq!(dismiss(&admin, "MAL-2026-1", "npm:@acme/*").await, 200);
+    assert_eq!(dismissed().await, ["MAL-2026-1", "CVE-2021-1"]);
+
+    let owners = "/api/v1/package/owners?id=npm:@acme/shop";
+    let added = admin.put_json(owners, &json!({"users": ["bob"]})).await;
+    added.expect_ok(owners);
+    let end = format!("{DISMISSALS}?advisory=GHSA-1&packages=npm:@acme/*");
+    assert_eq!(bob.delete(&end).await.status, 404);
+    alice.delete(&end).await.expect_ok(&end);
+    assert_eq!(dismissed().await, ["MAL-2026-1", "GHSA-2"]);
+
+    assert_eq!(dismiss(&admin, "unchecked", "npm:@acme/secret").await, 200);
+    for (client, sees) in [(&admin, true), (bob, false)] {
+        let listed = client.get(DISMISSALS).await.expect_ok(DISMISSALS).text();
+        assert_eq!(listed.contains("secret"), sees, "{listed}");
+    }
+}
+
+/// Returns the audit of a list with these package URLs, once no gap is pending.
+pub(super) async fn audit_file(client: &Client, query: &str, urls: &[&str]) -> Value {
+    let (path, list) = (format!("/api/v1/audit?{query}"), cyclonedx(urls));
+    wait_for(&format!("nothing is pending for {urls:?}"), async || {
+        let report = client.post(&path, &list).await.expect_ok(&path).json();
+        let mut gaps = report["gaps"].as_array().expect("a list").iter();
+        gaps.all(|gap| gap["pending"] == false).then_some(report)
+    })
+    .await
+}
+
+/// Returns the severity, the package and the fix of each upgrade.
+fn upgrades(report: &Value) -> Vec<String> {
+    let rows = report["upgrades"].as_array().expect("a list").iter();
+    let lines = rows.map(|row| {
+        let cells = [&row["severity"], &row["package"]["name"], &row["fixed_in"]];
+        cells.map(|cell| cell.as_str().unwrap_or("-")).join(" ")
+    });
+    lines.collect()
+}
+
+fn texts(findings: &Value, field: &str) -> Vec<String> {
+    let all = findings.as_array().expect("a list").iter();
+    Vec::from_iter(all.map(|it| it[field].as_str().expect("a text").to_owned()))
+}
