@@ -4,6 +4,7 @@ mod findings;
 pub(crate) mod gaps;
 mod real_tools;
 mod uploads;
+mod worker;
 
 use std::fs;
 use std::process::Stdio;

@@ -134,7 +134,7 @@ async fn run_page(page: &Page) {
     fake_install(&programs);
     let stage = match page.stage {
         Stage::Nothing => None,
-        Stage::Nodes(nodes) => Some(Running::start(&scratch, &place, nodes).await),
+        Stage::Nodes(nodes) => Some(Running::start(&scratch, &place, nodes, page).await),
     };
     let mut script = page.script();
     if let Some(stage) = &stage {
@@ -218,7 +218,7 @@ struct Running {
 }
 
 impl Running {
-    async fn start(scratch: &Scratch, place: &Path, nodes: usize) -> Running {
+    async fn start(scratch: &Scratch, place: &Path, nodes: usize, page: &Page) -> Running {
         let address = format!("127.0.0.1:{}", free_port());
         let data = place.join("cratekeeper-data");
         let mut arguments = vec![
@@ -231,6 +231,10 @@ impl Running {
             data.display().to_string(),
         ];
         arguments.extend(ISSUERS.map(|issuer| format!("--set={issuer}")));
+        // Other pages need no lists of their images.
+        if !page.path.contains("vulnerabilities") {
+            arguments.push("--no-sbom-worker".to_owned());
+        }
         let log = scratch.log("dev");
         let mut process = Process::start("dev", &cratekeeper(), arguments, &log);
         let ops = wait_for("the stage is ready", async || {

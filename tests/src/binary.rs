@@ -92,7 +92,9 @@ pub(crate) fn tools() -> PathBuf {
 /// The path of a program that `scripts/setup` or a package has installed.
 pub fn installed_tool(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let own = std::iter::once(tools().join("bin"));
+    let own = ["bin", "clients/bin"]
+        .map(|it| tools().join(it))
+        .into_iter();
     let mut programs = own
         .chain(std::env::split_paths(&path))
         .map(|place| place.join(name));

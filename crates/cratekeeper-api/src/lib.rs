@@ -35,6 +35,7 @@ mod recall;
 mod refusals;
 mod restores;
 mod retention;
+mod sbom_worker;
 mod sboms;
 mod setup;
 mod teams;
@@ -104,6 +105,7 @@ pub use retention::{
     PlannedRelease, PlannedRemovals, Retention, RetentionDryRun, RetentionNotice, RetentionPlan,
     RetentionRule, RetentionRules, RetentionRun,
 };
+pub use sbom_worker::{QueuedImage, SbomFailure, SbomQueue};
 pub use sboms::{ReplacedSbom, SbomRelease, SbomUpload};
 pub use setup::{SetupNames, SetupUpstream};
 pub use teams::{Team, TeamGroups, TeamList, TeamQuota};

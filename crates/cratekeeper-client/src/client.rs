@@ -322,6 +322,11 @@ impl Api {
 
     /// Returns the content at a path relative to the registry's URL. Follows a redirect, but does not send the token to its target.
     pub(crate) async fn get_bytes(&self, path: &[&str]) -> anyhow::Result<Vec<u8>> {
+        whole_body(self.get_body(path).await?).await
+    }
+
+    /// Like [`Api::get_bytes`], but returns a response whose body is still being received.
+    pub(crate) async fn get_body(&self, path: &[&str]) -> anyhow::Result<Response> {
         let request = self.request_at(Method::GET, path, &[])?;
         let request = request.timeout(NO_TIMEOUT);
         let mut answer = in_time(self.answer(request)).await??;
@@ -344,7 +349,7 @@ impl Api {
                 .map_err(reqwest::Error::without_url)
                 .with_context(|| format!("cannot reach {}", place.authority()))?;
         }
-        whole_body(self.accepted(answer).await?).await
+        self.accepted(answer).await
     }
 
     /// Returns the file of a crate in the index.

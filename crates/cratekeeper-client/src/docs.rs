@@ -17,7 +17,6 @@ mod worker {
 use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
-use std::time::Duration;
 
 use anyhow::Context;
 use bytes::Bytes;
@@ -31,12 +30,8 @@ use self::cargo::Cargo;
 use self::package::Package;
 use super::Global;
 use super::print::{self, line};
-use crate::client::{Api, TryAgain, Unreachable, parse, status};
-use crate::persistent::retry;
-
-/// How often a call is tried while nodes restart. The build before an upload can have taken minutes.
-const ATTEMPTS_MAX: u32 = 5;
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+use crate::client::{Api, parse};
+use crate::persistent::{is_rejected, patient};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum DocsCommand {
@@ -178,21 +173,4 @@ async fn must_accept(published: &CrateVersion, api: &Api) -> anyhow::Result<()> 
 async fn upload(published: &CrateVersion, archive: Bytes, api: &Api) -> anyhow::Result<()> {
     let path = [&["api", "v1"][..], &published.docs_path()].concat();
     patient(async || api.put_bytes(&path, archive.clone()).await).await
-}
-
-/// Repeats a call while nodes restart, or if this client is too fast for them.
-async fn patient<T>(call: impl AsyncFn() -> anyhow::Result<T>) -> anyhow::Result<T> {
-    retry(ATTEMPTS_MAX, RETRY_DELAY, is_temporary, call).await
-}
-
-fn is_rejected(error: &anyhow::Error, statuses: &[StatusCode]) -> bool {
-    status(error).is_some_and(|status| statuses.contains(&status))
-}
-
-/// Returns whether the same call can succeed later.
-fn is_temporary(error: &anyhow::Error) -> bool {
-    error.is::<Unreachable>()
-        || error.is::<TryAgain>()
-        || error.is::<reqwest::Error>()
-        || status(error).is_some_and(|status| status.is_server_error())
 }

@@ -48,6 +48,8 @@ mod user_settings;
 mod verify;
 mod version_list;
 mod webhook;
+#[cfg(target_os = "linux")]
+mod worker;
 
 pub use cli::command;
 #[cfg(test)]
@@ -59,4 +61,5 @@ pub use ops::{OpsAddress, ask};
 pub use passwords::without_passwords;
 pub use program::{InvalidConfiguration, main};
 pub use release::VERSION;
+pub use sbom::syft_program;
 pub use signals::StopSignals;

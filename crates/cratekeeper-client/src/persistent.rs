@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
+use reqwest::StatusCode;
 use tokio::time::sleep;
 
-use crate::client::{TryAgain, Unreachable};
+use crate::client::{TryAgain, Unreachable, status};
 
 const ATTEMPTS_MAX: u32 = 6;
 const RETRY_DELAY: Duration = Duration::from_secs(3);
+const PATIENT_ATTEMPTS_MAX: u32 = 5;
+const PATIENT_DELAY: Duration = Duration::from_secs(2);
 
 /// Repeats a call while the registry cannot answer, for example because a node restarts. Only for calls that can be repeated.
 pub(super) async fn persistent<T>(call: impl AsyncFn() -> anyhow::Result<T>) -> anyhow::Result<T> {
@@ -29,4 +32,21 @@ pub(super) async fn retry<T>(
         }
     }
     call().await
+}
+
+/// Repeats a call while nodes restart, or if this client is too fast for them. Also repeats it after a fault of a node.
+pub(super) async fn patient<T>(call: impl AsyncFn() -> anyhow::Result<T>) -> anyhow::Result<T> {
+    retry(PATIENT_ATTEMPTS_MAX, PATIENT_DELAY, is_temporary, call).await
+}
+
+pub(super) fn is_rejected(error: &anyhow::Error, statuses: &[StatusCode]) -> bool {
+    status(error).is_some_and(|status| statuses.contains(&status))
+}
+
+/// Returns whether the same call can succeed later.
+pub(super) fn is_temporary(error: &anyhow::Error) -> bool {
+    error.is::<Unreachable>()
+        || error.is::<TryAgain>()
+        || error.is::<reqwest::Error>()
+        || status(error).is_some_and(|status| status.is_server_error())
 }

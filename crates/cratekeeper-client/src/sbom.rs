@@ -1,5 +1,14 @@
 //! `cratekeeper sbom …`.
 
+#[cfg(target_os = "linux")]
+mod worker;
+#[cfg(not(target_os = "linux"))]
+mod worker {
+    pub(super) async fn run(_: super::WorkerArguments, _: &super::Global) -> anyhow::Result<()> {
+        anyhow::bail!("the worker needs Linux, which confines syft")
+    }
+}
+
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
@@ -27,6 +36,20 @@ pub(crate) enum SbomCommand {
     },
     /// Print the list of contents of a release as CycloneDX.
     Get(ReleaseArguments),
+    /// Keep running, and list the contents of each image with syft.
+    ///
+    /// It needs syft on the PATH, and a token with only the scopes `read` and `sbom`. It keeps its files in the folder `cratekeeper-sbom`.
+    Worker(WorkerArguments),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct WorkerArguments {
+    /// Accept that an image that exploits syft can read the token and use the network. Only for systems that cannot confine syft.
+    #[arg(long)]
+    unconfined: bool,
+    /// Stop when standard input ends.
+    #[arg(long, hide = true)]
+    stop_with_input: bool,
 }
 
 #[derive(Debug, Args)]
@@ -48,6 +71,7 @@ impl ReleaseArguments {
 
 pub(crate) async fn run(command: SbomCommand, global: &Global) -> anyhow::Result<()> {
     match command {
+        SbomCommand::Worker(arguments) => worker::run(arguments, global).await,
         SbomCommand::Upload { target, files } => {
             let document = read_files(&files)?.to_cyclonedx(None);
             let answer = global
@@ -62,6 +86,19 @@ pub(crate) async fn run(command: SbomCommand, global: &Global) -> anyhow::Result
             Ok(())
         }
     }
+}
+
+/// Returns the file of syft, if it is on the PATH.
+pub fn syft_program() -> Option<PathBuf> {
+    let path = std::env::var_os("PATH")?;
+    let mut places = std::env::split_paths(&path);
+    places.find_map(|place| {
+        place
+            .join("syft")
+            .canonicalize()
+            .ok()
+            .filter(|it| it.is_file())
+    })
 }
 
 fn report(name: &ReleaseName, upload: SbomUpload) {

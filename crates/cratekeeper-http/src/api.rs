@@ -31,6 +31,7 @@ pub mod refusals;
 mod refused_parts;
 pub(crate) mod retention;
 pub mod sbom;
+pub(crate) mod sbom_worker;
 pub(crate) mod setup;
 pub mod teams;
 pub mod tokens;

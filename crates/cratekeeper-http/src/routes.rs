@@ -15,7 +15,7 @@ use crate::api::{
     reading_limits, recall, refusals, retention, sbom, setup, teams, tokens, trusts, upstreams,
     usage, version_users, webhooks, withdrawal,
 };
-use crate::api::{audit, dismissals, package};
+use crate::api::{audit, dismissals, package, sbom_worker};
 use crate::cargo::{
     crates, dependencies, download, downloads, index, owners, past_index, publish, search,
     settings, trusted_publishing, yank,
@@ -159,6 +159,10 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(backup::package))
         .routes(routes!(backup::metadata_files))
         .routes(routes!(backup::metadata))
+        .routes(routes!(sbom_worker::queue))
+        .routes(routes!(sbom_worker::heartbeat))
+        .routes(routes!(sbom_worker::result))
+        .routes(routes!(sbom_worker::failure))
         .routes(routes!(webhooks::send_test))
         .routes(routes!(webhooks::resend_events))
         .routes(routes!(cluster::invite))

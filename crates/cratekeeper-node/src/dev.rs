@@ -10,13 +10,14 @@ mod mirrors;
 mod node_config;
 mod plan;
 mod ready;
+mod sbom_worker;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use cratekeeper_client::terminal;
+use cratekeeper_client::{syft_program, terminal};
 use cratekeeper_domain::UpstreamName;
 
 use self::children::Children;
@@ -49,6 +50,9 @@ pub(crate) struct DevArguments {
     /// Set a key of every node's configuration; may be repeated.
     #[arg(long, value_name = "SECTION.KEY=VALUE")]
     set: Vec<String>,
+    /// Do not start `cratekeeper sbom worker`. By default, it lists the contents of images if syft is installed.
+    #[arg(long)]
+    no_sbom_worker: bool,
     /// Show more than warnings.
     #[arg(long, short)]
     verbose: bool,
@@ -111,10 +115,15 @@ pub(crate) async fn run(arguments: DevArguments) -> anyhow::Result<()> {
     let greeting = greeting::text(&directory, &entries, first, arguments.public_url.is_some());
     let reads_advisories = greeting::reads_advisories(first);
     let node_url = plan::public_url(entries[0].http, has_certificate);
+    // The worker would not know the authority of a certificate.
+    let can_list = first.http.images.is_some() && !has_certificate && cfg!(target_os = "linux");
     let greet = || {
         terminal::line(greeting);
         if reads_advisories {
             advisories::report(&directory, &node_url)?;
+        }
+        if can_list && !arguments.no_sbom_worker && syft_program().is_some() {
+            sbom_worker::start(&directory, &node_url);
         }
         Ok(())
     };

@@ -42,6 +42,7 @@ use cratekeeper_services::quotas::keep_warning;
 use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::retention::Retention;
 use cratekeeper_services::running_requests::RunningRequests;
+use cratekeeper_services::sbom_queue::SbomQueue;
 use cratekeeper_services::usage::Usage;
 use cratekeeper_services::webhooks::keep_delivering;
 use cratekeeper_store::{DiskCache, Store};
@@ -365,6 +366,7 @@ fn new_app(
         known_choices: KnownChoices::default(),
         faulty_crates: FaultyCrates::default(),
         running_requests: RunningRequests::default(),
+        sbom_queue: SbomQueue::default(),
         cluster: cluster.clone(),
         store,
         sign_in: settings.sign_in.clone(),

@@ -29,6 +29,7 @@ use crate::problems::{FaultyCrates, KnownChoices};
 use crate::refusals::{Refusals, RemovedRequests};
 use crate::retention::Retention;
 use crate::running_requests::RunningRequests;
+use crate::sbom_queue::SbomQueue;
 use crate::sign_in::SignInSettings;
 use crate::usage::Usage;
 use crate::webhooks::Webhook;
@@ -51,6 +52,7 @@ pub struct App {
     pub known_choices: KnownChoices,
     pub faulty_crates: FaultyCrates,
     pub running_requests: RunningRequests,
+    pub sbom_queue: SbomQueue,
     /// `None` means that people sign in only with tokens.
     pub sign_in: Option<SignInSettings>,
     pub issuers: Issuers,

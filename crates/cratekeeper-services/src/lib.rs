@@ -22,6 +22,8 @@ pub mod retention;
 pub mod retired_tags;
 pub mod running_requests;
 pub mod sbom_objects;
+pub mod sbom_queue;
+pub mod sbom_workers;
 pub mod sign_in;
 pub mod usage;
 pub mod webhooks;

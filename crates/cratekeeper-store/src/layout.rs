@@ -23,8 +23,11 @@ pub(crate) const PUBLIC_RECORDS: &str = "public";
 pub(crate) const REFUSAL_RECORDS: &str = "refusals";
 /// The same for what the versions of file packages need.
 pub(crate) const REQUIREMENT_RECORDS: &str = "requirements";
+/// The same for the signs of life of the workers that list images.
+pub(crate) const SBOM_RECORDS: &str = "sbom";
 /// All directories with records.
-pub(crate) const RECORDS: [&str; 9] = [
+pub(crate) const RECORDS: [&str; 10] = [
+    SBOM_RECORDS,
     REQUIREMENT_RECORDS,
     PUBLIC_RECORDS,
     NODE_RECORDS,

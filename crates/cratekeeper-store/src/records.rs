@@ -5,7 +5,7 @@ use cratekeeper_domain::{Ecosystem, Format, UpstreamName};
 
 use crate::layout::{
     DOWNLOAD_RECORDS, DOWNLOADER_RECORDS, MIRROR_RECORDS, NODE_RECORDS, PUBLIC_RECORDS,
-    REFUSAL_RECORDS, REQUIREMENT_RECORDS, SWEEP_RECORDS, WEBHOOK_RECORDS,
+    REFUSAL_RECORDS, REQUIREMENT_RECORDS, SBOM_RECORDS, SWEEP_RECORDS, WEBHOOK_RECORDS,
 };
 use crate::record_store::{Place, RecordStore};
 use crate::store::Store;
@@ -44,6 +44,11 @@ impl Store {
     /// Returns the records with what the versions of file packages need, one for each package. They only save time, and may be lost.
     pub fn requirement_records(&self) -> RecordStore {
         self.records(REQUIREMENT_RECORDS)
+    }
+
+    /// Returns the records about the workers that list the contents of images. They may be lost.
+    pub fn sbom_records(&self) -> RecordStore {
+        self.records(SBOM_RECORDS)
     }
 
     /// Returns the records that say how far the receivers of webhooks are.

@@ -43,6 +43,7 @@ pub(super) async fn packages(calls: &mut Calls) {
 
     versions(calls).await;
     imports(calls).await;
+    sbom_worker(calls, &content).await;
 
     let owners = format!("{PATH}/owners?{id}");
     for (operation, login, status) in [
@@ -115,6 +116,34 @@ async fn versions(calls: &mut Calls) {
         ("remove_package_version", reason()),
     ] {
         calls.call(operation, &image, 400, body).await;
+    }
+}
+
+async fn sbom_worker(calls: &mut Calls, image: &ImageContent) {
+    for (operation, path) in [
+        ("get_sbom_queue", "/api/v1/sbom/queue"),
+        ("send_sbom_heartbeat", "/api/v1/sbom/worker"),
+    ] {
+        calls.call(operation, path, 200, None).await;
+        calls.refused(operation, path).await;
+    }
+    for (operation, end, body) in [
+        (
+            "put_sbom_failure",
+            "failure",
+            json!({"reason": "too large"}),
+        ),
+        ("put_sbom_result", "result", crate::audit::cyclonedx(&[])),
+    ] {
+        for (name, status) in [("platform/api", 200), ("none", 404)] {
+            let path = format!(
+                "/api/v1/sbom/{end}?id=image:{name}&version={}",
+                image.digest()
+            );
+            calls
+                .call(operation, &path, status, Some(body.clone()))
+                .await;
+        }
     }
 }
 

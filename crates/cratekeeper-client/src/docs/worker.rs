@@ -2,14 +2,12 @@
 
 mod attempts;
 mod builder;
-mod confinement;
 mod queue;
-mod unattended;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use cratekeeper_api::{Crate, ListedVersion, SearchResults};
 use cratekeeper_base::timestamp::{now_ms, parse_rfc3339};
 use cratekeeper_domain::limits::DAY_MS;
@@ -18,16 +16,16 @@ use tokio::time::{Instant, sleep};
 
 use self::attempts::Attempts;
 use self::builder::{Builder, NoDependencies};
-use self::confinement::Confinement;
 use self::queue::{APPLIED_WITHIN_MS, Queue};
 use super::cargo::Cargo;
-use super::{
-    CrateVersion, is_rejected, is_temporary, must_accept, patient, registry_url, toolchain, upload,
-};
+use super::{CrateVersion, must_accept, registry_url, toolchain, upload};
 use crate::Global;
-use crate::client::{Api, StoredLogin, parse};
+use crate::client::{Api, parse};
+use crate::persistent::{is_rejected, is_temporary, patient};
 use crate::print::{line, note};
 use crate::signals::StopSignals;
+use crate::worker::confinement::Confinement;
+use crate::worker::{must_have_weak_token, tolerate, unattended};
 
 /// In the current folder.
 const FOLDER: &str = "cratekeeper-docs";
@@ -75,15 +73,17 @@ pub(super) async fn run(is_confined: bool, global: &Global) -> anyhow::Result<()
 }
 
 async fn follow(api: &Api, global: &Global, is_confined: bool) -> anyhow::Result<()> {
-    must_have_weak_token(api).await?;
+    must_have_weak_token(api, "docs").await?;
     let folder = Path::new(FOLDER);
     let attempts = Attempts::open(folder)?;
     let place = Confinement {
         folder: folder.canonicalize()?.join("build"),
         toolchain: toolchain::folder().await?,
+        subject: "build scripts",
+        risk: "authors of all crates use your token and change each other's documentation",
     };
     if is_confined {
-        must_confine(&place, global)?;
+        place.must_protect(global, cargo_home())?;
     }
     unattended::adopt_descendants()?;
     let registry = registry_url(api).await?;
@@ -107,43 +107,17 @@ async fn follow(api: &Api, global: &Global, is_confined: bool) -> anyhow::Result
             Ok(true) => worker.is_waiting = false,
             Ok(false) => sleep(POLL_INTERVAL).await,
             Err(error) => {
-                worker.wait(error)?;
+                tolerate(error, &mut worker.is_waiting)?;
                 sleep(POLL_INTERVAL).await;
             }
         }
     }
 }
 
-/// Without a confinement, build scripts of all crates can read the token. So it must not allow more than the worker needs.
-async fn must_have_weak_token(api: &Api) -> anyhow::Result<()> {
-    if api.token().is_none() {
-        return Ok(());
-    }
-    let me = patient(async || api.me().await).await?;
-    let mut scopes = me.token.into_iter().flat_map(|token| token.scopes);
-    if let Some(scope) = scopes.find(|scope| !["read", "docs"].contains(&scope.as_str())) {
-        bail!(
-            "this token has the scope `{scope}`, which is too much for a program that works with code of all authors. Create one with only the scopes `read` and `docs`"
-        );
-    }
-    Ok(())
-}
-
-/// Checks that builds cannot read the token, and no sources that cargo has downloaded for others.
-fn must_confine(place: &Confinement, global: &Global) -> anyhow::Result<()> {
-    let cargo = std::env::var_os("CARGO_HOME").map(PathBuf::from);
-    let cargo = cargo.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let token_file = global.token_file().map(PathBuf::from);
-    let files = [cargo, token_file, StoredLogin::file().ok()];
-    let private: Vec<PathBuf> = files.into_iter().flatten().collect();
-    let gaps = place.check(&private)?;
-    if !gaps.is_empty() {
-        note(format!(
-            "this kernel confines build scripts only partly. They can {}",
-            gaps.join(", and ")
-        ));
-    }
-    Ok(())
+/// Returns the folder with the sources that cargo has downloaded for others.
+fn cargo_home() -> Option<PathBuf> {
+    let chosen = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    chosen.or_else(|| Some(std::env::home_dir()?.join(".cargo")))
 }
 
 impl Worker<'_> {
@@ -235,18 +209,6 @@ impl Worker<'_> {
             && !summary.removed
             && version.docs.is_none()
             && !self.attempts.has_failed(&named(version))
-    }
-
-    /// Returns the error unless it may pass.
-    fn wait(&mut self, error: anyhow::Error) -> anyhow::Result<()> {
-        if !is_temporary(&error) {
-            return Err(error);
-        }
-        if !self.is_waiting {
-            note(format!("waiting for the registry: {error:#}"));
-        }
-        self.is_waiting = true;
-        Ok(())
     }
 
     /// Documents a version, or reports why that is impossible. Returns when to try again, if that can help. Only fails if the registry or

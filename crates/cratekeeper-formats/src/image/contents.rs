@@ -99,6 +99,21 @@ impl Manifest {
         ContentDigest::parse(&self.config.as_ref()?.digest).ok()
     }
 
+    pub fn layer_digests(&self) -> impl Iterator<Item = &str> {
+        self.layers.iter().flatten().map(|it| it.digest.as_str())
+    }
+
+    /// Returns whether all layers are JSON instead of archives, as in the signatures of cosign and the attestations of Docker.
+    pub fn is_attachment(&self) -> bool {
+        let layers = self.layers.as_deref().unwrap_or_default();
+        let is_json = |it: &Descriptor| {
+            it.media_type
+                .as_ref()
+                .is_some_and(|it| it.ends_with("json"))
+        };
+        !layers.is_empty() && layers.iter().all(is_json)
+    }
+
     /// `configuration` can be empty. That of other artifacts than images and charts can be anything.
     pub fn contents(self, configuration: &[u8]) -> ImageContents {
         contents(

@@ -7,19 +7,26 @@ use std::path::Path;
 use std::thread::available_parallelism;
 
 use anyhow::{Context, ensure};
-use rustix::fs::statvfs;
+use cratekeeper_domain::limits::DOCS_BYTES_MAX;
 use tokio::process::Command;
 
-use super::confinement::{Confinement, THIS_PROGRAM};
-use super::unattended;
 use crate::client::Api;
 use crate::docs::cargo::{Cargo, is_secret};
 use crate::docs::package::Package;
 use crate::docs::{CrateVersion, source};
+use crate::worker::confinement::{Confinement, THIS_PROGRAM};
+use crate::worker::must_have_free_space;
+use crate::worker::unattended::{self, Limits};
 
 /// cargo looks for a workspace in all folders above a package, but not above this one.
 const SOURCES: &str = "target/package";
-const FREE_GIB_MIN: u64 = 1;
+const LIMITS: Limits = Limits {
+    program: "cargo",
+    output: "the documentation",
+    output_bytes_max: DOCS_BYTES_MAX,
+    disk_gib_max: 8,
+    memory_gib_max: None,
+};
 /// More jobs can need more memory than the worker has.
 const JOBS_MAX: usize = 4;
 /// Builds do not get variables whose names contain one of these. URLs can contain passwords, and builds have no network. A wrapper can be a cache,
@@ -56,13 +63,7 @@ impl Builder {
             let new = folder.join(new);
             fs::create_dir_all(&new).with_context(|| format!("cannot create {}", new.display()))?;
         }
-        let disk = statvfs(folder)?;
-        ensure!(
-            disk.f_bavail * disk.f_frsize >= FREE_GIB_MIN << 30,
-            "less than {FREE_GIB_MIN} GiB of disk space is free at {}. Builds need more",
-            folder.display()
-        );
-        Ok(())
+        must_have_free_space(folder)
     }
 
     /// Returns the documentation of a version, as an archive. Call [`Builder::prepare`] before.
@@ -76,20 +77,25 @@ impl Builder {
         let manifest = source::download(published, api, &folder.join(SOURCES)).await?;
         let metadata = cargo.metadata_command(&manifest, &["--no-deps".to_owned()]);
         // Fails if there is no library.
-        Package::find(&unattended::run(metadata, folder, None).await?, &manifest)?;
+        Package::find(
+            &unattended::run(metadata, folder, None, &LIMITS).await?,
+            &manifest,
+        )?;
         let arguments = ["vendor", "--versioned-dirs", "--respect-source-config"];
         let mut vendor = cargo.reader(&arguments, &manifest);
         vendor.arg(folder.join("dependencies"));
         // It prints the configuration with which cargo finds them there.
-        let configuration = unattended::run(vendor, folder, None).await;
+        let configuration = unattended::run(vendor, folder, None, &LIMITS).await;
         let configuration = configuration.context(NoDependencies)?;
         fs::write(folder.join("cargo/config.toml"), configuration)?;
         let confinement = self.is_confined.then_some(&self.place);
-        unattended::run(self.command(&manifest)?, folder, confinement).await
+        unattended::run(self.command(&manifest)?, folder, confinement, &LIMITS).await
     }
 
     fn command(&self, manifest: &Path) -> anyhow::Result<Command> {
-        let Confinement { folder, toolchain } = &self.place;
+        let Confinement {
+            folder, toolchain, ..
+        } = &self.place;
         let mut command = Command::new(THIS_PROGRAM);
         command.args(["docs", "build"]).arg(manifest);
         for (name, _) in std::env::vars_os() {

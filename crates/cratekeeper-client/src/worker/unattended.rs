@@ -7,9 +7,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail, ensure};
-use cratekeeper_domain::limits::DOCS_BYTES_MAX;
 use rustix::process::{
-    Pid, Signal, WaitOptions, getpid, kill_process, set_child_subreaper, waitpid,
+    Pid, Resource, Rlimit, Signal, WaitOptions, getpid, kill_process, prlimit, set_child_subreaper,
+    waitpid,
 };
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
@@ -17,21 +17,32 @@ use tokio::time::{Instant, sleep};
 use super::confinement::Confinement;
 
 const MINUTES_MAX: u64 = 15;
-const DISK_GIB_MAX: u64 = 8;
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The end of what a command prints explains why it has failed.
 const SHOWN_BYTES: i64 = 4_000;
 
+pub(crate) struct Limits {
+    /// How errors name the program.
+    pub(crate) program: &'static str,
+    /// How errors name what it prints.
+    pub(crate) output: &'static str,
+    pub(crate) output_bytes_max: u64,
+    pub(crate) disk_gib_max: u64,
+    /// For each process.
+    pub(crate) memory_gib_max: Option<u64>,
+}
+
 /// Makes this process the parent of all descendants whose own parent exits, so that [`run`] can end them.
-pub(super) fn adopt_descendants() -> anyhow::Result<()> {
+pub(crate) fn adopt_descendants() -> anyhow::Result<()> {
     set_child_subreaper(Some(getpid())).context("cannot become the parent of all builds")
 }
 
 /// Returns the standard output of a command, which works in this folder. This process must have no other children.
-pub(super) async fn run(
+pub(crate) async fn run(
     mut command: Command,
     folder: &Path,
     confinement: Option<&Confinement>,
+    limits: &Limits,
 ) -> anyhow::Result<Vec<u8>> {
     // Not pipes, which a process in the background could keep open.
     let (mut output, mut log) = (new_file(folder, "output")?, new_file(folder, "log")?);
@@ -49,19 +60,25 @@ pub(super) async fn run(
     if let Some(id) = child.id() {
         // If memory is short, the system then ends the build instead of the worker. Some containers do not allow this.
         let _ = fs::write(format!("/proc/{id}/oom_score_adj"), "1000");
+        if let Some((gib, process)) = limits.memory_gib_max.zip(Pid::from_raw(id.cast_signed())) {
+            let (current, maximum) = (Some(gib << 30), Some(gib << 30));
+            let limited = prlimit(Some(process), Resource::Data, Rlimit { current, maximum });
+            limited.context("cannot limit its memory")?;
+        }
     }
     let status = tokio::select! {
         status = child.wait() => status?,
-        excess = excess(folder) => return Err(excess),
+        excess = excess(folder, limits.disk_gib_max) => return Err(excess),
     };
     drop(rest);
     if !status.success() {
-        bail!("cargo has failed:\n{}", end_of(&mut log)?);
+        bail!("{} has failed:\n{}", limits.program, end_of(&mut log)?);
     }
     ensure!(
-        output.metadata()?.len() <= DOCS_BYTES_MAX,
-        "the documentation is larger than {} MiB",
-        DOCS_BYTES_MAX >> 20
+        output.metadata()?.len() <= limits.output_bytes_max,
+        "{} is larger than {} MiB",
+        limits.output,
+        limits.output_bytes_max >> 20
     );
     let mut bytes = Vec::new();
     output.rewind()?;
@@ -78,15 +95,15 @@ fn new_file(folder: &Path, name: &str) -> anyhow::Result<File> {
 }
 
 /// Returns an error when a command exceeds a limit.
-async fn excess(folder: &Path) -> anyhow::Error {
+async fn excess(folder: &Path, disk_gib_max: u64) -> anyhow::Error {
     let start = Instant::now();
     loop {
         sleep(CHECK_INTERVAL).await;
         if start.elapsed() >= Duration::from_secs(MINUTES_MAX * 60) {
             return anyhow!("it takes longer than {MINUTES_MAX} minutes");
         }
-        if size(folder) > DISK_GIB_MAX << 30 {
-            return anyhow!("it needs more than {DISK_GIB_MAX} GiB of disk space");
+        if size(folder) > disk_gib_max << 30 {
+            return anyhow!("it needs more than {disk_gib_max} GiB of disk space");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Confines builds with Landlock, which is a part of Linux. They can read the system and the toolchain, and change only their own folder.
+//! Confines builds and scans with Landlock, which is a part of Linux. They can read the system and the toolchain, and change only their own folder.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -13,8 +13,12 @@ use rustix::thread::{CapabilitySet, CapabilitySets, set_capabilities};
 use tokio::process::{Child, Command};
 use tokio::runtime::Handle;
 
+use crate::Global;
+use crate::client::StoredLogin;
+use crate::print::note;
+
 /// The path of this program, also after an upgrade has replaced its file.
-pub(super) const THIS_PROGRAM: &str = "/proc/self/exe";
+pub(crate) const THIS_PROGRAM: &str = "/proc/self/exe";
 
 /// What builds can read in addition to their folder and the toolchain, if it exists. Other processes protect their own files in `/proc`.
 const SYSTEM: [&str; 12] = [
@@ -46,22 +50,45 @@ const GAPS: [(ABI, &str); 3] = [
     (ABI::V6, "stop the worker (before Linux 6.12)"),
 ];
 
-pub(super) struct Confinement {
+pub(crate) struct Confinement {
     /// The only folder that builds can change.
-    pub(super) folder: PathBuf,
-    pub(super) toolchain: PathBuf,
+    pub(crate) folder: PathBuf,
+    pub(crate) toolchain: PathBuf,
+    /// How messages name what is confined, in the plural.
+    pub(crate) subject: &'static str,
+    /// What `--unconfined` would let happen.
+    pub(crate) risk: &'static str,
 }
 
 impl Confinement {
+    /// Checks that confined processes can read neither the token nor `other`. Prints what this kernel cannot prevent.
+    pub(crate) fn must_protect(
+        &self,
+        global: &Global,
+        other: Option<PathBuf>,
+    ) -> anyhow::Result<()> {
+        let token_file = global.token_file().map(PathBuf::from);
+        let files = [other, token_file, StoredLogin::file().ok()];
+        let gaps = self.check(&Vec::from_iter(files.into_iter().flatten()))?;
+        if !gaps.is_empty() {
+            let (subject, open) = (self.subject, gaps.join(", and "));
+            note(format!(
+                "this kernel confines {subject} only partly. They can {open}"
+            ));
+        }
+        Ok(())
+    }
+
     /// Fails if this system cannot confine builds, or if they could read one of these private files or folders. Returns what they can do
     /// although they should not.
-    pub(super) fn check(&self, private: &[PathBuf]) -> anyhow::Result<Vec<&'static str>> {
+    fn check(&self, private: &[PathBuf]) -> anyhow::Result<Vec<&'static str>> {
         // A thread of its own, because no one can leave a confinement.
         self.inside(|gaps| {
             let readable = private.iter().find(|path| File::open(path).is_ok());
             match readable {
                 Some(path) => bail!(
-                    "build scripts of all authors could read {}. Choose a path outside of the system, such as in /var/lib or /tmp, for your token and `CARGO_HOME`",
+                    "{} could read {}. Choose a path for it outside of the system, such as in /var/lib or /tmp",
+ self.subject,
                     path.display()
                 ),
                 None => Ok(gaps),
@@ -70,7 +97,7 @@ impl Confinement {
     }
 
     /// Starts a confined process. It inherits the confinement of the thread that starts it.
-    pub(super) fn spawn(&self, command: &mut Command) -> anyhow::Result<Child> {
+    pub(crate) fn spawn(&self, command: &mut Command) -> anyhow::Result<Child> {
         let runtime = Handle::current();
         self.inside(|_| {
             let _runtime = runtime.enter();
@@ -127,7 +154,9 @@ impl Confinement {
                 Ok(open.map(|(_, gap)| *gap).collect())
             }
             _ => bail!(
-                "this system cannot confine build scripts. It needs Linux 5.19 with Landlock, and a container runtime that allows it. To let authors of all crates use your token and change each other's documentation, add `--unconfined`"
+                "this system cannot confine {}. It needs Linux 5.19 with Landlock, and a container runtime that allows it. To let {}, add `--unconfined`",
+                self.subject,
+                self.risk
             ),
         }
     }
@@ -143,6 +172,8 @@ mod tests {
         let confinement = Confinement {
             folder: folder.path().to_owned(),
             toolchain: "/usr".into(),
+            subject: "builds",
+            risk: "them read everything",
         };
         let secret = secrets.path().join("token");
         std::fs::write(&secret, "secret").expect("a file");

@@ -1,0 +1,98 @@
+//! Runs syft on a downloaded image. It gets no token and no network, and its time, memory and disk space have limits.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::Context;
+use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
+use tokio::process::Command;
+
+use super::layers::GIB_MAX;
+use crate::Global;
+use crate::worker::confinement::Confinement;
+use crate::worker::must_have_free_space;
+use crate::worker::unattended::{self, Limits};
+
+const LIMITS: Limits = Limits {
+    program: "syft",
+    output: "the list",
+    output_bytes_max: SBOM_BYTES_MAX as u64,
+    // The layers, both packed and unpacked, and archives that they contain.
+    disk_gib_max: 2 * GIB_MAX + 4,
+    memory_gib_max: Some(3),
+};
+const VARIABLES: [(&str, &str); 5] = [
+    ("SYFT_CHECK_FOR_APP_UPDATE", "false"),
+    // Otherwise, the list names each file of each package.
+    ("SYFT_RELATIONSHIPS_PACKAGE_FILE_OWNERSHIP", "false"),
+    ("SYFT_FILE_METADATA_SELECTION", "none"),
+    // Go then collects garbage before it reaches the limit.
+    ("GOMEMLIMIT", "2GiB"),
+    // The end of the log must contain the cause of a crash.
+    ("GOTRACEBACK", "none"),
+];
+
+pub(super) struct Syft {
+    /// Its folder is new for each image, and its toolchain is the program.
+    place: Confinement,
+    is_confined: bool,
+}
+
+impl Syft {
+    /// Fails if syft is not installed, or cannot be confined.
+    pub(super) fn find(
+        folder: PathBuf,
+        is_confined: bool,
+        global: &Global,
+    ) -> anyhow::Result<Syft> {
+        let place = Confinement {
+            folder,
+            toolchain: crate::sbom::syft_program()
+                .context("cannot find `syft` on the PATH. Install version 1.44 or later")?,
+            subject: "scans",
+            risk: "a hostile image that exploits syft use your token",
+        };
+        if is_confined {
+            place.must_protect(global, None)?;
+        }
+        Ok(Syft { place, is_confined })
+    }
+
+    /// Returns the folder in which syft expects the image.
+    pub(super) fn layout(&self) -> PathBuf {
+        self.place.folder.join("layout")
+    }
+
+    /// Fails if this machine cannot list anything, whatever the next image is.
+    pub(super) fn prepare(&self) -> anyhow::Result<()> {
+        self.clean()?;
+        let folder = self.layout();
+        fs::create_dir_all(&folder)
+            .with_context(|| format!("cannot create {}", folder.display()))?;
+        must_have_free_space(&folder)
+    }
+
+    pub(super) fn clean(&self) -> anyhow::Result<()> {
+        let folder = &self.place.folder;
+        if !folder.exists() {
+            return Ok(());
+        }
+        fs::remove_dir_all(folder).with_context(|| format!("cannot delete {}", folder.display()))
+    }
+
+    pub(super) async fn run(&self) -> anyhow::Result<Sbom> {
+        let folder = &self.place.folder;
+        let mut command = Command::new(&self.place.toolchain);
+        command
+            .args(["scan", "oci-dir:layout", "--select-catalogers=-file"])
+            // Only this format shows which packages belong to one of the distribution.
+            .arg("--output=spdx-json")
+            .current_dir(folder)
+            .env_clear()
+            .envs(VARIABLES)
+            .envs([("HOME", folder), ("TMPDIR", folder)]);
+        let confinement = self.is_confined.then_some(&self.place);
+        let output = unattended::run(command, folder, confinement, &LIMITS).await?;
+        Ok(sbom::read(&output)?)
+    }
+}
