@@ -210,6 +210,10 @@ const WRONG: [(&[&str], &str); 46] = [
         &["docsWorker.image=toolchain"],
         "only the scopes read and docs",
     ),
+    (
+        &["sbomWorker.image=worker"],
+        "only the scopes read and sbom",
+    ),
     (&["restore.until=5"], "restore"),
 ];
 

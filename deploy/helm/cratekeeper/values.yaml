@@ -402,6 +402,25 @@ docsWorker:
     limits:
       memory: 4Gi
 
+sbomWorker:
+  # -- Image of a worker that lists the contents of images. It contains `cratekeeper` and syft: use the tag of the release with `-sbom`. Empty: no worker.
+  image: ""
+  # -- Secret with a `token` that has only the scopes `read` and `sbom`.
+  tokenSecret: ""
+  # -- Accept that an image that exploits syft can use the token. Only for nodes whose kernel has no Landlock.
+  unconfined: false
+  # -- Maximum size of one image, packed and unpacked. The worker stops a scan at 36 GiB.
+  volumeSize: 40Gi
+  # -- Destinations that the worker may access in addition to DNS and the nodes, as NetworkPolicy egress rules. Empty: all, except metadata services of clouds.
+  egress: []
+  # -- Resource requests and limits of the worker. syft can use 3 GiB.
+  resources:
+    requests:
+      cpu: 500m
+      memory: 512Mi
+    limits:
+      memory: 4Gi
+
 restore:
   # -- Backup to restore when the cluster is founded: `s3://bucket/prefix` or a path. Ignored by a cluster that already has data.
   from: ""
@@ -441,7 +460,7 @@ test:
   server: ""
   # -- Secret with a `token` that has the scopes `read`, `publish-new`, `publish-update` and `yank`. Empty: the first admin token.
   tokenSecret: ""
-  # -- Secret with `ca.crt`, if `tls` uses a private CA. The CronJob for backups and `docsWorker` then also use it and `test.server`.
+  # -- Secret with `ca.crt`, if `tls` uses a private CA. The CronJob for backups and both workers then also use it and `test.server`.
   caSecret: ""
   # -- Resource requests and limits of the pod.
   resources:

@@ -234,184 +234,6 @@ spec:
                   path: ca.crt
                 secretName: authority
 ---
-# Source: cratekeeper/templates/docs-worker.yaml
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: "crates-docs"
-  namespace: "registry"
-  labels:
-    app.kubernetes.io/component: docs
-    app.kubernetes.io/instance: crates
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: cratekeeper
-    app.kubernetes.io/version: VERSION
-    helm.sh/chart: cratekeeper-VERSION
-    team: platform
-  annotations:
-    example.org/contact: platform@example.org
-spec:
-  replicas: 1
-  # Two workers would build the same crates.
-  strategy:
-    type: Recreate
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: "cratekeeper"
-      app.kubernetes.io/instance: "crates"
-      app.kubernetes.io/component: docs
-  template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: "cratekeeper"
-        app.kubernetes.io/instance: "crates"
-        app.kubernetes.io/component: docs
-    spec:
-      # Without the ServiceAccount of the nodes, which can have access to the bucket.
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        runAsGroup: 65532
-        runAsNonRoot: true
-        runAsUser: 65532
-        seccompProfile:
-          type: RuntimeDefault
-      imagePullSecrets:
-        - name: pull
-      nodeSelector:
-        disk: nvme
-      tolerations:
-        - effect: NoSchedule
-          key: dedicated
-          value: crates
-      containers:
-        - name: docs
-          image: "images.example.org/cratekeeper-toolchain:1"
-          imagePullPolicy: Always
-          command:
-            - cratekeeper
-            - docs
-            - publish
-            - --follow
-          workingDir: /tmp
-          env:
-            - name: CRATEKEEPER_SERVER
-              value: "https://crates.example.org"
-            - name: CRATEKEEPER_TOKEN_FILE
-              value: /run/cratekeeper/docs/token
-            - name: CRATEKEEPER_CA_FILE
-              value: /run/cratekeeper/registry-ca/ca.crt
-            - name: HOME
-              value: /tmp
-            - name: CARGO_HOME
-              value: /tmp/cargo
-          resources:
-            limits:
-              memory: 4Gi
-            requests:
-              cpu: 500m
-              memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            capabilities:
-              drop:
-              - ALL
-            readOnlyRootFilesystem: true
-          volumeMounts:
-            - name: tmp
-              mountPath: /tmp
-            - name: token
-              mountPath: /run/cratekeeper/docs
-              readOnly: true
-            - name: registry-ca
-              mountPath: /run/cratekeeper/registry-ca
-              readOnly: true
-      volumes:
-        - name: tmp
-          emptyDir:
-            sizeLimit: 20Gi
-        - name: token
-          secret:
-            secretName: "docs-token"
-            defaultMode: 288
-            items:
-              - key: token
-                path: token
-        - name: registry-ca
-          secret:
-            secretName: "authority"
-            items:
-              - key: ca.crt
-                path: ca.crt
----
-# Source: cratekeeper/templates/docs-worker.yaml
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: "crates-docs"
-  namespace: "registry"
-  labels:
-    app.kubernetes.io/component: docs
-    app.kubernetes.io/instance: crates
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/name: cratekeeper
-    app.kubernetes.io/version: VERSION
-    helm.sh/chart: cratekeeper-VERSION
-    team: platform
-  annotations:
-    example.org/contact: platform@example.org
-spec:
-  podSelector:
-    matchLabels:
-      app.kubernetes.io/name: "cratekeeper"
-      app.kubernetes.io/instance: "crates"
-      app.kubernetes.io/component: docs
-  policyTypes:
-    - Ingress
-    - Egress
-  egress:
-    # DNS. The pods of OpenShift's DNS listen on 5353, and policies see the port of the pod.
-    - ports:
-        - port: 53
-          protocol: UDP
-        - port: 53
-          protocol: TCP
-        - port: 5353
-          protocol: UDP
-        - port: 5353
-          protocol: TCP
-    - ports:
-        - port: 8080
-          protocol: TCP
-      to:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: "cratekeeper"
-              app.kubernetes.io/instance: "crates"
-              app.kubernetes.io/component: node
-    # Everything except the addresses at which clouds give credentials to a machine.
-    - to:
-        - namespaceSelector: {}
-        - ipBlock:
-            cidr: 0.0.0.0/0
-            except:
-              - 100.100.100.200/32
-              - 168.63.129.16/32
-              - 169.254.0.0/16
-              - 192.0.0.192/32
-        - ipBlock:
-            cidr: "::/0"
-            except:
-              - 64:ff9b::a9fe:0/112
-              - fd00:42::42/128
-              - fd00:a9fe:a9fe::1/128
-              - fd00:c1::a9fe:a9fe/128
-              - fd00:ec2::/32
-              - fd20:ce::254/128
-              - fe80::/10
----
 # Source: cratekeeper/templates/extraobjects.yaml
 apiVersion: v1
 data:
@@ -1138,3 +960,356 @@ spec:
         - key: ca.crt
           path: ca.crt
         secretName: authority
+---
+# Source: cratekeeper/templates/workers.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: "crates-docs"
+  namespace: "registry"
+  labels:
+    app.kubernetes.io/component: docs
+    app.kubernetes.io/instance: crates
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: cratekeeper
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: cratekeeper-VERSION
+    team: platform
+  annotations:
+    example.org/contact: platform@example.org
+spec:
+  replicas: 1
+  # Two workers would do the same work.
+  strategy:
+    type: Recreate
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "cratekeeper"
+      app.kubernetes.io/instance: "crates"
+      app.kubernetes.io/component: docs
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: "cratekeeper"
+        app.kubernetes.io/instance: "crates"
+        app.kubernetes.io/component: docs
+    spec:
+      # Without the ServiceAccount of the nodes, which can have access to the bucket.
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      imagePullSecrets:
+        - name: pull
+      nodeSelector:
+        disk: nvme
+      tolerations:
+        - effect: NoSchedule
+          key: dedicated
+          value: crates
+      containers:
+        - name: docs
+          image: "images.example.org/cratekeeper-toolchain:1"
+          imagePullPolicy: Always
+          command:
+            - cratekeeper
+            - docs
+            - publish
+            - --follow
+          workingDir: /tmp
+          env:
+            - name: CRATEKEEPER_SERVER
+              value: "https://crates.example.org"
+            - name: CRATEKEEPER_TOKEN_FILE
+              value: /run/cratekeeper/docs/token
+            - name: CRATEKEEPER_CA_FILE
+              value: /run/cratekeeper/registry-ca/ca.crt
+            - name: HOME
+              value: /tmp
+            - name: CARGO_HOME
+              value: /tmp/cargo
+          resources:
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - name: tmp
+              mountPath: /tmp
+            - name: token
+              mountPath: /run/cratekeeper/docs
+              readOnly: true
+            - name: registry-ca
+              mountPath: /run/cratekeeper/registry-ca
+              readOnly: true
+      volumes:
+        - name: tmp
+          emptyDir:
+            sizeLimit: 20Gi
+        - name: token
+          secret:
+            secretName: "docs-token"
+            defaultMode: 288
+            items:
+              - key: token
+                path: token
+        - name: registry-ca
+          secret:
+            secretName: "authority"
+            items:
+              - key: ca.crt
+                path: ca.crt
+---
+# Source: cratekeeper/templates/workers.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: "crates-sbom"
+  namespace: "registry"
+  labels:
+    app.kubernetes.io/component: sbom
+    app.kubernetes.io/instance: crates
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: cratekeeper
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: cratekeeper-VERSION
+    team: platform
+  annotations:
+    example.org/contact: platform@example.org
+spec:
+  replicas: 1
+  # Two workers would do the same work.
+  strategy:
+    type: Recreate
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: "cratekeeper"
+      app.kubernetes.io/instance: "crates"
+      app.kubernetes.io/component: sbom
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: "cratekeeper"
+        app.kubernetes.io/instance: "crates"
+        app.kubernetes.io/component: sbom
+    spec:
+      # Without the ServiceAccount of the nodes, which can have access to the bucket.
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      imagePullSecrets:
+        - name: pull
+      nodeSelector:
+        disk: nvme
+      tolerations:
+        - effect: NoSchedule
+          key: dedicated
+          value: crates
+      containers:
+        - name: sbom
+          image: "images.example.org/cratekeeper:1-sbom"
+          imagePullPolicy: Always
+          command:
+            - cratekeeper
+            - sbom
+            - worker
+          workingDir: /tmp
+          env:
+            - name: CRATEKEEPER_SERVER
+              value: "https://crates.example.org"
+            - name: CRATEKEEPER_TOKEN_FILE
+              value: /run/cratekeeper/sbom/token
+            - name: CRATEKEEPER_CA_FILE
+              value: /run/cratekeeper/registry-ca/ca.crt
+            - name: HOME
+              value: /tmp
+          resources:
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - name: tmp
+              mountPath: /tmp
+            - name: token
+              mountPath: /run/cratekeeper/sbom
+              readOnly: true
+            - name: registry-ca
+              mountPath: /run/cratekeeper/registry-ca
+              readOnly: true
+      volumes:
+        - name: tmp
+          emptyDir:
+            sizeLimit: 40Gi
+        - name: token
+          secret:
+            secretName: "sbom-token"
+            defaultMode: 288
+            items:
+              - key: token
+                path: token
+        - name: registry-ca
+          secret:
+            secretName: "authority"
+            items:
+              - key: ca.crt
+                path: ca.crt
+---
+# Source: cratekeeper/templates/workers.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: "crates-docs"
+  namespace: "registry"
+  labels:
+    app.kubernetes.io/component: docs
+    app.kubernetes.io/instance: crates
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: cratekeeper
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: cratekeeper-VERSION
+    team: platform
+  annotations:
+    example.org/contact: platform@example.org
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "cratekeeper"
+      app.kubernetes.io/instance: "crates"
+      app.kubernetes.io/component: docs
+  policyTypes:
+    - Ingress
+    - Egress
+  egress:
+    # DNS. The pods of OpenShift's DNS listen on 5353, and policies see the port of the pod.
+    - ports:
+        - port: 53
+          protocol: UDP
+        - port: 53
+          protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
+          protocol: TCP
+    - ports:
+        - port: 8080
+          protocol: TCP
+      to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "cratekeeper"
+              app.kubernetes.io/instance: "crates"
+              app.kubernetes.io/component: node
+    # Everything except the addresses at which clouds give credentials to a machine.
+    - to:
+        - namespaceSelector: {}
+        - ipBlock:
+            cidr: 0.0.0.0/0
+            except:
+              - 100.100.100.200/32
+              - 168.63.129.16/32
+              - 169.254.0.0/16
+              - 192.0.0.192/32
+        - ipBlock:
+            cidr: "::/0"
+            except:
+              - 64:ff9b::a9fe:0/112
+              - fd00:42::42/128
+              - fd00:a9fe:a9fe::1/128
+              - fd00:c1::a9fe:a9fe/128
+              - fd00:ec2::/32
+              - fd20:ce::254/128
+              - fe80::/10
+---
+# Source: cratekeeper/templates/workers.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: "crates-sbom"
+  namespace: "registry"
+  labels:
+    app.kubernetes.io/component: sbom
+    app.kubernetes.io/instance: crates
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: cratekeeper
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: cratekeeper-VERSION
+    team: platform
+  annotations:
+    example.org/contact: platform@example.org
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: "cratekeeper"
+      app.kubernetes.io/instance: "crates"
+      app.kubernetes.io/component: sbom
+  policyTypes:
+    - Ingress
+    - Egress
+  egress:
+    # DNS. The pods of OpenShift's DNS listen on 5353, and policies see the port of the pod.
+    - ports:
+        - port: 53
+          protocol: UDP
+        - port: 53
+          protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
+          protocol: TCP
+    - ports:
+        - port: 8080
+          protocol: TCP
+      to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: "cratekeeper"
+              app.kubernetes.io/instance: "crates"
+              app.kubernetes.io/component: node
+    # Everything except the addresses at which clouds give credentials to a machine.
+    - to:
+        - namespaceSelector: {}
+        - ipBlock:
+            cidr: 0.0.0.0/0
+            except:
+              - 100.100.100.200/32
+              - 168.63.129.16/32
+              - 169.254.0.0/16
+              - 192.0.0.192/32
+        - ipBlock:
+            cidr: "::/0"
+            except:
+              - 64:ff9b::a9fe:0/112
+              - fd00:42::42/128
+              - fd00:a9fe:a9fe::1/128
+              - fd00:c1::a9fe:a9fe/128
+              - fd00:ec2::/32
+              - fd20:ce::254/128
+              - fe80::/10

@@ -182,6 +182,9 @@ backup:
 docsWorker:
   image: images.example.org/cratekeeper-toolchain:1
   tokenSecret: docs-token
+sbomWorker:
+  image: images.example.org/cratekeeper:1-sbom
+  tokenSecret: sbom-token
 restore:
   from: /backups
   until: "2026-11-20T12:00:00Z"

@@ -25,6 +25,9 @@
 {{- if and .Values.docsWorker.image (not .Values.docsWorker.tokenSecret) -}}
 {{- fail "docsWorker.image needs docsWorker.tokenSecret: name a Secret with a token that has only the scopes read and docs" -}}
 {{- end -}}
+{{- if and (.Values.sbomWorker).image (not (.Values.sbomWorker).tokenSecret) -}}
+{{- fail "sbomWorker.image needs sbomWorker.tokenSecret: name a Secret with a token that has only the scopes read and sbom" -}}
+{{- end -}}
 {{- if and .Values.restore.until (not .Values.restore.from) -}}
 {{- fail "restore.until needs restore.from: set it to the backup, as s3://bucket/prefix or a path" -}}
 {{- end -}}

@@ -1,15 +1,17 @@
-{{- with .Values.docsWorker -}}
+{{- range $kind, $worker := dict "docs" .Values.docsWorker "sbom" .Values.sbomWorker -}}
+{{- with $worker -}}
 {{- if .image -}}
-{{- $job := dict "root" $ "component" "docs" -}}
-{{- $name := printf "%s-docs" (include "cratekeeper.fullname" $) -}}
-{{- $caSecret := $.Values.test.caSecret -}}
+{{- $job := dict "root" $ "component" $kind -}}
+{{- $name := printf "%s-%s" (include "cratekeeper.fullname" $) $kind -}}
+{{- $caSecret := $.Values.test.caSecret }}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  {{- include "cratekeeper.metadata" (dict "root" $ "name" $name "component" "docs") | nindent 2 }}
+  {{- include "cratekeeper.metadata" (dict "root" $ "name" $name "component" $kind) | nindent 2 }}
 spec:
   replicas: 1
-  # Two workers would build the same crates.
+  # Two workers would do the same work.
   strategy:
     type: Recreate
   selector:
@@ -36,14 +38,12 @@ spec:
       {{- end }}
       {{- end }}
       containers:
-        - name: docs
+        - name: {{ $kind }}
           image: {{ .image | quote }}
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           command:
             - cratekeeper
-            - docs
-            - publish
-            - --follow
+            {{- toYaml (ternary (list "docs" "publish" "--follow") (list "sbom" "worker") (eq $kind "docs")) | nindent 12 }}
             {{- if .unconfined }}
             - --unconfined
             {{- end }}
@@ -52,15 +52,17 @@ spec:
             - name: CRATEKEEPER_SERVER
               value: {{ default (include "cratekeeper.askUrl" $) (ternary $.Values.test.server "" (not (empty $caSecret))) | quote }}
             - name: CRATEKEEPER_TOKEN_FILE
-              value: /run/cratekeeper/docs/token
+              value: /run/cratekeeper/{{ $kind }}/token
             {{- if $caSecret }}
             - name: CRATEKEEPER_CA_FILE
               value: /run/cratekeeper/registry-ca/ca.crt
             {{- end }}
             - name: HOME
               value: /tmp
+            {{- if eq $kind "docs" }}
             - name: CARGO_HOME
               value: /tmp/cargo
+            {{- end }}
           {{- with .resources }}
           resources:
             {{- toYaml . | nindent 12 }}
@@ -71,7 +73,7 @@ spec:
             - name: tmp
               mountPath: /tmp
             - name: token
-              mountPath: /run/cratekeeper/docs
+              mountPath: /run/cratekeeper/{{ $kind }}
               readOnly: true
             {{- if $caSecret }}
             - name: registry-ca
@@ -102,7 +104,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  {{- include "cratekeeper.metadata" (dict "root" $ "name" $name "component" "docs") | nindent 2 }}
+  {{- include "cratekeeper.metadata" (dict "root" $ "name" $name "component" $kind) | nindent 2 }}
 spec:
   podSelector:
     matchLabels:
@@ -152,6 +154,7 @@ spec:
               - fd20:ce::254/128
               - fe80::/10
     {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
