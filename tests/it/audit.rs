@@ -2,6 +2,8 @@
 
 mod findings;
 pub(crate) mod gaps;
+mod list_objects;
+mod older_node;
 mod real_tools;
 mod uploads;
 mod worker;

@@ -172,3 +172,88 @@ fn text(key: &[u8]) -> Result<&str, StorageError> {
 fn corrupt(cause: impl std::fmt::Display) -> StorageError {
     StorageError::Damaged(format!("a row about lists of contents: {cause}"))
 }
+
+#[cfg(test)]
+mod tests {
+    use cratekeeper_domain::{
+        Actor, Mark, NEWEST_LEVEL, ObjectId, PackageEvent, SbomEvent, SbomObject, SbomOrigin,
+        Upload,
+    };
+
+    use super::*;
+    use crate::store::named_objects;
+    use crate::store::test_events::store_events;
+
+    const SNAPSHOT: &str = "1-SNAPSHOT";
+
+    #[test]
+    fn lists_end_with_a_new_build_or_a_final_removal() {
+        let directory = tempfile::tempdir().unwrap();
+        let database = Database::open(directory.path()).unwrap();
+        let [kit, other] = ["maven:a:kit", "maven:a:kit-b"].map(|id| PackageId::parse(id).unwrap());
+        let add = |event| {
+            store_events(&database, vec![event], Actor::default(), 1, NEWEST_LEVEL);
+            let sequence = database.head().unwrap().sequence;
+            let lists = dropped(&database, sequence).unwrap().into_iter();
+            let is_changed = revision(&database).unwrap() == sequence;
+            (is_changed, Vec::from_iter(lists.map(|it| it.0[0])))
+        };
+        let store = |id: &PackageId, release: &str, content: u8| {
+            let list = SbomObject {
+                object: ObjectId([content; 16]),
+                checksum: Checksum([content; 32]),
+                bytes: 1,
+                packages: 1,
+            };
+            let (release, origin) = (release.to_owned(), SbomOrigin::Publisher);
+            add(SbomEvent::Stored {
+                release,
+                origin,
+                list,
+            }
+            .in_stream(id))
+        };
+        let publish = |version: &str| {
+            let upload = Box::new(Upload {
+                version: version.to_owned(),
+                files: Vec::new(),
+                description: String::new(),
+                facts: Vec::new(),
+                build: String::new(),
+                imported: BTreeMap::new(),
+            });
+            add(PackageEvent::FilesPublished { upload }.in_stream(&kit))
+        };
+        let mark = |mark| {
+            let (version, message) = ("1".to_owned(), String::new());
+            add(PackageEvent::VersionMarked {
+                version,
+                mark,
+                message,
+            }
+            .in_stream(&kit))
+        };
+
+        add(PackageEvent::PackageCreated.in_stream(&kit));
+        publish("1");
+        publish(SNAPSHOT);
+        let rows = StagedWrites::new(&database).rows(Family::Meta, META_SBOMS);
+        assert!(rows.unwrap().is_empty(), "older releases have no such rows");
+
+        assert_eq!(store(&kit, "1", 1), (true, vec![]));
+        assert_eq!(store(&kit, "1", 2), (true, vec![1]));
+        store(&kit, SNAPSHOT, 3);
+        store(&other, "1", 4);
+        assert_eq!(of_package(&database, &kit).unwrap().len(), 2);
+        assert_eq!(all(&database).unwrap().len(), 3);
+
+        assert_eq!(publish("1"), (false, vec![]));
+        assert_eq!(mark(Mark::Yanked), (false, vec![]));
+        assert_eq!(publish(SNAPSHOT), (true, vec![3]));
+        assert_eq!(mark(Mark::Removed), (true, vec![2]));
+        assert_eq!(
+            named_objects(&database).unwrap(),
+            Some(vec![ObjectId([4; 16])])
+        );
+    }
+}

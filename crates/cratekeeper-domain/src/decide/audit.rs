@@ -156,3 +156,157 @@ fn report(report: &FindingsReport, actor: &Actor, view: &View) -> Decision<(Stre
     let reported = FindingsEvent::FindingsReported(Box::new(report.clone()));
     Ok(vec![reported.in_stream()])
 }
+
+#[cfg(test)]
+mod tests {
+    use insta::assert_snapshot;
+
+    use super::*;
+    use crate::test_registry::{NOW_MS, Registry};
+    use crate::{AccountEvent, Role};
+
+    const CVE: &str = "CVE-2026-1";
+
+    fn dismiss_until(advisory: &str, packages: &str, until_ms: u64) -> AuditCommand {
+        AuditCommand::Dismiss(Dismissal {
+            advisory: advisory.to_owned(),
+            packages: Pattern::parse(packages).unwrap(),
+            reason: "not reachable".to_owned(),
+            until_ms,
+        })
+    }
+
+    fn dismiss(advisory: &str, packages: &str) -> AuditCommand {
+        dismiss_until(advisory, packages, NOW_MS + DAY_MS)
+    }
+
+    /// Returns the authors, and whether they have acted as administrators.
+    fn authors(registry: &Registry) -> Vec<(&str, bool)> {
+        let in_force = registry.view.audit().unwrap().in_force(registry.now_ms);
+        in_force
+            .map(|it| (it.author.as_str(), it.as_administrator))
+            .collect()
+    }
+
+    #[test]
+    fn a_dismissal_has_only_the_rights_of_its_token() {
+        let mut registry = Registry::with(&[("reader", Role::Reader), ("root", Role::Admin)]);
+        registry.token("root", "reads", |_| {});
+        registry.token("root", "ci", |token| {
+            if let AccountEvent::TokenIssued { scopes, crates, .. } = token {
+                (*scopes, *crates) = (
+                    vec![Scope::Yank],
+                    vec![Pattern::parse("image:shop/*").unwrap()],
+                );
+            }
+        });
+        assert!(
+            registry
+                .ask("reader", dismiss(CVE, "foo"))
+                .contains("does not allow `yank`")
+        );
+        assert!(
+            registry
+                .ask_with("root", "reads", dismiss(CVE, "foo"))
+                .contains("the scope `yank`")
+        );
+        assert!(
+            registry
+                .ask_with("root", "ci", dismiss(CVE, "image:*"))
+                .contains("is not valid for `image:*`")
+        );
+
+        registry.ask_with("root", "ci", dismiss(CVE, "image:shop/api"));
+        registry.ask("root", dismiss("unchecked", "image:*"));
+        assert_eq!(authors(&registry), [("root", false), ("root", true)]);
+    }
+
+    #[test]
+    fn a_dismissal_needs_an_id_and_a_near_end() {
+        let mut registry = Registry::with_three_accounts();
+        for invalid in [
+            dismiss("lodash", "foo"),
+            dismiss("CVE-<b>", "foo"),
+            dismiss_until(CVE, "foo", NOW_MS),
+            dismiss_until(CVE, "foo", NOW_MS + 367 * DAY_MS),
+        ] {
+            assert!(registry.ask("alice", invalid).starts_with("Invalid"));
+        }
+    }
+
+    #[test]
+    fn authors_replace_and_end_only_their_own_dismissals() {
+        let mut registry = Registry::with_three_accounts();
+        let end = || AuditCommand::EndDismissal {
+            advisory: CVE.to_lowercase(),
+            packages: Pattern::parse("foo").unwrap(),
+        };
+        registry.ask("alice", dismiss_until(CVE, "Foo", NOW_MS + 1));
+        assert!(registry.ask("bob", end()).starts_with("Missing"));
+        for login in ["alice", "bob"] {
+            assert_eq!(registry.ask(login, dismiss(CVE, "foo")), "audit Dismissed");
+        }
+        assert_snapshot!(registry.ask("bob", dismiss(CVE, "foo")), @"nothing to do");
+        assert_eq!(authors(&registry), [("alice", false), ("bob", false)]);
+
+        registry.ask("bob", end());
+        assert_eq!(authors(&registry), [("alice", false)]);
+        registry.ask("root", end());
+        assert!(authors(&registry).is_empty());
+    }
+
+    #[test]
+    fn expired_dismissals_do_not_count_for_the_limit() {
+        let mut registry = Registry::with_three_accounts();
+        for number in 0..DISMISSALS_PER_AUTHOR_MAX {
+            let dismissed = AuditEvent::Dismissed {
+                dismissal: Dismissal {
+                    advisory: format!("CVE-2025-{number}"),
+                    packages: Pattern::all_crates(),
+                    reason: String::new(),
+                    until_ms: NOW_MS + 1,
+                },
+                as_administrator: false,
+            }
+            .in_stream();
+            let login = Some(crate::test_registry::login("alice"));
+            registry.happened(
+                dismissed,
+                Actor {
+                    login,
+                    ..Actor::default()
+                },
+            );
+        }
+        assert!(
+            registry
+                .ask("alice", dismiss(CVE, "foo"))
+                .contains("which is the maximum")
+        );
+        assert_snapshot!(registry.ask("bob", dismiss(CVE, "foo")), @"audit Dismissed");
+
+        registry.now_ms += 1;
+        assert_snapshot!(registry.ask("alice", dismiss(CVE, "foo")), @"audit Dismissed");
+        assert_eq!(registry.view.audit().unwrap().dismissals.len(), 2);
+    }
+
+    #[test]
+    fn ecosystems_are_named_and_findings_reported_once() {
+        let mut registry = Registry::with_three_accounts();
+        let name = || AuditCommand::NameEcosystems(vec![Ecosystem::Debian; 2]);
+        assert_snapshot!(registry.ask("alice", name()), @"audit EcosystemNamed");
+        assert_snapshot!(registry.ask_itself(name()), @"nothing to do");
+
+        let report = |ecosystems| {
+            AuditCommand::ReportFindings(Box::new(FindingsReport {
+                advisories: vec![CVE.to_owned()],
+                ecosystems,
+                ..FindingsReport::default()
+            }))
+        };
+        assert_snapshot!(registry.ask("root", report(Vec::new())), @"Forbidden: only the cluster itself reports findings");
+        assert_snapshot!(registry.ask_itself(report(Vec::new())), @"findings FindingsReported");
+        assert_snapshot!(registry.ask_itself(report(Vec::new())), @"nothing to do");
+        assert_snapshot!(registry.ask_itself(report(vec![Ecosystem::Debian])), @"findings FindingsReported");
+    }
+}
