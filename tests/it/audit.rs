@@ -4,6 +4,7 @@ mod findings;
 pub(crate) mod gaps;
 mod list_objects;
 mod older_node;
+mod overview;
 mod real_tools;
 mod uploads;
 mod worker;

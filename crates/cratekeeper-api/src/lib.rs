@@ -7,6 +7,7 @@
 
 mod accounts;
 mod audit;
+pub mod audit_overview;
 mod backup;
 mod bundles;
 mod cluster;

@@ -4,6 +4,7 @@
 pub mod accounts;
 pub mod actors;
 pub mod audit;
+pub(crate) mod audit_overview;
 pub mod backup;
 pub(crate) mod bundle;
 pub mod cluster;

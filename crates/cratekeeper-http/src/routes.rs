@@ -15,7 +15,7 @@ use crate::api::{
     reading_limits, recall, refusals, retention, sbom, setup, teams, tokens, trusts, upstreams,
     usage, version_users, webhooks, withdrawal,
 };
-use crate::api::{audit, dismissals, package, sbom_worker};
+use crate::api::{audit, audit_overview, dismissals, package, sbom_worker};
 use crate::cargo::{
     crates, dependencies, download, downloads, index, owners, past_index, publish, search,
     settings, trusted_publishing, yank,
@@ -62,6 +62,7 @@ pub fn quick_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(usage::get))
         .routes(routes!(problems::list))
         .routes(routes!(audit::show))
+        .routes(routes!(audit_overview::get))
 }
 
 /// Routes of the index, which get by far the most requests. They have as little middleware as possible, and their waits have their

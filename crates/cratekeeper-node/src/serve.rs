@@ -43,6 +43,7 @@ use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::retention::Retention;
 use cratekeeper_services::running_requests::RunningRequests;
 use cratekeeper_services::sbom_queue::SbomQueue;
+use cratekeeper_services::sboms::{self, Sboms};
 use cratekeeper_services::usage::Usage;
 use cratekeeper_services::webhooks::keep_delivering;
 use cratekeeper_store::{DiskCache, Store};
@@ -362,6 +363,7 @@ fn new_app(
         usage: Usage::default(),
         listings: Listings::default(),
         retention: Retention::default(),
+        sboms: Sboms::default(),
         existing_objects: ExistingObjects::default(),
         known_choices: KnownChoices::default(),
         faulty_crates: FaultyCrates::default(),
@@ -414,6 +416,7 @@ fn start_background(
                 .maintain_named(cluster.clone(), app.settings.spool_dir.clone()),
         ),
         tokio::spawn(advisory_watch::watch(Arc::clone(app))),
+        tokio::spawn(sboms::keep_current(Arc::clone(app))),
         tokio::spawn(supervisor::send_reports(cluster.clone())),
         tokio::spawn(store_watch::watch(cluster.clone(), app.store.clone())),
         tokio::spawn(sweep::free_space(Arc::clone(app))),

@@ -30,6 +30,7 @@ use crate::refusals::{Refusals, RemovedRequests};
 use crate::retention::Retention;
 use crate::running_requests::RunningRequests;
 use crate::sbom_queue::SbomQueue;
+use crate::sboms::Sboms;
 use crate::sign_in::SignInSettings;
 use crate::usage::Usage;
 use crate::webhooks::Webhook;
@@ -49,6 +50,7 @@ pub struct App {
     pub listings: Listings,
     pub usage: Usage,
     pub retention: Retention,
+    pub sboms: Sboms,
     pub known_choices: KnownChoices,
     pub faulty_crates: FaultyCrates,
     pub running_requests: RunningRequests,

@@ -9,7 +9,6 @@ mod dependencies;
 mod forecasts;
 mod inventory;
 mod obstacles;
-mod own_thread;
 mod package_plan;
 mod protection;
 mod restore;

@@ -5,6 +5,7 @@ mod affected;
 mod chat;
 mod delivery;
 mod event_type;
+mod findings;
 mod message;
 mod payload;
 mod position;

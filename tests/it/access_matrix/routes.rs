@@ -267,6 +267,7 @@ pub(super) const ROWS: [Row; 145] = [
     row("PUT", NAMESPACE, "/api/v1/namespaces/none", Admin, Json(r#"{"owner":""}"#), &[400]),
     row("DELETE", NAMESPACE, "/api/v1/namespaces/none", Admin, No, &[200]),
     row("GET", "/api/v1/package/audit", "/api/v1/package/audit?id=alices&version=1.0.0", Reading, No, &[200]),
+    row("GET", "/api/v1/audit/overview", "/api/v1/audit/overview", TokenAndReading, No, &[200]),
     row("POST", "/api/v1/audit", "/api/v1/audit?id=alices", TokenAndReading, Json(r#"{"bomFormat":"CycloneDX","specVersion":"1.6","components":[]}"#), &[200]),
     row("GET", DISMISSALS, DISMISSALS, TokenAndReading, No, &[200]),
     row("POST", DISMISSALS, DISMISSALS, Owning("yank"), Json(r#"{"advisory":"CVE-2020-1","packages":"alices","reason":"r","until":"2020-01-01T00:00:00Z"}"#), &[400]),

@@ -15,6 +15,10 @@ pub(super) async fn audits(calls: &mut Calls) {
         let path = "/api/v1/audit";
         calls.call("audit_file", path, status, Some(list)).await;
     }
+    for (query, status) in [("?all=true", 200), ("?team=none", 404)] {
+        let path = format!("/api/v1/audit/overview{query}");
+        calls.call("get_audit_overview", &path, status, None).await;
+    }
 
     let path = "/api/v1/audit/dismissals";
     for (until_ms, status) in [(now_ms() + 86_400_000, 200), (0, 400)] {

@@ -30,20 +30,28 @@ pub enum Fold {
 
 /// Returns the findings of a component that is not the company's own. Get the gaps of its ecosystem first: the advisories can arrive in between.
 pub fn findings_of(osv: &Osv, component: &Component) -> Vec<Finding> {
-    let Some(ecosystem) = component.ecosystem() else {
-        return Vec::new();
-    };
-    let name = component.advisory_name();
-    let advisories = osv.about_component(ecosystem, component.distribution(), name);
+    findings_among(&advisories_of(osv, component), component)
+}
 
+/// Returns the advisories about all versions of a component.
+pub fn advisories_of(osv: &Osv, component: &Component) -> Vec<PublicAdvisory> {
+    let (distribution, name) = (component.distribution(), component.advisory_name());
+    let about = |ecosystem| osv.about_component(ecosystem, distribution, name);
+    component.ecosystem().map(about).unwrap_or_default()
+}
+
+/// Like [`findings_of`], for callers that compare many versions with the same advisories.
+pub fn findings_among(advisories: &[PublicAdvisory], component: &Component) -> Vec<Finding> {
     let version = component.advisory_version().unwrap_or(NO_VERSION);
-    let installed = AdvisoryVersion::parse(ecosystem, version);
-    let is_kernel = component.system.is_some() && name == KERNEL;
-    let findings = advisories.into_iter().filter_map(|advisory| {
+    let installed = component
+        .ecosystem()
+        .and_then(|it| AdvisoryVersion::parse(it, version));
+    let is_kernel = component.system.is_some() && component.advisory_name() == KERNEL;
+    let findings = advisories.iter().filter_map(|advisory| {
         let named_fix = advisory.range_of(version)?.fix();
         // Joined reports can disagree. If one of them names a fix, the finding must not be folded.
         let fix = (installed.as_ref())
-            .and_then(|from| first_unaffected(&[&advisory], from))
+            .and_then(|from| first_unaffected(&[advisory], from))
             .or(named_fix)
             .cloned();
         let fold = match advisory.kind {
@@ -53,7 +61,7 @@ pub fn findings_of(osv: &Osv, component: &Component) -> Vec<Finding> {
             _ => fix.is_none().then_some(Fold::NoFix),
         };
         Some(Finding {
-            advisory,
+            advisory: advisory.clone(),
             fix,
             fold,
         })

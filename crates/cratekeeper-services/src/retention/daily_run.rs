@@ -26,11 +26,11 @@ use tokio::time::{Instant, sleep};
 use super::basis::Basis;
 use super::dependencies::Release;
 use super::inventory::Inventory;
-use super::own_thread::on_own_thread;
 use super::protection::Protection;
 use super::restore::restore_all;
 use super::survey::{Work, survey};
 use crate::app::App;
+use crate::own_thread::on_own_thread;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of plans for a package that keeps changing. It then waits for the next run.

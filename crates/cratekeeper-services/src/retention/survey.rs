@@ -15,8 +15,8 @@ use tokio::time::Instant;
 use super::basis::Basis;
 use super::dependencies::{Departure, Departures, Findings, NEVER, Release};
 use super::inventory::Inventory;
-use super::own_thread::on_own_thread;
 use crate::app::App;
+use crate::own_thread::on_own_thread;
 
 /// [`PackageForecast::unused_bytes`] is about this time.
 pub const UNUSED_DAYS: u32 = 90;

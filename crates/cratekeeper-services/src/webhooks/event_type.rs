@@ -1,8 +1,8 @@
 //! Types of the events that receivers of webhooks get. Their programs depend on these names.
 
 use cratekeeper_domain::{
-    CrateEvent, Event, ImageEvent, Mark, OwnershipEvent, PackageEvent, PublicEvent, QuotaLevel,
-    RecordedEvent, StorageEvent,
+    CrateEvent, Event, FindingsEvent, ImageEvent, Mark, OwnershipEvent, PackageEvent, PublicEvent,
+    QuotaLevel, RecordedEvent, StorageEvent,
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,13 +22,15 @@ pub enum EventType {
     /// The daily run of the retention rules has removed or restored something.
     RetentionCompleted,
     QuotaWarning,
+    /// Releases in use have a new high vulnerability with a fix, or malware.
+    VulnerabilityFound,
     /// Only sent on request.
     Test,
 }
 
 impl EventType {
     /// The types that a configuration can select.
-    pub const ALL: [EventType; 12] = [
+    pub const ALL: [EventType; 13] = [
         EventType::VersionPublished,
         EventType::VersionYanked,
         EventType::VersionUnyanked,
@@ -41,6 +43,7 @@ impl EventType {
         EventType::OwnerRemoved,
         EventType::RetentionCompleted,
         EventType::QuotaWarning,
+        EventType::VulnerabilityFound,
     ];
 
     pub fn as_str(self) -> &'static str {
@@ -57,6 +60,7 @@ impl EventType {
             EventType::OwnerRemoved => "owner.removed",
             EventType::RetentionCompleted => "retention.completed",
             EventType::QuotaWarning => "quota.warning",
+            EventType::VulnerabilityFound => "vulnerability.found",
             EventType::Test => "test",
         }
     }
@@ -109,6 +113,11 @@ impl EventType {
                 PublicEvent::PublicVersionRemoved { .. }
                 | PublicEvent::PublicVersionReported { .. },
             ) => EventType::VersionRefused,
+            Event::Findings(FindingsEvent::FindingsReported(report))
+                if !report.packages.is_empty() =>
+            {
+                EventType::VulnerabilityFound
+            }
             _ => return None,
         };
         Some(kind)

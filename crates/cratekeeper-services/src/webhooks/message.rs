@@ -17,6 +17,7 @@ use cratekeeper_formats::image::attached::subject_of;
 use serde::Serialize;
 
 use super::chat::{Line, Link, joined, shortened, slack, teams};
+use super::findings::FindingsData;
 use super::refused::{RefusedVersion, RefusedVersions, refused_by};
 use super::storage::StorageData;
 use super::{EventType, MessageFormat, Webhook};
@@ -42,6 +43,7 @@ enum Data {
     Package(PackageData),
     Refused(RefusedData),
     Storage(StorageData),
+    Findings(FindingsData),
     Test { registry: String, url: String },
 }
 
@@ -103,6 +105,8 @@ impl Message {
             })
         } else if let Event::Storage(event) = &recorded.event {
             StorageData::new(cluster, event, recorded, public_url)?.map(Data::Storage)
+        } else if let Event::Findings(event) = &recorded.event {
+            FindingsData::new(app, webhook, event, recorded.sequence)?.map(Data::Findings)
         } else if is_part_of_another(cluster, webhook, recorded)? {
             None
         } else {
@@ -120,8 +124,10 @@ impl Message {
 
     /// Removes the packages that the receiver may not learn about any more, apart from that of the event.
     pub(super) fn remove_hidden(&mut self, webhook: &Webhook, access: &Access) {
-        if let Data::Refused(data) = &mut self.data {
-            data.refused.recall.remove_hidden(webhook, access);
+        match &mut self.data {
+            Data::Refused(data) => data.refused.recall.remove_hidden(webhook, access),
+            Data::Findings(data) => data.remove_hidden(webhook, access),
+            Data::Package(_) | Data::Storage(_) | Data::Test { .. } => {}
         }
     }
 
@@ -165,6 +171,7 @@ impl Message {
             Data::Package(data) => vec![data.line(self.kind)],
             Data::Refused(data) => data.lines(),
             Data::Storage(data) => vec![data.line()],
+            Data::Findings(data) => data.lines(),
             Data::Test { registry, url } => vec![Line {
                 links: vec![Link {
                     text: registry.clone(),

@@ -7,7 +7,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
 
 /// The work may block. If the caller stops waiting, it ends at its next `await`.
-pub(super) async fn on_own_thread<T: Send + 'static>(
+pub(crate) async fn on_own_thread<T: Send + 'static>(
     work: BoxFuture<'static, anyhow::Result<T>>,
 ) -> anyhow::Result<T> {
     let runtime = Handle::current();

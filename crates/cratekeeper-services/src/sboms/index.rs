@@ -1,0 +1,240 @@
+//! The lists in memory. Each distinct component exists once and has a number, and each distinct list is a row of such numbers.
+
+use std::collections::{BTreeSet, HashMap};
+use std::iter;
+use std::sync::Arc;
+
+use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::{Checksum, Distribution, Ecosystem, PackageId, SbomOrigin};
+use cratekeeper_formats::sbom::{Component, Sbom};
+
+use super::Sboms;
+use crate::audit::gaps::Gap;
+
+/// Maximum numbers of distinct components, and of the entries of all lists. They need about 350 and 200 MB. Further lists stay unread.
+const COMPONENTS_MAX: usize = 1_000_000;
+const ENTRIES_MAX: usize = 100_000_000;
+
+/// The advisories of an ecosystem, or of one release of a distribution.
+pub(super) type Section = (Ecosystem, Option<Distribution>);
+/// Sentences about the gaps of a list name its origin, so that is a part of the key.
+pub(super) type ListKey = (Checksum, SbomOrigin);
+
+#[derive(Default)]
+pub(super) struct Index {
+    /// By number, each with the count of the lists that name it.
+    components: Vec<(Arc<Component>, u32)>,
+    numbers: HashMap<Arc<Component>, usize>,
+    /// Numbers of components that no list names anymore.
+    free: Vec<usize>,
+    entries: usize,
+    pub(super) lists: HashMap<ListKey, IndexedList>,
+    /// Number of the lists that releases have, read or not.
+    pub(super) named: usize,
+}
+
+pub(super) struct IndexedList {
+    /// The differences between its sorted numbers, in LEB128.
+    row: Box<[u8]>,
+    pub(super) gaps: Vec<Gap>,
+    pub(super) sections: Vec<Section>,
+    pub(super) names_system: bool,
+}
+
+/// The releases whose lists name some components. It includes hidden packages.
+#[derive(Default)]
+pub struct Mentions {
+    pub releases: Vec<Mention>,
+    /// One entry for each list that is unread or unreadable.
+    pub unread: Vec<PackageId>,
+}
+
+pub struct Mention {
+    pub package: PackageId,
+    /// A version, or the digest of a platform.
+    pub release: String,
+    pub components: Vec<Arc<Component>>,
+}
+
+impl Sboms {
+    /// Searches the lists of all releases, however old. Blocks for a moment.
+    pub fn releases_with(
+        &self,
+        cluster: &Cluster,
+        is_wanted: impl Fn(&Component) -> bool,
+    ) -> Result<Mentions, ReadError> {
+        let (rows, index) = (cluster.all_sboms()?, self.index.read());
+        let wanted = Vec::from_iter(index.components.iter().map(|(it, _)| is_wanted(it)));
+
+        let mut mentions = Mentions::default();
+        for (package, release, sboms) in rows {
+            let mut found = BTreeSet::new();
+            for (origin, stored) in sboms.lists() {
+                match index.lists.get(&(stored.list.checksum, origin)) {
+                    Some(list) => found.extend(list.numbers().filter(|number| wanted[*number])),
+                    None => mentions.unread.push(package.clone()),
+                }
+            }
+            if !found.is_empty() {
+                let components = found
+                    .iter()
+                    .map(|it| Arc::clone(index.component(*it)))
+                    .collect();
+                mentions.releases.push(Mention {
+                    package,
+                    release,
+                    components,
+                });
+            }
+        }
+        Ok(mentions)
+    }
+}
+
+impl Index {
+    pub(super) fn component(&self, number: usize) -> &Arc<Component> {
+        &self.components[number].0
+    }
+
+    /// Returns one more than the highest number.
+    pub(super) fn end(&self) -> usize {
+        self.components.len()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.numbers.len() >= COMPONENTS_MAX || self.entries >= ENTRIES_MAX
+    }
+
+    /// Adds a list that the index does not have.
+    pub(super) fn add(&mut self, key: ListKey, list: &Sbom) {
+        let numbers = BTreeSet::from_iter(list.components().map(|it| self.intern(it)));
+        self.entries += numbers.len();
+
+        let (mut row, mut last) = (Vec::new(), 0);
+        for number in numbers {
+            let mut rest = number - last;
+            while rest >= 0x80 {
+                row.push(rest.to_le_bytes()[0] | 0x80);
+                rest >>= 7;
+            }
+            row.push(rest.to_le_bytes()[0]);
+            last = number;
+        }
+
+        let indexed = IndexedList {
+            row: row.into(),
+            gaps: Gap::in_list(list, Some(key.1)),
+            sections: Vec::from_iter(BTreeSet::from_iter(
+                list.components().filter_map(section_of),
+            )),
+            names_system: !list.systems().is_empty(),
+        };
+        self.lists.insert(key, indexed);
+    }
+
+    pub(super) fn retain(&mut self, keeps: impl Fn(&ListKey) -> bool) {
+        for (_, list) in self.lists.extract_if(|key, _| !keeps(key)) {
+            for number in list.numbers() {
+                let (component, lists) = &mut self.components[number];
+                (*lists, self.entries) = (*lists - 1, self.entries - 1);
+                if *lists == 0 {
+                    self.numbers.remove(component);
+                    self.free.push(number);
+                }
+            }
+        }
+    }
+
+    fn intern(&mut self, component: &Component) -> usize {
+        if let Some(&number) = self.numbers.get(component) {
+            self.components[number].1 += 1;
+            return number;
+        }
+        let (shared, number) = (
+            Arc::new(component.clone()),
+            self.free.pop().unwrap_or(self.end()),
+        );
+        self.numbers.insert(Arc::clone(&shared), number);
+        match self.components.get_mut(number) {
+            Some(slot) => *slot = (shared, 1),
+            None => self.components.push((shared, 1)),
+        }
+        number
+    }
+}
+
+impl IndexedList {
+    pub(super) fn numbers(&self) -> impl Iterator<Item = usize> {
+        let (mut bytes, mut number) = (self.row.iter(), 0);
+        iter::from_fn(move || {
+            for (place, byte) in bytes.by_ref().enumerate() {
+                number += usize::from(byte & 0x7f) << (7 * place);
+                if *byte < 0x80 {
+                    return Some(number);
+                }
+            }
+            None
+        })
+    }
+}
+
+/// Returns `None` if no advisories can name the component.
+pub(super) fn section_of(component: &Component) -> Option<Section> {
+    let distribution = component.distribution();
+    let is_known = component.system.is_none() || distribution.is_some();
+    Some((component.ecosystem().filter(|_| is_known)?, distribution))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::Range;
+
+    use super::*;
+
+    fn key(name: u8) -> ListKey {
+        (Checksum::of(&[name]), SbomOrigin::Worker)
+    }
+
+    fn list(versions: impl Iterator<Item = usize>) -> Sbom {
+        let mut list = Sbom::default();
+        for version in versions {
+            list.add(Component::new("npm", "ms", &format!("1.0.{version}")), []);
+        }
+        list
+    }
+
+    fn read(index: &Index, name: u8) -> Sbom {
+        let mut list = Sbom::default();
+        for number in index.lists[&key(name)].numbers() {
+            list.add(Component::clone(index.component(number)), []);
+        }
+        list
+    }
+
+    #[test]
+    fn a_row_returns_its_components_at_any_distance() {
+        let mut index = Index::default();
+        index.add(key(0), &list(0..20_000));
+        for (name, step) in [(1, 127), (2, 128), (3, 19_999)] {
+            let sparse = list((0..20_000).step_by(step));
+            index.add(key(name), &sparse);
+            assert_eq!(read(&index, name), sparse);
+        }
+        assert_eq!(index.end(), 20_000);
+    }
+
+    #[test]
+    fn a_dropped_list_frees_only_what_no_other_names() {
+        let mut index = Index::default();
+        let ranges: [Range<usize>; 3] = [0..200, 100..300, 250..400];
+        let [first, second, third] = ranges.map(list);
+        index.add(key(1), &first);
+        index.add(key(2), &second);
+
+        index.retain(|it| *it != key(1));
+        index.add(key(3), &third);
+
+        assert_eq!((read(&index, 2), read(&index, 3)), (second, third));
+        assert_eq!((index.end(), index.entries), (300, 350));
+    }
+}

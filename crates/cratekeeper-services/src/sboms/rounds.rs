@@ -1,0 +1,248 @@
+//! Keeps the index and the survey current. It starts with the first list or the first request.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cratekeeper_base::with_causes;
+use cratekeeper_cluster::ReadError;
+use cratekeeper_domain::{ContentDigest, ImageManifest, SbomObject, Visibility};
+use cratekeeper_downloads::UnknownUses;
+use cratekeeper_formats::image::contents::Manifest;
+use cratekeeper_formats::sbom::Sbom;
+use futures::future::BoxFuture;
+use futures::{StreamExt, TryStreamExt, stream};
+use tokio::task::yield_now;
+use tokio::time::{Instant, timeout};
+
+use super::index::ListKey;
+use super::survey::{Comparisons, Survey, Usage};
+use super::{SMALL_RELEASES_MAX, watch};
+use crate::app::App;
+use crate::in_use::releases_in_use;
+use crate::own_thread::on_own_thread;
+
+const TICK: Duration = Duration::from_secs(1);
+/// Time until unreadable lists are read again, and until releases in use are looked for without a request.
+const INTERVAL: Duration = Duration::from_secs(60);
+/// The releases in use are valid for this many times as long as it took to find them.
+const PAUSE_FACTOR: u32 = 20;
+/// Maximum numbers of objects that a round reads, and that it reads at the same time.
+const READS_PER_ROUND_MAX: usize = 1_000;
+const READS_IN_FLIGHT_MAX: usize = 8;
+
+/// What the thread remembers between rounds.
+#[derive(Default)]
+struct Rounds {
+    /// The revision of the lists that `unread` is about.
+    revision: u64,
+    /// The newest last.
+    unread: Vec<(ListKey, SbomObject)>,
+    retry_at: Option<Instant>,
+    usage: Usage,
+    /// When the releases in use were found, how long that took, and whether there are few.
+    last_pass: Option<(Instant, Duration, bool)>,
+    comparisons: Comparisons,
+    /// The last survey is complete and current, and this node has reported its findings as the leader.
+    is_reported: bool,
+    is_outdated: bool,
+}
+
+/// Never returns while the node runs.
+pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut requests = app.sboms.requested.subscribe();
+        while *requests.borrow() == 0 && !app.cluster.sboms_revision().is_ok_and(|it| it > 0) {
+            let _idle = timeout(TICK, requests.changed()).await;
+        }
+
+        let working = async move {
+            let (mut rounds, mut has_failed) = (Rounds::default(), false);
+            loop {
+                let requested = *requests.borrow_and_update();
+                let is_requested = requested > *app.sboms.served.borrow();
+                let outcome = rounds.run(&app, is_requested).await;
+                app.sboms.served.send_replace(requested);
+                if let (Err(error), false) = (&outcome, has_failed) {
+                    let error = with_causes(&**error);
+                    tracing::warn!(
+                        error,
+                        "cannot compare lists of contents with advisories; trying again soon"
+                    );
+                }
+                has_failed = outcome.is_err();
+                if has_failed || rounds.unread.is_empty() {
+                    let _idle = timeout(TICK, requests.changed()).await;
+                }
+            }
+        };
+        let ended: anyhow::Result<()> = on_own_thread(Box::pin(working)).await;
+        tracing::error!(error = ?ended.err(), "lists of contents are not read anymore. Restart this node");
+    })
+}
+
+impl Rounds {
+    async fn run(&mut self, app: &App, is_requested: bool) -> anyhow::Result<()> {
+        self.read_lists(app).await?;
+        let is_due = self.last_pass.is_none_or(|(at, cost, is_small)| {
+            let is_wanted = is_requested || (self.revision > 0 && at.elapsed() > INTERVAL);
+            (is_wanted && at.elapsed() > cost * PAUSE_FACTOR)
+                || (is_small && (is_requested || self.is_outdated))
+        });
+        if is_due {
+            self.find_releases_in_use(app).await?;
+        }
+        self.read_indexes(app).await;
+
+        let last = app.sboms.survey.read().clone();
+        let survey = match last.filter(|it| !self.is_outdated && it.has_current_advisories(app)) {
+            Some(survey) => survey,
+            None => {
+                let survey = Arc::new(Survey::new(
+                    app,
+                    self.revision,
+                    &self.usage,
+                    &mut self.comparisons,
+                )?);
+                *app.sboms.survey.write() = Some(Arc::clone(&survey));
+                (self.is_outdated, self.is_reported) = (false, false);
+                survey
+            }
+        };
+
+        // Reports about a part of the lists would lack packages.
+        let may_report =
+            app.cluster.is_leader() && app.cluster.has_majority() && self.unread.is_empty();
+        if may_report && self.revision > 0 && !self.is_reported {
+            watch::report(app, &survey).await?;
+        }
+        self.is_reported = may_report;
+        Ok(())
+    }
+
+    async fn read_lists(&mut self, app: &App) -> Result<(), ReadError> {
+        let (index, revision) = (&app.sboms.index, app.cluster.sboms_revision()?);
+        if revision != self.revision || self.retry_at.is_some_and(|at| at < Instant::now()) {
+            let mut named = HashMap::new();
+            for (_, _, sboms) in app.cluster.all_sboms()? {
+                named.extend(
+                    sboms
+                        .lists()
+                        .map(|(origin, it)| ((it.list.checksum, origin), it.list)),
+                );
+            }
+            let mut index = index.write();
+            index.named = named.len();
+            index.retain(|key| named.contains_key(key));
+            self.unread = Vec::from_iter(
+                named
+                    .into_iter()
+                    .filter(|(key, _)| !index.lists.contains_key(key)),
+            );
+            self.unread.sort_by_key(|(_, list)| list.object);
+            (self.revision, self.retry_at, self.is_outdated) = (revision, None, true);
+        }
+
+        // Only this thread decodes, so that no other one keeps memory.
+        let read = |(key, list): (ListKey, SbomObject)| async move {
+            let reading = async {
+                anyhow::ensure!(!index.read().is_full(), "the index in memory is full");
+                let (_, pieces) = app.store.read_cached(list.into(), None).await?;
+                let bytes: Vec<u8> = pieces.map_ok(Vec::from).try_concat().await?;
+                let decoded = Sbom::from_stored(&bytes)?;
+                index.write().add(key, &decoded);
+                Ok(())
+            };
+            reading.await.err()
+        };
+        let next = self
+            .unread
+            .split_off(self.unread.len().saturating_sub(READS_PER_ROUND_MAX));
+        self.is_outdated |= !next.is_empty();
+        let reads = Vec::from_iter(next.into_iter().map(read));
+        let outcomes: Vec<_> = stream::iter(reads)
+            .buffer_unordered(READS_IN_FLIGHT_MAX)
+            .collect()
+            .await;
+        if let Some(error) = outcomes.into_iter().flatten().next() {
+            tracing::warn!(
+                error = with_causes(&*error),
+                "cannot read some lists of contents; trying again in a minute"
+            );
+            self.retry_at = Some(Instant::now() + INTERVAL);
+        }
+        Ok(())
+    }
+
+    async fn find_releases_in_use(&mut self, app: &App) -> Result<(), ReadError> {
+        let (began_at, as_of_ms) = (Instant::now(), app.cluster.time_ms());
+        let uses = app.downloads.last_uses(&app.cluster).await;
+        // Without reading limits, everyone sees all packages.
+        let ids = app
+            .cluster
+            .packages_below("", &Visibility::new(Arc::default(), None))?;
+
+        let (mut packages, mut releases) = (Vec::new(), 0);
+        for id in ids.ok_or(ReadError::NotReady)? {
+            let used = releases_in_use(&app.cluster, &id, &uses)?;
+            releases += used.in_use.len() + used.not_in_use;
+            packages.push((id, used));
+            // A node that stops can end the pass only here.
+            yield_now().await;
+        }
+
+        (self.usage.packages, self.usage.as_of_ms) = (packages, as_of_ms);
+        self.usage.lacks_downloads = uses.unknown == Some(UnknownUses::UnreadRecords);
+        let mut known = std::mem::take(&mut self.usage.platforms);
+        known.retain(|_, platforms| !platforms.is_empty());
+        let kept = self
+            .usage
+            .indexes()
+            .filter_map(|it| Some((it.digest, known.get(&it.digest)?.clone())));
+        self.usage.platforms = kept.collect();
+        self.last_pass = Some((
+            Instant::now(),
+            began_at.elapsed(),
+            releases <= SMALL_RELEASES_MAX,
+        ));
+        self.is_outdated = true;
+        Ok(())
+    }
+
+    /// Only the text of an index shows which of its manifests are attestations, which need no list.
+    async fn read_indexes(&mut self, app: &App) {
+        let is_unread = |it: &&ImageManifest| {
+            self.revision > 0 && !self.usage.platforms.contains_key(&it.digest)
+        };
+        let unread = self
+            .usage
+            .indexes()
+            .filter(is_unread)
+            .take(READS_PER_ROUND_MAX);
+        let reads = Vec::from_iter(unread.map(|index| platforms_of(app, index)));
+        let read: Vec<_> = stream::iter(reads)
+            .buffer_unordered(READS_IN_FLIGHT_MAX)
+            .collect()
+            .await;
+        self.is_outdated |= !read.is_empty();
+        self.usage.platforms.extend(read);
+    }
+}
+
+/// Returns no platforms if the text cannot be read.
+async fn platforms_of(app: &App, index: &ImageManifest) -> (ContentDigest, Vec<ContentDigest>) {
+    let reading = async {
+        let pieces = app
+            .store
+            .read_object(&index.object, 0..index.bytes, index.digest.checksum())
+            .await?;
+        pieces.map_ok(Vec::from).try_concat().await
+    };
+    let platforms = Manifest::parse(&reading.await.unwrap_or_default())
+        .contents(&[])
+        .platforms;
+    (
+        index.digest,
+        Vec::from_iter(platforms.into_iter().map(|(_, digest)| digest)),
+    )
+}
