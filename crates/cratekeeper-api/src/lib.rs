@@ -8,6 +8,7 @@
 mod accounts;
 mod audit;
 pub mod audit_overview;
+mod audit_rows;
 mod backup;
 mod bundles;
 mod cluster;

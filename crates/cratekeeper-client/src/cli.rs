@@ -13,9 +13,9 @@ use crate::global::Global;
 use crate::node::{self, Node, OfNode};
 use crate::tokens::TokenCommand;
 use crate::{
-    accounts, cluster, docs, environment, events, import, limit, login, namespace, ops, owners,
-    package, policy, print, publish, recall, retention, sbom, setup, smoke, team, tokens, trust,
-    upstreams, usage, verify, webhook,
+    accounts, audit, cluster, docs, environment, events, import, limit, login, namespace, ops,
+    owners, package, policy, print, publish, recall, retention, sbom, setup, smoke, team, tokens,
+    trust, upstreams, usage, verify, webhook,
 };
 
 const EXIT_CODES: &str = "Exit codes: 0 success; 1 rejected or failed; 2 invalid arguments; 3 registry unreachable; 4 `cluster status` has found no majority; 70 the node stopped because Raft or its storage failed; 78 invalid configuration.";
@@ -98,6 +98,11 @@ pub(crate) enum Command {
     /// Show and change the rules for mirrored packages.
     #[command(subcommand)]
     Policy(policy::PolicyCommand),
+    /// Show the vulnerabilities of a release, a lock file or a team: what to upgrade, and what was not checked.
+    ///
+    /// Compares lists of contents with the advisories of OSV. If the registry is still making a list or reading advisories, it first waits for up to
+    /// 10 minutes. Only `--fail-on` makes findings fail the command. A vulnerability without a rating counts as high.
+    Audit(audit::AuditArguments),
     /// Find who has a bad version and which releases contain it, and withdraw them.
     Recall(recall::RecallArguments),
     /// Store and get the lists of contents (SBOMs) of releases.
@@ -189,6 +194,7 @@ pub(crate) async fn run(matches: ArgMatches, node: Option<Node>) -> anyhow::Resu
         Command::Verify(arguments) => Box::pin(verify::run(arguments, &global)).await,
         Command::Upstream(command) => Box::pin(upstreams::run(command, &global)).await,
         Command::Policy(command) => policy::run(command, &global.api()?, output).await,
+        Command::Audit(arguments) => Box::pin(audit::run(arguments, &global)).await,
         Command::Recall(arguments) => Box::pin(recall::run(arguments, &global)).await,
         Command::Sbom(command) => Box::pin(sbom::run(command, &global)).await,
         Command::Retention(command) => retention::run(command, &global.api()?, output).await,

@@ -2,6 +2,7 @@
 //! public is what the node has in common with these commands.
 
 mod accounts;
+mod audit;
 pub mod backup_api;
 mod cli;
 mod client;

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use comfy_table::{Table, presets};
+use cratekeeper_domain::is_hidden;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -46,6 +47,28 @@ pub fn table<const N: usize>(head: [&str; N], rows: impl IntoIterator<Item = [St
     for row in table.lines() {
         // Each cell has a space on its left, including the first one.
         line(row.strip_prefix(' ').unwrap_or(&row).trim_end());
+    }
+}
+
+/// Replaces what could control the terminal, for texts of strangers.
+pub(super) fn harmless(text: &str) -> String {
+    let is_harmful = |letter: char| letter.is_control() || is_hidden(letter);
+    text.replace(is_harmful, "\u{fffd}")
+}
+
+/// Prints one line with texts of strangers.
+pub(super) fn harmless_line(text: impl AsRef<str>) {
+    line(harmless(text.as_ref()));
+}
+
+/// Prints a table with texts of strangers, unless it has no rows.
+pub(super) fn harmless_table<const N: usize>(
+    head: [&str; N],
+    rows: impl Iterator<Item = [String; N]>,
+) {
+    let safe = Vec::from_iter(rows.map(|row| row.map(|cell| harmless(&cell))));
+    if !safe.is_empty() {
+        table(head, safe);
     }
 }
 

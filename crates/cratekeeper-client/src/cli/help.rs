@@ -31,7 +31,15 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Publish and use crates", &["publish", "verify"]),
     (
         "Manage packages and container images",
-        &["package", "usage", "retention", "recall", "sbom", "docs"],
+        &[
+            "package",
+            "usage",
+            "retention",
+            "audit",
+            "recall",
+            "sbom",
+            "docs",
+        ],
     ),
     ("Mirror other registries", &["upstream", "policy"]),
     (
@@ -164,6 +172,7 @@ mod tests {
           package      Show, yank and remove crates, other packages and container images, and see who changed them
           usage        Show who uses the space, how fast it grows, and what the retention rules would free
           retention    Show and change the rules that remove old versions and images
+          audit        Show the vulnerabilities of a release, a lock file or a team
           recall       Find who has a bad version and which releases contain it, and withdraw them
           docs         Publish and remove the documentation of crates
 

@@ -2,22 +2,12 @@
 
 use cratekeeper_api::{RecalledRelease, VersionUser};
 use cratekeeper_base::timestamp::{now_ms, rfc3339};
-use cratekeeper_domain::is_hidden;
 
 use crate::print;
+pub(super) use crate::print::{harmless, harmless_line as say};
 
 /// Length of `sha256:` and 12 digits, as other tools show digests.
 const DIGEST_CHARS: usize = 19;
-
-pub(super) fn harmless(text: &str) -> String {
-    let is_harmful = |letter: char| letter.is_control() || is_hidden(letter);
-    text.replace(is_harmful, "\u{fffd}")
-}
-
-/// Prints one line.
-pub(super) fn say(text: impl AsRef<str>) {
-    print::line(harmless(text.as_ref()));
-}
 
 /// Prints one line to standard error.
 pub(super) fn note(text: impl AsRef<str>) {

@@ -1,0 +1,125 @@
+//! `cratekeeper audit`: the known vulnerabilities of a release, of files, or of the releases that a team has in use.
+
+mod dismissals;
+mod gate;
+mod report;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::anyhow;
+use clap::Args;
+use cratekeeper_api::AuditReport;
+use cratekeeper_domain::Severity;
+use serde_json::Value;
+use tokio::time::{Instant, sleep};
+
+use self::dismissals::DismissalCommand;
+use self::gate::Gate;
+use super::persistent::persistent;
+use super::{Global, print, typed};
+use crate::client::parse;
+use crate::release_name::ReleaseName;
+use crate::sbom_files::read_files;
+
+const EXAMPLES: &str = "Examples:
+  cratekeeper audit image:shop/api@1.4 --fail-on high
+  cratekeeper audit package-lock.json Cargo.lock
+  cratekeeper audit --team shop
+  cratekeeper audit dismiss CVE-2026-1234 'image:shop/*' --reason \"not reachable\" --for 90d";
+
+const WAIT_MAX: Duration = Duration::from_secs(10 * 60);
+
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+pub(super) struct AuditArguments {
+    #[command(subcommand)]
+    dismissal: Option<DismissalCommand>,
+    /// One release, such as `image:shop/api@1.4` or `npm:@acme/app@1.4.0`. Or else lock files, and SBOMs in CycloneDX or SPDX.
+    #[arg(value_name = "RELEASE|FILE", required_unless_present = "team")]
+    subjects: Vec<String>,
+    /// Audit the releases of this team that are in use: the newest of each package, and those with a download within 30 days.
+    #[arg(long, value_name = "NAME", value_parser = typed::name(), conflicts_with_all = ["subjects", "package"])]
+    team: Option<String>,
+    /// Exit with 1 for a vulnerability of at least this severity, for malware, and if something was not checked: low, moderate, high or critical.
+    #[arg(long, value_name = "SEVERITY", value_parser = severity)]
+    fail_on: Option<Severity>,
+    /// List each vulnerability, including those without a fix and unimportant ones. `--fail-on` then counts them, too.
+    #[arg(long)]
+    all: bool,
+    /// Apply the dismissals of this package to the files, such as `npm:@acme/app`.
+    #[arg(long, value_name = "PACKAGE")]
+    package: Option<String>,
+}
+
+fn severity(text: &str) -> Result<Severity, String> {
+    Severity::parse(text).map_err(|rejection| rejection.sentence)
+}
+
+pub(super) async fn run(arguments: AuditArguments, global: &Global) -> anyhow::Result<()> {
+    let (api, output) = (global.api()?, global.output);
+    if let Some(command) = arguments.dismissal {
+        return dismissals::run(command, &api, output).await;
+    }
+    let (typed, gate) = (&arguments.subjects, arguments.fail_on.map(Gate));
+    let mut query = vec![("all", arguments.all.to_string())];
+
+    if let Some(team) = &arguments.team {
+        query.push(("team", team.clone()));
+        let ask = async || api.get_with(&["audit", "overview"], &query).await;
+        let answer = persistent(ask).await?;
+        let overview = parse(&answer)?;
+        print::answer(output, &answer, || report::print_team(team, &overview));
+        return gate.map_or(Ok(()), |gate| gate.check_overview(&overview));
+    }
+
+    let (title, (answer, audit)) = if let Some(name) = release_in(typed)? {
+        query.extend(name.query());
+        let ask = async || api.get_with(&["package", "audit"], &query).await;
+        (
+            format!("{} {}", name.package, name.version),
+            settled(ask).await?,
+        )
+    } else {
+        query.extend(arguments.package.clone().map(|id| ("id", id)));
+        let files = Vec::from_iter(typed.iter().map(PathBuf::from));
+        let list = read_files(&files)?.to_cyclonedx(None);
+        let ask = async || api.ask_about(&["audit"], &query, list.clone()).await;
+        (typed.join(", "), settled(ask).await?)
+    };
+    print::answer(output, &answer, || {
+        report::print(&title, &audit, arguments.all)
+    });
+    gate.map_or(Ok(()), |gate| gate.check_report(&audit))
+}
+
+/// Returns `None` if the arguments are files.
+fn release_in(typed: &[String]) -> anyhow::Result<Option<ReleaseName>> {
+    match typed {
+        [text] if !Path::new(text).exists() => (text.parse().map(Some))
+            .map_err(|reason| anyhow!("`{text}` is neither a file nor a release: {reason}")),
+        _ => Ok(None),
+    }
+}
+
+/// Asks until no gap is pending, or the time is up. The last answer still names its gaps.
+async fn settled(
+    ask: impl AsyncFn() -> anyhow::Result<Value>,
+) -> anyhow::Result<(Value, AuditReport)> {
+    let (started, mut has_explained) = (Instant::now(), false);
+    loop {
+        let answer = persistent(&ask).await?;
+        let audit: AuditReport = parse(&answer)?;
+        let may_wait = started.elapsed() < WAIT_MAX;
+        let Some(gap) = audit.gaps.iter().find(|gap| gap.pending && may_wait) else {
+            return Ok((answer, audit));
+        };
+
+        if !std::mem::replace(&mut has_explained, true) {
+            let reason = print::harmless(&gap.text);
+            print::note(format!("{reason} Waiting for up to 10 minutes."));
+        }
+        // Each request compares the entire list, so long waits ask less often.
+        sleep(Duration::from_secs(1) + started.elapsed() / 60).await;
+    }
+}
