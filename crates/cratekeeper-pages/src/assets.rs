@@ -38,6 +38,7 @@ pub static STYLE: Asset = Asset {
         include_str!("style/people.css"),
         include_str!("style/recall.css"),
         include_str!("style/storage.css"),
+        include_str!("style/audit.css"),
     ),
     path: LazyLock::new(|| STYLE.hashed()),
 };

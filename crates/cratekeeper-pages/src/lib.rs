@@ -5,6 +5,7 @@ mod account;
 mod addresses;
 mod admin;
 pub mod assets;
+mod audit;
 mod badge;
 mod changes;
 mod code;
@@ -60,6 +61,7 @@ pub use admin::{
     HistoryFilter, HistoryPage, LastBackup, LimitsPage, ListedEvent, MirrorRow, NewInvitation,
     NodeRole, NodeRow, PackageOwnership, Period, TrustsPage, WebhookRow, WebhooksPage,
 };
+pub use audit::{AuditOverviewPage, AuditPage};
 pub use badge::Badge;
 pub use code::{CodePage, FileRow};
 pub use diff::{ComparedArchives, ComparedVersion, DiffContent, DiffHead, DiffPage};

@@ -225,6 +225,7 @@ impl ProblemListPage<'_> {
                         }
                     }
                     li { strong { "Other formats" } " are not checked." }
+                    li { "Images and indirect dependencies are under " a href="/vulnerabilities" { "Vulnerabilities" } ", if releases have a list of contents." }
                 }
             }
         }

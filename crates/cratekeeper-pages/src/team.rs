@@ -11,6 +11,7 @@ use maud::{Markup, html};
 
 use crate::changes::{ask_first, notice};
 use crate::diff::fitting;
+use crate::package::onward;
 use crate::refused_form::form_name;
 use crate::rows::{Row, avatar};
 use crate::user::{owned_packages, profile};
@@ -60,6 +61,7 @@ impl TeamPage<'_> {
                 (owned_packages(self.packages, &format!("team:{name}"), &none, frame.now_ms))
                 div.pile {
                     (self.members(frame.administers()))
+                    @if frame.visitor.is_some() { (self.vulnerabilities()) }
                     (self.storage.card(frame, name, self.team.quota_bytes, self.refused))
                     @if let Some(inviting) = self.inviting {
                         (inviting.card(frame, &[(name, self.team)], Some(name)))
@@ -69,6 +71,11 @@ impl TeamPage<'_> {
             }
         };
         frame.document(&format!("Team {name}"), &content)
+    }
+
+    fn vulnerabilities(&self) -> Markup {
+        let address = format!("/vulnerabilities?team={}", self.name);
+        html! { section.card { h2 { "Vulnerabilities" } (onward(&address, "Audit the releases that are in use")) } }
     }
 
     fn members(&self, administers: bool) -> Markup {

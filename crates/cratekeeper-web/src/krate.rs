@@ -30,7 +30,7 @@ use super::diff::{choose, previous};
 use super::package::bare_head;
 use super::search::suggest_similar;
 use super::visit::Visit;
-use super::{badge, problems, settings};
+use super::{audit, badge, problems, settings};
 
 pub(crate) fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -52,6 +52,11 @@ pub(crate) fn routes() -> Router<Arc<App>> {
         .route("/crates/{name}/{version}/code/{*path}", get(code::show))
         .route("/crates/{name}/{version}/files/{*path}", get(files::file))
         .route("/crates/{name}/{version}/download", get(files::tarball_of))
+        .route("/crates/{name}/vulnerabilities", get(audit::of_crate))
+        .route(
+            "/crates/{name}/{version}/vulnerabilities",
+            get(audit::of_crate).post(audit::of_crate),
+        )
         .route("/crates/{name}/diff", get(choose))
         .route("/crates/{name}/diff/{*versions}", get(diff::show))
         .route("/crates/{name}/reverse_dependencies", get(tabs::dependents))
@@ -71,9 +76,9 @@ pub(crate) fn routes() -> Router<Arc<App>> {
 
 /// What the address of a page names. Without a version, the page is about the newest one.
 #[derive(Deserialize)]
-struct CratePath {
-    name: String,
-    version: Option<String>,
+pub(crate) struct CratePath {
+    pub name: String,
+    pub version: Option<String>,
 }
 
 /// A crate, and the version of it that a page shows.
@@ -156,6 +161,12 @@ fn head(
         ),
         None => (None, short_link(facts.documentation.as_ref())),
     };
+    let mut found = problems::of_version(app, visibility, version, facts)?;
+    // These are only about direct dependencies, and a list of contents can reveal more.
+    let sboms = app
+        .cluster
+        .sboms(&krate.name.id(), &version.version.to_string())?;
+    found.checked_ms.take_if(|_| sboms.publisher.is_some());
     Ok(PackageHead {
         description: facts.description.clone().unwrap_or_default(),
         shown: Some(describe(app, krate, version)?),
@@ -168,7 +179,7 @@ fn head(
         choice: choice(&krate.versions),
         documentation,
         documented: documented.map(ToString::to_string),
-        problems: problems::of_version(app, visibility, version, facts)?,
+        problems: found,
         versions: Some(krate.versions.len()),
         dependencies: Some(facts.dependencies.len()),
         dependents: app

@@ -6,6 +6,7 @@ mod admin;
 mod administrators;
 mod archive_fetch;
 mod assets;
+mod audit;
 mod badge;
 mod code;
 mod contents_cache;
@@ -102,6 +103,7 @@ pub fn routes() -> Router<Arc<App>> {
             "/recall",
             get(recall::show).post(recall::withdrawal::change),
         )
+        .route("/vulnerabilities", get(audit::overview))
         .route("/search", get(search::search))
         .route("/storage", get(storage::show))
         .route("/users/{login}", get(users::user))

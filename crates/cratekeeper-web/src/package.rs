@@ -32,7 +32,7 @@ pub(super) use overview::Overview;
 
 use super::contents_cache::Inspector;
 use super::visit::Visit;
-use super::{badge, settings};
+use super::{audit, badge, settings};
 
 pub(super) async fn show(
     visit: Visit,
@@ -61,6 +61,7 @@ async fn answer(
     };
     let page = match (tab.as_str(), wanted("file"), wanted("download"), id.image()) {
         ("badge", ..) => return badge::of_package(visit, &id),
+        ("vulnerabilities", ..) => return Ok(audit::of_package(visit, address, None).await),
         (_, Some(path), ..) => return files::file(visit, &id, &path).await,
         (_, _, Some(name), _) => return files::download(visit, &id, &name).await,
         ("settings", ..) => settings::page(visit, id.as_str(), RefusedForm::default()).await,

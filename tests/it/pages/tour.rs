@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use cratekeeper_tests::{
-    Browser, Client, Cluster, ENTER, NpmPackage, NpmUpstream, Package, PypiUpstream, Reply, Setup,
-    Upstream, Visitor, WebhookReceiver, Wheel,
+    Browser, Client, Cluster, ENTER, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package,
+    PypiUpstream, Reply, Setup, Upstream, Visitor, WebhookReceiver, Wheel,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -16,6 +16,7 @@ use tokio::sync::OnceCell;
 use super::invitations::invite;
 use super::sign_in;
 use super::site::{self, LONG_NAME};
+use crate::audit::{cyclonedx, settled_audit};
 use crate::mirror::{mirroring, set_rules, tarball_path};
 use crate::packages::all_formats::{FORMATS, publish as publish_package};
 
@@ -383,6 +384,32 @@ impl Tour {
             .await;
     }
 
+    /// Gives the crate `anvils` a list with a finding and a gap, and dismisses the finding with the keyboard.
+    async fn vulnerabilities(&mut self, admin: &Client) {
+        let list = cyclonedx(&[
+            "pkg:npm/lodash@4.17.15",
+            "pkg:deb/debian/libc6@2.40-1?distro=debian",
+        ]);
+        let path = "/api/v1/package/sbom?id=anvils&version=1.0.0";
+        admin.put_json(path, &list).await.expect_ok("a list");
+        settled_audit(admin, "anvils", "1.0.0").await;
+        self.visit("vulnerabilities-overview", "/vulnerabilities")
+            .await;
+        let tab = "/crates/anvils/1.0.0/vulnerabilities";
+        self.visit("vulnerabilities", tab).await;
+        self.visit(
+            "vulnerabilities-each",
+            &format!("{tab}?show=all&dismiss=GHSA-1"),
+        )
+        .await;
+
+        let fill = "const { reason } = document.querySelector('#dismiss form'); reason.value = 'not reachable'; reason.focus()";
+        self.browser.run(fill).await;
+        self.browser.press(&ENTER.to_string()).await;
+        self.browser.wait_text("is dismissed").await;
+        self.look("vulnerabilities-dismissed", tab).await;
+    }
+
     /// Opens the link as an invited person does. The script takes the invitation from it.
     async fn accept_invitation(&mut self) {
         let link = invite(&self.visitor, "jane").await;
@@ -397,7 +424,12 @@ impl Tour {
 
     /// Visits the pages of another registry that look different there: it has a sign-in provider, and only accounts may read it.
     async fn visit_closed_registry(&mut self) {
+        let osv = OsvDatabase::start().await;
+        osv.add(OsvReport::vulnerability(
+            "GHSA-1", "lodash", "4.17.21", "CRITICAL",
+        ));
         let setup = Setup::nodes(1)
+            .set("policy.osv", osv.url())
             .set("registry.read_access", "authenticated")
             .set("sign_in.issuer", "https://login.example.com")
             .set("sign_in.client_id", "cratekeeper");
@@ -416,6 +448,7 @@ impl Tour {
         admin.get(tarball).await.expect_ok("a download");
         self.sign_in(&cluster.admin_token).await;
         self.visit("limits", "/admin/limits").await;
+        self.vulnerabilities(&admin).await;
         self.visit("downloads-owner", "/crates/anvils/downloads")
             .await;
     }

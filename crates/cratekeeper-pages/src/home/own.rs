@@ -55,6 +55,7 @@ impl OwnPackages {
                         " "
                     }
                     @if self.owners.len() > OWNERS_MAX { a href="/teams" { "Your other teams" } " " }
+                    a href="/vulnerabilities" { "Vulnerabilities" } " "
                     a.last href="/me/problems" { "Problems" @if self.faulty > 0 { (amount(self.faulty)) } }
                 }
             }

@@ -1,6 +1,6 @@
 //! The tabs of a package: which ones it has, their names and their addresses.
 
-use cratekeeper_domain::Format;
+use cratekeeper_domain::{ContentDigest, Format};
 use maud::{Markup, html};
 
 use super::PackageHead;
@@ -20,6 +20,7 @@ pub(crate) enum PackageTab {
     Dependents,
     /// What a version consists of.
     Files,
+    Vulnerabilities,
     Downloads,
     History,
     Storage,
@@ -28,13 +29,14 @@ pub(crate) enum PackageTab {
 }
 
 impl PackageTab {
-    const ALL: [PackageTab; 11] = [
+    const ALL: [PackageTab; 12] = [
         PackageTab::Overview,
         PackageTab::Versions,
         PackageTab::Changes,
         PackageTab::Dependencies,
         PackageTab::Dependents,
         PackageTab::Files,
+        PackageTab::Vulnerabilities,
         PackageTab::Downloads,
         PackageTab::History,
         PackageTab::Storage,
@@ -55,6 +57,7 @@ impl PackageTab {
             (PackageTab::Files, Format::Crate) => ("Code", "code"),
             (PackageTab::Files, Format::Image) => ("Contents", "contents"),
             (PackageTab::Files, _) => ("Files", "files"),
+            (PackageTab::Vulnerabilities, _) => ("Vulnerabilities", "vulnerabilities"),
             (PackageTab::Downloads, _) => ("Downloads", "downloads"),
             (PackageTab::History, _) => ("History", "history"),
             (PackageTab::Storage, _) => ("Storage", "storage"),
@@ -71,6 +74,7 @@ impl PackageTab {
                 | PackageTab::Changes
                 | PackageTab::Dependencies
                 | PackageTab::Files
+                | PackageTab::Vulnerabilities
         )
     }
 }
@@ -99,6 +103,15 @@ impl PackageHead {
             ("", Some(version)) => format!("{page}?{key}={version}"),
             (_, None) => format!("{page}?tab={word}"),
             (_, Some(version)) => format!("{page}?tab={word}&{key}={version}"),
+        }
+    }
+
+    /// Returns the address of the vulnerabilities of a version, a tag or a digest, or else of the newest release.
+    pub fn audit_address(&self, release: Option<&str>) -> String {
+        let tab = PackageTab::Vulnerabilities;
+        match release.filter(|text| ContentDigest::parse(text).is_ok()) {
+            Some(digest) => format!("{}&digest={digest}", self.address(tab, None)),
+            None => self.address(tab, release),
         }
     }
 
@@ -135,6 +148,7 @@ impl PackageHead {
             PackageTab::Dependencies => !is_image && self.dependencies.is_some(),
             PackageTab::Dependents => !is_image,
             PackageTab::Files => self.is_available() || is_image,
+            PackageTab::Vulnerabilities => self.is_available(),
             PackageTab::Downloads => format == Format::Crate,
             // No rule removes a crate.
             PackageTab::Storage => format != Format::Crate,
@@ -188,15 +202,15 @@ mod tests {
     fn each_format_has_its_tabs_and_only_owners_see_settings() {
         assert_eq!(
             names("anvils", true),
-            "Overview, Versions, Changes, Dependencies, Dependents, Code, Downloads, History, Settings"
+            "Overview, Versions, Changes, Dependencies, Dependents, Code, Vulnerabilities, Downloads, History, Settings"
         );
         assert_eq!(
             names("maven:com.acme:kit", false),
-            "Overview, Versions, Changes, Dependencies, Dependents, Files, History, Storage"
+            "Overview, Versions, Changes, Dependencies, Dependents, Files, Vulnerabilities, History, Storage"
         );
         assert_eq!(
             names("image:api", true),
-            "Overview, Tags, Contents, History, Storage, Clean up, Settings"
+            "Overview, Tags, Contents, Vulnerabilities, History, Storage, Clean up, Settings"
         );
     }
 
@@ -204,7 +218,7 @@ mod tests {
     fn tabs_about_a_version_keep_it() {
         assert_eq!(
             addresses("anvils").join(" "),
-            "/1.0.0+a /versions /diff/1.0.0+a /1.0.0+a/dependencies /reverse_dependencies /1.0.0+a/code /downloads /history"
+            "/1.0.0+a /versions /diff/1.0.0+a /1.0.0+a/dependencies /reverse_dependencies /1.0.0+a/code /1.0.0+a/vulnerabilities /downloads /history"
         );
         assert_eq!(
             addresses("pypi:kit")[..3].join(" "),
@@ -212,7 +226,7 @@ mod tests {
         );
         assert_eq!(
             addresses("image:platform/api").join(" "),
-            "?tag=1.0.0%2Ba ?tab=versions ?tab=contents&tag=1.0.0%2Ba ?tab=history ?tab=storage"
+            "?tag=1.0.0%2Ba ?tab=versions ?tab=contents&tag=1.0.0%2Ba ?tab=vulnerabilities&tag=1.0.0%2Ba ?tab=history ?tab=storage"
         );
     }
 

@@ -12,8 +12,8 @@ use super::restoration::restore;
 use super::{OpenPackage, clean_up, storage};
 use crate::admin::administrator;
 use crate::form::{Form, report_change, unknown_change};
-use crate::settings;
 use crate::visit::Visit;
+use crate::{audit, settings};
 
 impl OpenPackage {
     /// Returns whether the visitor may yank versions, or remove tags.
@@ -38,6 +38,7 @@ pub(crate) async fn change(visit: Visit, Path(id): Path<String>, body: Body) -> 
     match visit.parameter("tab").as_deref() {
         Some("settings") => settings::change(visit, Path(id), body).await,
         Some("storage") => storage::change(visit, id, body).await,
+        Some("vulnerabilities") => audit::of_package(&visit, &id, Some(body)).await,
         _ => visit.respond(change_content(&visit, &id, body).await),
     }
 }

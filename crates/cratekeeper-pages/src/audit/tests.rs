@@ -1,0 +1,85 @@
+//! What the pages about vulnerabilities must show, and must not claim.
+
+use cratekeeper_api::audit_overview::{AuditOverview, OverviewGap, PackageOverview, ReleaseCounts};
+use cratekeeper_api::{AuditGap, AuditReport, Finding, Upgrade};
+
+use super::*;
+use crate::{Frame, Neighbors, PackageHead, RefusedForm};
+
+fn tab(audit: &AuditReport, done: &str) -> String {
+    let page = AuditPage {
+        head: &PackageHead::example("image:shop/api"),
+        address: "/packages/image:shop/api?tab=vulnerabilities&",
+        audit,
+        is_itemized: false,
+        rows: &audit.upgrades,
+        neighbors: Neighbors::default(),
+        to_dismiss: Some(""),
+        done,
+        refused: &RefusedForm::default(),
+    };
+    page.render(&Frame::EXAMPLE)
+}
+
+#[test]
+fn gaps_come_before_findings_and_reports_link_only_to_the_web() {
+    let finding = Finding {
+        advisory: "MAL-1".to_owned(),
+        malware: true,
+        url: "javascript:alert(1)".to_owned(),
+        ..Finding::default()
+    };
+    let audit = AuditReport {
+        upgrades: vec![Upgrade {
+            findings: vec![finding],
+            ..Upgrade::default()
+        }],
+        gaps: vec![AuditGap::default()],
+        ..AuditReport::default()
+    };
+    let page = tab(&audit, "");
+    let (_, after_gaps) = page.split_once("<h2>Not checked</h2>").expect("gaps");
+    assert!(
+        after_gaps.contains(">malware<") && after_gaps.contains("remove it"),
+        "{page}"
+    );
+    assert!(!page.contains("javascript:"), "{page}");
+}
+
+#[test]
+fn a_dismissal_without_effect_is_reported_as_such() {
+    let page = tab(&AuditReport::default(), "CVE-2026-0");
+    assert!(
+        page.contains("That changes nothing in this release."),
+        "{page}"
+    );
+}
+
+#[test]
+fn the_overview_links_to_an_unchecked_image_without_a_tag() {
+    let digest = format!("sha256:{}", "a".repeat(64));
+    let package = PackageOverview {
+        package: "image:shop/api".to_owned(),
+        releases: ReleaseCounts {
+            unchecked: 1,
+            ..ReleaseCounts::default()
+        },
+        gaps: vec![OverviewGap {
+            message: "No list.".to_owned(),
+            release: digest.clone(),
+        }],
+        ..PackageOverview::default()
+    };
+    let page = AuditOverviewPage {
+        team: None,
+        overview: &AuditOverview::default(),
+        packages: &[package],
+        neighbors: Neighbors::default(),
+    };
+    let text = page.render(&Frame::EXAMPLE);
+    let link = format!("/packages/image:shop/api?tab=vulnerabilities&amp;digest={digest}");
+    assert!(
+        text.contains(&link) && text.contains(">not checked<"),
+        "{text}"
+    );
+}

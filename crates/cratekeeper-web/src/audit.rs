@@ -1,0 +1,207 @@
+//! The tab "Vulnerabilities" of all packages with its forms, and the overview at `/vulnerabilities`.
+
+use axum::body::Body;
+use axum::extract::Path;
+use axum::response::{IntoResponse, Response};
+use cratekeeper_api::NewDismissal;
+use cratekeeper_base::timestamp::rfc3339;
+use cratekeeper_domain::{AuditCommand, Owner, PackageId, Pattern, Scope, TeamName};
+use cratekeeper_http::api::audit::of_release;
+use cratekeeper_http::api::dismissals::dismiss;
+use cratekeeper_http::api::sbom::cyclonedx_of;
+use cratekeeper_http::api::usage::team_named;
+use cratekeeper_http::error::ApiError;
+use cratekeeper_pages::{AuditOverviewPage, AuditPage, Neighbors, PackageHead, RefusedForm};
+use cratekeeper_services::sboms::{self, OverviewQuery};
+use futures::future::BoxFuture;
+use http::Method;
+use http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE};
+
+use super::form::{Form, report_change, same_page, unknown_change};
+use super::krate::{CratePath, OpenCrate};
+use super::list_parts::{first_and_next, page_that_fits, skipped_rows};
+use super::package::OpenPackage;
+use super::visit::Visit;
+
+const ROWS_MAX: usize = 50;
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+pub(crate) async fn of_crate(
+    visit: Visit,
+    Path(path): Path<CratePath>,
+    method: Method,
+    body: Body,
+) -> Response {
+    let open = OpenCrate::load(&visit, &path.name, path.version.as_deref()).await;
+    answer(
+        &visit,
+        open.map(|it| it.head),
+        (method == Method::POST).then_some(body),
+    )
+    .await
+}
+
+/// For an image or a file package.
+pub(crate) async fn of_package(visit: &Visit, address: &str, form: Option<Body>) -> Response {
+    let shown = visit.parameter("tag").or(visit.parameter("version"));
+    let head = async {
+        Ok(
+            OpenPackage::load(visit, &PackageId::parse(address)?, shown.as_deref())
+                .await?
+                .head,
+        )
+    };
+    answer(visit, head.await, form).await
+}
+
+/// Sends the tab or the list of contents, or answers the form.
+fn answer(
+    visit: &Visit,
+    loaded: Result<PackageHead, ApiError>,
+    form: Option<Body>,
+) -> BoxFuture<'_, Response> {
+    Box::pin(async move {
+        match (loaded, form) {
+            (Err(error), _) => visit.answer(Err(error)),
+            (Ok(head), Some(body)) => {
+                let (id, again) = (head.id.clone(), |refused| page(visit, head, refused));
+                let change = |fields| execute(visit, &id, fields);
+                visit
+                    .answer_form(visit.form(body).await, change, again)
+                    .await
+            }
+            (Ok(head), None) if visit.parameter("as").is_some() => {
+                visit.respond(download(visit, &head).await)
+            }
+            (Ok(head), None) => visit.answer(page(visit, head, RefusedForm::default()).await),
+        }
+    })
+}
+
+async fn execute(visit: &Visit, id: &PackageId, form: Form) -> Result<Response, ApiError> {
+    let (caller, advisory) = (visit.caller()?, form.text("advisory").trim().to_owned());
+    match (form.text("change"), form.text("days").parse::<u16>()) {
+        ("dismiss", Ok(days)) => {
+            let dismissal = NewDismissal {
+                advisory,
+                packages: id.to_string(),
+                reason: form.text("reason").trim().to_owned(),
+                until: rfc3339(visit.now_ms() + u64::from(days) * DAY_MS),
+            };
+            dismiss(&visit.app, caller, &dismissal).await?;
+            report_change(visit, &dismissal.advisory)
+        }
+        ("end", _) => {
+            let packages = Pattern::parse(id.as_str())?;
+            let command = AuditCommand::EndDismissal { advisory, packages };
+            caller.execute(command).await?;
+            same_page(visit)
+        }
+        _ => Err(unknown_change()),
+    }
+}
+
+/// Returns the version, tag or digest that the page is about.
+fn release_of(visit: &Visit, head: &PackageHead) -> Result<String, ApiError> {
+    let shown = || head.version().map(str::to_owned);
+    let missing = || ApiError::missing(format!("{} has no release", head.id.in_words()));
+    visit.parameter("digest").or_else(shown).ok_or_else(missing)
+}
+
+async fn page(
+    visit: &Visit,
+    mut head: PackageHead,
+    refused: RefusedForm,
+) -> Result<String, ApiError> {
+    let release = release_of(visit, &head)?;
+    let audit = of_release(&visit.app, &visit.visibility(), &head.id, &release, true).await?;
+    // A digest can mean any tag, or none.
+    if head.version() != Some(release.as_str()) {
+        (head.shown, head.block) = (None, None);
+    }
+    // The head knows only direct dependencies, so it must not contradict the tab.
+    head.problems.checked_ms = None;
+
+    let tab = head.audit_address(Some(&release));
+    let address = format!("{tab}{}", if tab.contains('?') { '&' } else { '?' });
+    let owner = visit.signed_in().filter(|_| head.manages);
+    let may_dismiss = owner.is_some_and(|it| it.require(Scope::Yank, Some(&head.id)).is_ok());
+    let chosen = visit.parameter("dismiss").unwrap_or_default();
+    let itemized = visit.parameter("show").map(|_| audit.itemized());
+    let view = itemized.as_ref().map_or("", |_| "show=all&");
+
+    let all = itemized.as_ref().unwrap_or(&audit.upgrades);
+    Ok(in_parts(
+        visit,
+        all,
+        &format!("{address}{view}"),
+        |rows, neighbors| {
+            let page = AuditPage {
+                head: &head,
+                address: &address,
+                audit: &audit,
+                is_itemized: itemized.is_some(),
+                rows,
+                neighbors,
+                to_dismiss: may_dismiss.then_some(chosen.as_str()),
+                done: visit.done(),
+                refused: &refused,
+            };
+            page.render(&visit.frame())
+        },
+    ))
+}
+
+/// Renders the page with as many rows as fit. `address` ends with `?` or `&`.
+fn in_parts<T>(
+    visit: &Visit,
+    all: &[T],
+    address: &str,
+    render: impl Fn(&[T], Neighbors) -> String,
+) -> String {
+    let skip = skipped_rows(&visit.uri, "page", ROWS_MAX).min(all.len().saturating_sub(1));
+    page_that_fits(ROWS_MAX.min(all.len() - skip), |count| {
+        let neighbors = first_and_next(address, skip..skip + count, all.len());
+        render(&all[skip..skip + count], neighbors)
+    })
+}
+
+async fn download(visit: &Visit, head: &PackageHead) -> Result<Response, ApiError> {
+    let release = release_of(visit, head)?;
+    let list = cyclonedx_of(&visit.app, &visit.visibility(), &head.id, &release, None).await?;
+    let headers = [
+        (CONTENT_TYPE, "application/vnd.cyclonedx+json"),
+        (CONTENT_DISPOSITION, "attachment; filename=sbom.cdx.json"),
+        (CACHE_CONTROL, "private, no-store"),
+    ];
+    Ok((headers, list).into_response())
+}
+
+pub(crate) async fn overview(visit: Visit) -> Response {
+    visit.answer(overview_page(&visit).await)
+}
+
+async fn overview_page(visit: &Visit) -> Result<String, ApiError> {
+    visit.caller()?.may_read()?;
+    let asked = visit.parameter("team");
+    let team = asked.map(|name| team_named(&visit.app, name)).transpose()?;
+    let query = OverviewQuery {
+        visibility: visit.visibility(),
+        owner: (team.as_deref().map(TeamName::parse).transpose()?).map(Owner::Team),
+        all: false,
+    };
+    let overview = sboms::overview(&visit.app, query).await?;
+
+    let of_team = team.as_ref().map(|name| format!("team={name}&"));
+    let address = format!("/vulnerabilities?{}", of_team.unwrap_or_default());
+    let render = |packages: &[_], neighbors| {
+        let page = AuditOverviewPage {
+            team: team.as_deref(),
+            overview: &overview,
+            packages,
+            neighbors,
+        };
+        page.render(&visit.frame())
+    };
+    Ok(in_parts(visit, &overview.packages, &address, render))
+}
