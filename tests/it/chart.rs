@@ -83,7 +83,7 @@ fn chart_and_release_have_the_same_version() {
 }
 
 /// Each row is `(--set …, part of the error message)`.
-const WRONG: [(&[&str], &str); 46] = [
+const WRONG: [(&[&str], &str); 47] = [
     (
         &[
             "ingress.enabled=true",
