@@ -10,7 +10,8 @@ use crate::downloaders::VersionUser;
 #[serde(deny_unknown_fields)]
 #[schema(example = json!({"versions": ["npm/debug@4.4.2", "pypi/ctx", "image:shop/base@1.0"]}))]
 pub struct RecallQuestion {
-    /// Up to 10,000 IDs, each with `@` and a version, tag or digest. An ID alone means all its versions.
+    /// Up to 10,000 IDs, each with `@` and a version, tag or digest. An ID alone means all its versions. An advisory, such as `CVE-2026-1234`, means
+    /// all versions that it affects.
     #[serde(default)]
     pub versions: Vec<String>,
     /// Adds the known malware that someone has, unless it was reported before this day and no one has used it since.
@@ -54,10 +55,14 @@ pub struct Recall {
     pub warnings: Vec<RecallWarning>,
 }
 
-/// A version that a recall is about.
+/// A version or an advisory that a recall is about.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each one is a field of the JSON"
+)]
 pub struct RecalledVersion {
-    /// Such as `npm/debug` or `image:shop/base`.
+    /// Such as `npm/debug`, `image:shop/base`, `debian/openssl` or `CVE-2026-1234`.
     pub id: String,
     /// Null for all versions.
     pub version: Option<String>,
@@ -76,6 +81,9 @@ pub struct RecalledVersion {
     pub first_download: Option<String>,
     /// True if a download or an audit is known.
     pub used: bool,
+    /// True if only lists of contents can show it: for an advisory, and for a package of an ecosystem without an upstream.
+    #[serde(default)]
+    pub only_in_lists: bool,
     /// All of this in sentences, such as "npm/debug 4.4.2 is malware (MAL-2025-46969)."
     pub text: String,
 }
@@ -93,13 +101,13 @@ pub struct RecalledRelease {
     pub tags: Vec<String>,
     #[schema(format = DateTime)]
     pub published_at: String,
-    /// In `releases`: `recalled` (the question names it), `same_day`, `earlier`, `built_on`, or `index` (it lists an affected image).
+    /// In `releases`: `recalled` (the question names it), `listed` (a list of its contents does), `same_day`, `earlier`, `built_on`, or `index` (it lists an affected image).
     ///
     /// In `unknown`: `other_version`, `before_download`, `other_issuer`, `no_downloads`, `no_project`, `missing_records`, `before_records`, `unnamed_downloads`,
     /// `unrecorded_use`, or `built_on` and `index` if the other image is unknown.
     pub reason: String,
     /// The project or login that has published it. For `built_on` and `index`, the other image, as in `image:shop/api@1.1`. Null if the
-    /// client may not see that.
+    /// client may not see that. For `listed`, the package in the list, as in `deb libssl3 3.0.11-1`.
     pub through: Option<String>,
     /// The reason in words, such as "gitlab:shop/api downloaded it on the same day".
     pub why: String,
@@ -125,7 +133,7 @@ pub struct RecalledRelease {
 #[schema(example = json!({"kind": "missing_day", "text": "The record of 2026-11-20 is missing. Others may have downloaded it on that day."}))]
 pub struct RecallWarning {
     /// `unknown_version`, `missing_day`, `node`, `before_records`, `unrecorded_use`, `everyone_reads`, `people_not_recorded`, `no_majority`,
-    /// `other_name`, `no_advisories`, `limited`, `too_many`, or `missing_pulls`.
+    /// `other_name`, `no_advisories`, `limited`, `too_many`, `missing_pulls`, `unread_lists`, or `only_lists`.
     pub kind: String,
     pub text: String,
 }

@@ -23,6 +23,7 @@ use crate::version_list;
 
 const EXAMPLES: &str = "Examples:
   cratekeeper recall npm/debug@4.4.2
+  cratekeeper recall CVE-2026-1234
   cratekeeper recall --file versions.txt --upstream npm
   cratekeeper recall --malware --since 2026-11-01
   cratekeeper recall npm/debug@4.4.2 --yank --block --reason SEC-77
@@ -43,6 +44,7 @@ const WITHDRAW: &str = "Withdraw";
 #[expect(clippy::struct_excessive_bools, reason = "each one is a flag")]
 pub(super) struct RecallArguments {
     /// Bad versions, such as `npm/debug@4.4.2`, `maven/org.example:kit@1.0`, `hub/library/nginx:1.27`, or your own `image:shop/base@1.0`. A name alone means all its versions.
+    /// Also an advisory such as `CVE-2026-1234`, or a package of a distribution such as `debian/xz-utils@5.6.0`.
     #[arg(value_name = "VERSION")]
     versions: Vec<String>,
     /// Read versions from a list, a table in CSV or Markdown, or JSON, with entries such as `debug@4.4.2`. `-` is standard input. Write your own

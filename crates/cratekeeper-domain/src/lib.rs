@@ -87,7 +87,7 @@ pub use package::{
 };
 pub use recall::{
     Circumstances, Finding, FirstDownload, KnownDownloads, Possession, Publisher, Reason, Release,
-    ReleaseContent, Releases, Suspect, judge_releases,
+    ReleaseContent, Releases, Suspect, add_listed, judge_releases,
 };
 pub use rejection::{Rejection, RejectionKind, reject_versions, shown};
 pub use retention::{

@@ -1,4 +1,4 @@
-//! Recall: which releases contain a bad version, judged by what their projects have downloaded.
+//! Recall: which releases contain a bad version, judged by what their projects have downloaded. Lists of contents only add to that.
 //!
 //! Each release that contains it is named or listed as unknown, if these assumptions hold:
 //! - A project that downloads from an upstream through this registry gets all its packages of that upstream this way, or names them in audits.
@@ -28,6 +28,8 @@ use rules::Rules;
 pub enum Reason {
     /// The question names it.
     Recalled,
+    /// A list of its contents names the version.
+    Listed,
     SameDay,
     /// Its publisher had the version so many days before, and no other one since.
     Earlier(u64),
@@ -98,4 +100,32 @@ pub fn judge_releases(
         images::add_indexes(releases, &places, &mut findings);
     }
     findings
+}
+
+/// Adds the releases in whose lists of contents `listed` finds a suspect, and their indexes. No finding becomes weaker.
+///
+/// Images on such an image are only unknown: they can have upgraded the package, and anyone can upload a list for their copy of a shared base.
+pub fn add_listed(
+    releases: &Releases,
+    findings: &mut [Option<Finding>],
+    listed: impl Fn(&Release<'_>) -> Option<usize>,
+) {
+    let doubt = |suspect| Finding {
+        is_unknown: true,
+        reason: Reason::Listed,
+        suspect,
+    };
+    let mut added = Vec::from_iter(releases.iter().map(|it| listed(&it).map(doubt)));
+    images::add_built_on(releases, &mut added);
+
+    for (finding, from_list) in findings.iter_mut().zip(added) {
+        let new = from_list.map(|it| Finding {
+            is_unknown: it.reason != Reason::Listed,
+            ..it
+        });
+        *finding = new.into_iter().chain(*finding).min();
+    }
+    for (_, places) in releases.by_package() {
+        images::add_indexes(releases, &places, findings);
+    }
 }

@@ -54,7 +54,8 @@ fn question(versions: &str, error: Option<&str>, has_help: bool) -> Markup {
                     "Begin a public package with the name of its mirror, as in " code { "npm/debug@4.4.2" } ", " code { "maven/org.example:kit@1.0" } ", "
                     code { "hub/library/nginx@1.27" } " or "
                     code { "crates-io/serde@1.0.0" } ". For your own, write " code { "npm:@acme/ui@1.0.0" } " or " code { "image:shop/base@1.0" }
-                    ". A name alone means all its versions."
+                    ". A name alone means all its versions. You can also enter an advisory such as " code { "CVE-2026-1234" } ", or "
+                    code { "debian/xz-utils@5.6.0" } "."
                 }
             }
         }

@@ -1,6 +1,7 @@
 //! Answers a recall: who has some versions, which releases contain them, and what is not known. This collects the facts from the history, the
-//! records of downloads and the other nodes. [`judge_releases`] draws the conclusions.
+//! records of downloads, the lists of contents and the other nodes. [`judge_releases`] draws the conclusions.
 
+mod advisories;
 mod answer;
 mod asker;
 mod blind_spots;
@@ -9,6 +10,7 @@ mod evidence;
 mod former_upstreams;
 mod json;
 mod listing;
+mod lists;
 mod malware;
 mod other_names;
 mod pulls;
@@ -18,6 +20,7 @@ mod sentences;
 mod targets;
 mod warnings;
 
+use std::collections::HashSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,13 +32,14 @@ use bytes::Bytes;
 use cratekeeper_api::{Recall, RecallQuestion, RecallWarning};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{DownloadersOfNodes, ReadError};
-use cratekeeper_domain::{Finding, Rejection, Releases, judge_releases};
+use cratekeeper_domain::{Finding, Rejection, Releases, add_listed, judge_releases};
 use evidence::Evidence;
 use futures::Stream;
 pub use listing::Limits;
 use listing::Listing;
+use lists::ListEvidence;
 use question::Question;
-use releases::{cut_at_ms, releases_since};
+use releases::releases_since;
 use sentences::Warning;
 use targets::Targets;
 use tokio::sync::mpsc;
@@ -106,26 +110,31 @@ async fn examine(
 ) -> Result<Answer, RecallError> {
     let app = &shared;
     let (nodes, is_current) = ask_nodes(app).await?;
+    app.sboms.catch_up().await;
     let mut more_warnings = Vec::from_iter((!is_current).then_some(Warning::NoMajority));
     if let Some(since) = asked.malware_since {
         more_warnings.extend(malware::add(app, since, &nodes, &asker, &mut asked).await?);
     }
     let (malware_since, own) = (asked.malware_since, asker.clone());
     let naming = move |app: &App| {
+        let mut warnings = advisories::add_downloaded(app, &own, &mut asked)?;
         other_names::add_go_spellings(&app.cluster, &own, &mut asked)?;
-        Ok((other_names::about(app, &own, &asked)?, asked))
+        warnings.extend(other_names::about(app, &own, &asked)?);
+        Ok((warnings, asked))
     };
     let (about_names, complete) = blocking(app, naming).await?;
     more_warnings.extend(about_names);
 
-    let targets = Targets::find(app, complete, &asker).await?;
-    let evidence = Evidence::read(app, &targets, &nodes, malware_since).await?;
-    let mut listing = Listing::new(Arc::clone(app), asker, targets, evidence);
+    let (mut targets, reader) = (Targets::find(app, complete, &asker).await?, asker.clone());
+    let searching = move |app: &App| Ok((ListEvidence::find(app, &reader, &mut targets)?, targets));
+    let (lists, searched) = blocking(app, searching).await?;
+    let evidence = Evidence::read(app, &searched, lists, &nodes, malware_since).await?;
+    let mut listing = Listing::new(Arc::clone(app), asker, searched, evidence);
 
     // One task builds and frees the table of releases, so it ends with this step. The allocator can still keep that memory for each blocking thread.
     blocking(app, move |app| {
-        let releases = releases_since(app, listing.targets.exists_since_ms())?;
-        more_warnings.extend(cut_at_ms(&releases).map(Warning::TooManyReleases));
+        let (releases, cut_ms) = releases_since(app, listing.since_ms(), &listing.evidence.lists)?;
+        more_warnings.extend(cut_ms.map(Warning::TooManyReleases));
         let findings = judge(app, &releases, &listing.evidence);
         let mut rest = listing.choose(&releases, &findings, limits)?;
 
@@ -133,6 +142,9 @@ async fn examine(
         let found = warnings::about(app, asker, targets, &listing.evidence, &rest.versions);
         let all = more_warnings.into_iter().chain(found);
         rest.warnings = all.map(RecallWarning::from).collect();
+        // Mirrors and lists can lack the same advisories.
+        let mut seen = HashSet::new();
+        rest.warnings.retain(|it| seen.insert(it.text.clone()));
         Ok(Answer::new(listing, nodes, rest))
     })
     .await
@@ -140,13 +152,17 @@ async fn examine(
 
 fn judge(app: &App, releases: &Releases, evidence: &Evidence) -> Vec<Option<Finding>> {
     let issuers = &app.settings.domain.issuers;
-    judge_releases(
+    let mut findings = judge_releases(
         releases,
         &evidence.downloads,
         &evidence.circumstances(),
         |release| evidence.index.recalled(release),
         |name| issuers.values().any(|it| it == name),
-    )
+    );
+    if !evidence.lists.releases.is_empty() {
+        add_listed(releases, &mut findings, |it| Some(evidence.lists.of(it)?.0));
+    }
+    findings
 }
 
 /// Returns the downloads that the nodes have not written yet, and whether this node has all acknowledged releases.

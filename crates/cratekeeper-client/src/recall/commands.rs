@@ -52,7 +52,7 @@ pub(super) fn print_next(recall: &Recall, arguments: &RecallArguments) {
 /// Suggests a rule for mirrored versions that builds can still download.
 fn print_denial(recall: &Recall, reason: &str) {
     let is_open = |it: &&RecalledVersion| {
-        let is_mirrored = it.id.contains('/') && !it.id.contains(':');
+        let is_mirrored = it.id.contains('/') && !it.id.contains(':') && !it.only_in_lists;
         is_mirrored && it.known && it.version.is_some() && it.rule.is_none()
     };
     let open = recall.versions.iter().filter(is_open);

@@ -297,6 +297,47 @@ fn a_finding_passes_to_images_with_all_layers_and_to_their_indexes() {
 }
 
 #[test]
+fn a_list_names_its_image_and_clears_none() {
+    let contents: [(&[u64], bool); 5] = [
+        (&[50, 100], false),
+        (&[50, 60, 101], false),
+        (&[50, 70, 102], false),
+        (&[80, 103], false),
+        (&[0, 3], true),
+    ];
+    let releases = table(&contents.map(|(parts, is_index)| Image {
+        project: 1,
+        made_ms: START_MS,
+        parts: parts.to_vec(),
+        is_index,
+    }));
+    let finding = |is_unknown, reason| {
+        Some(Finding {
+            is_unknown,
+            reason,
+            suspect: 0,
+        })
+    };
+    let (named, unknown) = (
+        finding(false, Reason::SameDay),
+        finding(true, Reason::NoDownloads),
+    );
+
+    let mut findings = [unknown, None, named, unknown, None];
+    add_listed(&releases, &mut findings, |it| {
+        (*it == releases.get(0)).then_some(0)
+    });
+    let expected = [
+        finding(false, Reason::Listed),
+        finding(true, Reason::BuiltOn(0)),
+        named,
+        unknown,
+        finding(false, Reason::Index(0)),
+    ];
+    assert_eq!(findings, expected);
+}
+
+#[test]
 fn a_new_configuration_makes_no_layer_new() {
     assert_eq!(ReleaseContent::layers_since_ms(vec![9, 1, 2]), 2);
     assert_eq!(ReleaseContent::layers_since_ms(vec![9, 1, 8]), 8);

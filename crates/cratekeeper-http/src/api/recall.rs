@@ -24,7 +24,7 @@ use crate::request::query::{number, parameter, parameters};
 #[utoipa::path(
     get, path = "/api/v1/recall", operation_id = "get_recall", tag = "mirrors",
     params(
-        ("version" = Option<String>, Query, description = "Such as `npm/debug@4.4.2` or `image:shop/base@1.0`. An ID alone means all its versions. Can be repeated."),
+        ("version" = Option<String>, Query, description = "Such as `npm/debug@4.4.2` or `image:shop/base@1.0`. An ID alone means all its versions, and an advisory such as `CVE-2026-1234` all that it affects. Can be repeated."),
         ("malware_since" = Option<String>, Query, description = "Adds the known malware that someone has, unless it was reported before this day and no one has used it since."),
         ("releases_max" = Option<u64>, Query, description = "Maximum number of items in `releases`. The default is 10,000, and any number is allowed."),
         ("unknown_max" = Option<u64>, Query, description = "The same for `unknown`. The default is 5,000."),

@@ -41,7 +41,7 @@ impl Answer {
         self.described[0] += part.releases.len() as u64;
         self.described[1] += part.unknown.len() as u64;
 
-        let since_day = listing.targets.exists_since_ms() / DAY_MS;
+        let since_day = listing.since_ms() / DAY_MS;
         let sees_people = listing.asker.sees_people();
         pulls::add(&listing.app, &self.nodes, since_day, sees_people, &mut part).await?;
         part.warnings.retain(|it| !self.rest.warnings.contains(it));

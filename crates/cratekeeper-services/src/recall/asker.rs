@@ -57,6 +57,14 @@ impl Asker {
         matches!(self, Asker::Policy { .. })
     }
 
+    /// Returns `None` for the readers of a message.
+    pub(super) fn visibility(&self) -> Option<&Visibility> {
+        match self {
+            Asker::Policy { visibility, .. } | Asker::Owner { visibility, .. } => Some(visibility),
+            Asker::Audience(_) => None,
+        }
+    }
+
     pub(super) fn is_owner(&self) -> bool {
         matches!(self, Asker::Owner { .. })
     }
@@ -83,13 +91,13 @@ impl Asker {
 
     /// Returns false for a package of an upstream that the credential cannot read.
     pub(super) fn may_ask_about(&self, package: &Package) -> bool {
-        let (Asker::Policy { visibility, .. } | Asker::Owner { visibility, .. }) = self else {
+        let Some(visibility) = self.visibility() else {
             return true;
         };
         match package {
             Package::Public(id) => visibility.shows_public(id.package()),
             Package::Crate(_) => visibility.shows_all_crates(),
-            Package::Own(_) => true,
+            Package::Own(_) | Package::Unmirrored(..) => true,
         }
     }
 }

@@ -14,6 +14,7 @@ use time::Date;
 use super::RecallError;
 use super::days::{date_of, day_of, ms_of, oldest_day, today};
 use super::former_upstreams::FormerUpstreams;
+use super::lists::ListEvidence;
 use super::targets::{Presence, Target, Targets};
 use crate::app::App;
 
@@ -23,6 +24,7 @@ pub(super) const EARLIER_DAYS: u64 = 7;
 pub(super) struct Evidence {
     pub(super) downloads: KnownDownloads,
     pub(super) index: Index,
+    pub(super) lists: ListEvidence,
     pub(super) coverage: Coverage,
     /// Upstreams that are no longer configured, and from which clients got a package with the name of a target.
     pub(super) former_upstreams: BTreeSet<String>,
@@ -58,6 +60,7 @@ impl Evidence {
     pub(super) async fn read(
         app: &App,
         targets: &Targets,
+        lists: ListEvidence,
         nodes: &DownloadersOfNodes,
         malware_since: Option<Date>,
     ) -> Result<Evidence, RecallError> {
@@ -83,6 +86,7 @@ impl Evidence {
         Ok(Evidence {
             downloads: found.downloads,
             index: found.index,
+            lists,
             coverage,
             former_upstreams: found.former.found,
             first_day,

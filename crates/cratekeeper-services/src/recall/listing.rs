@@ -111,6 +111,15 @@ impl Listing {
         }
     }
 
+    /// Returns the time before which no release can be affected. A list can be about a release of any age.
+    pub(super) fn since_ms(&self) -> u64 {
+        if self.evidence.lists.releases.is_empty() {
+            self.targets.exists_since_ms()
+        } else {
+            0
+        }
+    }
+
     /// Returns the number of releases that were chosen.
     pub(super) fn count(&self) -> usize {
         self.chosen.len()
@@ -160,7 +169,7 @@ impl Listing {
             let first_ms = target.first.filter(|_| !target.is_own).map(|it| it.time_ms);
             let used = first_ms.is_some() || self.evidence.downloads.first_day(place).is_some();
             let mut about = RecalledVersion {
-                known: target.about.known || used,
+                known: target.about.known || used || !target.components.is_empty(),
                 used,
                 first_download: first_ms.map(rfc3339),
                 refused_since: target.refused_since_ms.map(rfc3339),
@@ -223,6 +232,7 @@ impl Listing {
     ) -> Result<RecalledRelease, ReadError> {
         let through = match (finding.reason, release.publisher) {
             (Reason::BuiltOn(place) | Reason::Index(place), _) => self.named(place)?,
+            (Reason::Listed, _) => self.evidence.lists.of(&release).map(|it| it.1.clone()),
             (_, Publisher::Login(_)) if !self.asker.sees_people() => None,
             (_, publisher) => publisher.name().map(str::to_owned),
         };

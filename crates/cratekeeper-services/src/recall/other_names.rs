@@ -81,7 +81,7 @@ pub(super) fn about(
                 images += 1;
                 earlier.extend(earlier_public_content(app, id, asked).unwrap_or_default());
             }
-            Package::Public(_) | Package::Crate(_) => {}
+            Package::Public(_) | Package::Crate(_) | Package::Unmirrored(..) => {}
         }
     }
     let warnings = [
@@ -106,6 +106,7 @@ fn namesakes(
         Package::Public(id) => id.name(),
         Package::Crate(id) => id.lower_name(),
         Package::Own(id) => id.name(),
+        Package::Unmirrored(..) => return Ok(Vec::new()),
     };
     let public = app.mirrors.all_public().filter_map(|it| it.id(name));
     let crates = app
@@ -146,7 +147,7 @@ fn used_versions(cluster: &Cluster, package: &Package) -> Result<BTreeSet<String
             files.into_values().map(|file| file.version).collect()
         }
         Package::Crate(id) => (cluster.uses(id)?.iter().map(|it| it.version.to_string())).collect(),
-        Package::Own(_) => BTreeSet::new(),
+        Package::Own(_) | Package::Unmirrored(..) => BTreeSet::new(),
     })
 }
 

@@ -11,7 +11,7 @@ use cratekeeper_downloads::{Lack, Line, Part, Scope, is_project};
 use time::Date;
 
 use super::RecallError;
-use super::days::{date_of, day_of};
+use super::days::{date_of, day_of, oldest_day};
 use super::listing::user_to_api;
 use super::sentences::Warning;
 use crate::app::App;
@@ -51,7 +51,7 @@ pub(super) async fn add(
         return Ok(());
     }
     let scope = Scope {
-        first: date_of(since_day),
+        first: date_of(since_day.max(oldest_day())),
         parts: [Part::Images].into(),
     };
     let scanning = (app.downloaded_by).scan(scope, nodes, wanted, Pulls::visit);

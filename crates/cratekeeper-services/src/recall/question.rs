@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use cratekeeper_api::RecallQuestion;
 use cratekeeper_domain::limits::VERSIONS_PER_RECALL_MAX;
 use cratekeeper_domain::{
-    PackageId, PublicId, Rejection, RejectionKind, UpstreamCrateId, shown, split_at_colon,
-    split_at_upstream,
+    Ecosystem, Format, PackageId, PublicId, Rejection, RejectionKind, UpstreamCrateId, shown,
+    split_at_colon, split_at_upstream,
 };
 use time::macros::format_description;
 use time::{Date, OffsetDateTime};
@@ -16,12 +16,18 @@ use crate::app::App;
 
 /// Maximum length of a version. A digest with SHA-512 is the longest.
 const VERSION_BYTES_MAX: usize = 135;
+/// Maximum length of a name in a list of contents.
+const NAME_BYTES_MAX: usize = 300;
+/// How the IDs of advisories begin. A crate with such a name can be written in lower case.
+const ADVISORY_PREFIXES: &str = "ALPINE CVE DEBIAN DLA DSA GHSA GO MAL PYSEC RUSTSEC UBUNTU USN";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Package {
     Public(PublicId),
     Crate(UpstreamCrateId),
     Own(PackageId),
+    /// A name in an ecosystem without an upstream, such as a distribution. Only lists of contents can have it.
+    Unmirrored(Ecosystem, String),
 }
 
 /// A version as the question spells it. `None` means all versions.
@@ -29,6 +35,7 @@ pub(super) type VersionFilter = Option<String>;
 
 pub(super) struct Question {
     pub(super) packages: BTreeMap<Package, BTreeSet<VersionFilter>>,
+    pub(super) advisories: BTreeSet<String>,
     pub(super) malware_since: Option<Date>,
 }
 
@@ -50,8 +57,13 @@ impl Question {
             )));
         }
         let mut packages: BTreeMap<Package, BTreeSet<VersionFilter>> = BTreeMap::new();
-        for text in &question.versions {
-            let (id, version) = split(text.trim())?;
+        let mut advisories = BTreeSet::new();
+        for text in question.versions.iter().map(|text| text.trim()) {
+            if is_advisory(text) {
+                advisories.insert(text.to_owned());
+                continue;
+            }
+            let (id, version) = split(text)?;
             let package = package(app, id)?;
             if !asker.may_ask_about(&package) {
                 let sentence = format!("this token cannot read `{}`", shown(id));
@@ -67,9 +79,16 @@ impl Question {
         }
         Ok(Question {
             packages,
+            advisories,
             malware_since: malware_since.transpose()?,
         })
     }
+}
+
+fn is_advisory(text: &str) -> bool {
+    let is_plain = (text.bytes()).all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    let has_prefix = |(first, _)| ADVISORY_PREFIXES.split(' ').any(|it| it == first);
+    is_plain && text.len() <= VERSION_BYTES_MAX && text.split_once('-').is_some_and(has_prefix)
 }
 
 /// Separates the ID from the version. An `@` at the beginning of a name belongs to a scope of npm.
@@ -79,7 +98,7 @@ fn split(text: &str) -> Result<(&str, Option<&str>), Rejection> {
     let Some((id, version)) = at_sign.or_else(|| split_at_colon(text)) else {
         return Ok((text, None));
     };
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-+_!:".contains(&byte);
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-+_!:~".contains(&byte);
     if version.is_empty() || version.len() > VERSION_BYTES_MAX || !version.bytes().all(is_allowed) {
         return Err(invalid(format!(
             "invalid version in `{}`: expected one exact version, such as `4.4.2`. An ID alone means all versions",
@@ -97,6 +116,10 @@ fn package(app: &App, id: &str) -> Result<Package, Rejection> {
         mirror.typed_id(name).map(Package::Public)
     } else if let Some(mirror) = app.mirrors.get(upstream) {
         mirror.krate(&name.to_ascii_lowercase()).map(Package::Crate)
+    } else if let Some(ecosystem) = unmirrored(app, upstream) {
+        let is_name = (1..=NAME_BYTES_MAX).contains(&name.len())
+            && name.bytes().all(|byte| byte.is_ascii_graphic());
+        is_name.then(|| Package::Unmirrored(ecosystem, name.to_owned()))
     } else {
         return Err(unknown_upstream(app, upstream, id));
     };
@@ -106,6 +129,15 @@ fn package(app: &App, id: &str) -> Result<Package, Rejection> {
             shown(id)
         ))
     })
+}
+
+/// Returns the ecosystem with this name if a list has named it. With an upstream for it, an answer without downloads would mislead.
+fn unmirrored(app: &App, name: &str) -> Option<Ecosystem> {
+    let ecosystem = Ecosystem::named(name)?;
+    let of_crates = app.mirrors.all().map(|_| Format::Crate);
+    let mut mirrored = of_crates.chain(app.mirrors.all_public().map(|it| it.upstream.format()));
+    let is_mirrored = mirrored.any(|format| ecosystem.format() == Some(format));
+    (!is_mirrored && app.cluster.audit().ecosystems.contains(&ecosystem)).then_some(ecosystem)
 }
 
 /// Returns an error message if no build can have the package from this upstream. The configuration may have been different before.

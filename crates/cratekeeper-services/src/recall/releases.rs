@@ -8,6 +8,7 @@ use cratekeeper_domain::{Release, Releases};
 use cratekeeper_downloads::Downloader;
 
 use super::days::oldest_day;
+use super::lists::ListEvidence;
 use crate::app::App;
 
 /// Number of uploads from which a recall examines no more that are older than all records of downloads. They need about 220 MB.
@@ -26,17 +27,26 @@ pub(super) fn visit_releases(
     app.cluster.visit_releases(since_ms, &name_project, visit)
 }
 
-pub(super) fn releases_since(app: &App, since_ms: u64) -> Result<Releases, ReadError> {
-    let mut releases = Releases::with_capacity(UPLOADS_MAX);
+/// Also returns the time at which the table was full. Older releases are in it only if a list of their package names a target.
+pub(super) fn releases_since(
+    app: &App,
+    since_ms: u64,
+    lists: &ListEvidence,
+) -> Result<(Releases, Option<u64>), ReadError> {
+    let (mut releases, mut cut_ms) = (Releases::with_capacity(UPLOADS_MAX), None);
     visit_releases(app, since_ms, &mut |release| {
-        releases.push_older(release);
-        cut_at_ms(&releases).map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(()))
+        if cut_ms.is_none() || lists.releases.contains_key(release.package) {
+            releases.push_older(release);
+        }
+        cut_ms = cut_ms.or_else(|| cut_at_ms(&releases));
+        let end = cut_ms.filter(|_| lists.releases.is_empty());
+        end.map_or(ControlFlow::Continue(()), |_| ControlFlow::Break(()))
     })?;
-    Ok(releases)
+    Ok((releases, cut_ms))
 }
 
 /// Returns the time of the oldest release if there is no space for older ones.
-pub(super) fn cut_at_ms(releases: &Releases) -> Option<u64> {
+fn cut_at_ms(releases: &Releases) -> Option<u64> {
     let oldest_ms = (UPLOADS_MAX <= releases.len()).then(|| releases.get(0).published_ms);
     oldest_ms.filter(|ms| ms / DAY_MS < oldest_day())
 }

@@ -8,7 +8,8 @@ use cratekeeper_domain::{Finding, Reason, utc_seconds};
 use cratekeeper_downloads::Lack;
 use time::Date;
 
-use super::targets::Target;
+use super::targets::{Subject, Target};
+use crate::audit::gaps::Gap;
 
 /// Maximum number of days, versions or advisories in a sentence.
 const NAMED_MAX: usize = 5;
@@ -46,6 +47,11 @@ pub(super) enum Warning {
     TooManyUsers,
     TooMuchMalware,
     MissingPulls,
+    /// With their number.
+    UnreadLists(usize),
+    OnlyLists,
+    Advisories(Gap),
+    TooManyVersions,
 }
 
 impl From<Warning> for RecallWarning {
@@ -66,12 +72,15 @@ impl From<Warning> for RecallWarning {
             Warning::UnrecordedUse(_) => "unrecorded_use",
             Warning::EveryoneReads => "everyone_reads",
             Warning::PeopleNotRecorded => "people_not_recorded",
-            Warning::NoAdvisories(_) => "no_advisories",
+            Warning::NoAdvisories(_) | Warning::Advisories(_) => "no_advisories",
             Warning::ReadingLimits | Warning::OnlyOwnReleases => "limited",
-            Warning::TooManyReleases(_) | Warning::TooManyUsers | Warning::TooMuchMalware => {
-                "too_many"
-            }
+            Warning::TooManyReleases(_)
+            | Warning::TooManyUsers
+            | Warning::TooMuchMalware
+            | Warning::TooManyVersions => "too_many",
             Warning::MissingPulls => "missing_pulls",
+            Warning::UnreadLists(_) => "unread_lists",
+            Warning::OnlyLists => "only_lists",
         };
         RecallWarning {
             kind: kind.to_owned(),
@@ -133,6 +142,10 @@ fn warning_text(warning: Warning) -> String {
         Warning::TooManyUsers => "Too many clients have these versions, so some affected releases are only listed as unknown. Ask about fewer versions.".into(),
         Warning::TooMuchMalware => "There is too much malware for one answer, so some is left out. Choose a later day.".into(),
         Warning::MissingPulls => "Some pulls of these images are missing.".into(),
+        Warning::UnreadLists(count) => format!("This node has not read {} of contents, so releases may be missing. Ask again in a minute.", counted(count as u64, "list", "lists")),
+        Warning::OnlyLists => "Releases without a list of contents can also be affected, and so can everything that `cratekeeper audit` reports as not checked.".into(),
+        Warning::Advisories(gap) => gap.to_string(),
+        Warning::TooManyVersions => "These advisories affect too many versions for one answer, so some are left out. Ask about fewer advisories.".into(),
     }
 }
 
@@ -150,7 +163,7 @@ fn gap_text(lack: Lack, days: &str) -> String {
     }
 }
 
-/// Returns the name of a reason in JSON, and its words. `through` is the publisher or the other image, if the asker may see it.
+/// Returns the name of a reason in JSON, and its words. `through` is the publisher, the other image or the component, if the asker may see it.
 pub(super) fn reason(
     finding: Finding,
     through: Option<&str>,
@@ -178,6 +191,10 @@ pub(super) fn reason(
     };
     match finding.reason {
         Reason::Recalled => ("recalled", "the recall is about this release".into()),
+        Reason::Listed => (
+            "listed",
+            format!("its list of contents names {}", through.unwrap_or("it")),
+        ),
         Reason::SameDay => ("same_day", format!("{who} {had} on the same day")),
         Reason::Earlier(1) => (
             "earlier",
@@ -237,6 +254,17 @@ pub(super) fn about_version(
         Some(version) => format!("{} {version}", about.id),
         None => about.id.clone(),
     };
+    let components = some_of(&Vec::from_iter(&target.components));
+    if matches!(target.subject, Subject::Advisory(_)) {
+        return if about.known {
+            format!("{name} affects {components} in lists of contents.")
+        } else {
+            format!(
+                "No list of contents names a version that {name} is known to affect. Check the ID; new advisories can take hours."
+            )
+        };
+    }
+
     let advisories = some_of(&about.advisories);
     let is_published = target.is_own && target.about.known;
     let mut sentences = vec![if about.malware {
@@ -249,6 +277,8 @@ pub(super) fn about_version(
         format!("{name} was published here.")
     } else if target.is_own {
         format!("{name} was not published here.")
+    } else if !target.about.known && !components.is_empty() {
+        format!("{name} is in a list of contents.")
     } else if about.version.is_none() {
         format!("{name} is a mirrored package.")
     } else {

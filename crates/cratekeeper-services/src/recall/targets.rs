@@ -10,7 +10,10 @@ use std::sync::Arc;
 use cratekeeper_api::RecalledVersion;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{FirstDownload, Format, MavenOrder, Verdict, names_version};
+use cratekeeper_domain::{
+    Ecosystem, FirstDownload, Format, MavenOrder, PackageId, Verdict, names_version,
+    split_at_upstream,
+};
 use futures::future::join_all;
 use public::Document;
 use tokio::time::Instant;
@@ -25,7 +28,7 @@ const DOCUMENTS_MAX: usize = 32;
 /// Time within which the history usually has a first download.
 const LAG_MS: u64 = 60 * 1000;
 
-/// A version that a recall is about, or all versions of a package.
+/// A version that a recall is about, all versions of a package, or an advisory.
 pub(super) struct Target {
     /// Its `id` is spelled as in the records.
     pub(super) about: RecalledVersion,
@@ -39,6 +42,31 @@ pub(super) struct Target {
     pub(super) first: Option<FirstDownload>,
     pub(super) uses_ms: Vec<u64>,
     pub(super) refused_since_ms: Option<u64>,
+    pub(super) subject: Subject,
+    /// The components of lists that stand for it, in words.
+    pub(super) components: BTreeSet<String>,
+}
+
+/// What to look for in lists of contents.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) enum Subject {
+    /// With one spelling for all that mean the package.
+    Package(Ecosystem, String),
+    Advisory(String),
+}
+
+impl Subject {
+    pub(super) fn package(ecosystem: Ecosystem, name: &str) -> Subject {
+        let spelling = match ecosystem.format() {
+            Some(Format::Crate) => name.to_ascii_lowercase().replace('_', "-"),
+            Some(Format::Go) => name.to_ascii_lowercase(),
+            format => {
+                let id = format.and_then(|format| PackageId::new(format, name).ok());
+                id.as_ref().map_or(name, PackageId::name).to_owned()
+            }
+        };
+        Subject::Package(ecosystem, spelling)
+    }
 }
 
 /// Whether the mirror has seen a target.
@@ -51,12 +79,12 @@ pub(super) enum Presence {
     Unknown,
 }
 
-/// Those of one package follow each other.
+/// Advisories come first. Those of one package follow each other.
 pub(super) struct Targets(pub(super) Vec<Target>);
 
 /// Returns a test for the versions that a text means. As in advisories, `2.0` also means `2.0.0` and `2.0+cpu` for Python, `2.0-java` for a gem,
 /// and `2.0.Final` for Maven.
-fn meant_by(format: Format, typed: &str) -> impl Fn(&str) -> bool {
+pub(super) fn meant_by(format: Format, typed: &str) -> impl Fn(&str) -> bool {
     let order = (format == Format::Maven).then(|| MavenOrder::of(typed));
     move |version| match (&order, version.split_once('+')) {
         (Some(order), _) => *order == MavenOrder::of(version),
@@ -71,6 +99,8 @@ fn meant_by(format: Format, typed: &str) -> impl Fn(&str) -> bool {
 
 impl Target {
     fn new(id: &impl ToString, format: Format, asked: &VersionFilter) -> Target {
+        let text = id.to_string();
+        let parts = split_at_upstream(&text).or_else(|| text.split_once(':'));
         Target {
             about: RecalledVersion {
                 id: id.to_string(),
@@ -85,7 +115,17 @@ impl Target {
             first: None,
             uses_ms: Vec::new(),
             refused_since_ms: None,
+            subject: Subject::package(format.into(), parts.map_or(&text, |it| it.1)),
+            components: BTreeSet::new(),
         }
+    }
+
+    /// Returns a target that no download can show, so its format does not matter.
+    fn only_in_lists(id: &str, subject: Subject, asked: &VersionFilter) -> Target {
+        let mut target = Target::new(&id, Format::Image, asked);
+        (target.subject, target.versions) = (subject, Some(Vec::new()));
+        target.about.only_in_lists = true;
+        target
     }
 
     fn note_verdict(&mut self, verdict: Verdict) {
@@ -118,7 +158,12 @@ impl Targets {
     ) -> Result<Targets, RecallError> {
         let deadline = Instant::now() + public::DOCUMENTS_TIMEOUT;
         let (mut packages, mut images) = (question.packages.into_iter().peekable(), 0);
-        let mut all = Vec::new();
+        let advisories = question.advisories.into_iter().map(|id| {
+            let mut target = Target::only_in_lists(&id, Subject::Advisory(id.clone()), &None);
+            target.about.advisories.push(id);
+            target
+        });
+        let mut all = Vec::from_iter(advisories);
         while packages.peek().is_some() {
             let mut reads = Vec::new();
             for (package, asked) in packages.by_ref().take(DOCUMENTS_MAX) {
@@ -171,6 +216,15 @@ fn find_versions(
         Package::Public(id) => public::find(app, id, document, asked)?,
         Package::Crate(id) => crates::find(app, id, asked)?,
         Package::Own(id) => own::find(app, asker, id, asked)?,
+        Package::Unmirrored(ecosystem, name) => {
+            let id = format!("{}/{name}", ecosystem.as_str());
+            let subject = Subject::package(*ecosystem, name);
+            Vec::from_iter(
+                asked
+                    .iter()
+                    .map(|it| Target::only_in_lists(&id, subject.clone(), it)),
+            )
+        }
     };
     // Several texts can mean the same versions.
     let mut seen = BTreeSet::new();

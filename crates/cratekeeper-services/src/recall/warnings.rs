@@ -23,13 +23,24 @@ pub(super) fn about(
     evidence: &Evidence,
     versions: &[RecalledVersion],
 ) -> Vec<Warning> {
-    let unknown = versions.iter().filter(|it| !it.known);
+    // The text of an advisory has its own advice.
+    let unknown = versions
+        .iter()
+        .filter(|it| !it.known && !it.advisories.contains(&it.id));
     let names: Vec<String> = unknown.map(RecalledVersion::name).collect();
     let mut all = Vec::from_iter((!names.is_empty()).then_some(Warning::UnknownVersions(names)));
     let is_unread = |target: &&Target| target.presence == Presence::Unknown;
     let lacking = targets.0.iter().filter(is_unread);
     let unread = Vec::from_iter(lacking.map(|target| target.about.name()));
     all.extend((!unread.is_empty()).then_some(Warning::UnreadDocuments(unread)));
+    all.extend((evidence.lists.unread > 0).then_some(Warning::UnreadLists(evidence.lists.unread)));
+    all.extend(
+        versions
+            .iter()
+            .any(|it| it.only_in_lists)
+            .then_some(Warning::OnlyLists),
+    );
+    all.extend(evidence.lists.gaps.iter().cloned().map(Warning::Advisories));
     all.extend(about_records(evidence));
     all.extend(about_uses(targets, evidence));
     all.extend(about_former_names(app, evidence));
