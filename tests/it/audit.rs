@@ -5,8 +5,10 @@ mod findings;
 pub(crate) mod gaps;
 mod list_objects;
 mod older_node;
+mod osv_scanner;
 mod overview;
 mod real_tools;
+mod recalls;
 mod uploads;
 mod worker;
 

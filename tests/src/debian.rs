@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use crate::binary::tools;
 use crate::containers::{base_tarball, missing, remove_cgroups};
 use crate::process::Process;
 use crate::scratch::Scratch;
@@ -107,6 +108,11 @@ impl Debian {
         remove_cgroups("payload");
         remove_cgroups("supervisor");
     }
+}
+
+/// Returns a tar archive with the database of dpkg and the Python packages of a real Debian, if `scripts/setup` has made it.
+pub fn small_debian() -> Option<PathBuf> {
+    Some(tools().join("debian-python.tar")).filter(|path| path.exists())
 }
 
 /// Returns the only child of a process, if it has one.
