@@ -443,12 +443,7 @@ impl Command {
     /// Rejects the command if the cluster is at a feature level that does not allow its events yet. Check this before the command is
     /// forwarded, because a leader of an older release cannot read it.
     pub fn check_level(&self, level: u32) -> Result<(), Rejection> {
-        if self.scopes().contains(&Scope::Docs) {
-            Feature::DOCS.check(level)?;
-        }
-        if self.scopes().contains(&Scope::Sbom) {
-            Feature::SBOMS.check(level)?;
-        }
+        self.check_scopes(level)?;
         if let Command::Policy(command) = self {
             command.check_level(level)?;
         }
@@ -517,6 +512,15 @@ impl Command {
             }
             Command::Crate(_) | Command::Account(_) | Command::Installation(_) => Ok(()),
         }
+    }
+
+    /// Checks the scopes of workers, which older releases cannot decode.
+    fn check_scopes(&self, level: u32) -> Result<(), Rejection> {
+        self.scopes().iter().try_for_each(|scope| match scope {
+            Scope::Docs => Feature::DOCS.check(level),
+            Scope::Sbom => Feature::SBOMS.check(level),
+            _ => Ok(()),
+        })
     }
 
     /// Returns whether the command contains what only a node with namespaces knows.

@@ -112,8 +112,7 @@ pub fn decide(
             images::decide(command, &caller, view)
         }
         Command::Package(command) => {
-            let caller = caller()?;
-            let events = packages::decide(command, &caller, view)?;
+            let events = packages::decide(command, &caller()?, view)?;
             Ok(all_in(&command.package, events))
         }
         Command::Account(command) => {

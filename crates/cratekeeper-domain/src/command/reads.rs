@@ -67,17 +67,7 @@ impl Command {
                     streams.extend([StreamId::Account(found.admin.clone()), StreamId::Access]);
                 }
             }
-            Command::Upstream(command) => {
-                let krate = command.krate();
-                streams.insert(StreamId::Upstream(krate.clone()));
-                if let UpstreamCommand::RecordIndex { .. } | UpstreamCommand::Import { .. } =
-                    command
-                {
-                    // No crate of an upstream may get the name of a private one, even if that is published at the same time.
-                    streams.extend(krate.own_name().map(StreamId::Crate));
-                    streams.insert(StreamId::Policy);
-                }
-            }
+            Command::Upstream(command) => streams.extend(command.reads()),
             Command::Policy(_) => streams.extend([StreamId::Policy]),
             Command::Use(RecordUses(versions)) => {
                 let uses =
@@ -133,6 +123,19 @@ impl PackageCommand {
         let mut streams = vec![self.package.stream(), StreamId::Access, StreamId::Policy];
         if let PackageChange::Import { owners, .. } = &self.change {
             streams.extend(accounts(owners));
+        }
+        streams
+    }
+}
+
+impl UpstreamCommand {
+    fn reads(&self) -> Vec<StreamId> {
+        let krate = self.krate();
+        let mut streams = vec![StreamId::Upstream(krate.clone())];
+        if let UpstreamCommand::RecordIndex { .. } | UpstreamCommand::Import { .. } = self {
+            // No crate of an upstream may get the name of a private one, even if that is published at the same time.
+            streams.extend(krate.own_name().map(StreamId::Crate));
+            streams.push(StreamId::Policy);
         }
         streams
     }

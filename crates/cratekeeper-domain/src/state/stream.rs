@@ -81,9 +81,7 @@ impl StreamState {
                 krate.ownership.fold(event);
             }
             (StreamState::Package(package), Event::Package(event)) => {
-                let mut own = package.take().map(Arc::unwrap_or_clone);
-                Package::fold(&mut own, event, recorded);
-                *package = own.map(Arc::new);
+                change_shared(package, |own| Package::fold(own, event, recorded));
             }
             (StreamState::Package(Some(package)), Event::Ownership(event)) => {
                 let package = Arc::make_mut(package);
@@ -91,9 +89,7 @@ impl StreamState {
                 package.position = recorded.position;
             }
             (StreamState::Account(account), Event::Account(event)) => {
-                let mut own = account.take().map(Arc::unwrap_or_clone);
-                Account::fold(&mut own, event, recorded);
-                *account = own.map(Arc::new);
+                change_shared(account, |own| Account::fold(own, event, recorded));
             }
             (StreamState::Installation(installation), Event::Installation(event)) => {
                 Installation::fold(installation, event);
@@ -113,9 +109,7 @@ impl StreamState {
                 *login = Some(linked.clone());
             }
             (StreamState::Session(session), Event::Session(event)) => {
-                let mut own = session.take().map(Arc::unwrap_or_clone);
-                Session::fold(&mut own, event, recorded);
-                *session = own.map(Arc::new);
+                change_shared(session, |own| Session::fold(own, event, recorded));
             }
             (StreamState::Public(package), Event::Public(event)) => {
                 package.fold(event, recorded.time_ms)
@@ -150,6 +144,13 @@ impl StreamState {
             ) => {}
         }
     }
+}
+
+/// Copies the state only if a reader still has it.
+fn change_shared<T: Clone>(state: &mut Option<Arc<T>>, change: impl FnOnce(&mut Option<T>)) {
+    let mut own = state.take().map(Arc::unwrap_or_clone);
+    change(&mut own);
+    *state = own.map(Arc::new);
 }
 
 #[cfg(test)]
