@@ -1,5 +1,6 @@
 //! Lists of contents, and the vulnerabilities that they reveal. The tests run their own OSV database.
 
+mod advisories;
 mod command_and_pages;
 mod findings;
 pub(crate) mod gaps;
