@@ -104,6 +104,14 @@ impl Image {
         Image::with_layers_of(LAYER_BYTES, name, number)
     }
 
+    /// Its only layer contains its name and tag.
+    pub(crate) fn tiny(name: String, tag: String) -> Image {
+        let bytes = Bytes::from(format!("{name}:{tag}"));
+        let digest = digest(&bytes);
+        let layers = vec![Layer { digest, bytes }];
+        Image { name, tag, layers }
+    }
+
     pub(crate) fn with_layers_of(layer_bytes: usize, name: &str, number: usize) -> Image {
         let mut random = fastrand::Rng::with_seed(number as u64);
         let layers = (0..LAYERS).map(|_| {
@@ -122,7 +130,7 @@ impl Image {
     }
 
     /// Pushes like Docker: each layer with one `PATCH`, then the manifest.
-    async fn push(&self, client: &mut Connection) -> anyhow::Result<()> {
+    pub(crate) async fn push(&self, client: &mut Connection) -> anyhow::Result<()> {
         let uploads = format!("/v2/{}/blobs/uploads/", self.name);
         for layer in self.layers.iter().chain([&config()]) {
             let began = client.send(Method::POST, &uploads, Bytes::new()).await?;

@@ -1,6 +1,7 @@
 //! Compares Cratekeeper with its baselines and prints ratios. Both sides are measured alternately in one run, so that any
 //! disturbance affects both. See `benches/README.md`.
 
+mod audit;
 mod bucket;
 mod client;
 mod company;
@@ -87,6 +88,8 @@ enum Part {
     Growth,
     /// Usage and daily runs of retention with a million versions.
     Storage,
+    /// Audits and recalls with 10,000 lists of contents.
+    Audit,
     /// Pushes and pulls of container images.
     Images,
     /// Pulls of public images through the mirror.
@@ -216,6 +219,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Bucket => bucket::measure(effort).await,
         Part::Growth => growth::measure(effort).await,
         Part::Storage => storage::measure(effort).await,
+        Part::Audit => audit::measure(effort).await,
         Part::Images => images::measure(effort).await,
         Part::Pulls => images::cache::measure(effort).await,
         Part::Packages => packages::measure(effort).await,

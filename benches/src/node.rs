@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
@@ -120,6 +121,18 @@ impl Nodes {
         node.kill();
         std::fs::remove_dir_all(&scratch)?;
         Ok(took)
+    }
+
+    /// Returns a command of the CLI for the first node, with the administrator's token.
+    pub(crate) fn command(&self, binary: &Path, arguments: &[&str]) -> Command {
+        let mut command = Command::new(binary);
+        command.args(arguments).env_clear();
+        command.env(
+            "CRATEKEEPER_SERVER",
+            format!("http://{}", self.nodes[0].http),
+        );
+        command.env("CRATEKEEPER_TOKEN", token().as_str());
+        command
     }
 
     /// Connects a client. Clients are distributed over the nodes.

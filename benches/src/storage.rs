@@ -17,7 +17,6 @@ use super::node::{Nodes, Setup};
 use super::process::output;
 use super::report::{Demand, Row};
 use cratekeeper_bench::synthetic::backlog::{Backlog, DOWNLOAD, NEWEST_DAYS_AGO, RULES, VERSIONS};
-use cratekeeper_bench::synthetic::token;
 
 /// A reader downloads a file at this interval.
 const PAUSE: Duration = Duration::from_millis(5);
@@ -240,13 +239,6 @@ impl Registry<'_> {
     }
 
     fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(self.binary);
-        command.args(arguments).env_clear();
-        command.env(
-            "CRATEKEEPER_SERVER",
-            format!("http://{}", self.nodes.nodes[0].http),
-        );
-        command.env("CRATEKEEPER_TOKEN", token().as_str());
-        command
+        self.nodes.command(self.binary, arguments)
     }
 }
