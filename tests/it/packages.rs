@@ -12,7 +12,7 @@ mod listings;
 pub(crate) mod maven;
 pub(crate) mod names;
 mod npm;
-mod objects;
+pub(crate) mod objects;
 pub(crate) mod prune;
 mod python;
 mod readmes;

@@ -1,32 +1,27 @@
 //! What was not checked never looks clean.
 
-use cratekeeper_tests::{ImageContent, OsvReport, Setup, wait_until};
+use std::fs::{self, File};
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+
+use cratekeeper_tests::{ImageContent, OsvDatabase, OsvReport, Scratch, Setup, wait_until};
 use serde_json::{Value, json};
 
 use super::findings::audit_file;
 use super::{Registry, cyclonedx, image_of, settled_audit};
+use crate::packages::objects::{objects_in, store_of};
 
 const HARMLESS: &str = "pkg:npm/harmless@1.0.0";
 const LODASH: &str = "pkg:npm/lodash@4.17.15";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unchecked_is_never_clean() {
-    let registry = Registry::start(3).await;
-    let (osv, id) = (&registry.osv, "CVE-2020-9");
-    osv.add(OsvReport::vulnerability(
-        "GHSA-1", "lodash", "4.17.21", "HIGH",
-    ));
-    osv.add(OsvReport::distribution(
-        "Debian:9",
-        id,
-        "zlib",
-        Some("2"),
-        "low",
-    ));
-    osv.fail_for("PyPI");
+    let copy = Scratch::named("unchecked-advisories");
+    let registry = start_with_a_faulty_copy(copy.path()).await;
 
     each_platform_needs_a_list(&registry).await;
     versions_need_a_list(&registry).await;
+    a_lost_list_is_a_gap(&registry).await;
     files_name_their_gaps(&registry).await;
     an_empty_list_hides_nothing(&registry).await;
     only_a_dismissal_lets_a_gap_pass(&registry).await;
@@ -38,6 +33,30 @@ async fn a_registry_without_advisories_reports_that() {
     let cluster = Setup::nodes(1).start().await;
     let report = audit_file(&cluster.admin(), "", &[HARMLESS]).await;
     assert_gaps(&report, &["no_source"]);
+}
+
+/// Starts three nodes with a copy of the database in which PyPI is missing, and Maven is eight days old.
+async fn start_with_a_faulty_copy(copy: &Path) -> Registry {
+    let osv = OsvDatabase::start().await;
+    osv.add(OsvReport::vulnerability(
+        "GHSA-1", "lodash", "4.17.21", "HIGH",
+    ));
+    osv.add(OsvReport::distribution(
+        "Debian:9",
+        "CVE-2020-9",
+        "zlib",
+        None,
+        "low",
+    ));
+    let source = osv.copy_to(copy);
+    fs::remove_file(copy.join("PyPI/all.zip")).unwrap();
+    let old = File::open(copy.join("Maven/all.zip")).unwrap();
+    let then = SystemTime::now() - Duration::from_secs(8 * 86_400);
+    old.set_modified(then).unwrap();
+
+    let setup = Setup::nodes(3).set("packages.formats", vec!["image", "npm"]);
+    let cluster = setup.set("policy.osv", source).start().await;
+    Registry { cluster, osv }
 }
 
 pub(crate) async fn each_platform_needs_a_list(registry: &Registry) {
@@ -69,6 +88,17 @@ async fn versions_need_a_list(registry: &Registry) {
     expect(registry, "npm:@acme/app", "1.0.0", &["empty_list"]).await;
 }
 
+async fn a_lost_list_is_a_gap(registry: &Registry) {
+    registry.publish("@acme/app", "2.0.0").await;
+    let store = store_of(&registry.cluster);
+    let (before, list) = (objects_in(&store), cyclonedx(&["pkg:npm/lost@1.0.0"]));
+    registry.upload("npm:@acme/app@2.0.0", &list).await;
+    for object in objects_in(&store).difference(&before) {
+        fs::remove_file(store.join("images").join(object)).unwrap();
+    }
+    expect(registry, "npm:@acme/app", "2.0.0", &["unreadable_list"]).await;
+}
+
 async fn files_name_their_gaps(registry: &Registry) {
     let client = registry.cluster.admin_at(1);
     let audit = async |urls: &[&str]| audit_file(&client, "", urls).await;
@@ -87,6 +117,7 @@ async fn files_name_their_gaps(registry: &Registry) {
             &["unknown_distribution"],
         ),
         ("pkg:pypi/requests@2.0.0", &["not_read"]),
+        ("pkg:maven/org.acme/a@1.0", &["outdated"]),
     ] {
         assert_gaps(&audit(&[HARMLESS, url]).await, gaps);
     }
