@@ -109,7 +109,10 @@ fn manifests(
             continue;
         }
 
-        let mut digests = manifest.manifests().iter().chain([&manifest.digest]);
+        let is_part_downloaded = manifest
+            .manifests()
+            .iter()
+            .any(|part| is_downloaded(&part.to_string()));
         let tagged_at_ms = last_tag.as_ref().map(|(_, known)| known.set_at_ms);
         candidates.push(Candidate {
             order: (
@@ -117,7 +120,7 @@ fn manifests(
                 stored.pushed_at_ms,
             ),
             is_offered: is_container && last_tag.is_some(),
-            is_downloaded: digests.any(|digest| is_downloaded(&digest.to_string())),
+            is_downloaded: is_part_downloaded || is_downloaded(&name),
             release: UsedRelease {
                 name,
                 is_container,
