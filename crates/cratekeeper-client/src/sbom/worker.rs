@@ -58,12 +58,14 @@ pub(super) async fn run(arguments: WorkerArguments, global: &Global) -> anyhow::
         must_have_weak_token(api, "sbom").await?;
         tokio::try_join!(send_heartbeats(api), worker.follow())
     };
-    tokio::select! {
-        Err(error) = working => return Err(error),
-        () = stop.received() => {}
-        () = end_of_input(), if arguments.stop_with_input => {}
-    }
-    Ok(worker.current.set_len(0)?)
+    let outcome = tokio::select! {
+        failed = working => failed.map(drop),
+        () = stop.received() => Ok(()),
+        () = end_of_input(), if arguments.stop_with_input => Ok(()),
+    };
+    // The current image is not the reason.
+    worker.current.set_len(0)?;
+    outcome
 }
 
 async fn end_of_input() {
