@@ -10,6 +10,7 @@ use cratekeeper_downloads::{Line, Part, Scope};
 
 use super::days::{date_of, today};
 use super::evidence::EARLIER_DAYS;
+use super::lists::ListEvidence;
 use super::{Asker, RecallError, ask_nodes, blocking, releases_since};
 use crate::app::App;
 
@@ -36,7 +37,8 @@ async fn find(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallErro
     let since_day = today().saturating_sub(DAYS);
     let mut spots = blocking(app, move |app| {
         let mut published: BTreeMap<String, (BTreeSet<_>, u64)> = BTreeMap::new();
-        for release in releases_since(app, since_day * DAY_MS)?.iter() {
+        let (releases, _) = releases_since(app, since_day * DAY_MS, &ListEvidence::default())?;
+        for release in releases.iter() {
             let name = match release.publisher.clone() {
                 Publisher::Project(name) => name,
                 Publisher::Login(name) if asker.sees_people() => name,
