@@ -23,7 +23,6 @@ use futures::future::BoxFuture;
 use http::Uri;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use tokio::sync::Semaphore;
-use utoipa::IntoParams;
 
 use crate::api::package::{PackageParameter, ReleaseParameter};
 use crate::error::ApiError;
@@ -41,7 +40,7 @@ const CYCLONEDX: &str = "application/vnd.cyclonedx+json";
 
 static PARSING: Semaphore = Semaphore::const_new(SBOMS_PARSED_MAX);
 
-#[derive(IntoParams)]
+#[derive(utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 #[expect(dead_code, reason = "only its description is used")]
 pub(crate) struct PlatformParameter {
