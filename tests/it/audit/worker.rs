@@ -169,10 +169,12 @@ async fn dev_starts_a_worker_that_ends_with_it() {
 pub(super) async fn start_worker(registry: &Registry) -> Child {
     let token = worker_token(&registry.cluster.admin()).await;
     registry.cluster.wait_converged().await;
-    let log = fs::File::create(registry.cluster.scratch.log("worker")).unwrap();
+    let log = fs::File::create(registry.cluster.scratch.log("worker")).expect("a log");
     let mut command = worker_command(registry, &token);
-    command.stdout(log.try_clone().unwrap()).stderr(log);
-    command.spawn().unwrap()
+    command
+        .stdout(log.try_clone().expect("a handle"))
+        .stderr(log);
+    command.spawn().expect("the binary starts")
 }
 
 fn worker_command(registry: &Registry, token: &str) -> Command {
@@ -183,7 +185,9 @@ fn worker_command(registry: &Registry, token: &str) -> Command {
 }
 
 fn syft_folder() -> PathBuf {
-    installed_tool("syft").unwrap().with_file_name("")
+    installed_tool("syft")
+        .expect("it is installed")
+        .with_file_name("")
 }
 
 fn has_syft() -> bool {
@@ -222,7 +226,7 @@ fn text_of(file: &Path) -> String {
 /// Returns a valid layer of a few megabytes. It repeats one small frame of zstd, so nothing large is ever compressed.
 fn hundred_gigabytes() -> Vec<u8> {
     const FRAME_BYTES: usize = 4_000_000;
-    let pack = |bytes: &[u8]| zstd::encode_all(bytes, 1).unwrap();
+    let pack = |bytes: &[u8]| zstd::encode_all(bytes, 1).expect("it is in memory");
     let header = Tar::new().entry_claiming(b'0', b"zeros", "", &[], 100_000_000_000);
     let zeros = pack(&vec![0; FRAME_BYTES]).repeat(100_000_000_000 / FRAME_BYTES);
     [pack(&header.unfinished()), zeros, pack(&[0; 1024])].concat()
