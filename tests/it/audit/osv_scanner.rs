@@ -169,7 +169,10 @@ fn add_debian_reports(osv: &OsvDatabase, os_release: &str, status: &str) -> Find
     let number = os_release
         .lines()
         .find_map(|it| it.strip_prefix("VERSION_ID="));
-    let release = format!("Debian:{}", number.unwrap().trim_matches('"'));
+    let release = format!(
+        "Debian:{}",
+        number.expect("os-release has a version").trim_matches('"')
+    );
     let versions = BTreeMap::from_iter(status.split_terminator("\n\n").map(source_of));
 
     let mut findings = Findings::new();
@@ -217,10 +220,12 @@ fn add_debian_reports(osv: &OsvDatabase, os_release: &str, status: &str) -> Find
 /// Returns the name and the version of the source of a package in the database of dpkg.
 fn source_of(paragraph: &str) -> (&str, &str) {
     let field = |name: &str| paragraph.lines().find_map(|it| it.strip_prefix(name));
-    let source = field("Source: ").or(field("Package: ")).unwrap();
+    let source = field("Source: ")
+        .or(field("Package: "))
+        .expect("a package has a name");
     match source.split_once(" (") {
         Some((name, version)) => (name, version.trim_end_matches(')')),
-        None => (source, field("Version: ").unwrap()),
+        None => (source, field("Version: ").expect("a package has a version")),
     }
 }
 
@@ -233,12 +238,12 @@ fn with_only_bsdutils(status: &str) -> String {
 
 fn file_in(archive: &[u8], path: &str) -> String {
     let mut files = tar::Archive::new(archive);
-    let mut entries = files.entries().unwrap().map(Result::unwrap);
+    let mut entries = files.entries().expect("the base is an archive").flatten();
     let mut file = entries
-        .find(|it| it.path().unwrap().ends_with(path))
-        .unwrap();
+        .find(|it| it.path().expect("a file has a path").ends_with(path))
+        .expect("the base has the file");
     let mut text = String::new();
-    file.read_to_string(&mut text).unwrap();
+    file.read_to_string(&mut text).expect("it is a text");
     text
 }
 
@@ -258,7 +263,8 @@ async fn application(directory: &Path, status: &str) -> Vec<u8> {
         tar = tar.file(path, text.as_bytes());
     }
 
-    let go_program = fs::read(installed_tool("conformance").unwrap()).unwrap();
+    let go_program =
+        fs::read(installed_tool("conformance").expect("it is installed")).expect("it is installed");
     for (path, program) in [
         ("app/go", go_program),
         ("app/rust", rust_program(directory).await),
@@ -275,18 +281,24 @@ async fn rust_program(directory: &Path) -> Vec<u8> {
         {"name": "anvil", "version": "1.2.0", "source": "crates.io"},
     ]});
     let mut section = ZlibEncoder::new(Vec::new(), Compression::default());
-    section.write_all(crates.to_string().as_bytes()).unwrap();
-    fs::write(directory.join("crates"), section.finish().unwrap()).unwrap();
+    section
+        .write_all(crates.to_string().as_bytes())
+        .expect("memory is writable");
+    fs::write(
+        directory.join("crates"),
+        section.finish().expect("memory is writable"),
+    )
+    .expect("it is writable");
 
     let (source, program) = (directory.join("app.rs"), directory.join("app"));
-    fs::write(&source, RUST_PROGRAM).unwrap();
+    fs::write(&source, RUST_PROGRAM).expect("it is writable");
     let mut rustc = Command::new("rustc");
     rustc
         .env("RUSTUP_AUTO_INSTALL", "0")
         .args(["-Cprefer-dynamic", "-o"])
         .args([&program, &source]);
-    assert!(rustc.status().await.unwrap().success());
-    fs::read(program).unwrap()
+    assert!(rustc.status().await.expect("rustc starts").success());
+    fs::read(program).expect("rustc has written it")
 }
 
 /// Returns what `docker save` would write.
@@ -309,8 +321,10 @@ async fn scan(scanner: &PackageUser, arguments: &str) -> Findings {
     );
     scanner.ok(&command).await;
 
-    let output: Value =
-        serde_json::from_slice(&fs::read(scanner.home().join("found.json")).unwrap()).unwrap();
+    let output: Value = serde_json::from_slice(
+        &fs::read(scanner.home().join("found.json")).expect("osv-scanner writes JSON"),
+    )
+    .expect("osv-scanner writes JSON");
     let mut findings = Findings::new();
     for package in items(&output["results"]).flat_map(|it| items(&it["packages"])) {
         for report in items(&package["vulnerabilities"]) {
@@ -339,5 +353,5 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 }
 
 fn text(value: &Value) -> String {
-    value.as_str().unwrap().to_owned()
+    value.as_str().expect("a text").to_owned()
 }
