@@ -115,7 +115,6 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(bundle::document::get, bundle::document::put))
         .routes(routes!(bundle::file::get, bundle::file::put))
         .routes(routes!(package::file::get))
-        .routes(routes!(sbom::upload, sbom::download))
         .routes(routes!(bundle::record::get, bundle::record::put))
         .routes(routes!(bundle::advisories::get, bundle::advisories::put))
         .routes(routes!(mirrored_tarball::get, mirrored_tarball::put))
@@ -125,12 +124,7 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(retention::show, retention::apply))
         .routes(routes!(retention::dry_run))
         .routes(routes!(withdrawal::withdraw))
-        .routes(routes!(audit::file))
-        .routes(routes!(
-            dismissals::list,
-            dismissals::create,
-            dismissals::end
-        ))
+        .merge(audit_routes())
         .routes(routes!(accounts::list, accounts::create))
         .routes(routes!(accounts::show, accounts::disable))
         .routes(routes!(accounts::enable))
@@ -160,14 +154,26 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(backup::package))
         .routes(routes!(backup::metadata_files))
         .routes(routes!(backup::metadata))
-        .routes(routes!(sbom_worker::queue))
-        .routes(routes!(sbom_worker::heartbeat))
-        .routes(routes!(sbom_worker::result))
-        .routes(routes!(sbom_worker::failure))
         .routes(routes!(webhooks::send_test))
         .routes(routes!(webhooks::resend_events))
         .routes(routes!(cluster::invite))
         .routes(routes!(cluster::remove))
         .routes(routes!(cluster::transfer_leader))
         .routes(routes!(cluster::snapshot))
+}
+
+/// The slow routes about lists of contents, their worker, and dismissals.
+fn audit_routes() -> OpenApiRouter<Arc<App>> {
+    OpenApiRouter::default()
+        .routes(routes!(sbom::upload, sbom::download))
+        .routes(routes!(audit::file))
+        .routes(routes!(
+            dismissals::list,
+            dismissals::create,
+            dismissals::end
+        ))
+        .routes(routes!(sbom_worker::queue))
+        .routes(routes!(sbom_worker::heartbeat))
+        .routes(routes!(sbom_worker::result))
+        .routes(routes!(sbom_worker::failure))
 }

@@ -127,7 +127,7 @@ const MIRRORED_CHECKSUM: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{ver
 const MIRRORED_TARBALL: &str = "/api/v1/upstreams/{upstream}/crates/{name}/{version}/tarball";
 
 #[rustfmt::skip]
-pub(super) const ROWS: [Row; 159] = [
+pub(super) static ROWS: [Row; 159] = [
     row("GET", "/", "/", Nothing, No, &[200]),
     row("GET", "/api/openapi.json", "/api/openapi.json", Nothing, No, &[200]),
     row("GET", "/me", "/me", NothingOrToken, No, &[200]),

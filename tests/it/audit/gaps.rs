@@ -49,10 +49,11 @@ async fn start_with_a_faulty_copy(copy: &Path) -> Registry {
         "low",
     ));
     let source = osv.copy_to(copy);
-    fs::remove_file(copy.join("PyPI/all.zip")).unwrap();
-    let old = File::open(copy.join("Maven/all.zip")).unwrap();
+    fs::remove_file(copy.join("PyPI/all.zip")).expect("the files of the test are writable");
+    let old = File::open(copy.join("Maven/all.zip")).expect("the files of the test are writable");
     let then = SystemTime::now() - Duration::from_secs(8 * 86_400);
-    old.set_modified(then).unwrap();
+    old.set_modified(then)
+        .expect("the files of the test are writable");
 
     let setup = Setup::nodes(3).set("packages.formats", vec!["image", "npm"]);
     let cluster = setup.set("policy.osv", source).start().await;
@@ -94,7 +95,8 @@ async fn a_lost_list_is_a_gap(registry: &Registry) {
     let (before, list) = (objects_in(&store), cyclonedx(&["pkg:npm/lost@1.0.0"]));
     registry.upload("npm:@acme/app@2.0.0", &list).await;
     for object in objects_in(&store).difference(&before) {
-        fs::remove_file(store.join("images").join(object)).unwrap();
+        fs::remove_file(store.join("images").join(object))
+            .expect("the files of the test are writable");
     }
     expect(registry, "npm:@acme/app", "2.0.0", &["unreadable_list"]).await;
 }
