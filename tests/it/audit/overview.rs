@@ -27,7 +27,7 @@ fn attested(platforms: Vec<ImageContent>) -> ImageContent {
     let (about, last) = (platforms[0].digest(), platforms.len());
     let mut index =
         ImageContent::index([platforms, vec![image_of(&[("provenance", "")])]].concat());
-    let mut manifest: Value = serde_json::from_slice(&index.manifest).unwrap();
+    let mut manifest: Value = serde_json::from_slice(&index.manifest).expect("JSON");
     manifest["manifests"][last]["annotations"] = json!({"vnd.docker.reference.type": "attestation-manifest", "vnd.docker.reference.digest": about});
     index.manifest = manifest.to_string().into();
     index
@@ -122,7 +122,7 @@ async fn messages(receiver: &WebhookReceiver, count: usize) -> Vec<String> {
     .await;
     let describe = |message: &Value| {
         let data = &message["data"];
-        let packages = data["packages"].as_array().unwrap().iter();
+        let packages = data["packages"].as_array().expect("a list").iter();
         let named =
             Vec::from_iter(packages.map(|it| format!("{} {}", it["name"], it["advisories"])));
         format!("{}: {}", data["advisory"]["id"], named.join(", ")).replace('"', "")

@@ -85,7 +85,8 @@ impl Rounds {
     async fn run(&mut self, app: &App, is_requested: bool) -> anyhow::Result<()> {
         self.read_lists(app).await?;
         let is_due = self.last_pass.is_none_or(|(at, cost, is_small)| {
-            let is_wanted = is_requested || (self.revision > 0 && at.elapsed() > INTERVAL);
+            let is_stale = at.elapsed() > INTERVAL || self.usage.lacks_downloads;
+            let is_wanted = is_requested || (self.revision > 0 && is_stale);
             (is_wanted && at.elapsed() > cost * PAUSE_FACTOR)
                 || (is_small && (is_requested || self.is_outdated))
         });
@@ -110,9 +111,9 @@ impl Rounds {
             }
         };
 
-        // Reports about a part of the lists would lack packages.
-        let may_report =
-            app.cluster.is_leader() && app.cluster.has_majority() && self.unread.is_empty();
+        // Reports about a part of the lists or releases would lack packages.
+        let is_complete = self.unread.is_empty() && !survey.lacks_downloads;
+        let may_report = is_complete && app.cluster.is_leader() && app.cluster.has_majority();
         if may_report && self.revision > 0 && !self.is_reported {
             watch::report(app, &survey).await?;
         }
