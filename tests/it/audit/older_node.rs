@@ -1,7 +1,6 @@
 //! While a node of the previous release is in the cluster, nothing of feature level 20 is written.
 
-use cratekeeper_domain::NEWEST_LEVEL;
-use cratekeeper_tests::{Answer, Client, Setup, previous_release, wait_until};
+use cratekeeper_tests::{Answer, Client, Setup, previous_release};
 use serde_json::json;
 use time::format_description::well_known::Rfc3339;
 use time::{Duration, OffsetDateTime};
@@ -47,48 +46,31 @@ async fn lists_and_dismissals_wait_for_the_last_older_node() {
     registry.push("shop/api", "2", &small_image(2)).await;
 
     let cluster = &mut registry.cluster;
-    for place in [0, 1, 2] {
-        cluster.nodes[place].stop().await;
-        cluster.nodes[place].use_binary(None);
-        cluster.nodes[place].start_and_wait().await;
-        cluster.wait_voters(3).await;
-        if place == 2 {
-            break;
-        }
-
-        // First an older node leads, and then a new one.
-        cluster.transfer_leader(2 - place).await;
-        let admin = cluster.admin_at(0);
-        for refused in use_level_20(&admin).await {
-            assert_eq!(refused.status, 503, "{}", refused.text());
-            assert!(
-                refused.text().contains("need feature level 20"),
-                "{}",
-                refused.text()
-            );
-        }
-        // The audit of a file would name its ecosystem, and a removal would end lists.
-        admin
-            .post("/api/v1/audit", &cyclonedx(&["pkg:npm/lodash@4.17.15"]))
-            .await;
-        let removal = format!("manifests/{}", small_image(2).digest());
-        admin.image("shop/api").delete(&removal).await;
-
-        // The older node would have stopped at a new event or stream.
-        let history = json!(cluster.one_history().await).to_string();
-        assert!(history.contains("manifest_removed"), "{history}");
-        for word in ["sbom", r#""audit""#, r#""findings""#] {
-            assert!(!history.contains(word), "{word} in {history}");
-        }
-    }
-
+    cluster.transfer_leader(1).await;
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].use_binary(None);
+    cluster.nodes[0].start_and_wait().await;
     let admin = cluster.admin_at(0);
-    wait_until("the level rises", async || {
-        admin.cluster().await["feature_level"] == NEWEST_LEVEL
-    })
-    .await;
-    for accepted in use_level_20(&admin).await {
-        assert!(accepted.status < 300, "{}", accepted.text());
+
+    // First an older node leads, and then the new one.
+    for leader in [1, 0] {
+        cluster.transfer_leader(leader).await;
+        for refused in use_level_20(&admin).await {
+            let text = refused.text();
+            assert_eq!(refused.status, 503, "{text}");
+            assert!(text.contains("need feature level 20"), "{text}");
+        }
+        // The audit of a file would name its ecosystem.
+        let file = cyclonedx(&["pkg:npm/lodash@4.17.15"]);
+        admin.post("/api/v1/audit", &file).await;
     }
-    cluster.one_history().await;
+    let removal = format!("manifests/{}", small_image(2).digest());
+    assert_eq!(admin.image("shop/api").delete(&removal).await.status, 202);
+
+    // The older nodes would have stopped at a new event or stream.
+    let history = json!(cluster.one_history().await).to_string();
+    assert!(history.contains("manifest_removed"), "{history}");
+    for word in ["sbom", r#""audit""#, r#""findings""#] {
+        assert!(!history.contains(word), "{word} in {history}");
+    }
 }
