@@ -30,7 +30,7 @@ const LEADERSHIP_TIME: Duration = Duration::from_secs(2);
 /// A cluster that serves all formats, mirrors none, and reads its advisories from `osv`.
 pub(crate) struct Registry {
     pub(crate) cluster: Cluster,
-    /// Nodes read an ecosystem when a list first names it. After that, use [`Registry::add_advisory`].
+    /// Nodes read npm when they start, and other ecosystems when a list first names them. After that, use [`Registry::add_advisory`].
     pub(crate) osv: OsvDatabase,
 }
 
@@ -40,7 +40,10 @@ impl Registry {
     }
 
     pub(crate) async fn start_with(setup: Setup) -> Registry {
-        let osv = OsvDatabase::start().await;
+        Registry::start_on(setup, OsvDatabase::start().await).await
+    }
+
+    pub(crate) async fn start_on(setup: Setup, osv: OsvDatabase) -> Registry {
         let formats = vec!["image", "npm", "pypi", "maven", "go", "gem"];
         let complete = setup
             .set("packages.formats", formats)

@@ -7,8 +7,8 @@ use std::path::Path;
 use std::time::Instant;
 
 use cratekeeper_tests::{
-    ClientNetwork, ImageContent, OsvDatabase, OsvReport, PackageUser, Tar, figure, installed_tool,
-    small_debian, wait_until, zip,
+    ClientNetwork, ImageContent, OsvDatabase, OsvReport, PackageUser, Setup, Tar, figure,
+    installed_tool, small_debian, wait_until, zip,
 };
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
@@ -67,7 +67,9 @@ async fn findings_equal_those_of_osv_scanner() {
     let Some(debian) = small_debian() else {
         return figure(WHAT, "SKIPPED, there is no Debian base: run scripts/setup");
     };
-    let registry = Registry::start(3).await;
+    let osv = OsvDatabase::start().await;
+    let mut expected = add_package_reports(&osv);
+    let registry = Registry::start_on(Setup::nodes(3), osv).await;
     let (scratch, programs) = (
         &registry.cluster.scratch,
         ["syft", "osv-scanner", "conformance"],
@@ -78,12 +80,8 @@ async fn findings_equal_those_of_osv_scanner() {
 
     let base = fs::read(debian).unwrap();
     let status = with_only_bsdutils(&file_in(&base, STATUS));
-    let mut expected = add_debian_reports(
-        &registry.osv,
-        &file_in(&base, "usr/lib/os-release"),
-        &status,
-    );
-    expected.extend(add_package_reports(&registry.osv));
+    let os_release = file_in(&base, "usr/lib/os-release");
+    expected.extend(add_debian_reports(&registry.osv, &os_release, &status));
     let layers = [base, application(scratch.path(), &status).await];
     let image = image_of_layers(&layers);
     registry.push("shop/api", "1", &image).await;

@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use cratekeeper_tests::{Client, ImageContent, OsvReport, Visitor, wait_for, wait_until};
+use cratekeeper_tests::{
+    Client, ImageContent, OsvDatabase, OsvReport, Setup, Visitor, wait_for, wait_until,
+};
 use serde_json::{Value, json};
 
 use super::{Registry, cyclonedx, settled_audit};
@@ -154,11 +156,10 @@ async fn a_list_adds_to_the_downloads_and_clears_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recall_names_what_it_lacks_and_nothing_hidden() {
-    let mut registry = Registry::start(1).await;
-    registry
-        .osv
-        .add(OsvReport::malware("MAL-2026-1", "@acme/ui", &[]));
-    registry.osv.fail_for("Debian");
+    let osv = OsvDatabase::start().await;
+    osv.add(OsvReport::malware("MAL-2026-1", "@acme/ui", &[]));
+    osv.fail_for("Debian");
+    let mut registry = Registry::start_on(Setup::nodes(1), osv).await;
     let admin = registry.cluster.admin();
     admin.publisher("alice").await;
     admin.create_account("bob", "admin").await;
