@@ -121,7 +121,7 @@ fn write_projects(user: &PackageUser) {
         "root/var/lib/dpkg/info/python3-six.list",
         format!("{SIX}\n"),
     );
-    let sums = format!("{} {}\n", "0".repeat(32), &SIX[1..]);
+    let sums = format!("{}  {}\n", "0".repeat(32), &SIX[1..]);
     user.write("root/var/lib/dpkg/info/python3-six.md5sums", sums);
     let six = "Metadata-Version: 2.1\nName: six\nVersion: 1.16.0\n";
     user.write(&format!("root{SIX}"), six);

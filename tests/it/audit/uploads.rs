@@ -1,6 +1,6 @@
 //! Uploads and downloads of lists: platforms, replacements, refusals and hidden packages.
 
-use cratekeeper_tests::ImageContent;
+use cratekeeper_tests::{ImageContent, Setup};
 
 use super::real_tools::urls;
 use super::{Registry, cyclonedx, image_of};
@@ -12,7 +12,8 @@ const CARGO_LOCK: &str = "version = 4\n[[package]]\nname = \"app\"\nversion = \"
 
 #[tokio::test]
 async fn an_upload_replaces_only_the_publishers_list_of_its_platforms() {
-    let registry = Registry::start(1).await;
+    let closed = Setup::nodes(1).set("registry.read_access", "authenticated");
+    let registry = Registry::start_with(closed).await;
     let (first, second) = (image_of(&[("a", "1")]), image_of(&[("a", "2")]));
     let index = ImageContent::index(vec![first.clone(), second.clone()]);
     registry.push("shop/api", "1.4", &index).await;
