@@ -1,7 +1,7 @@
 //! Which findings an audit shows, folds or dismisses, and to whom.
 
 use cratekeeper_base::timestamp::{now_ms, rfc3339};
-use cratekeeper_tests::{Client, NpmPackage, OsvReport, Setup, wait_for};
+use cratekeeper_tests::{Client, NpmPackage, OsvDatabase, OsvReport, Setup, wait_for};
 use serde_json::{Value, json};
 
 use super::{Registry, cyclonedx, settled_audit};
@@ -12,8 +12,7 @@ const LODASH: &str = "pkg:npm/lodash@4.17.15";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn audits_name_the_few_upgrades_that_matter() {
-    let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
-    let registry = Registry::start_with(setup).await;
+    let osv = OsvDatabase::start().await;
     let debian =
         |id, source, fixed, rating| OsvReport::distribution("Debian:99", id, source, fixed, rating);
     let events = json!([{"introduced": "0"}, {"fixed": "4.17.19"}, {"introduced": "4.17.20"}, {"fixed": "4.18.0"}]);
@@ -29,8 +28,13 @@ async fn audits_name_the_few_upgrades_that_matter() {
         debian("CVE-2024-3", "openssl", Some("3.0.16-1"), "unimportant"),
         debian("CVE-2024-4", "linux", Some("6.2-1"), "high"),
     ] {
-        registry.osv.add(report);
+        osv.add(report);
     }
+    let setup = Setup::nodes(1)
+        .set("packages.formats", vec!["npm"])
+        .set("registry.read_access", "authenticated");
+    let cluster = setup.set("policy.osv", osv.url()).start().await;
+    let registry = Registry { cluster, osv };
 
     noise_is_folded(&registry.cluster.admin()).await;
     own_packages_are_not_public_ones(&registry).await;
