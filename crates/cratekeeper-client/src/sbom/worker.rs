@@ -22,13 +22,14 @@ use self::syft::Syft;
 use super::WorkerArguments;
 use crate::Global;
 use crate::client::{Api, if_found, parse};
-use crate::persistent::{is_rejected, is_temporary, retry};
-use crate::print::{line, note};
+use crate::persistent::{is_rejected, is_temporary, patient, retry};
+use crate::print::{counted, line, note};
 use crate::signals::StopSignals;
 use crate::worker::{must_have_weak_token, tolerate, unattended};
 
 /// In the current folder.
 const FOLDER: &str = "cratekeeper-sbom";
+const HEARTBEAT: [&str; 2] = ["sbom", "worker"];
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The registry counts a worker as running for four times as long.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
@@ -56,6 +57,8 @@ pub(super) async fn run(arguments: WorkerArguments, global: &Global) -> anyhow::
     let mut worker = Worker::open(api, !arguments.unconfined, global)?;
     let working = async {
         must_have_weak_token(api, "sbom").await?;
+        patient(async || api.call(Method::PUT, &HEARTBEAT).await).await?;
+        line(format!("listing the images of {}", api.url()));
         tokio::try_join!(send_heartbeats(api), worker.follow())
     };
     let outcome = tokio::select! {
@@ -82,11 +85,11 @@ async fn end_of_input() {
 async fn send_heartbeats(api: &Api) -> anyhow::Result<()> {
     let mut is_waiting = false;
     loop {
-        match api.call(Method::PUT, &["sbom", "worker"]).await {
+        sleep(HEARTBEAT_INTERVAL).await;
+        match api.call(Method::PUT, &HEARTBEAT).await {
             Ok(_) => is_waiting = false,
             Err(error) => tolerate(error, &mut is_waiting)?,
         }
-        sleep(HEARTBEAT_INTERVAL).await;
     }
 }
 
@@ -122,7 +125,6 @@ impl<'a> Worker<'a> {
         }
         self.current.set_len(0)?;
 
-        line(format!("listing the images of {}", self.api.url()));
         let mut is_waiting = false;
         loop {
             match self.list_next().await {
@@ -181,7 +183,8 @@ impl<'a> Worker<'a> {
         let name = format!("{}@{}", image.image, image.digest);
         let error = match listed {
             Ok(packages) => {
-                line(format!("listed {name}: {packages} packages"));
+                let contents = counted(packages as usize, "package");
+                line(format!("listed {name}: {contents}"));
                 return Ok(());
             }
             Err(error) if is_rejected(&error, &[StatusCode::UNAUTHORIZED]) => return Err(error),
