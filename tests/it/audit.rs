@@ -4,6 +4,7 @@ mod advisories;
 mod command_and_pages;
 mod findings;
 pub(crate) mod gaps;
+mod guide;
 mod list_objects;
 mod older_node;
 mod osv_scanner;

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cratekeeper_tests::{
-    Client, ImageContent, Process, Scratch, Tar, cratekeeper, digest_of, figure, free_port, gzip,
-    installed_tool, wait_for, wait_until,
+    Client, ImageContent, Process, Scratch, Setup, Tar, cratekeeper, digest_of, figure, free_port,
+    gzip, installed_tool, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
@@ -84,12 +84,13 @@ async fn a_hostile_image_stops_no_worker() {
     };
     assert!(complaint().await.contains("another worker is using"));
     worker.kill().await.unwrap();
-    assert!(complaint().await.contains("has the scope `admin`"));
+    assert!(complaint().await.contains("which is too much"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_queue_has_only_platforms_that_the_worker_can_read() {
-    let registry = Registry::start(1).await;
+    let registry =
+        Registry::start_with(Setup::nodes(1).set("registry.read_access", "authenticated")).await;
     let admin = registry.cluster.admin();
     let worker = admin.with_token(&worker_token(&admin).await);
     let (platform, hidden) = (image_of(&[("a", "")]), image_of(&[("b", "")]));
@@ -184,13 +185,13 @@ fn worker_command(registry: &Registry, token: &str) -> Command {
     command
 }
 
-fn syft_folder() -> PathBuf {
+pub(super) fn syft_folder() -> PathBuf {
     installed_tool("syft")
         .expect("it is installed")
         .with_file_name("")
 }
 
-fn has_syft() -> bool {
+pub(super) fn has_syft() -> bool {
     let is_installed = installed_tool("syft").is_some();
     if !is_installed {
         figure(
