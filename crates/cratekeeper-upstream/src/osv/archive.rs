@@ -30,8 +30,10 @@ pub(super) fn read(
     let mut buffer = vec![0; RECOMMENDED_BUFFER_SIZE];
     let archive = ZipArchive::from_file(file, &mut buffer).map_err(corrupt)?;
     let mut update = AdvisoryUpdate::new(ecosystem, known);
-    let (mut entries, mut report, mut unpacked_bytes) =
-        (archive.entries(&mut buffer), Vec::new(), 0);
+
+    let mut entries = archive.entries(&mut buffer);
+    let mut report = Vec::new();
+    let mut unpacked_bytes = 0;
     while let Some(header) = entries.next_entry().map_err(corrupt)? {
         let path = header.file_path();
         let name = String::from_utf8_lossy(path.as_bytes());
@@ -56,6 +58,7 @@ pub(super) fn read(
         }
         update.add(&name, &report).map_err(unusable)?;
     }
+
     let updated = update.finish().map_err(unusable)?;
     if updated.list.is_empty() || updated.valid <= updated.invalid {
         let example = updated.first_invalid.as_deref();

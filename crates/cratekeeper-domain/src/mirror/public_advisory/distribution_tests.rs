@@ -168,6 +168,23 @@ fn a_beginning_after_alpines_fix_hides_nothing() {
 }
 
 #[test]
+fn only_the_last_fix_of_alpine_counts() {
+    for (beginning, range) in [
+        ("0", "<1.10-r0"),
+        ("1.1", ">=1.1 <1.10-r0"),
+        ("1.5", "<1.10-r0"),
+        ("3.0", "<1.10-r0"),
+    ] {
+        let mut affected = entry("Alpine:v3.20", "curl", "");
+        affected["ranges"][0]["events"] =
+            json!([{"introduced": beginning}, {"fixed": "1.10-r0"}, {"fixed": "1.2-r0"}]);
+        let reports = [report("CVE-2026-1", &[affected])];
+        let found = described(Ecosystem::Alpine, "3.20", "curl", &reports);
+        assert_eq!(found, format!("CVE-2026-1: unrated, {range}"));
+    }
+}
+
+#[test]
 fn reports_about_a_crate_are_joined_and_rated() {
     let krate = || entry("crates.io", "Some_Crate", "1.0.0");
     let marked = |specific| with(krate(), "database_specific", specific);

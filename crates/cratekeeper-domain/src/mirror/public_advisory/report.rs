@@ -160,10 +160,9 @@ impl Json {
         &self,
         general: &PublicAdvisory,
     ) -> Result<BTreeMap<String, PublicAdvisory>, Rejection> {
-        let (all, ecosystem) = (
-            self.affected.as_deref().unwrap_or_default(),
-            general.ecosystem,
-        );
+        let all = self.affected.as_deref().unwrap_or_default();
+        let ecosystem = general.ecosystem;
+
         let mut by_package: BTreeMap<String, PublicAdvisory> = BTreeMap::new();
         for is_pro in [false, true] {
             for affected in all.iter().filter(|it| it.is_pro() == is_pro) {
@@ -179,6 +178,7 @@ impl Json {
                 advisory.ranges.extend(affected.ranges(ecosystem)?);
             }
         }
+
         if by_package.len() > OSV_PACKAGES_MAX {
             return invalid(format!("it names more than {OSV_PACKAGES_MAX} packages"));
         }
@@ -275,10 +275,8 @@ impl Affected {
     /// Returns the name in the list, or `None` if it does not keep this package.
     fn name(&self, ecosystem: Ecosystem) -> Option<String> {
         let package = self.package.as_ref()?;
-        let (name, rest) = (
-            package.name.trim(),
-            package.ecosystem.strip_prefix(ecosystem.title())?,
-        );
+        let name = package.name.trim();
+        let rest = package.ecosystem.strip_prefix(ecosystem.title())?;
         if let Some(format) = ecosystem.format() {
             // A report about Maven can name the repository of its artifact, as in `Maven:URL`.
             let has_format = rest.is_empty() || (format == Format::Maven && rest.starts_with(':'));
@@ -368,13 +366,10 @@ impl Range {
             }
         }
         steps.sort();
-        // OSV takes the beginning of Alpine's ranges from NVD, where it can belong to a later branch than the fix.
-        if let (Ecosystem::Alpine, [(_, Step::Fixed), (_, Step::Introduced)]) =
-            (ecosystem, &steps[..])
-        {
-            steps.pop();
-            steps.insert(0, (None, Step::Introduced));
+        if ecosystem == Ecosystem::Alpine {
+            extend_to_last_fix(&mut steps);
         }
+
         let (mut ranges, mut begun) = (Vec::new(), None);
         for step in steps {
             let end = match step {
@@ -391,6 +386,23 @@ impl Range {
         ranges.extend(begun.map(|first| AffectedRange { first, end }));
         ranges
     }
+}
+
+/// Alpine can list several fixes of one flaw, and only the last is sure to be complete. OSV adds one beginning from NVD, where it can belong to a
+/// later branch than a fix. The steps must be sorted.
+fn extend_to_last_fix(steps: &mut Vec<(Option<AdvisoryVersion>, Step)>) {
+    let beginnings = steps.iter().filter(|it| it.1 == Step::Introduced).count();
+    let last_fix = steps.iter().rposition(|it| it.1 == Step::Fixed);
+    let (1, Some(place)) = (beginnings, last_fix) else {
+        return;
+    };
+
+    let first = match &steps[0] {
+        (version, Step::Introduced) => version.clone(),
+        _ => None,
+    };
+    let fix = steps.swap_remove(place);
+    *steps = vec![(first, Step::Introduced), fix];
 }
 
 /// Reports also name packages that are invalid today. It is enough that the name fits into a line of the list.
