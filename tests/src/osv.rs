@@ -244,6 +244,17 @@ impl OsvDatabase {
         state.files = files(&state.reports);
     }
 
+    /// Dates all reports of a format such as `Go` years back, as in a folder that no one renews.
+    pub fn backdate(&self, ecosystem: &str) {
+        let mut state = self.state.lock();
+        for report in &mut state.reports {
+            if report["affected"][0]["package"]["ecosystem"] == ecosystem {
+                report["modified"] = json!("2020-01-01T00:00:00Z");
+            }
+        }
+        state.files = files(&state.reports);
+    }
+
     /// Writes the archives as they are now, to `npm/all.zip` and so on in this directory. Returns the value for `policy.osv`.
     pub fn copy_to(&self, directory: &Path) -> String {
         for ecosystem in ECOSYSTEMS {

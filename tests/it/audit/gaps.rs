@@ -35,7 +35,7 @@ async fn a_registry_without_advisories_reports_that() {
     assert_gaps(&report, &["no_source"]);
 }
 
-/// Starts three nodes with a copy of the database in which PyPI is missing, and Maven is eight days old.
+/// Starts three nodes with a copy of the database in which PyPI is missing, Maven is eight days old, and Go is a new file with old reports.
 async fn start_with_a_faulty_copy(copy: &Path) -> Registry {
     let osv = OsvDatabase::start().await;
     osv.add(OsvReport::vulnerability(
@@ -48,6 +48,7 @@ async fn start_with_a_faulty_copy(copy: &Path) -> Registry {
         None,
         "low",
     ));
+    osv.backdate("Go");
     let source = osv.copy_to(copy);
     fs::remove_file(copy.join("PyPI/all.zip")).expect("the files of the test are writable");
     let old = File::open(copy.join("Maven/all.zip")).expect("the files of the test are writable");
@@ -120,6 +121,7 @@ async fn files_name_their_gaps(registry: &Registry) {
         ),
         ("pkg:pypi/requests@2.0.0", &["not_read"]),
         ("pkg:maven/org.acme/a@1.0", &["outdated"]),
+        ("pkg:golang/example.com/a@v1.0.0", &["outdated"]),
     ] {
         assert_gaps(&audit(&[HARMLESS, url]).await, gaps);
     }

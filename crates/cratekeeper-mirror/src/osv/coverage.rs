@@ -1,12 +1,14 @@
 //! The advisories for lists of contents, and whether finding none of them means anything.
 
 use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{Distribution, Ecosystem, PublicAdvisory};
+use cratekeeper_domain::{Distribution, Ecosystem, Format, PublicAdvisory};
 
 use super::Osv;
 use super::ecosystem_list::EcosystemList;
 
 const AGE_MS_MAX: u64 = 7 * DAY_MS;
+/// Time for which a small ecosystem can be without any new or changed report.
+const QUIET_MS_MAX: u64 = 30 * DAY_MS;
 
 /// The state of the advisories of an ecosystem. Unless it is `Current`, a package without findings was not checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,12 +84,27 @@ impl Osv {
             Some(list) => list,
         };
 
-        let read_ms = (known.current_ms).min(newest_s.unwrap_or(0).saturating_mul(1000));
+        let database_ms = newest_s.unwrap_or(0).saturating_mul(1000);
+        let folder_ms = renewed_ms(ecosystem, list.newest_s());
+        let read_ms = known.current_ms.min(database_ms).min(folder_ms);
         match release {
             Some(release) if !list.covers(release) => Coverage::UnknownRelease,
             Some(release) if release.has_ended(now_ms) => Coverage::EndOfLife,
             _ if now_ms.saturating_sub(read_ms) > AGE_MS_MAX => Coverage::Outdated { read_ms },
             _ => Coverage::Current,
+        }
+    }
+}
+
+/// Returns the latest time at which the copy of one ecosystem can have been renewed, from its newest report. The large ones change daily.
+fn renewed_ms(ecosystem: Ecosystem, newest_s: u64) -> u64 {
+    let newest_ms = newest_s.saturating_mul(1000);
+    match ecosystem {
+        Ecosystem::Debian
+        | Ecosystem::Ubuntu
+        | Ecosystem::Package(Format::Npm | Format::Pypi | Format::Maven | Format::Go) => newest_ms,
+        Ecosystem::Alpine | Ecosystem::Package(_) => {
+            newest_ms.saturating_add(QUIET_MS_MAX - AGE_MS_MAX)
         }
     }
 }
