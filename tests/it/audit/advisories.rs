@@ -143,5 +143,6 @@ async fn a_bundle_carries_advisories_and_their_age() {
         assert_eq!(texts(&report["upgrades"], "/fixed_in"), ["8.0-2", "8.0-r1"]);
         assert_eq!(texts(&report["gaps"], "/kind"), ["outdated"]);
         assert!(report["gaps"].to_string().contains("Alpine"), "{report}");
+        assert!(report["notes"].to_string().contains("`community`"));
     }
 }

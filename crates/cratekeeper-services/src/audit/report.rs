@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_api::{self as api, AuditGap, AuditReport, AuditedPackage, Upgrade};
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Severity, Visibility};
+use cratekeeper_domain::{Ecosystem, Severity, Visibility};
 use cratekeeper_formats::sbom::Sbom;
 
 use super::dismissals::{Dismissals, dismissal_to_api};
@@ -14,6 +14,9 @@ use super::gaps::Gap;
 use super::own::{is_hidden, is_own};
 use super::sentences::{self, Counts};
 use crate::app::App;
+
+/// A list does not show the repository of a package, so this cannot be a gap.
+const ALPINE_NOTE: &str = "OSV has advisories only for Alpine's repository `main`. Packages from `community` were not checked.";
 
 /// What an audit compares with advisories, and what it lacks.
 #[derive(Default)]
@@ -64,7 +67,9 @@ pub fn audit(
     // Gaps come first. If advisories arrived after the comparison, both their gap and their findings would be missing.
     let (osv, now_ms) = (&app.mirrors.osv, app.cluster.time_ms());
     report.gaps = contents.gaps;
+    let mut notes = contents.notes;
     for (ecosystem, distribution) in sources {
+        notes.extend((ecosystem == Ecosystem::Alpine).then_some(ALPINE_NOTE));
         let gap = Gap::of_advisories(osv, ecosystem, distribution, now_ms);
         report.gaps.extend(gap.map(|it| it.to_api(None)));
     }
@@ -98,8 +103,8 @@ pub fn audit(
     report.dismissed.sort_by_key(|it| rank(&it.severity));
     report.folded_summary = sentences::folded(&report, all_lack_a_fix);
     report.summary = sentences::summary(&report, &counts);
-    let notes = contents.notes.into_iter().map(str::to_owned);
-    report.notes = notes.chain(sentences::notes(&counts)).collect();
+    let texts = notes.into_iter().map(str::to_owned);
+    report.notes = texts.chain(sentences::notes(&counts)).collect();
     Ok(report)
 }
 
