@@ -79,7 +79,7 @@ pub fn index_routes() -> OpenApiRouter<Arc<App>> {
 
 /// Routes that change something or transfer many bytes. Each has its own deadlines.
 pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
-    OpenApiRouter::default()
+    audit_routes()
         .routes(routes!(publish::publish, crates::krate_called_new))
         .routes(routes!(publish::joint::publish_all))
         .routes(routes!(crates::krate, settings::change))
@@ -124,7 +124,6 @@ pub fn slow_routes() -> OpenApiRouter<Arc<App>> {
         .routes(routes!(retention::show, retention::apply))
         .routes(routes!(retention::dry_run))
         .routes(routes!(withdrawal::withdraw))
-        .merge(audit_routes())
         .routes(routes!(accounts::list, accounts::create))
         .routes(routes!(accounts::show, accounts::disable))
         .routes(routes!(accounts::enable))
