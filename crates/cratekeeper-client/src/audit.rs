@@ -11,6 +11,7 @@ use anyhow::anyhow;
 use clap::Args;
 use cratekeeper_api::AuditReport;
 use cratekeeper_domain::Severity;
+use reqwest::Method;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
@@ -31,7 +32,7 @@ const EXAMPLES: &str = "Examples:
 const WAIT_MAX: Duration = Duration::from_secs(10 * 60);
 
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+#[command(after_help = EXAMPLES, subcommand_negates_reqs = true)]
 pub(super) struct AuditArguments {
     #[command(subcommand)]
     dismissal: Option<DismissalCommand>,
@@ -41,7 +42,7 @@ pub(super) struct AuditArguments {
     /// Audit the releases of this team that are in use: the newest of each package, and those with a download within 30 days.
     #[arg(long, value_name = "NAME", value_parser = typed::name(), conflicts_with_all = ["subjects", "package"])]
     team: Option<String>,
-    /// Exit with 1 for a vulnerability of at least this severity, for malware, and if something was not checked: low, moderate, high or critical.
+    /// Exit with 1 for a vulnerability of at least this severity: low, moderate, high or critical. Malware and gaps in the check always fail.
     #[arg(long, value_name = "SEVERITY", value_parser = severity)]
     fail_on: Option<Severity>,
     /// List each vulnerability, including those without a fix and unimportant ones. `--fail-on` then counts them, too.
@@ -83,8 +84,8 @@ pub(super) async fn run(arguments: AuditArguments, global: &Global) -> anyhow::R
     } else {
         query.extend(arguments.package.clone().map(|id| ("id", id)));
         let files = Vec::from_iter(typed.iter().map(PathBuf::from));
-        let list = read_files(&files)?.to_cyclonedx(None);
-        let ask = async || api.ask_about(&["audit"], &query, list.clone()).await;
+        let list: Value = serde_json::from_slice(&read_files(&files)?.to_cyclonedx(None))?;
+        let ask = async || api.send_with(Method::POST, &["audit"], &query, &list).await;
         (typed.join(", "), settled(ask).await?)
     };
     print::answer(output, &answer, || {

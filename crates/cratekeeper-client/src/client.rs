@@ -298,17 +298,6 @@ impl Api {
         Ok(())
     }
 
-    /// Sends `body` to a path of the API that changes nothing, and returns the answer.
-    pub(crate) async fn ask_about(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-        body: Vec<u8>,
-    ) -> anyhow::Result<Value> {
-        let request = self.request(Method::POST, path, query)?.body(body);
-        self.json(request.timeout(UPLOAD_TIMEOUT)).await
-    }
-
     /// Returns the headers of what is at a path relative to the registry's URL, or `None` if there is nothing.
     pub(crate) async fn head(&self, path: &[&str]) -> anyhow::Result<Option<HeaderMap>> {
         let request = self.request_at(Method::HEAD, path, &[])?;

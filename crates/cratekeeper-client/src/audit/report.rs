@@ -11,7 +11,9 @@ pub(super) fn print(title: &str, audit: &AuditReport, lists_all: bool) {
     harmless_table(head, audit.upgrades.iter().map(|it| row(it, false)));
 
     if lists_all {
-        say("");
+        if !audit.upgrades.is_empty() {
+            say("");
+        }
         harmless_table(head, audit.itemized().iter().map(|it| row(it, true)));
     } else {
         let count = audit.dismissed.len();
