@@ -1,6 +1,6 @@
 //! What people see of an audit: the command, the pages and the webhook.
 
-use cratekeeper_tests::{OsvReport, Setup, Visitor, WebhookReceiver, wait_until};
+use cratekeeper_tests::{OsvDatabase, OsvReport, Setup, Visitor, WebhookReceiver, wait_until};
 use serde_json::Value;
 
 use super::{Registry, cyclonedx, image_of};
@@ -45,11 +45,10 @@ fn assert_has(text: &str, parts: &[&str]) {
 async fn a_new_advisory_needs_no_new_scan() {
     let receiver = WebhookReceiver::start().await;
     let setup = Setup::nodes(3).set("webhook.security", receiver.settings());
-    let mut registry = Registry::start_with(setup).await;
+    let osv = OsvDatabase::start().await;
     // The message about this one shows that the first comparison is over.
-    registry
-        .osv
-        .add(flaw("GHSA-old", "left-pad", "2.0.0", "HIGH"));
+    osv.add(flaw("GHSA-old", "left-pad", "2.0.0", "HIGH"));
+    let mut registry = Registry::start_on(setup, osv).await;
     push_for_team(&registry, &[LODASH, "pkg:npm/left-pad@1.0.0"]).await;
     let found = || {
         let mut messages = receiver.accepted();
@@ -98,13 +97,13 @@ async fn a_new_advisory_needs_no_new_scan() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn findings_and_gaps_fail_an_audit_until_they_are_dismissed() {
-    let registry = Registry::start(1).await;
+    let osv = OsvDatabase::start().await;
     let hostile = "<script>alert(1)</script>\u{1b}[2J";
     let report = flaw("GHSA-one", "lodash", "4.17.21", "HIGH").field("summary", hostile);
-    registry.osv.add(report);
+    osv.add(report);
+    let registry = Registry::start_on(Setup::nodes(1), osv).await;
     push_for_team(&registry, &[LODASH]).await;
 
-    // The command waits until the registry has read the advisories.
     let gate = ["audit", IMAGE, "--fail-on", "high", "--all"];
     let listed = failure(&registry, &gate).await;
     assert_has(&listed, &["GHSA-one", "1 finding at high or above"]);
@@ -147,6 +146,16 @@ async fn findings_and_gaps_fail_an_audit_until_they_are_dismissed() {
         .succeeds(&["audit", "undismiss", "GHSA-one", "image:shop/api"])
         .await;
     failure(&registry, &gate).await;
+
+    // No list has named PyPI yet, so the command must wait for its advisories.
+    registry
+        .osv
+        .add(flaw("GHSA-two", "jinja2", "3.0.0", "HIGH").python());
+    let python = registry.write(
+        "py.cdx.json",
+        &cyclonedx(&["pkg:pypi/jinja2@2.0"]).to_string(),
+    );
+    assert_has(&registry.succeeds(&["audit", &python]).await, &["GHSA-two"]);
 
     registry.publish("@acme/app", "1.0.0").await;
     let without_list = ["audit", "npm:@acme/app@1.0.0", "--fail-on", "critical"];

@@ -407,6 +407,8 @@ impl Tour {
         self.browser.run(fill).await;
         self.browser.press(&ENTER.to_string()).await;
         self.browser.wait_text("is dismissed").await;
+        // The form and its redirect do not count as requests of the page.
+        self.browser.requests().await;
         self.look("vulnerabilities-dismissed", tab).await;
     }
 

@@ -89,7 +89,7 @@ impl AuditPage<'_> {
                 th scope="row" { (foreign(&package.name)) " " span.version { (package.kind) } }
                 td { (severity_badge(severity)) }
                 td data-column="Has" { (foreign(&package.version)) }
-                td data-column=[upgrade.fixed_in.as_ref().map(|_| "Fixed in")] { (foreign(fix)) }
+                td data-column=[upgrade.fixed_in.as_ref().map(|_| "Fixed in")] { strong { (foreign(fix)) } }
                 td.wide {
                     @for finding in upgrade.findings.iter().take(ADVISORIES_NAMED_MAX) {
                         p {
@@ -115,7 +115,7 @@ impl AuditPage<'_> {
                 (self.refused.reason("dismiss"))
                 form.line method="post" action=(self.address) {
                     (form_name("dismiss"))
-                    label { "Advisory" input name="advisory" value=(typed("advisory").unwrap_or(advisory)) required autocomplete="off" spellcheck="false"; }
+                    label { "Advisory" input name="advisory" value=(typed("advisory").unwrap_or(advisory)) required placeholder="CVE-2026-1234" autocomplete="off" spellcheck="false"; }
                     label { "Reason" input name="reason" value=[typed("reason")] required maxlength=(REASON_CHARS_MAX) autocomplete="off"; }
                     label { "Days" input name="days" type="number" min="1" max="365" value=(typed("days").unwrap_or("30")) required; }
                     button { "Dismiss" }
