@@ -1,7 +1,7 @@
 //! The overview of the releases in use, and the messages about their new vulnerabilities.
 
 use cratekeeper_tests::{
-    Client, ImageContent, OsvReport, Setup, WebhookReceiver, wait_for, wait_until,
+    Client, ImageContent, OsvDatabase, OsvReport, Setup, WebhookReceiver, wait_for, wait_until,
 };
 use serde_json::{Value, json};
 
@@ -35,14 +35,15 @@ fn attested(platforms: Vec<ImageContent>) -> ImageContent {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_overview_counts_what_is_unchecked_or_not_in_use() {
-    let registry = Registry::start(1).await;
-    let admin = registry.cluster.admin();
-    registry.osv.add(OsvReport::vulnerability(
+    let osv = OsvDatabase::start().await;
+    osv.add(OsvReport::vulnerability(
         "GHSA-aaaa-aaaa-aaaa",
         "lodash",
         "4.17.21",
         "HIGH",
     ));
+    let registry = Registry::start_on(Setup::nodes(1), osv).await;
+    let admin = registry.cluster.admin();
     for version in ["1.0.0", "2.0.0"] {
         registry.publish("app", version).await;
     }
@@ -133,23 +134,19 @@ async fn messages(receiver: &WebhookReceiver, count: usize) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_webhook_names_each_advisory_once_and_sums_up_many() {
     let receiver = WebhookReceiver::start().await;
-    let registry =
-        Registry::start_with(Setup::nodes(1).set("webhook.ci", receiver.settings())).await;
-    let add = |id: &str, name, severity| {
-        registry
-            .osv
-            .add(OsvReport::vulnerability(id, name, "9.0.0", severity))
-    };
+    let osv = OsvDatabase::start().await;
+    let add =
+        |id: &str, name, severity| osv.add(OsvReport::vulnerability(id, name, "9.0.0", severity));
     add("GHSA-first", "lodash", "HIGH");
     add("GHSA-second", "ms", "CRITICAL");
     add("GHSA-minor", "ms", "MODERATE");
     add("GHSA-hidden", "qs", "HIGH");
-    registry
-        .osv
-        .add(OsvReport::malware("MAL-2026-7", "evil", &[]));
+    osv.add(OsvReport::malware("MAL-2026-7", "evil", &[]));
     for number in 0..21 {
         add(&format!("GHSA-many-{number}"), "tar", "HIGH");
     }
+    let setup = Setup::nodes(1).set("webhook.ci", receiver.settings());
+    let registry = Registry::start_on(setup, osv).await;
     for name in ["app", "secret"] {
         registry.publish(name, "1.0.0").await;
     }
