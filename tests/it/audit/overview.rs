@@ -28,6 +28,7 @@ fn attested(platforms: Vec<ImageContent>) -> ImageContent {
     let mut index =
         ImageContent::index([platforms, vec![image_of(&[("provenance", "")])]].concat());
     let mut manifest: Value = serde_json::from_slice(&index.manifest).expect("JSON");
+    manifest["manifests"][last]["platform"] = json!({"os": "unknown", "architecture": "unknown"});
     manifest["manifests"][last]["annotations"] = json!({"vnd.docker.reference.type": "attestation-manifest", "vnd.docker.reference.digest": about});
     index.manifest = manifest.to_string().into();
     index

@@ -139,12 +139,14 @@ fn contents(manifest: Manifest, configuration: Configuration) -> ImageContents {
             continue;
         };
         let annotations = part.annotations.unwrap_or_default();
-        let is_attestation =
-            annotations.get(ATTESTATION.0).map(String::as_str) == Some(ATTESTATION.1);
+        let platform = part.platform.unwrap_or_default().name();
+        // Clients run what has their platform, whatever its annotations say. So audits must not skip it.
+        let is_attestation = platform == "unknown/unknown"
+            && annotations.get(ATTESTATION.0).map(String::as_str) == Some(ATTESTATION.1);
         let about = annotations.get(ATTESTS).filter(|_| is_attestation);
         match about.and_then(|about| ContentDigest::parse(about).ok()) {
             Some(about) => attestations.push((about, digest)),
-            None => platforms.push((part.platform.unwrap_or_default().name(), digest)),
+            None => platforms.push((platform, digest)),
         }
     }
 
@@ -307,6 +309,19 @@ mod tests {
             contents.environment,
             [("PATH".to_owned(), "/bin:/x=y".to_owned())]
         );
+    }
+
+    #[test]
+    fn no_annotation_hides_a_platform_that_clients_run() {
+        let digest = format!("sha256:{}", "ab".repeat(32));
+        let about = json!({"vnd.docker.reference.type": "attestation-manifest", "vnd.docker.reference.digest": digest});
+        let index = json!({"manifests": [
+            {"digest": digest, "platform": {"os": "linux", "architecture": "amd64"}, "annotations": about},
+        ]});
+
+        let contents = Manifest::parse(index.to_string().as_bytes()).contents(&[]);
+
+        assert_eq!(contents.platforms.len(), 1);
     }
 
     #[test]
