@@ -19,10 +19,10 @@ pub(crate) fn is_counted(app: &App, caller: Option<&Caller>) -> bool {
     !caller.is_some_and(|caller| app.cluster.ignores_downloads_by(&caller.account.login))
 }
 
-/// Returns whether the caller pulls images only to list their contents. `admin` includes the scope, but the pulls of administrators count.
+/// Returns whether the caller pulls images only to list their contents. The pulls of administrators count, even if their token names every scope.
 pub(crate) fn lists_contents(caller: Option<&Caller>) -> bool {
     let grant = caller.and_then(|caller| caller.authenticate().ok());
-    grant.is_some_and(|grant| grant.scopes.contains(&Scope::Sbom))
+    grant.is_some_and(|it| it.scopes.contains(&Scope::Sbom) && !it.scopes.contains(&Scope::Admin))
 }
 
 /// Notes that a client has a version. Never waits.
