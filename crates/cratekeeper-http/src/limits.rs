@@ -9,8 +9,10 @@ pub(crate) const GEMS_PER_REQUEST_MAX: usize = 1_000;
 pub(crate) const JSON_BODY_BYTES_MAX: usize = 64 * 1024;
 /// Maximum size of the question of a recall. This is enough for 10,000 versions with long names.
 pub(crate) const RECALL_BODY_BYTES_MAX: usize = 2 * 1024 * 1024;
-/// The audit of an index reads no further lists after this many packages.
+/// A request reads no further lists of an index after this many packages. A package counts again in each list, because reading it takes time.
 pub(crate) const AUDITED_PACKAGES_MAX: u32 = 150_000;
+/// Maximum number of requests that have stored lists in memory. It is below `SEARCHES_MAX`, so they never stop all searches.
+pub(crate) const SBOM_READERS_MAX: usize = 3;
 /// Maximum size of a request that withdraws releases. A thousand digests of images have about 120 KB.
 pub(crate) const WITHDRAWAL_BODY_BYTES_MAX: usize = 1024 * 1024;
 /// Maximum size of retention rules as JSON. The longest valid ones have nearly this size.

@@ -16,7 +16,7 @@ use futures::future::BoxFuture;
 use http::Uri;
 
 use crate::api::package::{PackageParameter, ReleaseParameter};
-use crate::api::sbom::{name_ecosystems, receive};
+use crate::api::sbom::{READING, name_ecosystems, receive};
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::KnownReader;
@@ -66,6 +66,8 @@ pub fn of_release<'a>(
     Box::pin(async move {
         let parts = resolve(app, visibility, id, reference, None).await?;
         let published = as_published(app, id.clone())?;
+
+        let _turn = READING.acquire().await;
         let contents = release::contents(app, &published, &parts).await?;
         let report = compare(app, visibility.clone(), contents, Some(published), all).await?;
         let release = (parts.len() == 1).then(|| parts[0].release.clone());
@@ -98,10 +100,9 @@ pub(crate) async fn file(
 ) -> Result<Json<AuditReport>, ApiError> {
     caller.authenticate()?;
     caller.may_read()?;
-    let (visibility, all) = (
-        visibility_for(&app, Some(&caller)),
-        wants_all(request.uri()),
-    );
+
+    let visibility = visibility_for(&app, Some(&caller));
+    let all = wants_all(request.uri());
     let named = parameter(request.uri().query(), "id").map(|text| PackageId::parse(&text));
     let package = match named.transpose()? {
         Some(id) => owners(&app, &visibility, &id)?.map(|_| id),
@@ -117,9 +118,8 @@ pub(crate) async fn file(
         is_file: true,
         ..Contents::default()
     };
-    Ok(Json(
-        compare(&app, visibility, contents, package, all).await?,
-    ))
+    let report = compare(&app, visibility, contents, package, all).await?;
+    Ok(Json(report))
 }
 
 /// Applies the dismissals of a package that the client can see.

@@ -26,7 +26,7 @@ use tokio::sync::Semaphore;
 
 use crate::api::package::{PackageParameter, ReleaseParameter};
 use crate::error::ApiError;
-use crate::limits::SBOMS_PARSED_MAX;
+use crate::limits::{AUDITED_PACKAGES_MAX, SBOM_READERS_MAX, SBOMS_PARSED_MAX};
 use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::KnownReader;
@@ -39,6 +39,8 @@ use crate::uploads::{Publication, UploadSpace, Uploads, receive_file, validate_f
 const CYCLONEDX: &str = "application/vnd.cyclonedx+json";
 
 static PARSING: Semaphore = Semaphore::const_new(SBOMS_PARSED_MAX);
+/// A small request, even one without a token, can unpack large lists.
+pub(crate) static READING: Semaphore = Semaphore::const_new(SBOM_READERS_MAX);
 
 #[derive(utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -140,8 +142,13 @@ pub fn cyclonedx_of<'a>(
     platform: Option<&'a str>,
 ) -> BoxFuture<'a, Result<Vec<u8>, ApiError>> {
     Box::pin(async move {
-        let (mut all, mut seen) = (Sbom::default(), BTreeSet::new());
-        for release in resolve(app, visibility, id, version, platform).await? {
+        let releases = resolve(app, visibility, id, version, platform).await?;
+        let _turn = READING.acquire().await;
+
+        let mut all = Sbom::default();
+        let mut seen = BTreeSet::new();
+        let mut packages = 0;
+        for release in releases {
             let lists = app.cluster.sboms(id, &release.release)?;
             // Without this platform, the document would still look complete.
             if lists.worker.is_none() && lists.publisher.is_none() {
@@ -153,10 +160,11 @@ pub fn cyclonedx_of<'a>(
             }
             for stored in [lists.worker, lists.publisher].into_iter().flatten() {
                 if seen.insert(stored.list.checksum.0) {
+                    packages += stored.list.packages;
                     all.merge(load(&app.store, stored.list).await?);
                 }
             }
-            if all.packages() as usize > 2 * sbom::SBOM_PACKAGES_MAX {
+            if packages > AUDITED_PACKAGES_MAX {
                 let sentence =
                     "the platforms have too many packages for one list. Name one of them";
                 return Err(ApiError::invalid(sentence));

@@ -23,7 +23,10 @@ pub(super) async fn contents(
     id: &PackageId,
     parts: &[ResolvedRelease],
 ) -> Result<Contents, ApiError> {
-    let (mut contents, mut worker_runs) = (Contents::default(), None);
+    let mut contents = Contents::default();
+    let mut worker_runs = None;
+    // Each origin has its own limit. Otherwise, large lists of the publisher could keep those of the worker unread.
+    let mut loaded = BTreeMap::<SbomOrigin, u32>::new();
     // Platforms often share a list. This has the gaps of each, and whether it names a distribution.
     let mut read = BTreeMap::<_, (Vec<Gap>, bool)>::new();
     for part in parts {
@@ -37,15 +40,15 @@ pub(super) async fn contents(
             let Some(object) = sboms.of(origin).map(|stored| stored.list) else {
                 continue;
             };
+            let packages = loaded.entry(origin).or_default();
             let outcome = match read.get(&(object.checksum, origin)) {
                 Some(known) => known.clone(),
-                None if contents.list.packages() > AUDITED_PACKAGES_MAX => {
-                    (vec![Gap::TooManyPackages], false)
-                }
+                None if *packages > AUDITED_PACKAGES_MAX => (vec![Gap::TooManyPackages], false),
                 None => match load(&app.store, object).await {
                     Ok(list) => {
                         let has_system = !list.systems().is_empty();
                         let in_list = Gap::in_list(&list, Some(origin));
+                        *packages += list.packages();
                         contents.list.merge(list);
                         (in_list, has_system)
                     }
