@@ -80,6 +80,11 @@ async fn own_packages_are_not_public_ones(registry: &Registry) {
     let report = audit_file(&admin, "", &[own, confused]).await;
     assert_eq!(upgrades(&report), ["critical @acme/secret -"]);
     assert_eq!(report["upgrades"][0]["package"]["version"], "9.0.0");
+    let notes = report["notes"].to_string();
+    assert!(
+        notes.contains("have advisories: npm @acme/secret 1.0.0."),
+        "{notes}"
+    );
 
     limit(&admin, "npm:@acme/secret").await;
     assert_eq!(audit_file(&stranger, "", &list).await, before);
@@ -87,10 +92,10 @@ async fn own_packages_are_not_public_ones(registry: &Registry) {
     registry
         .upload("npm:@acme/app@1.0.0", &cyclonedx(&list))
         .await;
-    for (client, packages) in [(&admin, 2), (&stranger, 1)] {
+    for (client, packages, sees) in [(&admin, 2, true), (&stranger, 1, false)] {
         let stored = settled_audit(client, "npm:@acme/app", "1.0.0").await;
         assert_eq!(stored["packages"], packages, "{stored}");
-        assert!(!stored.to_string().contains("secret"), "{stored}");
+        assert_eq!(stored.to_string().contains("secret"), sees, "{stored}");
     }
 }
 

@@ -49,6 +49,14 @@ pub fn audit(
             counts.own += u64::from(own);
             counts.unchecked += u64::from(!own && ecosystem.is_none());
         }
+        // Whoever can publish under a public name must not be able to silence its advisories unnoticed.
+        if own && !hidden && !findings_of(&app.mirrors.osv, component).is_empty() {
+            let text = format!(
+                "{} {} {}",
+                component.kind, component.name, component.version
+            );
+            counts.namesakes.insert(text);
+        }
         if !own {
             let package = AuditedPackage {
                 kind: component.kind.clone(),

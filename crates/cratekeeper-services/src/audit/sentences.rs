@@ -4,11 +4,16 @@ use std::collections::BTreeSet;
 
 use cratekeeper_api::{AuditReport, Upgrade};
 
+/// Maximum number of packages in a note.
+const NAMED_MAX: usize = 10;
+
 /// Numbers of the entries that a client can see.
 #[derive(Default)]
 pub(super) struct Counts {
     pub(super) own: u64,
     pub(super) unchecked: u64,
+    /// Own packages that would have findings if they were public.
+    pub(super) namesakes: BTreeSet<String>,
 }
 
 pub(super) fn notes(counts: &Counts) -> impl Iterator<Item = String> {
@@ -17,7 +22,20 @@ pub(super) fn notes(counts: &Counts) -> impl Iterator<Item = String> {
     let own = counted(counts.own, "package is", "packages are")
         + " from this registry, so advisories about public packages do not apply.";
     let notes = [(counts.unchecked, unchecked), (counts.own, own)].into_iter();
-    notes.filter_map(|(count, note)| (count > 0).then_some(note))
+    let wanted = notes.filter_map(|(count, note)| (count > 0).then_some(note));
+    wanted.chain(about_namesakes(&counts.namesakes))
+}
+
+fn about_namesakes(namesakes: &BTreeSet<String>) -> Option<String> {
+    let named = Vec::from_iter(namesakes.iter().take(NAMED_MAX).map(String::as_str)).join(", ");
+    let rest = match namesakes.len().saturating_sub(NAMED_MAX) {
+        0 => String::new(),
+        others => format!(" and {others} more"),
+    };
+    let note = format!(
+        "Public packages with the same name and version as your own have advisories: {named}{rest}. Check that yours are not copies, and that the build got them from this registry."
+    );
+    (!namesakes.is_empty()).then_some(note)
 }
 
 pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
@@ -46,7 +64,7 @@ pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
         _ if !report.gaps.is_empty() => Some("not completely checked"),
         _ if !report.upgrades.is_empty() => None,
         _ if has_others => Some("nothing to upgrade"),
-        0 => Some("no known vulnerabilities"),
+        0 if counts.namesakes.is_empty() => Some("no known vulnerabilities"),
         _ => Some("no known vulnerabilities in those that were checked"),
     };
     parts.extend(verdict.map(str::to_owned));
