@@ -40,11 +40,8 @@ pub(super) fn check(rendering: &Rendering, findings: &mut Findings) {
     }
     for policy in rendering.of_kind("NetworkPolicy") {
         check_port_numbers(policy, findings);
-        if text(
-            &policy.value,
-            "/metadata/labels/app.kubernetes.io~1component",
-        ) == "docs"
-        {
+        let component = "/metadata/labels/app.kubernetes.io~1component";
+        if ["docs", "sbom"].contains(&text(&policy.value, component)) {
             check_worker_policy(policy, &workloads, findings);
         } else {
             check_policy(policy, &workloads, findings);

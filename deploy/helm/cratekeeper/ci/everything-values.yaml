@@ -6,6 +6,7 @@
 # external: Secret/backup-token
 # external: Secret/smoke-token
 # external: Secret/docs-token
+# external: Secret/sbom-token
 # external: Secret/sign-in
 # external: Secret/chat
 # external: Secret/gitlab
