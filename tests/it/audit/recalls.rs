@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::{Registry, cyclonedx, settled_audit};
 use crate::images::small_image;
+use crate::packages::names::publisher;
 use crate::packages::{objects_in, store_of};
 use crate::recall::{Company, Services, listed, recall, warnings};
 
@@ -159,13 +160,14 @@ async fn a_recall_names_what_it_lacks_and_nothing_hidden() {
     let osv = OsvDatabase::start().await;
     osv.add(OsvReport::malware("MAL-2026-1", "@acme/ui", &[]));
     osv.fail_for("Debian");
-    let mut registry = Registry::start_on(Setup::nodes(1), osv).await;
+    let closed = Setup::nodes(1).set("registry.read_access", "authenticated");
+    let mut registry = Registry::start_on(closed, osv).await;
     let admin = registry.cluster.admin();
     admin.publisher("alice").await;
-    admin.create_account("bob", "admin").await;
+    let bob = publisher(&admin, "bob").await;
     registry.publish("@acme/ui", "1.0.0").await;
     for (seed, tag, version) in [(1, "own", "1.0.0"), (2, "confused", "9.0.0")] {
-        registry.push("shop/web", tag, &small_image(seed)).await;
+        bob.image("shop/web").push(tag, &small_image(seed)).await;
         let list = cyclonedx(&[&format!("pkg:npm/%40acme/ui@{version}")]);
         registry
             .upload(&format!("image:shop/web@{tag}"), &list)
@@ -179,8 +181,7 @@ async fn a_recall_names_what_it_lacks_and_nothing_hidden() {
     let own = ["image:shop/web own listed", "npm:@acme/ui 1.0.0 recalled"];
     assert_eq!(named(&admin, "npm:@acme/ui@1.0.0").await, own);
 
-    let limited = json!({"name": "images", "scopes": ["read", "policy"], "crates": ["image:*"]});
-    let bob = admin.with_token(&admin.create_token("bob", &limited).await.1);
+    assert_eq!(named(&bob, "npm:@acme/ui@1.0.0").await, own[..1]);
     registry
         .succeeds(&["limit", "npm:@acme/*", "--to", "alice"])
         .await;
