@@ -19,6 +19,8 @@ use utoipa::openapi::tag::TagBuilder;
 use utoipa::openapi::{OpenApi, OpenApiBuilder, RefOr, info};
 
 const ABOUT: &str = include_str!("openapi.md");
+/// In a debug build, the schemas need more stack than the threads of tokio have.
+const STACK_BYTES: usize = 8 << 20;
 const TAGS: [(&str, &str); 9] = [
     ("index", "Sparse index for cargo."),
     ("crates", "Publish, show, download, yank and search crates."),
@@ -53,7 +55,9 @@ struct Document {
 }
 
 static DOCUMENT: LazyLock<Document> = LazyLock::new(|| {
-    let bytes = document().to_string().into_bytes();
+    let builder = std::thread::Builder::new().stack_size(STACK_BYTES);
+    let described = builder.spawn(document).ok().and_then(|it| it.join().ok());
+    let bytes = described.unwrap_or_else(document).to_string().into_bytes();
     let etag = format!("\"{}\"", hex::encode(&Sha256::digest(&bytes)[..16]));
     Document { bytes, etag }
 });
