@@ -207,7 +207,7 @@ pub(super) static ROWS: [Row; 159] = [
     row("PATCH", PACKAGE, "/api/v1/package?id=alices", Owning("change-owners"), Json(r#"{"trustpub_only":false}"#), &[200]),
     row("GET", "/api/v1/package/history", "/api/v1/package/history?id=alices", Reading, No, &[200]),
     row("PUT", "/api/v1/package/sbom", "/api/v1/package/sbom?id=alices&version=1.0.0", Owning("publish-update"), Json("no list"), &[400]),
-    row("GET", "/api/v1/package/sbom", "/api/v1/package/sbom?id=alices&version=9.9.9", Reading, No, &[404]),
+    row("GET", "/api/v1/package/sbom", "/api/v1/package/sbom?id=none&version=1.0.0", Reading, No, &[404]),
     row("GET", "/api/v1/package/last-downloads", "/api/v1/package/last-downloads?id=alices", TokenAndReading, No, &[200]),
     row("GET", "/api/v1/package/file", "/api/v1/package/file?id=npm:@acme/none&version=1.0.0&name=none", Admin, No, &[404]),
     row("GET", PACKAGE_OWNERS, "/api/v1/package/owners?id=alices", Reading, No, &[200]),
