@@ -2,7 +2,7 @@
 
 use std::process::Stdio;
 
-use cratekeeper_tests::{OsvReport, Outcome, cratekeeper, pages};
+use cratekeeper_tests::{OsvDatabase, OsvReport, Outcome, Setup, cratekeeper, pages};
 use serde_json::json;
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
@@ -15,11 +15,10 @@ async fn the_guide_leads_from_a_push_to_the_upgrade() {
     if !has_syft() {
         return;
     }
-    let registry = Registry::start(1).await;
+    let osv = OsvDatabase::start().await;
     let advisory = OsvReport::vulnerability("GHSA-35jh-r3h4-6jhm", "lodash", "4.17.21", "HIGH");
-    registry
-        .osv
-        .add(advisory.field("aliases", json!(["CVE-2021-23337"])));
+    osv.add(advisory.field("aliases", json!(["CVE-2021-23337"])));
+    let registry = Registry::start_on(Setup::nodes(1), osv).await;
     let admin = registry.cluster.admin();
     let [token, work, job, check, dismiss, watch] = steps();
     let run = async |token: &str, step: &str| -> Outcome {
