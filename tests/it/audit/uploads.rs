@@ -17,7 +17,7 @@ async fn an_upload_replaces_only_the_publishers_list_of_its_platforms() {
     let (first, second) = (image_of(&[("a", "1")]), image_of(&[("a", "2")]));
     let index = ImageContent::index(vec![first.clone(), second.clone()]);
     registry.push("shop/api", "1.4", &index).await;
-    let of_worker = cyclonedx(&["pkg:npm/found@1.0.0"]);
+    let of_worker = cyclonedx(&["pkg:npm/%40acme/found@1.0.0"]);
     registry
         .store_as_worker("shop/api", &first, &of_worker)
         .await;
@@ -53,10 +53,10 @@ async fn an_upload_replaces_only_the_publishers_list_of_its_platforms() {
     let of_first = registry.succeeds(&["sbom", "get", &platform]).await;
     assert_eq!(
         urls(&of_first),
-        ["pkg:npm/found@1.0.0", "pkg:pypi/idna@3.6"]
+        ["pkg:npm/%40acme/found@1.0.0", "pkg:pypi/idna@3.6"]
     );
 
-    // Those who may not read `anvils` do not learn its name.
+    // Those who may not read a package do not learn its name.
     let bob = admin.publisher("bob").await;
     assert!(
         bob.get(path)
@@ -65,10 +65,11 @@ async fn an_upload_replaces_only_the_publishers_list_of_its_platforms() {
             .contains("pkg:cargo/anvils@1.0.0")
     );
     admin.publisher("alice").await;
+    registry.publish("@acme/found", "1.0.0").await;
     registry
-        .succeeds(&["limit", "anvils", "--to", "alice"])
+        .succeeds(&["limit", "npm:@acme/found", "--to", "alice"])
         .await;
     let limited = bob.get(path).await.expect_ok(path).text();
-    assert!(limited.contains("idna") && !limited.contains("anvils"));
+    assert!(limited.contains("anvils") && !limited.contains("found"));
     assert_eq!(bob.put_json(path, &of_worker).await.status, 403);
 }
