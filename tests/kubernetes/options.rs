@@ -187,7 +187,7 @@ scenario!(
     the_worker_documents_a_crate,
     "docs",
     Mistake {
-        file: "templates/docs-worker.yaml",
+        file: "templates/workers.yaml",
         right: "CRATEKEEPER_CA_FILE",
         wrong: "CRATEKEEPER_CA",
         noticed: "the crate has documentation",
