@@ -15,7 +15,7 @@ use super::copies::{Copies, CopySpace, Origin, is_intact};
 use super::last_uses::restore_last_uses;
 use super::metadata::restore_metadata;
 use super::source::Source;
-use super::tarballs::{LackingTarball, NeededTarball, Removals, lacking};
+use super::tarballs::{LackingTarball, NeededTarball, Removals, SBOM_FILE, lacking};
 
 /// Directory of the packages in a backup.
 const STORE: &str = "packages";
@@ -91,6 +91,10 @@ impl RestoredPackages {
             problems.extend(self.complete_until.map(|sequence| format!(
                 "the backup has not copied all packages after event {sequence}. To give up all later changes instead, restore to an empty data directory with `--until-sequence {sequence} --take-over-store`"
             )));
+        }
+        let mut files = self.missing.iter().filter_map(|it| it.file.as_deref());
+        if files.any(|name| name.starts_with(SBOM_FILE)) {
+            problems.push("a missing list of contents affects only audits, so do not remove its release. Store the list again with `cratekeeper sbom upload`, or that of the worker with `PUT /api/v1/sbom/result`".to_owned());
         }
         if self.lacks_metadata {
             problems.push("the backup lacks metadata or advisories of public packages. The nodes fetch them again, and reported malware stays denied. If an upstream is offline, import a bundle that was exported without `--after`".to_owned());

@@ -27,6 +27,8 @@ const CONCURRENT_REQUESTS_MAX: usize = 16;
 const REQUESTED_MAX: usize = 32;
 /// Maximum number of events per check.
 const EVENTS_PER_CHECK_MAX: usize = 500;
+/// Begins what messages show as the file name of a list.
+pub(super) const SBOM_FILE: &str = "list of contents";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum CheckTarballs {
@@ -323,7 +325,7 @@ fn needed_docs(name: &CanonicalName, version: &Version, docs: &StoredDocs) -> Ve
 fn needed_sbom(id: &PackageId, release: &str, origin: SbomOrigin, list: &SbomObject) -> Need {
     let place = Place::of(list.checksum, Some(list.object));
     let mut needed = NeededTarball::new(id, release, place, list.bytes);
-    needed.file = Some(format!("list of contents from the {}", origin.as_str()));
+    needed.file = Some(format!("{SBOM_FILE} from the {}", origin.as_str()));
 
     let release = || release.to_owned();
     (
