@@ -25,6 +25,10 @@ impl Gate {
         let worst = overview.packages.iter().filter_map(|it| it.worst.first());
         let severe = worst.filter(|finding| self.refuses(&finding.severity));
         let has_gaps = !overview.gaps.is_empty() || overview.releases.unchecked > 0;
+        ensure!(
+            has_gaps || overview.releases.in_use > 0,
+            "audit failed: the team has no release to check"
+        );
         self.verdict(severe.count(), "package", has_gaps)
     }
 
@@ -34,11 +38,12 @@ impl Gate {
     }
 
     fn verdict(self, severe: usize, noun: &str, has_gaps: bool) -> anyhow::Result<()> {
-        let (count, lowest) = (counted(severe, noun), self.0);
+        let count = counted(severe, noun);
+        let lowest = self.0;
         ensure!(severe == 0, "audit failed: {count} at {lowest} or above");
         ensure!(
             !has_gaps,
-            "audit failed: not everything was checked. To accept that, use `cratekeeper audit dismiss unchecked`"
+            "audit failed: not everything was checked. Fix the causes, or accept them with `cratekeeper audit dismiss unchecked PACKAGE`. For files, then add `--package PACKAGE`"
         );
         Ok(())
     }
@@ -91,6 +96,8 @@ mod tests {
     #[test]
     fn an_incomplete_overview_fails() {
         let mut overview = AuditOverview::default();
+        assert!(HIGH.check_overview(&overview).is_err());
+        overview.releases.in_use = 1;
         assert!(HIGH.check_overview(&overview).is_ok());
         overview.releases.unchecked = 1;
         assert!(HIGH.check_overview(&overview).is_err());

@@ -1,9 +1,14 @@
 //! Prints audits: first what to upgrade, and last what was not checked.
 
+use std::collections::BTreeMap;
+
 use cratekeeper_api::audit_overview::{AuditOverview, PackageOverview};
 use cratekeeper_api::{AuditReport, Upgrade};
 
 use crate::print::{counted, harmless_line as say, harmless_table, or_dash};
+
+/// Maximum number of releases that a line about a gap names.
+const RELEASES_NAMED_MAX: usize = 3;
 
 pub(super) fn print(title: &str, audit: &AuditReport, lists_all: bool) {
     let head = ["SEVERITY", "PACKAGE", "HAS", "FIXED IN", "ADVISORIES"];
@@ -35,7 +40,8 @@ pub(super) fn print(title: &str, audit: &AuditReport, lists_all: bool) {
 }
 
 fn row(upgrade: &Upgrade, has_remark: bool) -> [String; 5] {
-    let (package, (severity, fix)) = (&upgrade.package, upgrade.verdict());
+    let package = &upgrade.package;
+    let (severity, fix) = upgrade.verdict();
     let advisories = match upgrade.findings.first() {
         Some(only) if has_remark => format!("{}  {}", only.advisory, only.remark()),
         worst => and_more(worst.map_or("", |it| &it.advisory), upgrade.findings.len()),
@@ -52,8 +58,10 @@ fn and_more(worst: &str, count: usize) -> String {
 }
 
 pub(super) fn print_team(team: &str, overview: &AuditOverview) {
-    let (releases, packages) = (overview.releases, &overview.packages);
-    let (in_use, affected) = (counted(releases.in_use, "release"), releases.affected);
+    let releases = overview.releases;
+    let packages = &overview.packages;
+    let in_use = counted(releases.in_use, "release");
+    let affected = releases.affected;
     let unchecked = releases.unchecked + releases.unchecked_dismissed;
     say(format!(
         "team {team}: {in_use} in use; {affected} affected, {unchecked} not completely checked"
@@ -76,17 +84,37 @@ pub(super) fn print_team(team: &str, overview: &AuditOverview) {
         }
     }
 
+    for line in gap_lines(packages).iter().chain(&overview.gaps) {
+        say(format!("Not checked: {line}"));
+    }
+    if releases.in_use == 0 && overview.gaps.is_empty() {
+        say(
+            "Not checked: The team owns no release in use that you may read. `cratekeeper owner add` gives it a package.",
+        );
+    }
+}
+
+/// Returns one line for each cause, so that hundreds of libraries without a list do not bury the rest.
+fn gap_lines(packages: &[PackageOverview]) -> Vec<String> {
+    let mut by_cause = BTreeMap::<&str, Vec<String>>::new();
     for PackageOverview { package, gaps, .. } in packages {
         for gap in gaps {
-            say(format!(
-                "Not checked: {package} {}: {}",
-                gap.release, gap.message
-            ));
+            let releases = by_cause.entry(gap.message.as_str()).or_default();
+            releases.push(format!("{package} {}", gap.release));
         }
     }
-    for gap in &overview.gaps {
-        say(format!("Not checked: {gap}"));
+
+    let mut lines = Vec::new();
+    for (cause, mut releases) in by_cause {
+        let others = releases.len().saturating_sub(RELEASES_NAMED_MAX);
+        releases.truncate(RELEASES_NAMED_MAX);
+        let named = releases.join(", ");
+        lines.push(match others {
+            0 => format!("{named}: {cause}"),
+            _ => format!("{named} and {others} more (see `--output json`): {cause}"),
+        });
     }
+    lines
 }
 
 fn team_row(package: &PackageOverview) -> Option<[String; 5]> {
@@ -99,4 +127,27 @@ fn team_row(package: &PackageOverview) -> Option<[String; 5]> {
         worst.component.clone(),
         or_dash(worst.fixed_in.as_ref()),
     ])
+}
+
+#[cfg(test)]
+mod tests {
+    use cratekeeper_api::audit_overview::OverviewGap;
+
+    use super::*;
+
+    #[test]
+    fn gaps_with_the_same_cause_share_a_line() {
+        let without_list = |name: &str| PackageOverview {
+            package: name.to_owned(),
+            gaps: vec![OverviewGap {
+                message: "No list.".to_owned(),
+                release: "1".to_owned(),
+            }],
+            ..PackageOverview::default()
+        };
+        assert_eq!(
+            gap_lines(&["a", "b", "c", "d", "e"].map(without_list)),
+            ["a 1, b 1, c 1 and 2 more (see `--output json`): No list."]
+        );
+    }
 }
