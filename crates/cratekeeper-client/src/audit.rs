@@ -7,7 +7,7 @@ mod report;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::anyhow;
+use anyhow::{anyhow, ensure};
 use clap::Args;
 use cratekeeper_api::AuditReport;
 use cratekeeper_domain::Severity;
@@ -42,7 +42,7 @@ pub(super) struct AuditArguments {
     /// Audit the releases of this team that are in use: the newest of each package, and those with a download within 30 days.
     #[arg(long, value_name = "NAME", value_parser = typed::name(), conflicts_with_all = ["subjects", "package"])]
     team: Option<String>,
-    /// Exit with 1 for a vulnerability of at least this severity: low, moderate, high or critical. Malware and gaps in the check always fail.
+    /// Exit with 1 for a vulnerability of at least this severity: low, moderate, high or critical. Malware, and anything that was not checked, then fail, too.
     #[arg(long, value_name = "SEVERITY", value_parser = severity)]
     fail_on: Option<Severity>,
     /// List each vulnerability, including those without a fix and unimportant ones. `--fail-on` then counts them, too.
@@ -58,11 +58,14 @@ fn severity(text: &str) -> Result<Severity, String> {
 }
 
 pub(super) async fn run(arguments: AuditArguments, global: &Global) -> anyhow::Result<()> {
-    let (api, output) = (global.api()?, global.output);
+    let api = global.api()?;
+    let output = global.output;
     if let Some(command) = arguments.dismissal {
         return dismissals::run(command, &api, output).await;
     }
-    let (typed, gate) = (&arguments.subjects, arguments.fail_on.map(Gate));
+
+    let typed = &arguments.subjects;
+    let gate = arguments.fail_on.map(Gate);
     let mut query = vec![("all", arguments.all.to_string())];
 
     if let Some(team) = &arguments.team {
@@ -74,19 +77,25 @@ pub(super) async fn run(arguments: AuditArguments, global: &Global) -> anyhow::R
         return gate.map_or(Ok(()), |gate| gate.check_overview(&overview));
     }
 
-    let (title, (answer, audit)) = if let Some(name) = release_in(typed)? {
+    let release = release_in(typed)?;
+    let (answer, audit) = if let Some(name) = &release {
+        ensure!(
+            arguments.package.is_none(),
+            "`--package` is only for files: a release has the dismissals of its own package"
+        );
         query.extend(name.query());
-        let ask = async || api.get_with(&["package", "audit"], &query).await;
-        (
-            format!("{} {}", name.package, name.version),
-            settled(ask).await?,
-        )
+        settled(async || api.get_with(&["package", "audit"], &query).await).await?
     } else {
         query.extend(arguments.package.clone().map(|id| ("id", id)));
         let files = Vec::from_iter(typed.iter().map(PathBuf::from));
         let list: Value = serde_json::from_slice(&read_files(&files)?.to_cyclonedx(None))?;
         let ask = async || api.send_with(Method::POST, &["audit"], &query, &list).await;
-        (typed.join(", "), settled(ask).await?)
+        settled(ask).await?
+    };
+
+    let title = match release {
+        Some(name) => format!("{} {}", name.package, name.version),
+        None => typed.join(", "),
     };
     print::answer(output, &answer, || {
         report::print(&title, &audit, arguments.all)
@@ -107,7 +116,8 @@ fn release_in(typed: &[String]) -> anyhow::Result<Option<ReleaseName>> {
 async fn settled(
     ask: impl AsyncFn() -> anyhow::Result<Value>,
 ) -> anyhow::Result<(Value, AuditReport)> {
-    let (started, mut has_explained) = (Instant::now(), false);
+    let started = Instant::now();
+    let mut has_explained = false;
     loop {
         let answer = persistent(&ask).await?;
         let audit: AuditReport = parse(&answer)?;

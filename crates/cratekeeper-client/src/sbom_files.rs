@@ -4,12 +4,25 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use cratekeeper_domain::{Format, is_crates_io, mirror_at};
 use cratekeeper_formats::lock_file;
 use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
 
 use crate::lock_file::{read_lock_file, read_with_includes};
+
+const LOCK_FILES: &str = "Pass a lock file, such as `package-lock.json`, `Cargo.lock`, `uv.lock` or `go.sum`, or an SBOM";
+/// Files that users mistake for lock files.
+const MANIFESTS: [&str; 8] = [
+    "build.gradle",
+    "build.gradle.kts",
+    "cargo.toml",
+    "gemfile",
+    "go.mod",
+    "package.json",
+    "pom.xml",
+    "pyproject.toml",
+];
 
 pub(crate) fn read_files(paths: &[PathBuf]) -> anyhow::Result<Sbom> {
     let mut all = Sbom::default();
@@ -26,12 +39,22 @@ fn add_file(all: &mut Sbom, path: &Path) -> anyhow::Result<()> {
     let name = file_name.to_ascii_lowercase();
     let is_sbom = [".cdx.", ".spdx"].iter().any(|part| name.contains(part));
 
+    let shown = path.display();
+    ensure!(
+        !path.is_dir(),
+        "cannot read {shown}: it is a folder. {LOCK_FILES}"
+    );
+    ensure!(
+        !MANIFESTS.contains(&name.as_str()),
+        "cannot read {shown}: it does not name all installed versions. {LOCK_FILES}"
+    );
+
     if name.ends_with("cargo.lock") {
         add_crates(all, path)?;
     } else if let Some(reader) = lock_file::reader(&name).filter(|_| !is_sbom) {
         all.add_lock_file(&read_with_includes(path, reader)?);
     } else {
-        let cannot = || format!("cannot read {}", path.display());
+        let cannot = || format!("cannot read {shown}");
         let mut bytes = Vec::new();
         let file = File::open(path).with_context(cannot)?;
         let mut beginning = file.take(SBOM_BYTES_MAX as u64 + 1);

@@ -113,6 +113,7 @@ impl Gap {
             Gap::WorkerFailed(reason) => ("worker_failed", format!("The worker cannot list the contents of the image: {reason}")),
             Gap::Unreadable(origin) => ("unreadable_list", format!("{} cannot be read from blob storage. The log of the node has the cause.", list(Some(*origin)))),
             Gap::TooManyPackages => ("unreadable_list", "The lists of all platforms together are too large. Audit this platform by its digest.".to_owned()),
+            Gap::Empty(Some(SbomOrigin::Worker)) => ("empty_list", "The worker's list of contents is empty. Keep the package database in the image, or build Rust programs with `cargo auditable`.".to_owned()),
             Gap::Empty(origin) => ("empty_list", format!("{} is empty.", list(*origin))),
             Gap::NothingComparable(origin) => ("empty_list", format!("{} has no package that can be compared with advisories.", list(*origin))),
             Gap::NoSystemPackages(distribution) => ("empty_list", format!("A list of contents names {distribution}, but none of its packages.")),

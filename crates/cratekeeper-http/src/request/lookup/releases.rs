@@ -45,7 +45,9 @@ pub fn resolve<'a>(
         }
         let name = format!("{id}@{}", shown(version));
         if found.is_empty() {
-            let sentence = format!("there is no release `{name}` in this registry");
+            let sentence = format!(
+                "there is no release `{name}` in this registry. Only your own releases have lists of contents, not mirrored ones"
+            );
             return Err(ApiError::missing(sentence));
         }
 
