@@ -21,7 +21,7 @@ use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::releases::resolve;
-use crate::request::lookup::{as_published, owners};
+use crate::request::lookup::{as_published, catch_up, owners};
 use crate::request::query::parameter;
 use crate::request::read_blocking::read_blocking;
 
@@ -50,6 +50,9 @@ pub(crate) async fn show(
     let id = PackageParameter::read(&uri)?;
     let reference = parameter(uri.query(), "version")
         .ok_or_else(|| ApiError::invalid("the parameter `version` is missing"))?;
+
+    // A node that is cut off could audit the image that a tag named before, or lack a list.
+    catch_up(&app).await?;
     let visibility = visibility_for(&app, caller.as_ref());
     let report = of_release(&app, &visibility, &id, &reference, wants_all(&uri)).await?;
     Ok(Json(report))

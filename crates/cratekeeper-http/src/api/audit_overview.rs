@@ -13,6 +13,7 @@ use http::Uri;
 use super::usage::team_named;
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
+use crate::request::lookup::catch_up;
 use crate::request::query::parameter;
 
 /// List packages with vulnerable or unchecked releases.
@@ -40,6 +41,8 @@ pub(crate) async fn get(
 ) -> Result<Json<AuditOverview>, ApiError> {
     caller.authenticate()?;
     caller.may_read()?;
+    // A node that is cut off would call its old releases current.
+    catch_up(&app).await?;
 
     let owner = match parameter(uri.query(), "team").filter(|text| !text.is_empty()) {
         Some(team) => Some(Owner::Team(TeamName::parse(&team_named(&app, team)?)?)),
