@@ -15,6 +15,11 @@ use crate::app::App;
 use crate::audit::gaps::Gap;
 use crate::audit::own::{is_hidden, is_own};
 
+/// What can follow a version in a distribution without changing it: a revision, the mark of a repacked archive, or that of a rebuild.
+const SAME_SOURCE: [&str; 9] = [
+    "-", "+dfsg", ".dfsg", "~dfsg", "+ds", ".ds", "~ds", "+repack", "+b",
+];
+
 /// What the lists that the asker may read add to a recall.
 #[derive(Default)]
 pub(super) struct ListEvidence {
@@ -175,7 +180,7 @@ fn names_build(typed: &str, version: &str) -> bool {
     let mut rests = [version, without_epoch]
         .into_iter()
         .filter_map(|it| it.strip_prefix(typed));
-    rests.any(|rest| rest.is_empty() || rest.starts_with('-'))
+    rests.any(|rest| rest.is_empty() || SAME_SOURCE.iter().any(|it| rest.starts_with(*it)))
 }
 
 #[cfg(test)]
@@ -187,6 +192,11 @@ mod tests {
         for typed in ["1:5.6.1-1", "5.6.1-1", "1:5.6.1", "5.6.1"] {
             assert!(names_build(typed, "1:5.6.1-1"), "{typed}");
         }
+        for version in ["5.6.1+dfsg-1.3", "1:5.6.1.dfsg-1", "5.6.1+ds1-2"] {
+            assert!(names_build("5.6.1", version), "{version}");
+        }
+        assert!(names_build("5.6.1-1", "5.6.1-1+b2"));
+        assert!(!names_build("5.6.1-1", "5.6.1-1+deb12u1"));
         for version in ["5.6.10-1", "5.6.1+really5.4.5-1", "5.6.1~rc1-1", "15.6.1"] {
             assert!(!names_build("5.6.1", version), "{version}");
         }
