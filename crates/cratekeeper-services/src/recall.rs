@@ -110,7 +110,8 @@ async fn examine(
 ) -> Result<Answer, RecallError> {
     let app = &shared;
     let (nodes, is_current) = ask_nodes(app).await?;
-    app.sboms.catch_up().await;
+    let lists_revision = app.cluster.sboms_revision()?;
+    app.sboms.wait_for_lists(lists_revision).await;
     let mut more_warnings = Vec::from_iter((!is_current).then_some(Warning::NoMajority));
     if let Some(since) = asked.malware_since {
         more_warnings.extend(malware::add(app, since, &nodes, &asker, &mut asked).await?);

@@ -8,9 +8,9 @@ mod survey;
 mod watch;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use tokio::sync::watch::Sender;
 use tokio::time::timeout;
@@ -34,23 +34,37 @@ pub struct Sboms {
     /// Number of requests for a round, and of those that a finished round has served.
     requested: Sender<u64>,
     served: Sender<u64>,
+    /// The last revision of the lists of which this node has tried to read all.
+    indexed: Sender<u64>,
+    has_many_lists: AtomicBool,
 }
 
 impl Sboms {
-    /// Waits a moment for a round that begins after this call. Answers still report what is missing afterwards.
-    pub fn catch_up(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {
-            let mut ticket = 0;
-            self.requested.send_modify(|count| {
-                *count += 1;
-                ticket = *count;
-            });
-            let is_small = self.index.read().named <= SMALL_RELEASES_MAX;
-            let wait = if is_small { SMALL_WAIT_MAX } else { WAIT_MAX };
-            let mut served = self.served.subscribe();
-            let _late = timeout(wait, served.wait_for(|count| ticket <= *count))
-                .await
-                .is_err();
-        })
+    /// Waits a moment until the index has the lists of this revision. Never starts a search for the releases in use.
+    pub(crate) async fn wait_for_lists(&self, revision: u64) {
+        if *self.indexed.borrow() < revision {
+            // This wakes the thread, but is not a request.
+            self.requested.send_modify(|_| {});
+            self.wait_until(&self.indexed, revision).await;
+        }
+    }
+
+    /// Waits a moment for a round that begins after this call.
+    async fn wait_for_round(&self) {
+        let mut ticket = 0;
+        self.requested.send_modify(|count| {
+            *count += 1;
+            ticket = *count;
+        });
+        self.wait_until(&self.served, ticket).await;
+    }
+
+    /// A timeout is not an error, because answers report what is missing.
+    async fn wait_until(&self, progress: &Sender<u64>, wanted: u64) {
+        let is_large = self.has_many_lists.load(Ordering::Relaxed);
+        let wait = if is_large { WAIT_MAX } else { SMALL_WAIT_MAX };
+        let mut changes = progress.subscribe();
+        let reaching = changes.wait_for(|reached| wanted <= *reached);
+        let _is_late = timeout(wait, reaching).await.is_err();
     }
 }

@@ -150,6 +150,11 @@ async fn a_webhook_names_each_advisory_once_and_sums_up_many() {
     for number in 0..21 {
         add(&format!("GHSA-many-{number}"), "tar", "HIGH");
     }
+    for number in 0..16 {
+        add(&format!("GHSA-single-{number}"), "glob", "HIGH");
+    }
+    add("GHSA-deferred", "semver", "HIGH");
+    osv.add(OsvReport::malware("MAL-2026-8", "worse", &[]));
     let setup = Setup::nodes(1)
         .set("registry.read_access", "authenticated")
         .set("webhook.ci", receiver.settings());
@@ -180,4 +185,12 @@ async fn a_webhook_names_each_advisory_once_and_sums_up_many() {
         "MAL-2026-7: npm:app 1",
     ];
     assert_eq!(messages(&receiver, 4).await, expected);
+
+    // After 20 messages, the flaws in new lists wait for a summary, but malware does not.
+    let many = cyclonedx(&["pkg:npm/glob@1.0.0"]);
+    registry.upload("npm:app@1.0.0", &many).await;
+    messages(&receiver, 20).await;
+    let late = cyclonedx(&["pkg:npm/semver@1.0.0", "pkg:npm/worse@1.0.0"]);
+    registry.upload("npm:app@1.0.0", &late).await;
+    assert_eq!(messages(&receiver, 21).await[20], "MAL-2026-8: npm:app 1");
 }

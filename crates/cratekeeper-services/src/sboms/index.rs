@@ -29,8 +29,6 @@ pub(super) struct Index {
     free: Vec<usize>,
     entries: usize,
     pub(super) lists: HashMap<ListKey, IndexedList>,
-    /// Number of the lists that releases have, read or not.
-    pub(super) named: usize,
 }
 
 pub(super) struct IndexedList {
@@ -63,7 +61,8 @@ impl Sboms {
         cluster: &Cluster,
         is_wanted: impl Fn(&Component) -> bool,
     ) -> Result<Mentions, ReadError> {
-        let (rows, index) = (cluster.all_sboms()?, self.index.read());
+        let rows = cluster.all_sboms()?;
+        let index = self.index.read();
         let wanted = Vec::from_iter(index.components.iter().map(|(it, _)| is_wanted(it)));
 
         let mut mentions = Mentions::default();
@@ -110,23 +109,11 @@ impl Index {
         let numbers = BTreeSet::from_iter(list.components().map(|it| self.intern(it)));
         self.entries += numbers.len();
 
-        let (mut row, mut last) = (Vec::new(), 0);
-        for number in numbers {
-            let mut rest = number - last;
-            while rest >= 0x80 {
-                row.push(rest.to_le_bytes()[0] | 0x80);
-                rest >>= 7;
-            }
-            row.push(rest.to_le_bytes()[0]);
-            last = number;
-        }
-
+        let sections = BTreeSet::from_iter(list.components().filter_map(section_of));
         let indexed = IndexedList {
-            row: row.into(),
+            row: encode_row(numbers),
             gaps: Gap::in_list(list, Some(key.1)),
-            sections: Vec::from_iter(BTreeSet::from_iter(
-                list.components().filter_map(section_of),
-            )),
+            sections: Vec::from_iter(sections),
             names_system: !list.systems().is_empty(),
         };
         self.lists.insert(key, indexed);
@@ -136,7 +123,8 @@ impl Index {
         for (_, list) in self.lists.extract_if(|key, _| !keeps(key)) {
             for number in list.numbers() {
                 let (component, lists) = &mut self.components[number];
-                (*lists, self.entries) = (*lists - 1, self.entries - 1);
+                *lists -= 1;
+                self.entries -= 1;
                 if *lists == 0 {
                     self.numbers.remove(component);
                     self.free.push(number);
@@ -150,10 +138,9 @@ impl Index {
             self.components[number].1 += 1;
             return number;
         }
-        let (shared, number) = (
-            Arc::new(component.clone()),
-            self.free.pop().unwrap_or(self.end()),
-        );
+
+        let shared = Arc::new(component.clone());
+        let number = self.free.pop().unwrap_or(self.end());
         self.numbers.insert(Arc::clone(&shared), number);
         match self.components.get_mut(number) {
             Some(slot) => *slot = (shared, 1),
@@ -165,7 +152,8 @@ impl Index {
 
 impl IndexedList {
     pub(super) fn numbers(&self) -> impl Iterator<Item = usize> {
-        let (mut bytes, mut number) = (self.row.iter(), 0);
+        let mut bytes = self.row.iter();
+        let mut number = 0;
         iter::from_fn(move || {
             for (place, byte) in bytes.by_ref().enumerate() {
                 number += usize::from(byte & 0x7f) << (7 * place);
@@ -176,6 +164,21 @@ impl IndexedList {
             None
         })
     }
+}
+
+fn encode_row(numbers: BTreeSet<usize>) -> Box<[u8]> {
+    let mut row = Vec::new();
+    let mut last = 0;
+    for number in numbers {
+        let mut rest = number - last;
+        while rest >= 0x80 {
+            row.push(rest.to_le_bytes()[0] | 0x80);
+            rest >>= 7;
+        }
+        row.push(rest.to_le_bytes()[0]);
+        last = number;
+    }
+    row.into()
 }
 
 /// Returns `None` if no advisories can name the component.

@@ -11,6 +11,7 @@ use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Owner, Severity, Visibility};
+use cratekeeper_formats::sbom::Component;
 use futures::future::BoxFuture;
 use tokio::sync::Semaphore;
 
@@ -37,6 +38,26 @@ pub struct OverviewQuery {
     pub all: bool,
 }
 
+/// Whether a finding is malware, and its rating.
+type Rank = (bool, Severity);
+
+/// What a finding means for a package. The most serious comes last.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Status {
+    Dismissed,
+    Folded,
+    Counted,
+}
+
+/// A finding in a release of a package.
+#[derive(Clone, Copy)]
+struct Occurrence<'a> {
+    status: Status,
+    finding: &'a Finding,
+    component: &'a Component,
+    release: &'a str,
+}
+
 /// Fails with `NotReady` until this node has its first survey.
 pub fn overview(
     app: &Arc<App>,
@@ -44,9 +65,10 @@ pub fn overview(
 ) -> BoxFuture<'_, Result<AuditOverview, ReadError>> {
     Box::pin(async move {
         let revision = app.cluster.sboms_revision()?;
-        app.sboms.catch_up().await;
+        app.sboms.wait_for_round().await;
 
-        let (turn, app) = (TURNS.acquire().await, Arc::clone(app));
+        let turn = TURNS.acquire().await;
+        let app = Arc::clone(app);
         let adding = spawn_blocking(move || {
             let _turn = turn;
             let survey = app.sboms.survey.read().clone().ok_or(ReadError::NotReady)?;
@@ -69,7 +91,9 @@ pub fn overview(
 }
 
 fn add_up(app: &App, survey: &Survey, query: &OverviewQuery) -> Result<AuditOverview, ReadError> {
-    let (cluster, mut sums, mut rows) = (&app.cluster, ReleaseCounts::default(), Vec::new());
+    let cluster = &app.cluster;
+    let mut sums = ReleaseCounts::default();
+    let mut rows = Vec::new();
     for package in &survey.packages {
         let is_selected = match &query.owner {
             Some(owner) => cluster.owners(&package.id)?.contains(owner),
@@ -79,12 +103,8 @@ fn add_up(app: &App, survey: &Survey, query: &OverviewQuery) -> Result<AuditOver
             continue;
         }
 
-        let (worst, row) = summarize(
-            survey,
-            package,
-            &Dismissals::of(cluster, &package.id)?,
-            query.all,
-        );
+        let dismissals = Dismissals::of(cluster, &package.id)?;
+        let (worst, row) = summarize(survey, package, &dismissals, query.all);
         sums.in_use += row.releases.in_use;
         sums.affected += row.releases.affected;
         sums.unchecked += row.releases.unchecked;
@@ -114,44 +134,69 @@ fn summarize(
     package: &SurveyedPackage,
     dismissals: &Dismissals,
     all: bool,
-) -> (Option<(bool, Severity)>, PackageOverview) {
+) -> (Option<Rank>, PackageOverview) {
     let mut row = PackageOverview {
         package: package.id.to_string(),
         ..PackageOverview::default()
     };
-    (row.releases.in_use, row.releases.not_in_use) = (package.releases.len(), package.not_in_use);
+    row.releases.in_use = package.releases.len();
+    row.releases.not_in_use = package.not_in_use;
+    add_gaps(&mut row, package, dismissals);
+
     // Releases share most components, so each is examined once. An advisory keeps its worst finding.
-    let (mut fails, mut advisories) = (HashMap::new(), HashMap::new());
+    let mut counts_by_position: HashMap<u32, bool> = HashMap::new();
+    let mut advisories: HashMap<&str, Occurrence<'_>> = HashMap::new();
     for release in &package.releases {
         let mut is_affected = false;
-        for at in &release.affected {
-            is_affected |= *fails.entry(at).or_insert_with(|| {
-                let (affected, mut any_counts) = (&survey.affected[*at as usize], false);
-                for finding in affected.findings.iter() {
-                    let is_open = dismissals.covering(finding).is_none();
-                    let counts = is_open && (all || finding.fold.is_none());
-                    let new = (
-                        (counts, is_open, rank(finding)),
-                        finding,
-                        &affected.component,
-                        &release.name,
-                    );
-                    let known = advisories
-                        .entry(finding.advisory.cve_or_id())
-                        .or_insert(new);
-                    *known = if known.0 < new.0 { new } else { *known };
-                    any_counts |= counts;
+        for &position in &release.affected {
+            if let Some(&counts) = counts_by_position.get(&position) {
+                is_affected |= counts;
+                continue;
+            }
+
+            let affected = &survey.affected[position as usize];
+            let mut counts = false;
+            for finding in affected.findings.iter() {
+                let new = Occurrence {
+                    status: Status::of(finding, dismissals, all),
+                    finding,
+                    component: &affected.component,
+                    release: &release.name,
+                };
+                let known = advisories.entry(new.advisory()).or_insert(new);
+                if (known.status, known.rank()) < (new.status, new.rank()) {
+                    *known = new;
                 }
-                any_counts
-            });
+                counts |= new.status == Status::Counted;
+            }
+            counts_by_position.insert(position, counts);
+            is_affected |= counts;
         }
         row.releases.affected += usize::from(is_affected);
+    }
 
+    let mut counted: Vec<Occurrence<'_>> = Vec::new();
+    for occurrence in advisories.into_values() {
+        match occurrence.status {
+            Status::Dismissed => row.dismissed += 1,
+            Status::Folded => row.folded += 1,
+            Status::Counted => counted.push(occurrence),
+        }
+    }
+    counted.sort_unstable_by_key(|it| Reverse((it.rank(), it.advisory())));
+    row.vulnerabilities = counted.len();
+    row.worst = Vec::from_iter(counted.iter().take(DETAILS_MAX).map(|it| it.to_api()));
+    (counted.first().map(|it| it.rank()), row)
+}
+
+fn add_gaps(row: &mut PackageOverview, package: &SurveyedPackage, dismissals: &Dismissals) {
+    for release in &package.releases {
         let Some(gap) = &release.gap else { continue };
         if dismissals.covering_gaps().is_some() {
             row.releases.unchecked_dismissed += 1;
             continue;
         }
+
         row.releases.unchecked += 1;
         if row.gaps.len() < DETAILS_MAX && row.gaps.iter().all(|known| known.message != *gap) {
             row.gaps.push(OverviewGap {
@@ -160,33 +205,42 @@ fn summarize(
             });
         }
     }
-
-    let mut counting = Vec::from_iter(advisories.iter().filter(|(_, ((counts, ..), ..))| *counts));
-    counting.sort_unstable_by_key(|(id, (order, ..))| Reverse((*order, **id)));
-    row.vulnerabilities = counting.len();
-    row.dismissed = advisories
-        .values()
-        .filter(|((_, is_open, _), ..)| !is_open)
-        .count();
-    row.folded = advisories.len() - row.vulnerabilities - row.dismissed;
-    for (id, (_, finding, component, release)) in counting.iter().take(DETAILS_MAX) {
-        let version = component.advisory_version().unwrap_or_default();
-        row.worst.push(OverviewFinding {
-            advisory: (**id).to_owned(),
-            severity: if finding.is_malware() {
-                "malware"
-            } else {
-                finding.advisory.rating().as_str()
-            }
-            .to_owned(),
-            component: format!("{} {} {version}", component.kind, component.advisory_name()),
-            fixed_in: finding.fix.as_ref().map(ToString::to_string),
-            release: (*release).clone(),
-        });
-    }
-    (counting.first().map(|(_, (order, ..))| order.2), row)
 }
 
-fn rank(finding: &Finding) -> (bool, Severity) {
-    (finding.is_malware(), finding.advisory.rating())
+impl Status {
+    fn of(finding: &Finding, dismissals: &Dismissals, all: bool) -> Status {
+        if dismissals.covering(finding).is_some() {
+            Status::Dismissed
+        } else if finding.fold.is_some() && !all {
+            Status::Folded
+        } else {
+            Status::Counted
+        }
+    }
+}
+
+impl<'a> Occurrence<'a> {
+    fn advisory(self) -> &'a str {
+        self.finding.advisory.cve_or_id()
+    }
+
+    fn rank(self) -> Rank {
+        (self.finding.is_malware(), self.finding.advisory.rating())
+    }
+
+    fn to_api(self) -> OverviewFinding {
+        let severity = match self.rank() {
+            (true, _) => "malware",
+            (false, rating) => rating.as_str(),
+        };
+        let name = self.component.advisory_name();
+        let version = self.component.advisory_version().unwrap_or_default();
+        OverviewFinding {
+            advisory: self.advisory().to_owned(),
+            severity: severity.to_owned(),
+            component: format!("{} {name} {version}", self.component.kind),
+            fixed_in: self.finding.fix.as_ref().map(ToString::to_string),
+            release: self.release.to_owned(),
+        }
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cratekeeper_base::with_causes;
@@ -15,9 +16,10 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tokio::task::yield_now;
 use tokio::time::{Instant, timeout};
 
+use super::SMALL_RELEASES_MAX;
 use super::index::ListKey;
 use super::survey::{Comparisons, Survey, Usage};
-use super::{SMALL_RELEASES_MAX, watch};
+use super::watch::Watch;
 use crate::app::App;
 use crate::in_use::releases_in_use;
 use crate::own_thread::on_own_thread;
@@ -40,12 +42,20 @@ struct Rounds {
     unread: Vec<(ListKey, SbomObject)>,
     retry_at: Option<Instant>,
     usage: Usage,
-    /// When the releases in use were found, how long that took, and whether there are few.
-    last_pass: Option<(Instant, Duration, bool)>,
+    last_pass: Option<Pass>,
     comparisons: Comparisons,
+    watch: Watch,
     /// The last survey is complete and current, and this node has reported its findings as the leader.
     is_reported: bool,
+    /// The lists or the releases in use have changed since the last survey.
     is_outdated: bool,
+}
+
+/// A search of all packages for the releases in use.
+struct Pass {
+    ended_at: Instant,
+    duration: Duration,
+    has_few_releases: bool,
 }
 
 /// Never returns while the node runs.
@@ -57,12 +67,14 @@ pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
         }
 
         let working = async move {
-            let (mut rounds, mut has_failed) = (Rounds::default(), false);
+            let mut rounds = Rounds::default();
+            let mut has_failed = false;
             loop {
                 let requested = *requests.borrow_and_update();
                 let is_requested = requested > *app.sboms.served.borrow();
                 let outcome = rounds.run(&app, is_requested).await;
                 app.sboms.served.send_replace(requested);
+
                 if let (Err(error), false) = (&outcome, has_failed) {
                     let error = with_causes(&**error);
                     tracing::warn!(
@@ -83,67 +95,90 @@ pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
 
 impl Rounds {
     async fn run(&mut self, app: &App, is_requested: bool) -> anyhow::Result<()> {
-        self.read_lists(app).await?;
-        let is_due = self.last_pass.is_none_or(|(at, cost, is_small)| {
-            let is_stale = at.elapsed() > INTERVAL || self.usage.lacks_downloads;
-            let is_wanted = is_requested || (self.revision > 0 && is_stale);
-            (is_wanted && at.elapsed() > cost * PAUSE_FACTOR)
-                || (is_small && (is_requested || self.is_outdated))
-        });
-        if is_due {
+        self.update_unread(app)?;
+        self.read_lists(app).await;
+        if self.unread.is_empty() {
+            app.sboms.indexed.send_replace(self.revision);
+        }
+
+        if self.is_pass_due(is_requested) {
             self.find_releases_in_use(app).await?;
         }
         self.read_indexes(app).await;
-
-        let last = app.sboms.survey.read().clone();
-        let survey = match last.filter(|it| !self.is_outdated && it.has_current_advisories(app)) {
-            Some(survey) => survey,
-            None => {
-                let survey = Arc::new(Survey::new(
-                    app,
-                    self.revision,
-                    &self.usage,
-                    &mut self.comparisons,
-                )?);
-                *app.sboms.survey.write() = Some(Arc::clone(&survey));
-                (self.is_outdated, self.is_reported) = (false, false);
-                survey
-            }
-        };
+        let survey = self.current_survey(app)?;
 
         // Reports about a part of the lists or releases would lack packages.
         let is_complete = self.unread.is_empty() && !survey.lacks_downloads;
         let may_report = is_complete && app.cluster.is_leader() && app.cluster.has_majority();
         if may_report && self.revision > 0 && !self.is_reported {
-            watch::report(app, &survey).await?;
+            self.watch.report(app, &survey).await?;
         }
         self.is_reported = may_report;
         Ok(())
     }
 
-    async fn read_lists(&mut self, app: &App) -> Result<(), ReadError> {
-        let (index, revision) = (&app.sboms.index, app.cluster.sboms_revision()?);
-        if revision != self.revision || self.retry_at.is_some_and(|at| at < Instant::now()) {
-            let mut named = HashMap::new();
-            for (_, _, sboms) in app.cluster.all_sboms()? {
-                named.extend(
-                    sboms
-                        .lists()
-                        .map(|(origin, it)| ((it.list.checksum, origin), it.list)),
-                );
-            }
-            let mut index = index.write();
-            index.named = named.len();
-            index.retain(|key| named.contains_key(key));
-            self.unread = Vec::from_iter(
-                named
-                    .into_iter()
-                    .filter(|(key, _)| !index.lists.contains_key(key)),
-            );
-            self.unread.sort_by_key(|(_, list)| list.object);
-            (self.revision, self.retry_at, self.is_outdated) = (revision, None, true);
+    fn is_pass_due(&self, is_requested: bool) -> bool {
+        let Some(pass) = &self.last_pass else {
+            return true;
+        };
+        if pass.has_few_releases && (is_requested || self.is_outdated) {
+            return true;
         }
 
+        let age = pass.ended_at.elapsed();
+        let is_stale = age > INTERVAL || self.usage.lacks_downloads;
+        let is_wanted = is_requested || (self.revision > 0 && is_stale);
+        is_wanted && age > pass.duration * PAUSE_FACTOR
+    }
+
+    fn current_survey(&mut self, app: &App) -> Result<Arc<Survey>, ReadError> {
+        let last = app.sboms.survey.read().clone();
+        if let Some(survey) = last
+            && !self.is_outdated
+            && survey.has_current_advisories(app)
+        {
+            return Ok(survey);
+        }
+
+        let new = Survey::new(app, self.revision, &self.usage, &mut self.comparisons)?;
+        let survey = Arc::new(new);
+        *app.sboms.survey.write() = Some(Arc::clone(&survey));
+        self.is_outdated = false;
+        self.is_reported = false;
+        Ok(survey)
+    }
+
+    /// Drops the lists that no release has anymore, and notes those that the index lacks.
+    fn update_unread(&mut self, app: &App) -> Result<(), ReadError> {
+        let revision = app.cluster.sboms_revision()?;
+        let must_retry = self.retry_at.is_some_and(|at| at < Instant::now());
+        if revision == self.revision && !must_retry {
+            return Ok(());
+        }
+
+        let mut named: HashMap<ListKey, SbomObject> = HashMap::new();
+        for (_, _, sboms) in app.cluster.all_sboms()? {
+            for (origin, stored) in sboms.lists() {
+                named.insert((stored.list.checksum, origin), stored.list);
+            }
+        }
+        let has_many = named.len() > SMALL_RELEASES_MAX;
+        app.sboms.has_many_lists.store(has_many, Ordering::Relaxed);
+
+        let mut index = app.sboms.index.write();
+        index.retain(|key| named.contains_key(key));
+        named.retain(|key, _| !index.lists.contains_key(key));
+        self.unread = Vec::from_iter(named);
+        self.unread.sort_by_key(|(_, list)| list.object);
+
+        self.revision = revision;
+        self.retry_at = None;
+        self.is_outdated = true;
+        Ok(())
+    }
+
+    async fn read_lists(&mut self, app: &App) {
+        let index = &app.sboms.index;
         // Only this thread decodes, so that no other one keeps memory.
         let read = |(key, list): (ListKey, SbomObject)| async move {
             let reading = async {
@@ -156,10 +191,11 @@ impl Rounds {
             };
             reading.await.err()
         };
-        let next = self
-            .unread
-            .split_off(self.unread.len().saturating_sub(READS_PER_ROUND_MAX));
+
+        let postponed = self.unread.len().saturating_sub(READS_PER_ROUND_MAX);
+        let next = self.unread.split_off(postponed);
         self.is_outdated |= !next.is_empty();
+
         let reads = Vec::from_iter(next.into_iter().map(read));
         let outcomes: Vec<_> = stream::iter(reads)
             .buffer_unordered(READS_IN_FLIGHT_MAX)
@@ -172,18 +208,18 @@ impl Rounds {
             );
             self.retry_at = Some(Instant::now() + INTERVAL);
         }
-        Ok(())
     }
 
     async fn find_releases_in_use(&mut self, app: &App) -> Result<(), ReadError> {
-        let (began_at, as_of_ms) = (Instant::now(), app.cluster.time_ms());
+        let began_at = Instant::now();
+        let as_of_ms = app.cluster.time_ms();
         let uses = app.downloads.last_uses(&app.cluster).await;
         // Without reading limits, everyone sees all packages.
-        let ids = app
-            .cluster
-            .packages_below("", &Visibility::new(Arc::default(), None))?;
+        let everything = Visibility::new(Arc::default(), None);
+        let ids = app.cluster.packages_below("", &everything)?;
 
-        let (mut packages, mut releases) = (Vec::new(), 0);
+        let mut packages = Vec::new();
+        let mut releases = 0;
         for id in ids.ok_or(ReadError::NotReady)? {
             let used = releases_in_use(&app.cluster, &id, &uses)?;
             releases += used.in_use.len() + used.not_in_use;
@@ -192,20 +228,16 @@ impl Rounds {
             yield_now().await;
         }
 
-        (self.usage.packages, self.usage.as_of_ms) = (packages, as_of_ms);
+        self.usage.packages = packages;
+        self.usage.as_of_ms = as_of_ms;
         self.usage.lacks_downloads = uses.unknown == Some(UnknownUses::UnreadRecords);
-        let mut known = std::mem::take(&mut self.usage.platforms);
-        known.retain(|_, platforms| !platforms.is_empty());
-        let kept = self
-            .usage
-            .indexes()
-            .filter_map(|it| Some((it.digest, known.get(&it.digest)?.clone())));
-        self.usage.platforms = kept.collect();
-        self.last_pass = Some((
-            Instant::now(),
-            began_at.elapsed(),
-            releases <= SMALL_RELEASES_MAX,
-        ));
+        self.usage.prune_platforms();
+
+        self.last_pass = Some(Pass {
+            ended_at: Instant::now(),
+            duration: began_at.elapsed(),
+            has_few_releases: releases <= SMALL_RELEASES_MAX,
+        });
         self.is_outdated = true;
         Ok(())
     }
@@ -239,11 +271,9 @@ async fn platforms_of(app: &App, index: &ImageManifest) -> (ContentDigest, Vec<C
             .await?;
         pieces.map_ok(Vec::from).try_concat().await
     };
-    let platforms = Manifest::parse(&reading.await.unwrap_or_default())
-        .contents(&[])
-        .platforms;
-    (
-        index.digest,
-        Vec::from_iter(platforms.into_iter().map(|(_, digest)| digest)),
-    )
+    let text: Vec<u8> = reading.await.unwrap_or_default();
+
+    let platforms = Manifest::parse(&text).contents(&[]).platforms;
+    let digests = platforms.into_iter().map(|(_, digest)| digest);
+    (index.digest, digests.collect())
 }

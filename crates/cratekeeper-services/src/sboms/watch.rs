@@ -8,7 +8,8 @@ use std::time::Duration;
 use cratekeeper_cluster::{ReadError, Request};
 use cratekeeper_domain::limits::{REPORTED_ADVISORIES_MAX, REPORTED_PACKAGES_MAX};
 use cratekeeper_domain::{
-    Actor, AffectedPackage, AuditCommand, FindingsReport, ReportSubject, Severity,
+    Actor, AffectedPackage, AuditCommand, Ecosystem, FindingsReport, ReportSubject,
+    ReportedFindings, Severity,
 };
 use cratekeeper_formats::sbom::Component;
 use tokio::time::Instant;
@@ -18,159 +19,228 @@ use crate::app::App;
 use crate::audit::dismissals::Dismissals;
 use crate::audit::findings::Finding;
 
-/// More new advisories than this share one message.
+/// More new advisories than this share one message. After this many messages in a period, the findings of new lists wait for its end.
 const MESSAGES_MAX: usize = 20;
+const PERIOD: Duration = Duration::from_secs(60 * 60);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(super) async fn report(app: &App, survey: &Survey) -> anyhow::Result<()> {
-    for report in unreported(app, survey)? {
-        let request = Request::new(
-            Actor::default(),
-            AuditCommand::ReportFindings(Box::new(report)),
-        );
-        app.cluster
-            .execute(request, Instant::now() + COMMAND_TIMEOUT)
-            .await?;
-    }
-    Ok(())
+/// Limits the messages while a worker lists many old images. A new leader reports immediately what the previous one has deferred.
+#[derive(Default)]
+pub(super) struct Watch {
+    period_began_at: Option<Instant>,
+    /// Number of the messages in this period.
+    messages: usize,
+    /// The advisories that wait for the end of the period.
+    deferred: HashSet<String>,
+    /// Revisions of the advisories at the last report.
+    revisions: BTreeMap<Ecosystem, u64>,
 }
 
-fn unreported(app: &App, survey: &Survey) -> Result<Vec<FindingsReport>, ReadError> {
-    let known = app.cluster.reported_findings()?;
-    let mut new = Vec::new();
-    for (at, affected) in (0..).zip(&survey.affected) {
-        let is_high = |it: &&Finding| it.fold.is_none() && it.advisory.rating() >= Severity::High;
-        let is_new = |it: &&Finding| !ids_of(it).iter().any(|id| known.advisories.contains(*id));
-        let findings = affected
-            .findings
-            .iter()
-            .map(|it| &**it)
-            .filter(is_high)
-            .filter(is_new);
-        new.extend(findings.map(|finding| (at, &*affected.component, finding)));
-    }
-    let (everything, open) = report_of(app, survey, &new)?;
+/// A finding that is not reported yet. Lists of them are sorted by `position`.
+#[derive(Clone, Copy)]
+struct NewFinding<'a> {
+    /// Position of its component in [`Survey::affected`].
+    position: u32,
+    component: &'a Component,
+    finding: &'a Finding,
+}
 
-    let compared = survey
-        .sections
-        .iter()
-        .filter(|(_, (revision, _))| *revision > 0);
-    let first = &BTreeSet::from_iter(compared.map(|(section, _)| section.0)) - &known.ecosystems;
-    let is_first = |(_, component, _): &NewFinding<'_>| {
-        component.ecosystem().is_some_and(|it| first.contains(&it))
-    };
+/// What some findings mean for the packages that have not dismissed them.
+struct Impact<'a> {
+    report: FindingsReport,
+    /// One finding for each advisory.
+    examples: BTreeMap<&'a str, NewFinding<'a>>,
+}
+
+impl Watch {
+    pub(super) async fn report(&mut self, app: &App, survey: &Survey) -> anyhow::Result<()> {
+        let known = app.cluster.reported_findings()?;
+        let mut new = unreported(survey, &known);
+        let mut revisions = BTreeMap::new();
+        for ((ecosystem, _), state) in &survey.sections {
+            revisions.insert(*ecosystem, state.revision);
+        }
+
+        let is_over = self.period_began_at.is_none_or(|at| at.elapsed() > PERIOD);
+        let has_backlog = is_over && !self.deferred.is_empty();
+        if is_over {
+            self.period_began_at = Some(Instant::now());
+            self.messages = 0;
+            self.deferred.clear();
+        } else if self.messages >= MESSAGES_MAX {
+            self.defer(&mut new, &revisions);
+        }
+
+        for report in reports_about(app, survey, &new, &known, has_backlog)? {
+            let is_message = !report.packages.is_empty();
+            let command = AuditCommand::ReportFindings(Box::new(report));
+            let request = Request::new(Actor::default(), command);
+            let deadline = Instant::now() + COMMAND_TIMEOUT;
+            app.cluster.execute(request, deadline).await?;
+
+            // After a backlog, the next period has only a summary, too.
+            if is_message {
+                self.messages += if has_backlog { MESSAGES_MAX } else { 1 };
+            }
+        }
+        self.revisions = revisions;
+        Ok(())
+    }
+
+    /// Removes the findings that can wait. Malware cannot, and neither can what may come from a new advisory.
+    fn defer(&mut self, new: &mut Vec<NewFinding<'_>>, revisions: &BTreeMap<Ecosystem, u64>) {
+        for candidate in new.iter().filter(|it| !it.finding.is_malware()) {
+            if let Some(ecosystem) = candidate.component.ecosystem()
+                && self.revisions.get(&ecosystem) == revisions.get(&ecosystem)
+            {
+                self.deferred.insert(candidate.advisory().to_owned());
+            }
+        }
+        new.retain(|it| !self.deferred.contains(it.advisory()));
+    }
+}
+
+fn unreported<'a>(survey: &'a Survey, known: &ReportedFindings) -> Vec<NewFinding<'a>> {
+    let mut new = Vec::new();
+    for (position, affected) in (0..).zip(&survey.affected) {
+        for finding in affected.findings.iter() {
+            let candidate = NewFinding {
+                position,
+                component: &affected.component,
+                finding,
+            };
+            let is_high = finding.fold.is_none() && finding.advisory.rating() >= Severity::High;
+            let ids = candidate.ids();
+            if is_high && !ids.iter().any(|id| known.advisories.contains(*id)) {
+                new.push(candidate);
+            }
+        }
+    }
+    new
+}
+
+fn reports_about(
+    app: &App,
+    survey: &Survey,
+    new: &[NewFinding<'_>],
+    known: &ReportedFindings,
+    must_sum_up: bool,
+) -> Result<Vec<FindingsReport>, ReadError> {
+    let mut first_compared: BTreeSet<Ecosystem> = BTreeSet::new();
+    for ((ecosystem, _), state) in &survey.sections {
+        if state.revision > 0 && !known.ecosystems.contains(ecosystem) {
+            first_compared.insert(*ecosystem);
+        }
+    }
+
+    let Impact { report, examples } = impact_of(app, survey, new)?;
+    let mut concerned = examples.values().filter_map(|it| it.component.ecosystem());
+    let is_first = concerned.any(|ecosystem| first_compared.contains(&ecosystem));
+
     let mut reports = Vec::new();
-    if open.len() > MESSAGES_MAX || open.values().any(is_first) {
+    if must_sum_up || is_first || examples.len() > MESSAGES_MAX {
         // Only the first part names packages, so only it causes a message.
-        let mut packages = everything.packages;
-        reports.extend(
-            everything
-                .advisories
-                .chunks(REPORTED_ADVISORIES_MAX)
-                .map(|part| FindingsReport {
-                    advisories: part.to_vec(),
-                    packages: std::mem::take(&mut packages),
-                    ..FindingsReport::default()
-                }),
-        );
-    } else {
-        for (id, example) in open {
-            let own = Vec::from_iter(
-                new.iter()
-                    .copied()
-                    .filter(|it| it.2.advisory.cve_or_id() == id),
-            );
-            let subject = Some(subject_of(example));
+        let mut packages = report.packages;
+        for part in report.advisories.chunks(REPORTED_ADVISORIES_MAX) {
             reports.push(FindingsReport {
-                subject,
-                ..report_of(app, survey, &own)?.0
+                advisories: part.to_vec(),
+                packages: std::mem::take(&mut packages),
+                ..FindingsReport::default()
+            });
+        }
+    } else {
+        for (id, example) in &examples {
+            let same = Vec::from_iter(new.iter().copied().filter(|it| it.advisory() == *id));
+            reports.push(FindingsReport {
+                subject: Some(example.subject()),
+                ..impact_of(app, survey, &same)?.report
             });
         }
     }
-    let ecosystems = Vec::from_iter(first);
-    reports.extend((!ecosystems.is_empty()).then(|| FindingsReport {
-        ecosystems,
-        ..FindingsReport::default()
-    }));
+
+    if !first_compared.is_empty() {
+        reports.push(FindingsReport {
+            ecosystems: Vec::from_iter(first_compared),
+            ..FindingsReport::default()
+        });
+    }
     Ok(reports)
 }
 
-/// A finding, after the position of its component in the survey. Lists of them are sorted by that.
-type NewFinding<'a> = (u32, &'a Component, &'a Finding);
-
-/// Returns the report about those findings that are not dismissed in all of their packages, and one of them for each advisory.
-fn report_of<'a>(
+fn impact_of<'a>(
     app: &App,
     survey: &Survey,
     new: &[NewFinding<'a>],
-) -> Result<(FindingsReport, BTreeMap<&'a str, NewFinding<'a>>), ReadError> {
-    let (mut packages, mut open, mut ids) = (Vec::new(), BTreeMap::new(), BTreeSet::new());
+) -> Result<Impact<'a>, ReadError> {
+    let mut packages = Vec::new();
+    let mut examples = BTreeMap::new();
+    let mut ids: BTreeSet<&str> = BTreeSet::new();
     for package in survey.packages.iter().filter(|_| !new.is_empty()) {
-        let (dismissals, mut advisories, mut releases) = (
-            Dismissals::of(&app.cluster, &package.id)?,
-            HashSet::new(),
-            0,
-        );
+        let dismissals = Dismissals::of(&app.cluster, &package.id)?;
+        let mut advisories = HashSet::new();
+        let mut releases: u32 = 0;
         for release in &package.releases {
-            let of_component = |&at: &u32| {
-                new[new.partition_point(|it| it.0 < at)..]
-                    .iter()
-                    .take_while(move |it| it.0 == at)
-            };
-            let mut found = release
-                .affected
-                .iter()
-                .flat_map(of_component)
-                .filter(|it| dismissals.covering(it.2).is_none())
-                .peekable();
-            releases += u32::from(found.peek().is_some());
-            for &finding in found {
-                if advisories.insert(finding.2.advisory.cve_or_id()) {
-                    open.entry(finding.2.advisory.cve_or_id())
-                        .or_insert(finding);
-                    ids.extend(ids_of(finding.2));
+            let mut is_affected = false;
+            for &found in release.affected.iter().flat_map(|&it| at_position(new, it)) {
+                if dismissals.covering(found.finding).is_some() {
+                    continue;
+                }
+                is_affected = true;
+                if advisories.insert(found.advisory()) {
+                    examples.entry(found.advisory()).or_insert(found);
+                    ids.extend(found.ids());
                 }
             }
+            releases += u32::from(is_affected);
         }
-        packages.extend((releases > 0).then(|| AffectedPackage {
-            package: package.id.clone(),
-            releases,
-            advisories: u32::try_from(advisories.len()).unwrap_or(u32::MAX),
-        }));
+
+        if releases > 0 {
+            packages.push(AffectedPackage {
+                package: package.id.clone(),
+                releases,
+                advisories: u32::try_from(advisories.len()).unwrap_or(u32::MAX),
+            });
+        }
     }
 
     packages.sort_by_key(|it| Reverse((it.advisories, it.releases)));
     packages.truncate(REPORTED_PACKAGES_MAX);
-    let advisories = ids.into_iter().map(str::to_owned).collect();
-    Ok((
-        FindingsReport {
-            advisories,
-            packages,
-            ..FindingsReport::default()
-        },
-        open,
-    ))
+    let report = FindingsReport {
+        advisories: ids.into_iter().map(str::to_owned).collect(),
+        packages,
+        ..FindingsReport::default()
+    };
+    Ok(Impact { report, examples })
 }
 
-/// A report often gets its CVE later.
-fn ids_of(finding: &Finding) -> [&str; 2] {
-    [finding.advisory.cve_or_id(), &finding.advisory.id]
+fn at_position<'s, 'a>(new: &'s [NewFinding<'a>], position: u32) -> &'s [NewFinding<'a>] {
+    let rest = &new[new.partition_point(|it| it.position < position)..];
+    let count = rest.iter().take_while(|it| it.position == position).count();
+    &rest[..count]
 }
 
-fn subject_of((_, component, finding): NewFinding<'_>) -> ReportSubject {
-    let rating = finding
-        .advisory
-        .severity
-        .map_or("unrated", Severity::as_str);
-    ReportSubject {
-        advisory: finding.advisory.cve_or_id().to_owned(),
-        severity: if finding.is_malware() {
-            "malware"
-        } else {
-            rating
+impl<'a> NewFinding<'a> {
+    fn advisory(self) -> &'a str {
+        self.finding.advisory.cve_or_id()
+    }
+
+    /// A report often gets its CVE later.
+    fn ids(self) -> [&'a str; 2] {
+        [self.advisory(), self.finding.advisory.id.as_str()]
+    }
+
+    fn subject(self) -> ReportSubject {
+        let severity = match self.finding.advisory.severity {
+            _ if self.finding.is_malware() => "malware",
+            Some(rating) => rating.as_str(),
+            None => "unrated",
+        };
+        let component = self.component;
+        ReportSubject {
+            advisory: self.advisory().to_owned(),
+            severity: severity.to_owned(),
+            component: format!("{} {}", component.kind, component.advisory_name()),
+            fixed_in: self.finding.fix.as_ref().map(ToString::to_string),
         }
-        .to_owned(),
-        component: format!("{} {}", component.kind, component.advisory_name()),
-        fixed_in: finding.fix.as_ref().map(ToString::to_string),
     }
 }
