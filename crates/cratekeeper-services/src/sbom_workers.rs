@@ -69,8 +69,8 @@ pub fn record_heartbeat<'a>(
 
 fn running(app: &App, record: Option<&Entry>) -> Vec<Heartbeat> {
     let parsed = record.and_then(|entry| serde_json::from_slice(&entry.bytes).ok());
-    let (mut workers, now_ms): (Vec<Heartbeat>, _) =
-        (parsed.unwrap_or_default(), app.cluster.time_ms());
+    let mut workers: Vec<Heartbeat> = parsed.unwrap_or_default();
+    let now_ms = app.cluster.time_ms();
     workers.retain(|worker| worker.time_ms.abs_diff(now_ms) < RUNNING_MS);
     workers
 }
@@ -80,10 +80,9 @@ impl Heartbeat {
         let Ok(login) = Login::parse(&self.login) else {
             return Ok(false);
         };
-        let (id, mut patterns) = (
-            image.id(),
-            self.patterns.iter().flat_map(|it| Pattern::parse(it)),
-        );
+
+        let id = image.id();
+        let mut patterns = self.patterns.iter().flat_map(|it| Pattern::parse(it));
         let is_included = self.patterns.is_empty() || patterns.any(|it| it.matches(&id));
         let visibility = Visibility::new(app.cluster.access(), app.cluster.account(&login)?);
         Ok(is_included && app.cluster.can_see_package(&visibility, &id)?)

@@ -88,7 +88,7 @@ impl Confinement {
             match readable {
                 Some(path) => bail!(
                     "{} could read {}. Choose a path for it outside of the system, such as in /var/lib or /tmp",
- self.subject,
+                    self.subject,
                     path.display()
                 ),
                 None => Ok(gaps),

@@ -51,10 +51,8 @@ pub(crate) async fn queue(
 
     // Otherwise, this node could return the image whose list another node has just stored.
     catch_up(&app).await?;
-    let (here, uses) = (
-        Arc::clone(&app),
-        app.downloads.last_uses(&app.cluster).await,
-    );
+    let here = Arc::clone(&app);
+    let uses = app.downloads.last_uses(&app.cluster).await;
     let candidates = read_blocking(move || {
         let may_list = |image: &ImageName| caller.require(Scope::Sbom, Some(&image.id())).is_ok();
         let queue = &here.sbom_queue;
