@@ -43,6 +43,11 @@ async fn a_hostile_image_stops_no_worker() {
     let no_config = ImageContent::with(vec!["[".into(), Tar::new().tarball().into()]);
     registry.push("shop/api", "config", &no_config).await;
 
+    // syft's SPDX names a distribution only in the URLs of its packages.
+    let os_release = ("etc/os-release", "ID=ubuntu\nVERSION_ID=\"24.04\"\n");
+    let chiseled = image_of(&[os_release, LODASH]);
+    registry.push("shop/api", "chiseled", &chiseled).await;
+
     // This is what a worker leaves behind if an image ends it.
     let killer = image_of(&[("killer", "")]);
     registry.push("shop/api", "killer", &killer).await;
@@ -64,6 +69,7 @@ async fn a_hostile_image_stops_no_worker() {
     let others = [
         ("config", "syft has failed"),
         ("killer", "the worker ended"),
+        ("chiseled", "but none of its packages"),
     ];
     let causes = hostile.iter().map(|(tag, _, cause)| (*tag, *cause));
     for (tag, cause) in causes.chain(others) {

@@ -1,5 +1,6 @@
 //! `cratekeeper sbom worker`: lists the contents of each image that has no list from a worker. It keeps no state: the registry has the queue.
 
+mod hard_links;
 mod layers;
 mod layout;
 mod syft;
@@ -16,6 +17,7 @@ use cratekeeper_base::spawn_blocking;
 use cratekeeper_formats::sbom::Sbom;
 use reqwest::{Method, StatusCode};
 use tokio::sync::oneshot;
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep};
 
 use self::syft::Syft;
@@ -162,7 +164,9 @@ impl<'a> Worker<'a> {
     async fn list(&self, image: &QueuedImage) -> anyhow::Result<u32> {
         let folder = self.syft.layout();
         let download = async || layout::download(self.api, image, &folder).await;
-        let files = retry(ATTEMPTS_MAX, RETRY_DELAY, is_temporary, download).await?;
+        // A node that loses power closes no connection.
+        let may_pass = |error: &anyhow::Error| is_temporary(error) || error.is::<Elapsed>();
+        let files = retry(ATTEMPTS_MAX, RETRY_DELAY, may_pass, download).await?;
         spawn_blocking(move || layers::check(&files)).await??;
 
         let scanned = self.syft.run().await;

@@ -1,12 +1,14 @@
 //! Counts the bytes and files in the layers of an image, without writing them. syft would unpack all of them, and keep each name in memory.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use flate2::bufread::MultiGzDecoder;
+
+use super::hard_links::HardLinks;
 
 /// Maximum size of all layers, both packed and unpacked.
 pub(super) const GIB_MAX: u64 = 16;
@@ -22,6 +24,7 @@ struct Count {
     bytes: Cell<u64>,
     /// Reading fails when `bytes` exceeds this.
     allowed_bytes: Cell<u64>,
+    links: RefCell<HardLinks>,
 }
 
 struct CountingReader<'a> {
@@ -29,7 +32,7 @@ struct CountingReader<'a> {
     count: &'a Count,
 }
 
-/// Fails if the layers exceed a limit, or if one is not an archive.
+/// Fails if the layers exceed a limit, if one is not an archive, or if syft would miss packages.
 pub(super) fn check(layers: &[PathBuf]) -> anyhow::Result<()> {
     let count = Count::default();
     for (number, layer) in (1..).zip(layers) {
@@ -37,7 +40,7 @@ pub(super) fn check(layers: &[PathBuf]) -> anyhow::Result<()> {
         let counted = count.add(packed);
         counted.with_context(|| format!("cannot read layer {number}"))?;
     }
-    Ok(())
+    count.links.into_inner().check()
 }
 
 impl Count {
@@ -54,6 +57,8 @@ impl Count {
             count: self,
         });
 
+        let mut links = self.links.borrow_mut();
+        links.start_layer();
         self.allow(0)?;
         for entry in archive.entries()? {
             self.files.set(self.files.get() + 1);
@@ -61,7 +66,14 @@ impl Count {
                 self.files.get() <= FILES_MAX,
                 "the image has more than {FILES_MAX} files"
             );
+
             let mut file = entry?;
+            let is_hard_link = file.header().entry_type().is_hard_link();
+            let target = file
+                .link_name()?
+                .filter(|_| is_hard_link)
+                .map(PathBuf::from);
+            links.add(&file.path()?, target.as_deref());
             if file.size() > 0 {
                 self.allow(file.size())?;
                 io::copy(&mut file, &mut io::sink())?;

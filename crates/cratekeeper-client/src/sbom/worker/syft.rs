@@ -1,9 +1,10 @@
 //! Runs syft on a downloaded image. It gets no token and no network, and its time, memory and disk space have limits.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::{self, Read};
 use std::path::PathBuf;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
 use tokio::process::Command;
 
@@ -21,15 +22,30 @@ const LIMITS: Limits = Limits {
     disk_gib_max: 2 * GIB_MAX + 4,
     memory_gib_max: Some(3),
 };
-const VARIABLES: [(&str, &str); 5] = [
+const VARIABLES: [(&str, &str); 7] = [
     ("SYFT_CHECK_FOR_APP_UPDATE", "false"),
     // Otherwise, the list names each file of each package.
     ("SYFT_RELATIONSHIPS_PACKAGE_FILE_OWNERSHIP", "false"),
     ("SYFT_FILE_METADATA_SELECTION", "none"),
+    // Otherwise, one readable archive inside of a JAR hides the errors about all others.
+    ("SYFT_UNKNOWNS_REMOVE_WHEN_PACKAGES_DEFINED", "false"),
+    // The default is four files for each processor, but the limit for memory is the same on all machines.
+    ("SYFT_PARALLELISM", "4"),
     // Go then collects garbage before it reaches the limit.
     ("GOMEMLIMIT", "2GiB"),
     // The end of the log must contain the cause of a crash.
     ("GOTRACEBACK", "none"),
+];
+/// A template for what syft's SPDX lacks. The first line is the distribution as CycloneDX. Each other line is an error about a file.
+const DETAILS: &str = r#"{"bomFormat": "CycloneDX", "components": [{{with .distro.id -}}
+{"type": "operating-system", "name": {{toJson .}}, "version": {{toJson (default "" $.distro.versionID)}}}
+{{- end}}]}
+{{range .files}}{{range .unknowns}}{{toJson .}}
+{{end}}{{end}}"#;
+/// How errors begin that mean a package of which syft knows nothing.
+const UNREADABLE: [&str; 2] = [
+    "\"java-archive-cataloger: unable to",
+    "\"javascript-package-cataloger: failed to",
 ];
 
 pub(super) struct Syft {
@@ -82,17 +98,41 @@ impl Syft {
 
     pub(super) async fn run(&self) -> anyhow::Result<Sbom> {
         let folder = &self.place.folder;
+        fs::write(folder.join("template"), DETAILS)?;
+        // Opened now, because syft could replace it with a link to the token.
+        let file = File::create_new(folder.join("details"))?;
+
         let mut command = Command::new(&self.place.toolchain);
         command
             .args(["scan", "oci-dir:layout", "--select-catalogers=-file"])
             // Only this format shows which packages belong to one of the distribution.
             .arg("--output=spdx-json")
+            .args(["--output=template=details", "--template=template"])
             .current_dir(folder)
             .env_clear()
             .envs(VARIABLES)
             .envs([("HOME", folder), ("TMPDIR", folder)]);
         let confinement = self.is_confined.then_some(&self.place);
         let output = unattended::run(command, folder, confinement, &LIMITS).await?;
-        Ok(sbom::read(&output)?)
+
+        let details = io::read_to_string(file.take(LIMITS.output_bytes_max))?;
+        complete(sbom::read(&output)?, &details)
     }
+}
+
+/// Adds what syft has not checked, although it has succeeded.
+fn complete(mut list: Sbom, details: &str) -> anyhow::Result<Sbom> {
+    let (system, errors) = details.split_once('\n').unwrap_or_default();
+    // syft copies each JAR, and skips it if that fails.
+    let causes = ["no space left on device", "disk quota exceeded"];
+    let is_full = causes.iter().any(|cause| errors.contains(cause));
+    ensure!(!is_full, "the disk of the worker is full");
+
+    // Audits report a distribution without packages, as in Ubuntu's chiseled images.
+    if list.systems().is_empty() {
+        list.merge(sbom::read(system.as_bytes())?);
+    }
+    let is_unreadable = |error: &&str| UNREADABLE.iter().any(|start| error.starts_with(start));
+    list.add_without_url(errors.lines().filter(is_unreadable).count());
+    Ok(list)
 }
