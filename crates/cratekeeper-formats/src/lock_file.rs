@@ -36,6 +36,8 @@ pub struct LockFile {
     pub from_elsewhere: BTreeSet<String>,
     /// Names and versions of npm packages that are installed from the tarball of another one.
     pub bundled: BTreeSet<(String, String)>,
+    /// Names of the packages that are installed from an archive in the project.
+    pub vendored: BTreeSet<String>,
     /// The downloads of npm, Python, Go and Ruby, also those from a URL.
     pub pins: Vec<Pin>,
     /// Paths of further files of the same kind, relative to this one.
@@ -115,6 +117,14 @@ impl LockFile {
 
     fn skip(&mut self, name: &str) {
         self.from_elsewhere.insert(shown(name));
+    }
+
+    /// A directory is a part of the project, but an archive is usually the work of others.
+    fn add_local(&mut self, name: &str, path: &str) {
+        let endings = [".tgz", ".tar", ".whl", ".zip"];
+        if endings.iter().any(|ending| path.contains(ending)) {
+            self.vendored.insert(name.to_owned());
+        }
     }
 
     /// Reads each line that is neither empty nor a comment. `read` returns `None` if it is not what is `expected`.

@@ -36,7 +36,7 @@ pub struct Sbom {
 /// Numbers of the entries of a list that cannot be compared with advisories. Each entry counts once.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct UncheckedEntries {
-    /// Includes those with an invalid URL, and those of lock files that come from Git or from a URL.
+    /// Includes those with an invalid URL, and those of lock files that come from Git, a URL or a local archive.
     pub without_url: u32,
     pub without_ecosystem: u32,
     pub without_version: u32,
@@ -113,7 +113,7 @@ impl Sbom {
         for (name, version) in &file.bundled {
             self.add_locked(Format::Npm, name, version, false);
         }
-        self.add_without_url(file.from_elsewhere.len());
+        self.add_without_url(file.from_elsewhere.len() + file.vendored.len());
     }
 
     pub fn merge(&mut self, other: Sbom) {

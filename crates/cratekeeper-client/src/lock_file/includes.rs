@@ -33,6 +33,7 @@ pub(crate) fn read_with_includes(first: &Path, read: Reader) -> anyhow::Result<L
         all.packages.extend(file.packages);
         all.from_elsewhere.extend(file.from_elsewhere);
         all.bundled.extend(file.bundled);
+        all.vendored.extend(file.vendored);
         all.pins.extend(file.pins);
         all.indexes.extend(file.indexes);
     }

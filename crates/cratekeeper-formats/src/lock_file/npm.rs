@@ -346,7 +346,9 @@ fn add(file: &mut LockFile, name: &str, source: &str) -> Result<(), Rejection> {
         let tarball = format!("{short}-{source}.tgz");
         return file.add(Format::Npm, name, source, vec![tarball]);
     }
-    if !LOCAL.iter().any(|local| source.starts_with(local)) {
+    if LOCAL.iter().any(|local| source.starts_with(local)) {
+        file.add_local(name, source);
+    } else {
         file.skip(name);
     }
     Ok(())

@@ -46,7 +46,11 @@ pub(super) fn toml_lock(text: &str) -> Result<LockFile, Rejection> {
             let hashed = files(package).chain(archive);
             hashed.for_each(|it| add_hashes(&mut pin, it));
             file.pins.extend(Some(pin).filter(has_url));
-        } else if !LOCAL.iter().any(is) {
+        } else if LOCAL.iter().any(is) {
+            let place = source.unwrap_or(package);
+            let path = text_in(place, "path").or(text_in(place, "url"));
+            file.add_local(name, path.unwrap_or_default());
+        } else {
             let names = files(package).filter_map(name_of).collect();
             let mut pin = add(&mut file, name, version, names)?;
             let index = source.and_then(|it| text_in(it, "registry").or(text_in(it, "url")));
@@ -123,7 +127,7 @@ pub(super) fn pipfile(text: &str) -> Result<LockFile, Rejection> {
     let (lock, mut file) = (from_json::<Pipfile>(text)?, LockFile::default());
     for (name, pinned) in lock.groups.values().flatten() {
         match (&pinned.version, &pinned.path) {
-            (_, Some(_)) => {}
+            (_, Some(path)) => file.add_local(name, path),
             (Some(version), _) => {
                 let mut pin = add(&mut file, name, version.trim_matches('='), Vec::new())?;
                 pinned.hashes.iter().for_each(|hash| pin.add_hash(hash));
@@ -206,6 +210,7 @@ fn add_requirement(file: &mut LockFile, content: &str) -> Option<()> {
         return Some(());
     }
     let pin = if is_local(requirement) {
+        file.add_local(requirement, requirement);
         Pin::new(Format::Pypi, requirement, "")
     } else if let Some((before, _)) = requirement.split_once("://") {
         let name = requirement.split(['@', ':', ' ']).next()?;

@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 
 /// Maximum length of a name, a version or a license.
 pub(super) const TEXT_BYTES_MAX: usize = 300;
+/// What advisories call the standard library of Go. cyclonedx-gomod calls it `std`.
+const GO_LIBRARY: &str = "stdlib";
 
 /// The parts of a package URL that identify a package. Texts are printable ASCII. The names of the fields belong to the stored form.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -44,6 +46,10 @@ pub struct OperatingSystem {
 impl Component {
     /// Returns a component with the usual spelling of its name and version.
     pub fn new(kind: &str, name: &str, version: &str) -> Component {
+        if kind == "golang" && ["std", GO_LIBRARY].contains(&name) {
+            return Component::of_go_library(version);
+        }
+
         let mut component = Component {
             kind: kind.to_owned(),
             name: name.to_owned(),
@@ -55,11 +61,27 @@ impl Component {
         }
         if component.format() == Some(Format::Go) && !component.version.is_empty() {
             let number = component.version.trim_start_matches(['g', 'o', 'v']);
-            // Up to 1.20, the first release of a series of Go had no third number.
-            let is_short = name == "stdlib" && number.split('.').count() == 2;
-            component.version = format!("v{number}{}", if is_short { ".0" } else { "" });
+            component.version = format!("v{number}");
         }
         component
+    }
+
+    /// `written` can name experiments, as in `go1.22.2 X:boringcrypto`.
+    fn of_go_library(written: &str) -> Component {
+        let release = written.split_once("X:").map_or(written, |it| it.0);
+        let plain = plain_version(release.trim_end_matches([' ', '-']));
+        let version = match plain.trim_start_matches(['g', 'o', 'v']) {
+            "" => String::new(),
+            // Up to 1.20, the first release of a series had no third number.
+            number if number.split('.').count() == 2 => format!("v{number}.0"),
+            number => format!("v{number}"),
+        };
+        Component {
+            kind: "golang".to_owned(),
+            name: GO_LIBRARY.to_owned(),
+            version,
+            ..Component::default()
+        }
     }
 
     /// Returns its format, if this registry has packages of its kind.
@@ -144,13 +166,17 @@ pub(super) fn kind_of(format: Format) -> &'static str {
 /// Tools write the URL of a download where they know no name or version, and that can contain a password.
 fn is_name(text: &str) -> bool {
     let is_printable = text.bytes().all(|byte| byte.is_ascii_graphic());
-    (1..=TEXT_BYTES_MAX).contains(&text.len()) && is_printable && !text.contains("://")
+    // Inside of a package URL, `://` loses a slash.
+    let is_address = text.contains(":/") || text.rfind('@').is_some_and(|at| at > 0);
+    (1..=TEXT_BYTES_MAX).contains(&text.len()) && is_printable && !is_address
 }
 
 /// Returns an empty text for what is not a version, such as `(devel)`, `UNKNOWN` or a URL.
 pub(super) fn plain_version(text: &str) -> &str {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || ".-_+~:!".contains(c);
-    let is_placeholder = ["unknown", "noassertion"].contains(&&*text.to_ascii_lowercase());
+    let is_placeholder = ["unknown", "noassertion"]
+        .iter()
+        .any(|it| text.eq_ignore_ascii_case(it));
     let is_plain = text.len() <= TEXT_BYTES_MAX && text.chars().all(is_allowed);
     if is_plain && !is_placeholder {
         text

@@ -1,6 +1,6 @@
 //! Reads CycloneDX as JSON or XML, and SPDX 2 as JSON. For other files, it names the cause.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use cratekeeper_domain::{Rejection, decode_text};
@@ -8,11 +8,13 @@ use cratekeeper_domain::{Rejection, decode_text};
 use super::cyclonedx::WITHOUT_URL_PROPERTY;
 use super::entry::Entry;
 use super::fields::{read_json, read_xml};
-use super::{OperatingSystem, SBOM_BYTES_MAX, SBOM_PACKAGES_MAX, Sbom};
+use super::{Component, OperatingSystem, SBOM_BYTES_MAX, SBOM_PACKAGES_MAX, Sbom};
 use super::{invalid, too_large, too_many};
 
 /// Maximum number of entries before duplicates are joined. syft lists a package once for each place.
 const ENTRIES_MAX: usize = 3 * SBOM_PACKAGES_MAX;
+/// Maximum number of licenses in all entries. Short ones need a hundred times their size.
+const ALL_LICENSES_MAX: usize = 2 * ENTRIES_MAX;
 const EXPECTED: &str = "expected CycloneDX as JSON or XML, or SPDX 2 as JSON";
 
 /// Reads an SBOM in UTF-8, UTF-16 or Windows-1252.
@@ -57,6 +59,8 @@ struct Document {
     entries: Vec<Entry>,
     systems: BTreeSet<OperatingSystem>,
     without_url: usize,
+    /// Number of the licenses in `entries`.
+    licenses: usize,
     /// Texts of the property, reference or relationship that is being read. Its keys can have any order.
     texts: [String; 3],
     /// IDs of what an SPDX document is about.
@@ -84,6 +88,9 @@ impl Document {
 
         if self.entries.len().max(self.systems.len()) > ENTRIES_MAX {
             return Err(too_many(SBOM_PACKAGES_MAX, "packages"));
+        }
+        if self.licenses > ALL_LICENSES_MAX {
+            return Err(too_many(ALL_LICENSES_MAX, "licenses"));
         }
         Ok(())
     }
@@ -176,6 +183,7 @@ impl Document {
             let system = OperatingSystem::new(&entry.name, &entry.version);
             self.systems.insert(system);
         } else if !entry.url.is_empty() || !(entry.is_group || entry.purpose == "file") {
+            self.licenses += entry.licenses.len();
             self.entries.push(entry);
         }
     }
@@ -198,18 +206,12 @@ impl Document {
         let contents = self.entries.iter().filter(|it| Some(&it.id) != subject);
         let entries = Vec::from_iter(contents.map(|it| (it, it.component(system))));
 
-        // A distribution patches its `python3-urllib3`, so only its own advisories apply.
-        let of_distribution = entries
-            .iter()
-            .filter_map(|(entry, component)| component.as_ref()?.distribution().map(|_| &entry.id));
-        let packagers = BTreeSet::from_iter(of_distribution);
-        let pairs = self.owners.iter().filter(|it| packagers.contains(&it.0));
-        let owned = BTreeSet::from_iter(pairs.map(|(_, id)| id));
+        let covered = covered_ids(&entries, &self.owners);
 
         let mut sbom = Sbom::default();
         sbom.add_without_url(self.without_url);
         for (entry, component) in entries {
-            let is_packaged = entry.is_in_system_directory && owned.contains(&entry.id);
+            let is_packaged = covered.contains(&entry.id);
             match component {
                 Some(known) if known.system.is_some() || !is_packaged => {
                     sbom.add(known, entry.licenses.iter().cloned());
@@ -221,4 +223,24 @@ impl Document {
         sbom.systems.extend(self.systems);
         sbom
     }
+}
+
+/// Returns the IDs of the entries for which only the advisories of a distribution apply, because it patches its `python3-urllib3`.
+fn covered_ids(
+    entries: &[(&Entry, Option<Component>)],
+    owners: &[(String, String)],
+) -> BTreeSet<String> {
+    let by_id = BTreeMap::from_iter(entries.iter().map(|it| (it.0.id.as_str(), it)));
+
+    let mut covered = BTreeSet::new();
+    for (owner_id, id) in owners {
+        if let Some((_, Some(owner))) = by_id.get(owner_id.as_str())
+            && let Some((entry, _)) = by_id.get(id.as_str())
+            && owner.distribution().is_some()
+            && entry.is_covered_by(owner)
+        {
+            covered.insert(id.clone());
+        }
+    }
+    covered
 }

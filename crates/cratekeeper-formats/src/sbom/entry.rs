@@ -10,6 +10,10 @@ use super::cyclonedx::SOURCE_PROPERTY;
 
 /// Maximum number of licenses that an entry keeps. Some packages of Debian name dozens.
 const LICENSES_MAX: usize = 16;
+/// Maximum length of a package URL. Parsing its qualifiers needs twenty times their size.
+const URL_BYTES_MAX: usize = 8 << 10;
+/// Directories in which distributions bundle libraries under the version of another package, and still patch them.
+const PATCHED_DIRECTORIES: [&str; 3] = ["/usr/lib/python", "/usr/lib/ruby/", "/usr/share/nodejs/"];
 /// Types of the package URLs of distributions.
 const SYSTEM_KINDS: [&str; 4] = ["deb", "apk", "rpm", "alpm"];
 
@@ -25,8 +29,8 @@ pub(super) struct Entry {
     pub(super) licenses: BTreeSet<String>,
     /// Whether trivy has added it to group the packages of a file.
     pub(super) is_group: bool,
-    /// Whether syft has found it in a directory that belongs to the distribution.
-    pub(super) is_in_system_directory: bool,
+    /// The file in which syft has found it.
+    place: String,
     /// What syft calls its type. It is known even without a URL.
     syft_kind: String,
     /// trivy's `name@version`, which alone has the original case.
@@ -68,15 +72,32 @@ impl Entry {
             let (name, version) = value.split_once(' ').unwrap_or((value, ""));
             self.set_property("SrcName", name);
             self.set_property("SrcVersion", version);
+        } else {
+            value.clone_into(&mut self.place);
         }
+    }
 
-        let directories = ["/usr/", "/lib/", "/bin/", "/sbin/"];
-        self.is_in_system_directory =
-            directories.iter().any(|it| value.starts_with(it)) && !value.starts_with("/usr/local/");
+    /// Returns whether the advisories of `owner`, which has installed it, also cover it. Packages of other vendors look like those of the
+    /// distribution, but no one reports what they bundle.
+    pub(super) fn is_covered_by(&self, owner: &Component) -> bool {
+        let is_below = |directory: &str| self.place.starts_with(directory);
+        let is_of_system = ["/usr/", "/lib/", "/bin/", "/sbin/"]
+            .into_iter()
+            .any(is_below);
+
+        let number = plain_version(&self.version).trim_start_matches(['g', 'o', 'v']);
+        let packaged = owner.version.rsplit(':').next().unwrap_or_default();
+        let is_same = !number.is_empty() && packaged.starts_with(number);
+
+        PATCHED_DIRECTORIES.into_iter().any(is_below)
+            || (is_same && is_of_system && !is_below("/usr/local/"))
     }
 
     /// Returns `None` if it has no valid package URL. `system` is the only distribution that the document names.
     pub(super) fn component(&self, system: Option<&OperatingSystem>) -> Option<Component> {
+        if self.url.len() > URL_BYTES_MAX {
+            return None;
+        }
         let component = match self.url.parse::<PackageUrl<'static>>() {
             Ok(url) if SYSTEM_KINDS.contains(&url.ty()) => self.of_system(&url, system),
             Ok(url) => self.of_registry(&url),
@@ -125,7 +146,11 @@ impl Entry {
         };
 
         let vendor = url.namespace().unwrap_or_default();
-        let release = qualifier("distro").trim_start_matches(vendor);
+        let release = match qualifier("distro") {
+            // Docker Scout.
+            "" => qualifier("os_version"),
+            distro => distro.trim_start_matches(vendor),
+        };
         let own = OperatingSystem::new(vendor, release.trim_start_matches('-'));
         let is_better = |it: &&OperatingSystem| it.name == vendor && own.distribution().is_none();
         let system = listed.filter(is_better).cloned().unwrap_or(own);

@@ -105,7 +105,8 @@ impl<'de> Visitor<'de> for &mut JsonWalk<'_, '_> {
 /// Reads the XML of CycloneDX, with the paths that its JSON has.
 pub(super) fn read_xml(text: &str, receiver: &mut Receiver<'_>) -> Result<(), Rejection> {
     let broken = |cause: &str| invalid(format!("it is not valid XML: {}", shown(cause)));
-    let (mut path, mut content) = (String::new(), String::new());
+    let mut path = String::new();
+    let mut content = String::new();
     // Each open element, with the length of the path before it.
     let mut open = Vec::<(&str, usize)>::new();
 

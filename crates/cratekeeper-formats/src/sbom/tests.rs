@@ -39,6 +39,9 @@ fn components_have_the_names_that_advisories_use() {
         ("", "pypi/Zope.Interface@5.0", "pypi zope-interface 5.0"),
         ("", "maven/org.a/B@1?type=jar", "maven org.a:B 1"),
         ("", "golang/stdlib@go1.20", "golang stdlib v1.20.0"),
+        ("", "golang/std@go1.22.1", "golang stdlib v1.22.1"),
+        ("", "golang/stdlib@1.22.1%20X:a", "golang stdlib v1.22.1"),
+        ("", "deb/debian/a@2?os_version=12", "debian 12 a 2"),
         (
             "a.io/B/c",
             "golang/a.io/b/c@1.0.0",
@@ -76,12 +79,13 @@ fn what_cannot_be_checked_is_counted_and_keeps_no_password() {
         {"name": "https://me:secret@example.net/a.tgz"},
         {"name": "a", "purl": "pkg:npm/a?download_url=https://me:secret@example.net"},
         {"name": "b", "purl": "pkg:npm/b", "version": "https://me:secret@example.net"},
+        {"name": "c", "purl": "pkg:npm/c@git+https://me:secret@example.net/c.git"},
         {"name": "node", "purl": "pkg:generic/node@22.0.0"},
         {"name": "/etc/hosts", "type": "file"},
         {"name": "libc6", "properties": [{"value": "deb", "name": "syft:package:type"}]},
     ]));
     let expected = UncheckedEntries {
-        without_url: 1,
+        without_url: 2,
         without_ecosystem: 2,
         without_version: 2,
     };
@@ -117,7 +121,7 @@ fn xml_and_json_give_the_same_list_in_every_encoding() {
 
 #[test]
 fn only_the_distributions_own_copy_of_a_package_is_left_out() {
-    let package = |id: &str, url: &str, path: &str| json!({"SPDXID": id, "sourceInfo": format!("found: {path}"), "externalRefs": [{"referenceLocator": url}]});
+    let package = |id: &str, url: &str, path: &str| json!({"SPDXID": id, "versionInfo": url.rsplit('@').next(), "sourceInfo": format!("found: {path}"), "externalRefs": [{"referenceLocator": url}]});
     let owns = |id: &str| json!({"spdxElementId": "deb", "relatedSpdxElement": id, "comment": "ownership-by-file-overlap: …"});
     let spdx = json!({
         "spdxVersion": "SPDX-2.3",
@@ -128,11 +132,21 @@ fn only_the_distributions_own_copy_of_a_package_is_left_out() {
             package("patched", "pkg:pypi/patched@1", "/usr/lib/python3/PKG-INFO"),
             package("bundled", "pkg:pypi/bundled@1", "/opt/app/PKG-INFO"),
             package("other", "pkg:pypi/other@1", "/usr/lib/python3/METADATA"),
+            package("same", "pkg:maven/a/same@1", "/usr/share/java/same.jar"),
+            package("inner", "pkg:npm/inner@2", "/usr/lib/node_modules/inner/package.json"),
         ],
-        "relationships": [owns("patched"), owns("bundled")],
+        "relationships": [owns("patched"), owns("bundled"), owns("same"), owns("inner")],
     });
     let found = compared(&read(spdx.to_string().as_bytes()).unwrap());
-    assert_eq!(found, ["debian 12 a 1", "pypi bundled 1", "pypi other 1"]);
+    assert_eq!(
+        found,
+        [
+            "debian 12 a 1",
+            "npm inner 2",
+            "pypi bundled 1",
+            "pypi other 1"
+        ]
+    );
 }
 
 #[test]
@@ -170,6 +184,21 @@ fn packages_that_another_one_bundles_are_listed() {
     let mut locked = Sbom::default();
     locked.add_lock_file(&reader("package-lock.json").unwrap()(lock).unwrap());
     assert_eq!(compared(&locked), ["npm b 1.0.0"]);
+}
+
+#[test]
+fn archives_in_the_project_are_counted() {
+    let npm = r#"{"lockfileVersion": 3, "packages": {"node_modules/a": {"version": "1.0.0", "resolved": "file:a.tgz"}}}"#;
+    let uv = "[[package]]\nname = 'a'\nsource = { path = 'a.whl' }\n[[package]]\nname = 'app'\nsource = { editable = '.' }\n";
+    for (name, text) in [
+        ("package-lock.json", npm),
+        ("uv.lock", uv),
+        ("requirements.txt", "./a.whl\n./app\n"),
+    ] {
+        let mut locked = Sbom::default();
+        locked.add_lock_file(&reader(name).unwrap()(text).unwrap());
+        assert_eq!(locked.unchecked().without_url, 1, "{name}");
+    }
 }
 
 #[test]

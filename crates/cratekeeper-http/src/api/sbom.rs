@@ -93,7 +93,8 @@ pub(crate) async fn upload(
     caller.dry_run(target.command(&nothing, 0)).await?;
 
     let list = receive(&app, &caller, request).await?;
-    let (packages, counts) = (list.packages(), list.unchecked());
+    let packages = list.packages();
+    let counts = list.unchecked();
     let earlier = found.iter().map(|it| app.cluster.sboms(&id, &it.release));
     let before = earlier.collect::<Result<Vec<_>, _>>()?;
     let checksum = store(&app, &uploads, &caller, target, list).await?;
