@@ -366,14 +366,16 @@ mod tests {
     #[test]
     fn roles_allow_exactly_their_scopes() {
         let allowed = |role: Role| Scope::ALL.map(|scope| role.allows(scope));
-        assert_eq!(allowed(Role::Admin), [true; 9]);
+        assert_eq!(allowed(Role::Admin), [true; 10]);
         assert_eq!(
             allowed(Role::Publisher),
-            [true, true, true, true, true, true, true, true, false]
+            [true, true, true, true, true, true, true, true, true, false]
         );
         assert_eq!(
             allowed(Role::Reader),
-            [false, false, false, false, true, true, false, false, false]
+            [
+                false, false, false, false, true, true, false, false, false, false
+            ]
         );
         for role in [Role::Admin, Role::Publisher, Role::Reader] {
             assert_eq!(Role::parse(role.as_str()), Ok(role));
