@@ -270,23 +270,24 @@ impl Registry<'_> {
             .env("HOME", scratch);
         scanner.env("OSV_SCANNER_LOCAL_DB_CACHE_DIRECTORY", scratch);
 
+        // It needs minutes, so it runs only once.
+        let (theirs, scan) = timed(&mut scanner)?;
+        let packages = items(&scan["results"]).flat_map(|it| items(&it["packages"]));
+        let reports = packages.flat_map(|it| items(&it["vulnerabilities"]));
+        let cves = reports.flat_map(|it| items(&it["aliases"]).chain(items(&it["upstream"])));
+        let expected = BTreeSet::from_iter(cves.map(Value::as_str));
+        ensure!(!expected.is_empty(), "osv-scanner has found nothing");
+
         let (mut rounds, mut differences) = (Vec::new(), 0);
         for _ in 0..effort.rounds {
             let audit = ["audit", "image:shop/app-0@0", "--all", "--output=json"];
-            let ((ours, report), (theirs, scan)) =
-                (timed(&mut self.command(&audit))?, timed(&mut scanner)?);
+            let (ours, report) = timed(&mut self.command(&audit))?;
             rounds.push((ours, theirs));
 
             let fixable = items(&report["upgrades"]).flat_map(|it| items(&it["findings"]));
             let findings = fixable.chain(items(&report["folded"]));
             let found = BTreeSet::from_iter(findings.map(|it| it["advisory"].as_str()));
-            let packages = items(&scan["results"]).flat_map(|it| items(&it["packages"]));
-            let reports = packages.flat_map(|it| items(&it["vulnerabilities"]));
-            let cves = reports.flat_map(|it| items(&it["aliases"]).chain(items(&it["upstream"])));
-            ensure!(!found.is_empty(), "the image has no findings");
-            differences = found
-                .symmetric_difference(&cves.map(Value::as_str).collect())
-                .count();
+            differences = found.symmetric_difference(&expected).count();
         }
 
         let what = "`audit` of an image with 500 packages";
