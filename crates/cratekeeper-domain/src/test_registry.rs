@@ -301,17 +301,14 @@ fn in_words((stream, event): &(StreamId, Event)) -> String {
         Event::Sbom(crate::SbomEvent::Failed { release, reason }) => {
             format!("{stream} Failed {release:.11} {reason}")
         }
-        Event::Audit(event) => format!("{stream} {event:?}")
-            .split(" {")
-            .next()
-            .unwrap()
-            .to_owned(),
+        Event::Audit(event) => format!("{stream} {}", name_of(event)),
         Event::Findings(_) => format!("{stream} FindingsReported"),
-        Event::Storage(event) => {
-            let words = format!("{stream} {event:?}");
-            words.split(" {").next().unwrap().to_owned()
-        }
+        Event::Storage(event) => format!("{stream} {}", name_of(event)),
     }
+}
+
+fn name_of(event: &impl std::fmt::Debug) -> String {
+    format!("{event:?}").split(" {").next().unwrap().to_owned()
 }
 
 fn image_in_words(event: &ImageEvent) -> String {

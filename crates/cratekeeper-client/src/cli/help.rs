@@ -174,6 +174,7 @@ mod tests {
           retention    Show and change the rules that remove old versions and images
           audit        Show the vulnerabilities of a release, a lock file or a team
           recall       Find who has a bad version and which releases contain it, and withdraw them
+          sbom         Store and get the lists of contents (SBOMs) of releases
           docs         Publish and remove the documentation of crates
 
         Mirror other registries:
