@@ -251,6 +251,7 @@ const SERVICES_LAYERS: Layers = Layers {
         "audit",
         "issuers new_versions old_tokens other_urls refusals sbom_workers sign_in",
         "docs_url existing_objects in_use listen own_thread retired_tags running_requests sbom_objects",
+        "compute",
     ],
     // `App` contains their state, and their work needs `App`.
     upward: &[

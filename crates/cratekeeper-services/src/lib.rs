@@ -6,6 +6,7 @@ pub mod app;
 pub mod audit;
 pub mod backup;
 pub mod cached_packages;
+pub mod compute;
 pub mod docs_url;
 pub mod existing_objects;
 pub mod in_use;

@@ -30,7 +30,6 @@ pub use asker::Asker;
 pub use blind_spots::{BlindSpot, blind_spots};
 use bytes::Bytes;
 use cratekeeper_api::{Recall, RecallQuestion, RecallWarning};
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{DownloadersOfNodes, ReadError};
 use cratekeeper_domain::{Finding, Rejection, Releases, add_listed, judge_releases};
 use evidence::Evidence;
@@ -47,6 +46,7 @@ use tokio::task::JoinError;
 use tokio::time::Instant;
 
 use crate::app::App;
+use crate::compute::compute;
 
 /// Time for the leader and the other nodes. After it, the answer names what is missing.
 const NODES_TIMEOUT: Duration = Duration::from_secs(3);
@@ -181,5 +181,5 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce(&App) -> Result<T, ReadError> + Send + 'static,
 ) -> Result<T, RecallError> {
     let shared = Arc::clone(app);
-    Ok(spawn_blocking(move || work(&shared)).await??)
+    Ok(compute(move || work(&shared)).await??)
 }

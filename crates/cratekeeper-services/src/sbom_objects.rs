@@ -2,12 +2,13 @@
 
 use std::io;
 
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::SbomObject;
 use cratekeeper_formats::sbom::Sbom;
 use cratekeeper_store::{Store, StoreError};
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
+
+use crate::compute::compute;
 
 /// The reason why a stored list cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -23,7 +24,7 @@ pub fn load(store: &Store, list: SbomObject) -> BoxFuture<'_, Result<Sbom, SbomR
     Box::pin(async move {
         let (_, pieces) = store.read_cached(list.into(), None).await?;
         let bytes: Vec<u8> = pieces.map_ok(Vec::from).try_concat().await?;
-        let decoded = spawn_blocking(move || Sbom::from_stored(&bytes)).await;
+        let decoded = compute(move || Sbom::from_stored(&bytes)).await;
         Ok(decoded.map_err(io::Error::other)??)
     })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cratekeeper_api::audit_overview::{AuditOverview, PackageOverview};
 use cratekeeper_api::{AuditReport, Upgrade};
 
-use crate::print::{counted, harmless_line as say, harmless_table, or_dash};
+use crate::print::{counted, grouped, harmless_line as say, harmless_table, or_dash};
 
 /// Maximum number of releases that a line about a gap names.
 const RELEASES_NAMED_MAX: usize = 3;
@@ -61,8 +61,8 @@ pub(super) fn print_team(team: &str, overview: &AuditOverview) {
     let releases = overview.releases;
     let packages = &overview.packages;
     let in_use = counted(releases.in_use, "release");
-    let affected = releases.affected;
-    let unchecked = releases.unchecked + releases.unchecked_dismissed;
+    let affected = grouped(releases.affected);
+    let unchecked = grouped(releases.unchecked + releases.unchecked_dismissed);
     say(format!(
         "team {team}: {in_use} in use; {affected} affected, {unchecked} not completely checked"
     ));
@@ -80,7 +80,7 @@ pub(super) fn print_team(team: &str, overview: &AuditOverview) {
         ),
     ] {
         if count > 0 {
-            say(format!("{label}: {count}"));
+            say(format!("{label}: {}", grouped(count)));
         }
     }
 

@@ -23,7 +23,7 @@ use crate::request::extractors::KnownReader;
 use crate::request::lookup::releases::resolve;
 use crate::request::lookup::{as_published, catch_up, owners};
 use crate::request::query::parameter;
-use crate::request::read_blocking::read_blocking;
+use crate::request::read_blocking::compute_answer;
 
 /// Audit a release.
 ///
@@ -134,7 +134,7 @@ async fn compare(
     all: bool,
 ) -> Result<AuditReport, ApiError> {
     let app = Arc::clone(app);
-    let comparing = read_blocking(move || {
+    let comparing = compute_answer(move || {
         let dismissals = match &package {
             Some(id) => Dismissals::of(&app.cluster, id)?,
             None => Dismissals::default(),

@@ -33,7 +33,7 @@ use crate::request::extractors::KnownReader;
 use crate::request::lookup::as_published;
 use crate::request::lookup::releases::{ResolvedRelease, resolve};
 use crate::request::query::parameter;
-use crate::request::read_blocking::read_blocking;
+use crate::request::read_blocking::compute_answer;
 use crate::uploads::{Publication, UploadSpace, Uploads, receive_file, validate_file};
 
 const CYCLONEDX: &str = "application/vnd.cyclonedx+json";
@@ -174,7 +174,7 @@ pub fn cyclonedx_of<'a>(
 
         let (app, visibility) = (Arc::clone(app), visibility.clone());
         let subject = (id.to_string(), version.to_owned());
-        let writing = read_blocking(move || {
+        let writing = compute_answer(move || {
             let mut hidden = BTreeSet::new();
             for component in all.components() {
                 if is_hidden(&app.cluster, &visibility, component)? {
@@ -243,15 +243,19 @@ pub(crate) async fn receive(
     .await?;
 
     let turn = PARSING.acquire().await;
-    let parsing = validate_file(file, move |reader, _| {
-        // Both are in use until this is done, even if the client disconnects.
-        let _held = (turn, taken);
+    let reading = validate_file(file, move |reader, _| {
         let mut bytes = Vec::new();
         // `validate_file` reports a failure of the disk, whatever this returns.
         let _read = reader.read_to_end(&mut bytes);
-        sbom::read(&bytes)
+        // Both are in use until the list is parsed, even if the client disconnects.
+        Ok((bytes, turn, taken))
     });
-    Ok(parsing.await?.1)
+    let (_, content) = reading.await?;
+    let parsing = compute_answer(move || {
+        let (bytes, _turn, _taken) = content;
+        Ok(sbom::read(&bytes)?)
+    });
+    parsing.await
 }
 
 /// Lets the nodes maintain the advisories of all ecosystems in a list.
@@ -280,7 +284,7 @@ pub(crate) async fn store(
     name_ecosystems(app, caller, &list).await?;
 
     let packages = list.packages();
-    let file = read_blocking(move || {
+    let file = compute_answer(move || {
         let stored = list.into_stored().map(SpooledFile::in_memory);
         stored.map_err(|error| ApiError::broken("cannot encode the list of contents", error))
     })

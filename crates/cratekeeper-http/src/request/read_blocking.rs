@@ -1,6 +1,7 @@
 //! Runs work that reads many packages on another thread, so that it delays no other request.
 
 use cratekeeper_base::spawn_blocking;
+use cratekeeper_services::compute::compute;
 use tokio::sync::Semaphore;
 
 use crate::error::ApiError;
@@ -20,6 +21,14 @@ pub async fn read_blocking<T: Send + 'static>(
     });
     let found = searching.await;
     found.map_err(|fault| ApiError::broken("the search failed", fault))?
+}
+
+/// Runs work that allocates much, such as parsing or auditing a list of contents.
+pub(crate) async fn compute_answer<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    let computed = compute(work).await;
+    computed.map_err(|fault| ApiError::broken("cannot compute the answer", fault))?
 }
 
 pub fn not_prepared() -> ApiError {

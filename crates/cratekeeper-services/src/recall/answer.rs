@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use cratekeeper_api::Recall;
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::DownloadersOfNodes;
 use cratekeeper_domain::limits::DAY_MS;
 
 use super::listing::Listing;
 use super::{RecallError, pulls, sentences};
+
+use crate::compute::compute;
 
 pub(super) struct Answer {
     listing: Arc<Listing>,
@@ -37,7 +38,7 @@ impl Answer {
         let range = self.done..self.listing.count().min(self.done + count);
         self.done = range.end;
         let (listing, shared) = (&self.listing, Arc::clone(&self.listing));
-        let mut part = spawn_blocking(move || shared.described(range)).await??;
+        let mut part = compute(move || shared.described(range)).await??;
         self.described[0] += part.releases.len() as u64;
         self.described[1] += part.unknown.len() as u64;
 

@@ -7,18 +7,17 @@ use std::sync::Arc;
 use cratekeeper_api::audit_overview::{
     AuditOverview, OverviewFinding, OverviewGap, PackageOverview, ReleaseCounts,
 };
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{Owner, Severity, Visibility};
 use cratekeeper_formats::sbom::Component;
 use futures::future::BoxFuture;
-use tokio::sync::Semaphore;
 
 use super::survey::{Survey, SurveyedPackage};
 use crate::app::App;
 use crate::audit::dismissals::Dismissals;
 use crate::audit::findings::Finding;
+use crate::compute::compute;
 
 /// Maximum number of packages in an answer, and of the findings and gaps of each.
 const PACKAGES_MAX: usize = 1_000;
@@ -27,8 +26,6 @@ const DETAILS_MAX: usize = 3;
 const AGE_MAX_MS: u64 = 10 * 60 * 1000;
 const OUTDATED: &str = "This node has not compared the newest releases, lists or advisories yet. Ask again in a moment.";
 const NO_DOWNLOADS: &str = "This node has not read the newest downloads, so more releases can be in use. Ask again in a moment.";
-
-static TURNS: Semaphore = Semaphore::const_new(2);
 
 pub struct OverviewQuery {
     pub visibility: Visibility,
@@ -67,10 +64,8 @@ pub fn overview(
         let revision = app.cluster.sboms_revision()?;
         app.sboms.wait_for_round().await;
 
-        let turn = TURNS.acquire().await;
         let app = Arc::clone(app);
-        let adding = spawn_blocking(move || {
-            let _turn = turn;
+        let adding = compute(move || {
             let survey = app.sboms.survey.read().clone().ok_or(ReadError::NotReady)?;
             let is_old = survey.as_of_ms + AGE_MAX_MS < app.cluster.time_ms();
             let is_outdated =
