@@ -17,12 +17,13 @@ static POOL: LazyLock<Option<Runtime>> = LazyLock::new(|| {
     builder.build().ok()
 });
 
-/// Waits for a free thread. The work must not wait for the network. Once it has begun, it continues even if the caller stops waiting.
+/// Waits for a free thread. Once the work has begun, it continues even if the caller stops waiting.
 pub async fn compute<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, JoinError> {
+    let runtime = Handle::current();
     // A simulation has only one thread.
-    if Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread {
+    if runtime.runtime_flavor() != RuntimeFlavor::MultiThread {
         return spawn_blocking(work).await;
     }
 
@@ -31,6 +32,8 @@ pub async fn compute<T: Send + 'static>(
         let _pool = POOL.as_ref().map(Runtime::enter);
         spawn_blocking(move || {
             let _turn = turn;
+            // The pool has neither timers nor sockets.
+            let _caller = runtime.enter();
             work()
         })
     };
@@ -41,6 +44,7 @@ pub async fn compute<T: Send + 'static>(
 mod tests {
     use std::collections::HashSet;
     use std::thread;
+    use std::time::Duration;
 
     use futures::future::try_join_all;
 
@@ -53,5 +57,11 @@ mod tests {
 
         let distinct: HashSet<_> = names.into_iter().collect();
         assert_eq!(distinct, HashSet::from([Some("compute".to_owned())]));
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn work_can_use_the_timers_of_its_caller() {
+        let wait = || Handle::current().block_on(tokio::time::sleep(Duration::from_millis(1)));
+        assert!(compute(wait).await.is_ok());
     }
 }
