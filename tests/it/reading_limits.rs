@@ -191,8 +191,8 @@ impl Registry {
         }
         let visitor = self.visitor(reader.token());
         for (path, form) in pages_about_alices() {
-            // The crate has no documentation.
-            if form.is_none() && !path.starts_with("/docs/") {
+            // The crate has neither documentation nor a list of contents.
+            if form.is_none() && !path.starts_with("/docs/") && !path.ends_with("as=cyclonedx") {
                 let answer = visitor.get(path).await;
                 // Only owners can open the settings.
                 let is_seen = [200, 303, 403].contains(&answer.status);
