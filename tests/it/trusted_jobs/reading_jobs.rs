@@ -25,11 +25,12 @@ async fn a_job_that_may_only_read_changes_nothing() {
     let job = admin.with_token(&token);
     let before = admin.sequence().await;
     for (method, path, body) in requests_with_a_token(&id) {
-        // cargo sometimes gets the list of owners with another method, and proofs and recalls are for more versions than fit into an address.
+        // cargo sometimes gets the list of owners with another method, and proofs, recalls and audits are for more versions than fit into an address.
         let only_reads = method.is_safe()
             || path.ends_with("/owners") && body.is_none()
             || path == "/api/v1/log/proofs"
-            || path == "/api/v1/recall/question";
+            || path == "/api/v1/recall/question"
+            || path.starts_with("/api/v1/audit?");
         let answer = job.send(method.clone(), &path, body).await;
         let status = answer.status;
         assert!(
