@@ -52,6 +52,9 @@ enum Content {
 impl DownloadedBy {
     /// Never returns.
     pub async fn keep_sharing(&self, cluster: &Cluster) {
+        // A recall can ask before the first write.
+        self.note_level(cluster);
+
         // Before a node belongs to a cluster, its store may be that of another one.
         while !cluster.has_majority() {
             sleep(CHECK_INTERVAL).await;
@@ -68,11 +71,15 @@ impl DownloadedBy {
         }
     }
 
-    async fn note_cluster(&self, cluster: &Cluster) {
+    fn note_level(&self, cluster: &Cluster) {
         let level = cluster.feature_level();
         if level.is_ok_and(|level| level >= Feature::RECORDS_IN_PARTS.level) {
             *self.form.lock() = Form::Numbers;
         }
+    }
+
+    async fn note_cluster(&self, cluster: &Cluster) {
+        self.note_level(cluster);
         if let Ok(current) = nodes(cluster).await {
             self.writer.lock().await.nodes = Some(current);
         }
