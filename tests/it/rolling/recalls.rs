@@ -120,12 +120,13 @@ async fn check_all_nodes(company: &Company, expected: &mut Expected) {
     }
 }
 
-/// The previous release has other words in two sentences, and does not know restorable releases.
+/// The previous release has other words in two sentences, and knows neither restorable releases nor lists of contents.
 fn in_new_words(value: &Value) -> String {
     let old_denial = format!("The rule `{DEBUG} denied` refuses it.");
     let text = value.to_string().replace("The records show that ", "");
     text.replace(&old_denial, &format!("The policy denies `{DEBUG}`."))
         .replace(r#""restorable":false,"#, "")
+        .replace(r#""only_in_lists":false,"#, "")
 }
 
 /// Returns the command in the refusal, which names the version and the rule. The sentences around it differ between releases.
