@@ -72,6 +72,7 @@ mod packages;
 mod pages;
 mod past_index;
 mod plain_cargo;
+mod plain_files;
 mod power_loss;
 mod prefetch;
 mod previous_release;

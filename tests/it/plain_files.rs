@@ -1,0 +1,27 @@
+//! Plain files: a company's own, and those of upstreams such as the repositories of distributions. The tests run these upstreams, too.
+
+use cratekeeper_tests::{Answer, Client, FileServer, Setup};
+use reqwest::Method;
+
+/// Nodes that store the company's own files.
+pub(crate) fn serving_files(nodes: usize) -> Setup {
+    Setup::nodes(nodes).set("packages.formats", vec!["file"])
+}
+
+/// Nodes that also mirror this server as the upstream `debian`, of the kind `apt`. For further upstreams, add
+/// `.set("upstream.NAME", server.settings(kind))`.
+pub(crate) fn mirroring_files(nodes: usize, upstream: &FileServer) -> Setup {
+    serving_files(nodes).set("upstream.debian", upstream.settings(Some("apt")))
+}
+
+/// Requests a file of the upstream `debian`.
+pub(crate) async fn get(client: &Client, path: &str) -> Answer {
+    get_with(client, path, &[]).await
+}
+
+/// Like `get`, with further headers.
+pub(crate) async fn get_with(client: &Client, path: &str, headers: &[(&str, &str)]) -> Answer {
+    let address = format!("/upstream/debian/{path}");
+    let answer = client.try_send(Method::GET, &address, None, headers).await;
+    answer.unwrap_or_else(|error| panic!("{address}: {error:?}"))
+}
