@@ -50,7 +50,7 @@ async fn verbose_probes_show_their_checks_on_one_node() {
     assert_eq!(version["feature_level_max"], 20);
     let metrics = ops.get("/metrics").await.text();
     assert!(
-        metrics.contains("\ncratekeeper_feature_level 20"),
+        metrics.contains("\ncratekeeper_feature_level 21"),
         "{metrics}"
     );
     assert!(metrics.contains("\ncratekeeper_draining 0"), "{metrics}");

@@ -12,6 +12,7 @@ mod retention;
 use std::collections::BTreeSet;
 
 use crate::access::{Claims, NameOwner, Role, Scope, TokenHash, TrustedPipeline};
+use crate::audit::Dismissal;
 use crate::checksum::Checksum;
 use crate::event::{Event, PolicyEvent, UpstreamEvent};
 use crate::feature_level::Feature;
@@ -482,7 +483,10 @@ impl Command {
             }
             Command::Release(_)
             | Command::Storage(_)
-            | Command::Access(AccessCommand::SetQuota { .. }) => Feature::RETENTION.check(level),
+            | Command::Access(AccessCommand::SetQuota { .. }) => {
+                Feature::RETENTION.check(level)?;
+                self.check_formats(level)
+            }
             Command::Access(_)
             | Command::Session(_)
             | Command::Account(
@@ -504,13 +508,33 @@ impl Command {
             Command::Crate(CrateCommand::Publish(publish)) if publish.imported.is_some() => {
                 Feature::IMPORTS.check(level)
             }
-            Command::Sbom(_) | Command::Audit(_) => Feature::SBOMS.check(level),
+            Command::Sbom(_) | Command::Audit(_) => {
+                Feature::SBOMS.check(level)?;
+                self.check_formats(level)
+            }
             Command::Public(command) => command.check_level(level),
             Command::PublishAll(_) => Feature::JOINT_PUBLISHES.check(level),
             Command::Crate(CrateCommand::StoreDocs { .. } | CrateCommand::RemoveDocs { .. }) => {
                 Feature::DOCS.check(level)
             }
             Command::Crate(_) | Command::Account(_) | Command::Installation(_) => Ok(()),
+        }
+    }
+
+    /// Checks the formats in a command about retention or audits. They can be newer than the command.
+    fn check_formats(&self, level: u32) -> Result<(), Rejection> {
+        match self {
+            Command::Release(ReleaseCommand { package, .. })
+            | Command::Sbom(SbomCommand { package, .. }) => package.check_level(level),
+            Command::Storage(StorageCommand::ApplyRules { rules }) => {
+                let mut patterns = rules.rules.iter().flat_map(|rule| &rule.packages);
+                patterns.try_for_each(|pattern| pattern.check_level(level))
+            }
+            Command::Audit(
+                AuditCommand::Dismiss(Dismissal { packages, .. })
+                | AuditCommand::EndDismissal { packages, .. },
+            ) => packages.check_level(level),
+            _ => Ok(()),
         }
     }
 
@@ -920,5 +944,47 @@ mod tests {
         insta::assert_snapshot!(set.check_level(4).unwrap_err(), @"exceptions for single rules need feature level 5, and the cluster is at level 4; upgrade all nodes, and remove `cluster.feature_level_max`");
         assert_eq!(import.check_level(4), set.check_level(4));
         assert_eq!(import.check_level(5), Ok(()));
+    }
+
+    #[test]
+    fn no_command_names_plain_files_before_their_level() {
+        let pattern = Pattern::parse("file:*").unwrap();
+        let package = PackageId::parse("file:pump").unwrap();
+        let rule = crate::RetentionRule {
+            name: "old".to_owned(),
+            packages: vec![pattern.clone()],
+            versions: crate::VersionSelection::All,
+            tags: Vec::new(),
+            untagged: false,
+            keep: 1,
+            unused_days: 365,
+        };
+        let rules = crate::RetentionRules {
+            ignore_downloads_by: Vec::new(),
+            rules: vec![rule],
+        };
+        let dismissal = Dismissal {
+            advisory: Dismissal::UNCHECKED.to_owned(),
+            packages: pattern.clone(),
+            reason: String::new(),
+            until_ms: 0,
+        };
+        let import = PackageChange::Import {
+            uploads: Vec::new(),
+            owners: Vec::new(),
+        };
+        let restore = ReleaseChange::Restore {
+            releases: Vec::new(),
+        };
+        for command in [
+            Command::Storage(StorageCommand::ApplyRules { rules }),
+            Command::Audit(AuditCommand::Dismiss(dismissal)),
+            Command::Access(AccessCommand::OpenReading { crates: pattern }),
+            Command::Package(import.of(package.clone())),
+            Command::Release(restore.of(package)),
+        ] {
+            assert!(command.check_level(20).is_err(), "{command:?}");
+            assert_eq!(command.check_level(21), Ok(()));
+        }
     }
 }

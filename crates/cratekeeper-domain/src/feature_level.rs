@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 20] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 21] = [
     FeatureLevel {
         level: 1,
         since: "0.1.0",
@@ -114,6 +114,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 20] = [
         level: 20,
         since: "0.5.0",
         allows: "lists of contents, dismissed findings, and tokens with the scope `sbom`",
+    },
+    FeatureLevel {
+        level: 21,
+        since: "0.5.0",
+        allows: "plain files, and mirrors of system packages and toolchains",
     },
 ];
 
@@ -250,6 +255,9 @@ impl Feature {
 
     /// Lists of contents, dismissals, reported findings and the scope `sbom`. An older node would stop at their events and streams.
     pub const SBOMS: Feature = Feature::at(20, "lists of contents and audits need");
+
+    /// Own plain files, those of upstreams, and patterns such as `file:firmware/*`. An older node would not accept their IDs.
+    pub const PLAIN_FILES: Feature = Feature::at(21, "plain files need");
 }
 
 impl Feature {

@@ -11,6 +11,7 @@ mod maven;
 pub(crate) mod names;
 pub(crate) mod npm;
 pub mod order;
+pub mod plain;
 pub mod prerelease;
 mod pypi;
 pub mod ranges;
@@ -43,10 +44,12 @@ pub enum Format {
     Maven,
     Go,
     Gem,
+    /// Plain files, such as firmware or the packages of a Linux distribution.
+    File,
 }
 
 impl Format {
-    pub const ALL: [Format; 7] = [
+    pub const ALL: [Format; 8] = [
         Format::Crate,
         Format::Image,
         Format::Npm,
@@ -54,6 +57,7 @@ impl Format {
         Format::Maven,
         Format::Go,
         Format::Gem,
+        Format::File,
     ];
 
     pub fn facts(self) -> &'static FormatFacts {
@@ -65,6 +69,7 @@ impl Format {
             Format::Maven => &facts::MAVEN,
             Format::Go => &facts::GO,
             Format::Gem => &facts::GEM,
+            Format::File => &facts::FILE,
         }
     }
 
@@ -99,13 +104,17 @@ impl Format {
         let Some((prefix, name)) = text.split_once(':') else {
             return Ok((Format::Crate, text));
         };
-        match Format::named(prefix) {
-            Some(format) => Ok((format, name)),
-            None => invalid(format!(
-                "invalid package format `{}`: expected `image:`, `npm:`, `pypi:`, `maven:`, `go:`, `gem:`, or only a name for a crate",
-                shown(prefix)
-            )),
+        if let Some(format) = Format::named(prefix) {
+            return Ok((format, name));
         }
+
+        let others = Format::ALL.into_iter().skip(1);
+        let prefixes = Vec::from_iter(others.map(|it| format!("`{}:`", it.as_str())));
+        invalid(format!(
+            "invalid package format `{}`: expected {}, or only a name for a crate",
+            shown(prefix),
+            prefixes.join(", "),
+        ))
     }
 
     /// Returns what people call a package of this format.

@@ -158,6 +158,8 @@ pub const PUBLIC_FIELDS_MAX: usize = 4 * UPSTREAM_VERSIONS_MAX;
 pub const PUBLIC_TAGS_MAX: usize = 10_000;
 /// Maximum number of files of a public Python package. Those with wheels for many systems have about 10,000.
 pub const PUBLIC_FILES_MAX: usize = 100_000;
+/// Maximum length of the path of a plain file at its upstream, with its escapes.
+pub const UPSTREAM_PATH_CHARS_MAX: usize = 400;
 /// Maximum length of the name of a public file. That of a Maven file can begin with the folder of its version.
 pub const PUBLIC_FILE_NAME_CHARS_MAX: usize = VERSION_CHARS_MAX + 1 + FILE_NAME_CHARS_MAX;
 /// Maximum length of the URL of a public file. Those of all versions stay in memory.

@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_domain::{Event, Feature, Format, PackageId, Rejection, StreamId};
+use cratekeeper_domain::{Event, Feature, PackageId, Rejection, StreamId};
 use cratekeeper_faults::point;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::Instrument;
@@ -248,7 +248,7 @@ impl Node {
         }))
     }
 
-    /// Returns the same text for new packages that can exclude each other: other spellings, and Go modules of one host. No stream position shows that
+    /// Returns the same text for new packages that can exclude each other: other spellings, and nested names with the same first part. No stream position shows that
     /// such a package was created after a decision.
     fn lane_of(&self, id: &PackageId) -> String {
         let exists = || {
@@ -256,9 +256,12 @@ impl Node {
                 .folded(&id.stream())
                 .is_ok_and(|it| it.position > 0)
         };
-        match id.as_str().split_once('/') {
-            Some((host, _)) if id.format() == Format::Go && !exists() => host.to_owned(),
-            _ => id.one_spelling(),
+        let spelling = id.one_spelling();
+        match spelling.split_once('/') {
+            Some((first, _)) if id.format().facts().has_nested_names && !exists() => {
+                first.to_owned()
+            }
+            _ => spelling,
         }
     }
 

@@ -52,14 +52,14 @@ pub struct Namespace {
 }
 
 impl Namespace {
-    /// Returns the patterns of a namespace as people write it: a pattern, a Maven group, a path of Go modules or images, or an npm scope.
+    /// Returns the patterns of a namespace as people write it: a pattern, a Maven group, a path of Go modules, images or plain files, or an npm scope.
     pub fn patterns(written: &str) -> Result<Vec<Pattern>, Rejection> {
         let text = written.trim_end_matches('/');
         let (format, name) = Format::split(text)?;
         let endings: &[&str] = match format {
             _ if name.is_empty() || name.ends_with('*') => &[""],
             Format::Maven if !name.contains(':') => &[":*", ".*"],
-            Format::Go | Format::Image => &["", "/*"],
+            Format::Go | Format::Image | Format::File => &["", "/*"],
             Format::Npm if name.starts_with('@') && !name.contains('/') => &["/*"],
             _ => &[""],
         };
@@ -93,7 +93,7 @@ pub(crate) fn must_leave_public_names(pattern: &Pattern) -> Result<(), Rejection
     let format = pattern.format();
     // All scopes of npm are `npm:@*`.
     let is_whole = matches!(pattern.as_str().split_once(':'), Some((_, "*" | "@*")));
-    if !is_whole || format == Format::Image {
+    if !is_whole || format == Format::Image || format.facts().mirrors_paths {
         return Ok(());
     }
     invalid(format!(

@@ -60,8 +60,8 @@ impl<'a> NeighborSearch<'a> {
         let format = match self {
             NeighborSearch::NewPackage(new) => match new.id.as_str().split_once('/') {
                 // An npm scope, or the host of a Go module. Both have only one spelling.
-                Some((first, _)) => return first.to_owned(),
-                None => new.id.format(),
+                Some((first, _)) if new.id.format() != Format::File => return first.to_owned(),
+                _ => new.id.format(),
             },
             NeighborSearch::Namespace(patterns) => {
                 let formats = patterns.first().map(Pattern::format);
@@ -107,8 +107,8 @@ fn has_neighbors(command: &PackageCommand) -> bool {
     match command.change {
         // Names of Python packages have only one spelling, and no scope.
         PackageChange::Publish { .. } => format != Format::Pypi,
-        // An import accepts similar names in any scope. But a Go module can reserve the paths below it for pipelines.
-        PackageChange::Import { .. } => format == Format::Go,
+        // An import accepts similar names in any scope. But a package can reserve the paths below it for pipelines.
+        PackageChange::Import { .. } => format.facts().has_nested_names,
         PackageChange::Mark { .. } | PackageChange::SetTag { .. } => false,
     }
 }
@@ -129,11 +129,13 @@ impl Neighbors {
     fn add(&mut self, new: &NewPackage<'_>, id: PackageId, owners: BTreeSet<Owner>) {
         let (new_name, name) = (one_spelling(new.id.as_str()), one_spelling(id.as_str()));
         let is_confusable = name == new_name;
-        let above = (id.format() == Format::Go && !is_confusable)
-            .then(|| chars_above(&name, &new_name))
+        let format = id.format();
+        let is_nested = format.facts().has_nested_names;
+        let above = (is_nested && !is_confusable)
+            .then(|| chars_above(format, &name, &new_name))
             .flatten();
-        let new_path = without_major_version(&new_name);
-        let is_below = id.format() == Format::Go && rest_below(new_path, &name).is_some();
+        let new_path = without_major_version(format, &new_name);
+        let is_below = is_nested && rest_below(new_path, &name).is_some();
         let opens_scope =
             !self.shares_scope && is_in_scope_of(&id, new.id) && new.can_see(&id, &owners);
         if !(is_confusable || above.is_some() || is_below || opens_scope) || new.is_public(&id) {
@@ -154,7 +156,7 @@ impl Neighbors {
                     module,
                     chars,
                     is_spelled_alike,
-                    is_other_version: without_major_version(&name) == new_path,
+                    is_other_version: without_major_version(format, &name) == new_path,
                 });
             }
         } else if is_below {
@@ -172,13 +174,13 @@ fn is_in_scope_of(id: &PackageId, other: &PackageId) -> bool {
     id.format() == Format::Npm && scope(id).is_some_and(|it| Some(it) == scope(other))
 }
 
-/// Returns the length of the ID below which everything belongs to a Go module, if the new one is there. `tool/v2` also decides about `tool` and
+/// Returns the length of the ID below which everything belongs to a package, if the new one is there. In Go, `tool/v2` also decides about `tool` and
 /// `tool/v3`.
-fn chars_above(module: &str, new: &str) -> Option<usize> {
+fn chars_above(format: Format, module: &str, new: &str) -> Option<usize> {
     if rest_below(module, new).is_some() {
         return Some(module.len());
     }
-    let path = without_major_version(module);
+    let path = without_major_version(format, module);
     let next = rest_below(path, new).and_then(|rest| rest.split('/').next());
     (new == path || next.is_some_and(is_major_version)).then_some(path.len())
 }
@@ -187,9 +189,9 @@ fn rest_below<'a>(path: &str, module: &'a str) -> Option<&'a str> {
     module.strip_prefix(path)?.strip_prefix('/')
 }
 
-fn without_major_version(module: &str) -> &str {
+fn without_major_version(format: Format, module: &str) -> &str {
     match module.rsplit_once('/') {
-        Some((path, last)) if is_major_version(last) => path,
+        Some((path, last)) if format == Format::Go && is_major_version(last) => path,
         _ => module,
     }
 }

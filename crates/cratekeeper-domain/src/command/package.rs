@@ -82,7 +82,10 @@ impl PackageCommand {
             PackageChange::Publish { upload, .. } if upload.build == UNNAMED_BUILD => {
                 Feature::UNNAMED_BUILDS.check(level)
             }
-            PackageChange::Import { .. } => Feature::PACKAGE_IMPORTS.check(level),
+            PackageChange::Import { .. } => {
+                Feature::PACKAGE_IMPORTS.check(level)?;
+                self.package.check_level(level)
+            }
             _ => self.package.check_level(level),
         }
     }

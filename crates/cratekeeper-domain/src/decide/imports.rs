@@ -29,7 +29,7 @@ pub(super) fn import(
     view: &View,
 ) -> Decision<Event> {
     caller.may_administer()?;
-    check(uploads)?;
+    check(id, uploads)?;
     let package = view.package(id);
     let mut events = if package.is_some() {
         caller.may(Scope::PublishUpdate, id)?;
@@ -56,10 +56,10 @@ pub(super) fn import(
     Ok(events)
 }
 
-fn check(uploads: &[Upload]) -> Result<(), Rejection> {
+fn check(id: &PackageId, uploads: &[Upload]) -> Result<(), Rejection> {
     let mut names = BTreeSet::new();
     for upload in uploads {
-        check_limits(upload)?;
+        check_limits(id.format(), upload)?;
         if upload.version != uploads[0].version {
             return invalid("the files belong to different versions; import each one by itself");
         }

@@ -98,7 +98,7 @@ fn owners_by_namespace(
     }
 }
 
-/// Returns the Go module above a new one, unless a more specific namespace decides instead.
+/// Returns the Go module or package of plain files above a new one, unless a more specific namespace decides instead.
 fn deciding_module<'a>(package: &PackageId, view: &'a View) -> Option<&'a ModuleAbove> {
     let above = view.neighbors.module_above.as_ref()?;
     let Some((pattern, owner)) = view.namespace_of(package) else {
@@ -114,7 +114,7 @@ fn deciding_module<'a>(package: &PackageId, view: &'a View) -> Option<&'a Module
     (chars < above.chars || (chars == above.chars && wins_tie)).then_some(above)
 }
 
-/// Rejects a Go module above the modules of others. Its owners would get all later modules next to those.
+/// Rejects a package with a nested name above those of others. Its owners would get all later packages next to those.
 fn must_own_modules_below(
     package: &PackageId,
     caller: &Caller<'_>,
@@ -273,7 +273,7 @@ fn owners_without_namespace(
         return owners_by_name(name, team, package, caller, view);
     }
     let has_scope = package.name().starts_with('@');
-    let is_open = if matches!(package.format(), Format::Crate | Format::Image) {
+    let is_open = if package.format().facts().has_open_names {
         true
     } else if package.format() == Format::Npm {
         // Earlier releases did not have packages without a scope.
@@ -367,7 +367,7 @@ mod tests {
         TrustedPipeline, Upload, VersionMark,
     };
 
-    const FORMATS: [&str; 5] = ["pypi", "npm", "maven", "go", "gem"];
+    const FORMATS: [&str; 6] = ["pypi", "npm", "maven", "go", "gem", "file"];
 
     /// Alice and dave belong to the team `shop`. Everyone has a token for all packages.
     fn registry() -> Registry {
@@ -623,6 +623,27 @@ mod tests {
         assert_snapshot!(create(&mut registry, "alice", "go:example.com/acme/tool"), @"Forbidden: cannot create `go:example.com/acme/tool` above the Go module `example.com/acme/tool/vendor`, which is owned by bob; use a longer path, or ask an administrator to publish it first");
         claim(&mut registry, "go:example.com/acme/tool", "team:shop");
         assert_snapshot!(create(&mut registry, "dave", "go:example.com/acme/tool"), @r#"Team(TeamName("shop"))"#);
+    }
+
+    #[test]
+    fn no_one_creates_plain_files_above_or_below_those_of_others() {
+        let mut registry = registry();
+        require(&mut registry);
+        assert_snapshot!(create(&mut registry, "alice", "file:fw_x/pump/v2"), @r#"Account(Login("alice"))"#);
+        assert_snapshot!(create(&mut registry, "bob", "file:FW-x/pump/v2/boot"), @"Forbidden: `file:FW-x/pump/v2/boot` belongs to the file package `fw_x/pump/v2`, which is owned by alice; ask an owner to publish it first");
+        assert_snapshot!(create(&mut registry, "bob", "file:Fw_x"), @"Forbidden: cannot create `file:Fw_x` above the file package `fw_x/pump/v2`, which is owned by alice; use a longer path, or ask an administrator to publish it first");
+        assert_snapshot!(create(&mut registry, "bob", "file:Fw-x/pump/v2"), @"Conflict: `file:Fw-x/pump/v2` exists as `fw_x/pump/v2`; use that spelling");
+        assert_snapshot!(create(&mut registry, "bob", "file:fw_x/pump/v3"), @r#"Account(Login("bob"))"#);
+    }
+
+    #[test]
+    fn plain_files_that_begin_with_a_team_belong_to_it() {
+        let mut registry = registry();
+        for id in ["file:shop", "file:shop/till", "file:Shop/till"] {
+            let refused = create(&mut registry, "bob", id);
+            assert!(refused.contains("only members of the team"), "{refused}");
+        }
+        assert_snapshot!(create(&mut registry, "alice", "file:shop/till"), @r#"Team(TeamName("shop"))"#);
     }
 
     #[test]

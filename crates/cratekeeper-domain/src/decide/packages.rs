@@ -9,12 +9,12 @@ use super::{Caller, Decision, conflict, missing};
 use crate::access::Scope;
 use crate::command::{PackageChange, PackageCommand, VersionMark};
 use crate::event::{Event, PackageEvent, Upload};
-use crate::format::{Format, distinct_part};
+use crate::format::{Format, distinct_part, plain};
 use crate::krate::Version;
 use crate::limits::{
     DESCRIPTION_CHARS_MAX, DIST_TAGS_MAX, FACTS_BYTES_MAX, FILE_NAME_CHARS_MAX,
     MARKS_PER_REQUEST_MAX, PACKAGE_FACTS_BYTES_MAX, PACKAGE_VERSIONS_MAX, REASON_CHARS_MAX,
-    TAG_CHARS_MAX, VERSION_CHARS_MAX, VERSION_FILES_MAX, is_line,
+    TAG_CHARS_MAX, VERSION_FILES_MAX, is_line,
 };
 use crate::name::PackageId;
 use crate::package::{Mark, PackageFile};
@@ -53,7 +53,7 @@ fn publish(
     caller: &Caller<'_>,
     view: &View,
 ) -> Decision<Event> {
-    check_limits(upload)?;
+    check_limits(id.format(), upload)?;
     let created = create(id, caller, view)?;
     // A package that was just created has no versions.
     let package = view.package(id).filter(|_| created.is_none());
@@ -140,7 +140,7 @@ pub(super) fn must_fit(
     Ok(())
 }
 
-pub(super) fn check_limits(upload: &Upload) -> Result<(), Rejection> {
+pub(super) fn check_limits(format: Format, upload: &Upload) -> Result<(), Rejection> {
     if upload.facts.len() > FACTS_BYTES_MAX {
         return Err(Rejection::new(
             RejectionKind::TooLarge,
@@ -150,14 +150,10 @@ pub(super) fn check_limits(upload: &Upload) -> Result<(), Rejection> {
             ),
         ));
     }
-    // Pages show commands that contain versions.
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-+!~".contains(c);
-    let version = &upload.version;
-    if !(1..=VERSION_CHARS_MAX).contains(&version.len()) || !version.chars().all(is_plain) {
-        return invalid(format!(
-            "invalid version `{}`: expected at most {VERSION_CHARS_MAX} letters, digits and `. _ - + ! ~`",
-            shown(version)
-        ));
+    if format == Format::File {
+        plain::check_version(&upload.version)?;
+    } else {
+        plain::check_characters(&upload.version)?;
     }
     if !is_line(&upload.description, DESCRIPTION_CHARS_MAX) {
         return invalid(format!(

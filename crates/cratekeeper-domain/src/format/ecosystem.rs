@@ -8,7 +8,7 @@ use crate::limits::{OSV_DISTRIBUTION_REPORT_BYTES_MAX, OSV_REPORT_BYTES_MAX};
 /// A source of public packages with its own names, order of versions and advisories.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Ecosystem {
-    /// Images have no advisories, so no list names their format.
+    /// Images and plain files have no advisories, so no list names their formats.
     Package(Format),
     Debian,
     Ubuntu,
@@ -17,7 +17,8 @@ pub enum Ecosystem {
 
 impl Ecosystem {
     pub fn all() -> impl Iterator<Item = Ecosystem> {
-        let formats = Format::ALL.into_iter().filter(|it| *it != Format::Image);
+        let has_advisories = |it: &Format| *it == Format::Crate || it.facts().is_in_osv;
+        let formats = Format::ALL.into_iter().filter(has_advisories);
         let distributions = [Ecosystem::Debian, Ecosystem::Ubuntu, Ecosystem::Alpine];
         formats.map(Ecosystem::Package).chain(distributions)
     }

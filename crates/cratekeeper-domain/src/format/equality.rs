@@ -19,7 +19,7 @@ pub(crate) fn equal_in<'a, T>(
             Version::parse(text).ok().map(|it| it.without_build())
         }),
         // Clients download files of Maven and Go by the exact version. npm has only one spelling.
-        Format::Image | Format::Npm | Format::Maven | Format::Go => {
+        Format::Image | Format::Npm | Format::Maven | Format::Go | Format::File => {
             Vec::from_iter(versions.get_key_value(wanted))
         }
     };
@@ -60,7 +60,7 @@ pub fn version_numbers(format: Format, version: &str) -> Option<String> {
         // Platforms such as `i386` and `i686` are equal.
         Format::Gem => gem::split(version).0,
         Format::Crate => version.split_once('+').map_or(version, |(it, _)| it),
-        Format::Image | Format::Npm | Format::Maven | Format::Go => return None,
+        Format::Image | Format::Npm | Format::Maven | Format::Go | Format::File => return None,
     };
     let numbers = with_numbers
         .split(|c: char| !c.is_ascii_digit())

@@ -36,6 +36,15 @@ pub struct FormatFacts {
     /// Feature that public packages need.
     pub public_feature: Feature,
 
+    /// Whether publishers can create a package outside of all namespaces, because no client confuses it with a public one.
+    pub has_open_names: bool,
+    /// Whether names are paths, and the owners of a package also own the names below it.
+    pub has_nested_names: bool,
+    /// Whether the registry never opens the files: they have no readme, contents, comparison, license or dependencies.
+    pub is_opaque: bool,
+    /// Whether each path of an upstream is a public package. It has no version list, and never competes with an own package.
+    pub mirrors_paths: bool,
+
     /// Whether a version can exist for several platforms, which follow a hyphen: `1.0-java`.
     pub has_platforms: bool,
     /// Whether clients derive the only file of a version from its exact spelling.
@@ -82,7 +91,7 @@ pub struct FormatFacts {
     pub license_is_in_files: bool,
     /// Whether only the file of a public version reveals its install scripts.
     pub scripts_are_in_files: bool,
-    /// Whether OSV has the advisories. Crates have another source, and images none.
+    /// Whether OSV has the advisories. Crates have another source, and images and plain files none.
     pub is_in_osv: bool,
 }
 
@@ -103,6 +112,11 @@ pub(super) static CRATE: FormatFacts = FormatFacts {
     index_suffix: "/",
     feature: None,
     public_feature: Feature::PUBLIC_PACKAGES,
+
+    has_open_names: true,
+    has_nested_names: false,
+    is_opaque: false,
+    mirrors_paths: false,
 
     has_platforms: false,
     has_one_file_per_version: false,
@@ -152,6 +166,11 @@ pub(super) static IMAGE: FormatFacts = FormatFacts {
     feature: Some(Feature::IMAGES),
     public_feature: Feature::ALL_PUBLIC_FORMATS,
 
+    has_open_names: true,
+    has_nested_names: false,
+    is_opaque: false,
+    mirrors_paths: false,
+
     has_platforms: false,
     has_one_file_per_version: false,
     has_unique_file_names: true,
@@ -197,6 +216,11 @@ pub(super) static NPM: FormatFacts = FormatFacts {
     index_suffix: "/",
     feature: Some(Feature::FILE_PACKAGES),
     public_feature: Feature::PUBLIC_PACKAGES,
+
+    has_open_names: false,
+    has_nested_names: false,
+    is_opaque: false,
+    mirrors_paths: false,
 
     has_platforms: false,
     has_one_file_per_version: true,
@@ -246,6 +270,11 @@ pub(super) static PYPI: FormatFacts = FormatFacts {
     feature: Some(Feature::FILE_PACKAGES),
     public_feature: Feature::PUBLIC_PYTHON,
 
+    has_open_names: false,
+    has_nested_names: false,
+    is_opaque: false,
+    mirrors_paths: false,
+
     has_platforms: false,
     has_one_file_per_version: false,
     has_unique_file_names: true,
@@ -293,6 +322,11 @@ pub(super) static MAVEN: FormatFacts = FormatFacts {
     index_suffix: "/",
     feature: Some(Feature::FILE_PACKAGES),
     public_feature: Feature::ALL_PUBLIC_FORMATS,
+
+    has_open_names: false,
+    has_nested_names: false,
+    is_opaque: false,
+    mirrors_paths: false,
 
     has_platforms: false,
     has_one_file_per_version: false,
@@ -344,6 +378,11 @@ pub(super) static GO: FormatFacts = FormatFacts {
     feature: Some(Feature::FILE_PACKAGES),
     public_feature: Feature::ALL_PUBLIC_FORMATS,
 
+    has_open_names: false,
+    has_nested_names: true,
+    is_opaque: false,
+    mirrors_paths: false,
+
     has_platforms: false,
     has_one_file_per_version: false,
     has_unique_file_names: true,
@@ -393,6 +432,11 @@ pub(super) static GEM: FormatFacts = FormatFacts {
     feature: Some(Feature::FILE_PACKAGES),
     public_feature: Feature::ALL_PUBLIC_FORMATS,
 
+    has_open_names: false,
+    has_nested_names: false,
+    is_opaque: false,
+    mirrors_paths: false,
+
     has_platforms: true,
     has_one_file_per_version: true,
     has_unique_file_names: true,
@@ -421,4 +465,56 @@ pub(super) static GEM: FormatFacts = FormatFacts {
     license_is_in_files: true,
     scripts_are_in_files: true,
     is_in_osv: true,
+};
+
+pub(super) static FILE: FormatFacts = FormatFacts {
+    prefix: "file",
+    noun: "file package",
+    example: "file:firmware/pump",
+    title: "Files",
+    letters: "bin",
+    clients: "curl",
+    synonyms: "",
+    ecosystem: "",
+    artifactory_types: &["generic"],
+    gitea_type: None,
+    nexus_type: Some("raw"),
+
+    root: "/files",
+    index_suffix: "/",
+    feature: Some(Feature::PLAIN_FILES),
+    public_feature: Feature::PLAIN_FILES,
+
+    has_open_names: true,
+    has_nested_names: true,
+    is_opaque: true,
+    mirrors_paths: true,
+
+    has_platforms: false,
+    has_one_file_per_version: false,
+    has_unique_file_names: false,
+    has_comparison_ranges: false,
+    has_plain_semver: false,
+    keeps_leading_v: true,
+    requires_one_version: false,
+
+    compares_other_hashes: false,
+    has_md5_etags: false,
+    requests_root: false,
+    chooses_files: true,
+    needs_lists_despite_lock: false,
+    hides_yanked: false,
+    yank_breaks_builds: false,
+    yank_effect: Some(
+        "`latest` no longer resolves to a yanked version. Builds that name exactly this version still get it.",
+    ),
+    install_scripts: "it runs scripts when it is installed",
+
+    expected_index: "the URL of a directory, such as \"https://apt.example.net/debian/\"",
+    accepts_passwords: true,
+    has_complete_lists: false,
+    is_probed: false,
+    license_is_in_files: false,
+    scripts_are_in_files: false,
+    is_in_osv: false,
 };

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 
 use super::npm::is_old_npm;
-use super::{Format, gem, go, maven, npm, pypi};
+use super::{Format, gem, go, maven, npm, plain, pypi};
 use crate::feature_level::Feature;
 use crate::limits::PACKAGE_NAME_CHARS_MAX;
 use crate::rejection::Rejection;
@@ -16,9 +16,13 @@ const ENDINGS: [&str; 4] = ["a", "a/a", "a:a", "a.a"];
 pub(crate) fn canonical(format: Format, name: &str) -> Cow<'_, str> {
     match format {
         Format::Pypi => pypi::canonical(name),
-        Format::Crate | Format::Image | Format::Npm | Format::Maven | Format::Go | Format::Gem => {
-            name.into()
-        }
+        Format::Crate
+        | Format::Image
+        | Format::Npm
+        | Format::Maven
+        | Format::Go
+        | Format::Gem
+        | Format::File => name.into(),
     }
 }
 
@@ -33,6 +37,7 @@ pub(crate) fn is_valid(format: Format, name: &str) -> bool {
             Format::Maven => maven::is_name(name),
             Format::Go => go::is_name(name),
             Format::Gem => gem::is_name(name),
+            Format::File => plain::is_name(name),
         }
 }
 
@@ -49,7 +54,7 @@ pub(crate) fn without_confusable(format: Format, name: &str, canonical: &str) ->
         // These names have only one spelling each.
         Format::Crate | Format::Image | Format::Pypi => canonical.to_owned(),
         Format::Npm if name.starts_with('@') => canonical.to_ascii_lowercase(),
-        Format::Npm | Format::Maven | Format::Go | Format::Gem => {
+        Format::Npm | Format::Maven | Format::Go | Format::Gem | Format::File => {
             canonical.to_ascii_lowercase().replace('_', "-")
         }
     }
@@ -64,7 +69,7 @@ pub(crate) fn company_pattern(format: Format, id: &str) -> Option<String> {
             let slash = id.match_indices('/').take(2).last();
             slash.map(|(at, _)| id[..at].to_owned())
         }
-        Format::Crate | Format::Image | Format::Npm | Format::Maven => None,
+        Format::Crate | Format::Image | Format::Npm | Format::Maven | Format::File => None,
     }
 }
 
@@ -133,6 +138,11 @@ mod tests {
                 Format::Gem,
                 &["acme_kit", "acme-kit", "Acme.Kit", "3d"],
                 &["", "_a", "1.0", "a b"],
+            ),
+            (
+                Format::File,
+                &["pump", "Firmware/pump_2.x", "3d/g++"],
+                &["", "/a", "a/", "a//b", "a/..", "a/-b", "a b", "a%20b", "ä"],
             ),
         ] {
             for name in valid {

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::fmt::Display;
 
+use super::plain::PlainOrder;
 use super::ranges::line_of;
 use super::semantic::loose_version;
 use super::{Format, GemOrder, MavenOrder, PythonVersion, gem, names};
@@ -20,6 +21,7 @@ pub enum VersionOrder {
     Python(Box<PythonVersion>),
     Maven(MavenOrder),
     Gem(GemOrder),
+    Plain(PlainOrder),
     /// Only in advisories.
     Distribution(Vec<i16>),
 }
@@ -59,6 +61,7 @@ pub fn is_version(format: Format, text: &str) -> bool {
         Format::Go => Version::parse(text.strip_prefix('v').unwrap_or(text)).is_ok(),
         Format::Image => ContentDigest::parse(text).is_ok(),
         Format::Crate | Format::Npm => Version::parse(text).is_ok(),
+        Format::File => PlainOrder::of(text).is_some(),
     }
 }
 
@@ -67,7 +70,7 @@ pub(crate) fn as_semantic(format: Format, version: &str) -> Option<semver::Versi
     match format {
         Format::Crate | Format::Image | Format::Npm | Format::Go => loose_version(version),
         Format::Pypi => Some(PythonVersion::parse(version).ok()?.as_semantic()),
-        Format::Maven | Format::Gem => first_numbers(format, version),
+        Format::Maven | Format::Gem | Format::File => first_numbers(format, version),
     }
 }
 
@@ -102,6 +105,7 @@ impl VersionOrder {
             }
             Format::Maven => Some(VersionOrder::Maven(MavenOrder::of(version))),
             Format::Gem => Some(VersionOrder::Gem(GemOrder::of(version))),
+            Format::File => PlainOrder::of(version).map(VersionOrder::Plain),
         };
         rank.unwrap_or_else(|| VersionOrder::Invalid(version.to_owned()))
     }
@@ -120,6 +124,7 @@ impl VersionOrder {
             }
             Format::Gem if !text.starts_with(|c: char| c.is_ascii_digit()) => None,
             Format::Maven | Format::Gem => is_plain(text).then(|| VersionOrder::of(format, text)),
+            Format::File => PlainOrder::of(text).map(VersionOrder::Plain),
         }
     }
 
@@ -129,7 +134,10 @@ impl VersionOrder {
             VersionOrder::Invalid(text) => Some(text),
             VersionOrder::Semver(version) => Some(version),
             VersionOrder::Python(version) => Some(version),
-            VersionOrder::Maven(_) | VersionOrder::Gem(_) | VersionOrder::Distribution(_) => None,
+            VersionOrder::Maven(_)
+            | VersionOrder::Gem(_)
+            | VersionOrder::Plain(_)
+            | VersionOrder::Distribution(_) => None,
         }
     }
 
@@ -140,6 +148,7 @@ impl VersionOrder {
             VersionOrder::Python(parsed) => !parsed.is_prerelease(),
             VersionOrder::Maven(_) => !id.is_snapshot(version),
             VersionOrder::Gem(_) => !gem::is_prerelease(gem::split(version).0),
+            VersionOrder::Plain(_) => true,
         }
     }
 }
@@ -162,6 +171,7 @@ mod tests {
             ("maven:com.acme:kit", "1.9 1.10 2-SNAPSHOT", "2", "1.10"),
             ("gem:kit", "1.9 1.10 1.10-java 2.0.pre", "2.0", "1.10"),
             ("gem:kit", "1.9-java 1.9 2.0", "2.0-java", "1.9-java"),
+            ("file:kit", "1.9 1.10 2.0-rc1", "2.0", "1.10"),
         ] {
             let id = PackageId::parse(id).unwrap();
             let versions = all.split(' ');

@@ -2,6 +2,7 @@
 
 use super::gem::{self, is_prerelease, split};
 use super::go::version::names_commit;
+use super::plain::{self, PlainOrder};
 use super::{Format, PythonVersion, maven, ranges};
 use crate::name::PackageId;
 
@@ -28,6 +29,7 @@ impl Prerelease {
             Format::Maven => id.is_snapshot(version).then(text),
             // `v1.0.0-rc.1` is a tag, and `go` needs every version that any dependency names.
             Format::Go => names_commit(version).then(text),
+            Format::File => plain::is_prerelease(version).then(text),
             Format::Pypi => {
                 let parsed = PythonVersion::parse(version).ok()?;
                 parsed
@@ -51,6 +53,7 @@ pub fn looks_unfinished(format: Format, version: &str) -> bool {
         Format::Go => version.contains('-'),
         Format::Gem => is_prerelease(split(version).0),
         Format::Maven => maven::has_early_qualifier(version),
+        Format::File => PlainOrder::of(version).is_none(),
         // These have other rules for the latest version, such as tags.
         Format::Crate | Format::Image | Format::Npm | Format::Pypi => false,
     }
@@ -61,6 +64,7 @@ pub fn is_stable(format: Format, version: &str) -> bool {
     match format {
         Format::Pypi => PythonVersion::parse(version).is_ok_and(|it| !it.is_prerelease()),
         Format::Maven | Format::Gem => ranges::is_release(format, version),
+        Format::File => PlainOrder::of(version).is_some(),
         Format::Crate | Format::Image | Format::Npm | Format::Go => {
             let without_build = version.split('+').next();
             !without_build.unwrap_or_default().contains('-')
@@ -72,6 +76,7 @@ pub fn is_stable(format: Format, version: &str) -> bool {
 pub fn is_preview(format: Format, version: &str) -> bool {
     match format {
         Format::Pypi => PythonVersion::parse(version).is_ok_and(|it| it.is_prerelease()),
+        Format::File => plain::is_prerelease(version),
         Format::Crate | Format::Image | Format::Npm | Format::Maven | Format::Go | Format::Gem => {
             version.contains('-')
         }
@@ -114,6 +119,11 @@ mod tests {
                 "gem:acme_kit",
                 "1.0.0.rc1 1.0.a 1.0.0.pre.1 2.0b1 1.0.0.beta-x86_64-linux",
                 "1.0.0 0.1 1.0.0.1 1.0.0-java 1.0.0-x86_64-linux next",
+            ),
+            (
+                "file:firmware/pump",
+                "1.0-rc1 1.0~beta.2 2.0-SNAPSHOT nightly-20261222 1.0.dev3",
+                "1.0 v1.0 1.0-1 2026-12-22 1.0-src 1.0+dev r23b main",
             ),
             ("anvils", "", "1.0.0-rc.1"),
             ("image:platform/api", "", "1.0.0-rc.1"),

@@ -64,6 +64,17 @@ impl PackageId {
         ))
     }
 
+    /// Returns what patterns are compared with for the canonical path of an upstream's file. No own package can have this ID, because
+    /// [`PackageId::new`] rejects the slash at its beginning.
+    pub(super) fn of_upstream_path(format: Format, path: &str) -> PackageId {
+        PackageId(format!("{}:/{path}", format.as_str()))
+    }
+
+    /// Returns whether this stands for the file of an upstream, as `file:/pool/a.deb` does. Such a name is always public.
+    pub fn is_upstream_path(&self) -> bool {
+        self.name().starts_with('/')
+    }
+
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -115,6 +126,8 @@ impl PackageId {
         let group = match self.format() {
             Format::Image => self.name().split_once('/')?.0,
             Format::Npm => self.name().strip_prefix('@')?.split_once('/')?.0,
+            // Whoever creates `platform` or `Platform/a` would also get names below `platform/`.
+            Format::File => &self.name().split('/').next()?.to_ascii_lowercase(),
             _ => return None,
         };
         TeamName::parse(group).ok()
@@ -211,7 +224,7 @@ mod tests {
             let id = PackageId::parse(format.example()).unwrap();
             assert_eq!((id.format(), id.as_str()), (format, format.example()));
         }
-        assert_snapshot!(PackageId::parse("nuget:x").unwrap_err(), @"invalid package format `nuget`: expected `image:`, `npm:`, `pypi:`, `maven:`, `go:`, `gem:`, or only a name for a crate");
+        assert_snapshot!(PackageId::parse("nuget:x").unwrap_err(), @"invalid package format `nuget`: expected `image:`, `npm:`, `pypi:`, `maven:`, `go:`, `gem:`, `file:`, or only a name for a crate");
         assert_snapshot!(PackageId::parse("npm:@Left/pad").unwrap_err(), @"invalid name `@Left/pad` of an npm package: expected a name such as `@acme/ui`");
         assert_snapshot!(PackageId::parse("maven:kit").unwrap_err(), @"invalid name `kit` of a Maven artifact: expected a name such as `com.acme:kit`");
         assert!(PackageId::parse("image:").is_err());

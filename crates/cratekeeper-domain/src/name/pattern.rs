@@ -1,13 +1,13 @@
 //! Patterns of package IDs, which limit tokens, trusted pipelines, readers and rules.
 
-use crate::format::{Format, names};
+use crate::format::{Format, names, plain};
 use crate::name::crate_name::CrateName;
 use crate::name::image_name::ImageName;
 use crate::name::package_id::{PackageId, canonical_text, one_spelling};
 use crate::rejection::{Rejection, invalid, shown};
 
 /// An ID, or the beginning of one followed by `*`. `anvils-*` matches only crates, and `image:platform/*` only images. Compared in canonical
-/// form.
+/// form. `file:/pool/*` matches only files of upstreams, `file:firmware/*` only own ones, and `file:*` both.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pattern(String);
 
@@ -19,6 +19,11 @@ impl Pattern {
 
     pub fn parse(text: &str) -> Result<Pattern, Rejection> {
         let (format, name) = Format::split(text)?;
+        if format.facts().mirrors_paths && name.starts_with('/') {
+            let path = plain::canonical_pattern(name)?;
+            return Ok(Pattern(format!("{}:/{path}", format.as_str())));
+        }
+
         let is_valid = match (format, name.strip_suffix('*')) {
             (_, Some("")) => true,
             (Format::Crate, prefix) => CrateName::parse(prefix.unwrap_or(name)).is_ok(),
@@ -61,6 +66,11 @@ impl Pattern {
     /// Returns whether the pattern can match several names, such as `acme-*`.
     pub(crate) fn is_prefix(&self) -> bool {
         self.0.ends_with('*')
+    }
+
+    /// Returns whether a pattern of plain files can match those of an upstream.
+    pub(crate) fn includes_upstream_paths(&self) -> bool {
+        self.0.contains(":/") || self.0.ends_with(":*")
     }
 
     pub fn is_for_crates(&self) -> bool {
@@ -193,6 +203,28 @@ mod tests {
         assert!(!pattern("npm:@acme/*").matches(&id("npm:@acme-labs/ui")));
         assert_eq!(pattern("pypi:Acme_*").canonical(), "pypi:acme-*");
         assert_snapshot!(Pattern::parse("npm:@UI/*").unwrap_err(), @"invalid npm pattern `npm:@UI/*`: expected a name such as `npm:@acme/ui`, or the start of one followed by `*`");
+    }
+
+    #[test]
+    fn a_slash_separates_paths_of_upstreams_from_own_names() {
+        let public = crate::PublicId::parse_stored("debian/file:pool/b_1%3a2.deb").unwrap();
+        let own = id("file:pool/b");
+        for (text, matches_public, matches_own) in [
+            ("file:*", true, true),
+            ("file:/*", true, false),
+            ("file:/pool/*", true, false),
+            ("file:/./pool/b_1:*", true, false),
+            ("file:/pool/b_1:2.deb", true, false),
+            ("file:/poo/*", false, false),
+            ("file:/pool/b", false, false),
+            ("file:pool/*", false, true),
+        ] {
+            let parsed = pattern(text);
+            assert_eq!(parsed.matches(public.package()), matches_public, "{text}");
+            assert_eq!(parsed.matches(&own), matches_own, "{text}");
+            assert_eq!(pattern(parsed.as_str()), parsed);
+        }
+        assert!(Pattern::parse("file:/pool/*/a.deb").is_err());
     }
 
     #[test]

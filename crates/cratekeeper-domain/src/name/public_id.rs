@@ -1,7 +1,7 @@
 //! IDs of public packages: file packages and images that come from an upstream, such as `npm/react` and `hub/library/nginx`. Crates have [`UpstreamCrateId`](crate::UpstreamCrateId).
 
 use crate::feature_level::Feature;
-use crate::format::Format;
+use crate::format::{Format, plain};
 use crate::name::package_id::PackageId;
 use crate::name::upstream_name::UpstreamName;
 use crate::rejection::{Rejection, invalid, shown};
@@ -16,7 +16,8 @@ pub struct PublicId {
 
 impl PublicId {
     /// Old names of npm packages have capital letters, and `JSONStream` is not `jsonstream`. So these keep their spelling. All spellings of a
-    /// Python name are one package (PEP 503). The name of an image is that at its upstream, such as `library/nginx`.
+    /// Python name are one package (PEP 503). The name of an image is that at its upstream, such as `library/nginx`. That of a plain file is its
+    /// path, in any spelling.
     pub fn new(upstream: UpstreamName, format: Format, name: &str) -> Result<PublicId, Rejection> {
         if !format.can_be_public() {
             return invalid(format!(
@@ -24,6 +25,15 @@ impl PublicId {
                 format.word()
             ));
         }
+        if format.facts().mirrors_paths {
+            let path = plain::canonical_path(name)?;
+            return Ok(PublicId {
+                upstream,
+                package: PackageId::of_upstream_path(format, &path),
+                name: path,
+            });
+        }
+
         let package = match format {
             Format::Npm => PackageId::new(format, &name.to_ascii_lowercase())?,
             Format::Image => PackageId::new(format, &format!("{upstream}/{name}"))?,
@@ -77,7 +87,8 @@ impl PublicId {
     }
 
     /// Returns the ID with which namespaces, patterns and own packages are compared. That of an npm package has no capital letters, and that
-    /// of an image begins with the name of its upstream, as in `image:hub/library/nginx`.
+    /// of an image begins with the name of its upstream, as in `image:hub/library/nginx`. That of a plain file begins with a slash, as in
+    /// `file:/pool/a.deb`, and cannot be parsed.
     pub fn package(&self) -> &PackageId {
         &self.package
     }
@@ -161,6 +172,19 @@ mod tests {
         ] {
             assert!(PublicId::parse_stored(stored).is_err(), "{stored}");
         }
+    }
+
+    #[test]
+    fn no_own_package_has_the_id_of_a_path() {
+        let id = PublicId::parse_stored("debian/file:./pool/b_1:2%2bc.deb").unwrap();
+        assert_eq!(id.stored(), "debian/file:pool/b_1%3A2+c.deb");
+        assert_eq!(id.package().as_str(), "file:/pool/b_1%3A2+c.deb");
+        assert!(id.check_level(20).is_err() && id.check_level(21).is_ok());
+        assert_eq!(PublicId::parse_stored(&id.stored()), Ok(id));
+
+        let short = PublicId::parse_stored("debian/file:pump").unwrap();
+        assert!(short.package().is_upstream_path());
+        assert!(PackageId::parse(short.package().as_str()).is_err());
     }
 
     #[test]

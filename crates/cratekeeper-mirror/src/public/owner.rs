@@ -41,6 +41,9 @@ pub fn is_public_among(
     id: &PackageId,
     counts: impl Fn(&PackageId) -> Result<bool, ReadError>,
 ) -> Result<bool, ReadError> {
+    if id.format().facts().mirrors_paths {
+        return Ok(id.is_upstream_path());
+    }
     if id.format() == Format::Image {
         return is_public_image(cluster, id, counts);
     }
@@ -143,7 +146,9 @@ pub fn must_be_public(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFail
 /// Like [`must_be_public`], for a name that the upstream may never have seen. Someone may just have claimed or published it through another
 /// node, so this one first makes sure that it has missed nothing.
 pub(crate) async fn confirm_public(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFailure> {
-    pass_barrier(cluster, id).await?;
+    if !id.package().is_upstream_path() {
+        pass_barrier(cluster, id).await?;
+    }
     must_be_public(cluster, id)
 }
 
@@ -159,7 +164,7 @@ pub fn must_be_enabled(cluster: &Cluster, id: &PublicId) -> Result<(), MirrorFai
     let level = cluster.feature_level().map_err(|it| unread(id, &it))?;
     let supported = id.check_level(level);
     supported.map_err(|rejection| disabled(&rejection.sentence))?;
-    if cluster.access().requires_namespaces {
+    if id.package().is_upstream_path() || cluster.access().requires_namespaces {
         Ok(())
     } else {
         Err(disabled(NO_NAMESPACES))

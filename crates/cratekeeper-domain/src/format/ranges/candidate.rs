@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 
 use crate::format::Format;
 use crate::format::order::VersionOrder;
+use crate::format::plain::PlainOrder;
 
 pub(crate) struct Candidate {
     pub(crate) text: String,
@@ -18,6 +19,9 @@ pub(crate) struct Candidate {
 
 impl Candidate {
     pub(crate) fn parse(format: Format, text: &str) -> Option<Candidate> {
+        if format == Format::File {
+            return Candidate::of_plain_file(text);
+        }
         let bare = text.strip_prefix('v').unwrap_or(text);
         let (epoch, after) = bare.split_once('!').unwrap_or(("0", bare));
         let rest = after.trim_start_matches(|c: char| c == '.' || c.is_ascii_digit());
@@ -37,6 +41,18 @@ impl Candidate {
             is_prerelease: is_snapshot
                 || (!rest.is_empty() && rank < VersionOrder::of(format, release)),
             rank,
+        })
+    }
+
+    /// Accepts exactly the versions to which `latest` can resolve.
+    fn of_plain_file(text: &str) -> Option<Candidate> {
+        let numbers = text.split('.').map(|it| it.parse().unwrap_or(u64::MAX));
+        Some(Candidate {
+            rank: VersionOrder::Plain(PlainOrder::of(text)?),
+            text: text.to_owned(),
+            epoch: 0,
+            numbers: numbers.collect(),
+            is_prerelease: false,
         })
     }
 

@@ -23,7 +23,7 @@ pub(super) fn parse(format: Format, text: &str) -> Option<Range> {
         Format::Gem => vec![gem::range(text)?],
         Format::Maven => return maven::range(text),
         Format::Go => return Candidate::parse(format, text).map(Range::Named),
-        Format::Image => return None,
+        Format::Image | Format::File => return None,
     };
     Some(Range::AnyOf(alternatives))
 }

@@ -51,6 +51,9 @@ fn is_version(text: &str) -> bool {
 
 impl Rule {
     pub(crate) fn is_about_public(&self, id: &PublicId) -> bool {
+        if id.format().facts().mirrors_paths && !self.can_match_paths() {
+            return false;
+        }
         self.conditions.iter().all(|condition| match condition {
             Condition::Upstream(upstream) => upstream == id.upstream(),
             Condition::Crate(_) => false,
@@ -61,6 +64,13 @@ impl Rule {
             Condition::LicenseOutside(_) => id.format() == Format::Npm || self.has_names(),
             _ => true,
         })
+    }
+
+    /// Returns whether the rule names a path or an upstream, and asks for nothing that only the content of a file or a version list reveals.
+    fn can_match_paths(&self) -> bool {
+        let is_name = |it: &Condition| matches!(it, Condition::Upstream(_) | Condition::Package(_));
+        let is_known = |it: &Condition| is_name(it) || matches!(it, Condition::ExactVersion(_));
+        self.conditions.iter().any(is_name) && self.conditions.iter().all(is_known)
     }
 
     /// Returns the format of the packages that the rule names.
@@ -128,6 +138,9 @@ impl Rule {
             Condition::Package(pattern) if !pattern.format().can_be_public() => invalid(format!(
                 "the rule `{name}` has an invalid package `{pattern}`: expected something like `npm:@types/*`, `maven:org.example:kit` or `image:hub/library/*`. For crates, use `crate`"
             )),
+            Condition::Package(pattern) if pattern.format().facts().mirrors_paths && !(pattern.includes_upstream_paths() && self.can_match_paths()) => invalid(format!(
+                "the rule `{name}` can match no file of an upstream: expected a path that begins with a slash, such as `file:/pool/main/*`, and no other condition than `upstream`"
+            )),
             Condition::PythonVersion(_) if format != Some(Format::Pypi) => invalid(format!(
                 "the rule `{name}` has a range of Python versions, but names no Python package; add `package = \"pypi:*\"`"
             )),
@@ -159,6 +172,30 @@ mod tests {
 
     fn package(pattern: &str) -> Condition {
         Condition::Package(Pattern::parse(pattern).unwrap())
+    }
+
+    #[test]
+    fn only_rules_with_a_path_or_an_upstream_reach_plain_files() {
+        let id = PublicId::parse_stored("debian/file:pool/a.deb").unwrap();
+        let debian = || Condition::Upstream(id.upstream().clone());
+        for (conditions, reaches, is_valid) in [
+            (vec![debian()], true, true),
+            (vec![package("file:*")], true, true),
+            (vec![debian(), package("file:/pool/*")], true, true),
+            (vec![package("file:/dists/*")], false, true),
+            (vec![Condition::YoungerThan(1)], false, true),
+            (vec![debian(), Condition::RemovedUpstream], false, true),
+            (vec![package("file:pool/*")], false, false),
+            (
+                vec![package("file:*"), Condition::YoungerThan(1)],
+                false,
+                false,
+            ),
+        ] {
+            let rule = rule("a", Effect::Deny, &conditions);
+            assert_eq!(rule.is_about_public(&id), reaches, "{conditions:?}");
+            assert_eq!(rule.validate_public().is_ok(), is_valid, "{conditions:?}");
+        }
     }
 
     #[test]

@@ -23,6 +23,9 @@ impl Access {
         id: &PackageId,
         policy: &'a Policy,
     ) -> Option<(&'a Pattern, &'a NameOwner)> {
+        if id.is_upstream_path() {
+            return None;
+        }
         self.namespace_around(id.as_str(), &policy.private_names)
     }
 
