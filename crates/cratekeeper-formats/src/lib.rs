@@ -17,6 +17,7 @@ pub mod needs;
 pub mod npm;
 pub mod package;
 pub mod paths;
+pub mod plain;
 pub mod public;
 pub mod pypi;
 pub mod requirements;

@@ -1,5 +1,5 @@
-//! What clients of file packages speak. Each of the files `gem`, `go`, `maven`, `npm` and `pypi` knows the calls of its clients, and nothing else
-//! does. `public` answers them about packages of an upstream. The other files are what they share.
+//! What clients of file packages speak. Each of the files `gem`, `go`, `maven`, `npm`, `plain` and `pypi` knows the calls of its clients, and
+//! nothing else does. `public` answers them about packages of an upstream. The other files are what they share.
 
 mod documents;
 mod found_files;
@@ -7,6 +7,7 @@ mod gem;
 mod go;
 mod maven;
 mod npm;
+mod plain;
 mod public;
 mod pypi;
 mod removed;
@@ -65,6 +66,7 @@ pub fn routes(formats: &[Format], uploads: Uploads, space: UploadSpace) -> Route
             Format::Maven => maven::router(),
             Format::Go => go::router(),
             Format::Gem => gem::router(),
+            Format::File => plain::router(),
         };
         let format = format.as_str();
         let measured =

@@ -60,6 +60,8 @@ pub(crate) const JOINT_CALLS_MAX: usize = 8;
 pub(crate) const IMAGE_UPLOAD_TIME_MAX: Duration = Duration::from_secs(60 * 60);
 /// The same for a file of a package.
 pub(crate) const PACKAGE_UPLOAD_TIME_MAX: Duration = IMAGE_UPLOAD_TIME_MAX;
+/// Maximum time for which a repeated upload of a plain file waits until the stored file is verified or repaired.
+pub(crate) const REPAIR_WAIT_MAX: Duration = Duration::from_secs(30);
 /// Maximum size of the list of versions that Maven and Gradle send after a deployment. 20,000 versions with long names need this much.
 pub(crate) const VERSION_LIST_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum size of all documents about packages that stay in memory.
@@ -83,7 +85,7 @@ pub const DOCS_PACKED_MAX: usize = 2;
 pub(crate) const SBOMS_PARSED_MAX: usize = 2;
 /// Size of the directory for uploads that all formats except crates share, in MiB. Volumes often have 10 GiB.
 pub(crate) const UPLOADS_MIB_MAX: u32 = 2048;
-/// What each upload to an image needs of it, in MiB: a part that is being sent to S3, and the next one.
+/// What each upload of a layer or a plain file needs of it, in MiB: a part that is being sent to S3, and the next one.
 pub(crate) const IMAGE_UPLOAD_MIB: u32 = 32;
 /// Maximum number of these uploads, because of that.
 pub const IMAGE_UPLOADS_MAX: usize = (UPLOADS_MIB_MAX / IMAGE_UPLOAD_MIB) as usize;

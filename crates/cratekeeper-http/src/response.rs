@@ -1,6 +1,6 @@
 //! What responses of all formats share: the envelope, headers for caches, compression, and metrics.
 
-pub(crate) mod attachment;
+pub mod attachment;
 pub mod caching;
 pub mod compressed;
 pub mod csv;

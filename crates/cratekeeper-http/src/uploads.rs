@@ -9,6 +9,7 @@ mod receive;
 mod slots;
 mod space;
 mod store;
+mod streamed;
 mod turns;
 
 use std::sync::Arc;
@@ -19,6 +20,7 @@ pub(crate) use receive::no_disk_access;
 pub use receive::{receive_file, validate_file};
 pub(crate) use slots::Slot;
 pub use space::{TakenSpace, UploadSpace};
+pub(crate) use streamed::StreamedFile;
 use tokio::sync::Semaphore;
 use tokio::task::JoinError;
 pub(crate) use turns::Turns;

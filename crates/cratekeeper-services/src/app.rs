@@ -137,8 +137,10 @@ pub struct ImageSettings {
 pub struct PackageSettings {
     /// Formats that this registry serves.
     pub formats: Vec<Format>,
-    /// Maximum size of a file. Images have a limit of their own.
+    /// Maximum size of a file. Images and plain files have limits of their own.
     pub file_bytes_max: u64,
+    /// Maximum size of an own plain file.
+    pub plain_file_bytes_max: u64,
     /// Index for Python packages that are not here. Ends with a slash.
     pub pypi_fallback: Option<String>,
     /// Maven repository for artifacts that are not here. Ends with a slash.

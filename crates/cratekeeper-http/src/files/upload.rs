@@ -61,8 +61,20 @@ pub(crate) async fn admit_file(
     version: &str,
     name: Option<&str>,
 ) -> Result<(), ApiError> {
+    let quota = admit(request, id).await?;
+    must_fit_quota(request, quota, id, version, name).await
+}
+
+/// Fails if this quota, which is used up, will refuse a file of the version.
+pub(super) async fn must_fit_quota(
+    request: &PackageRequest,
+    quota: Option<FullQuota>,
+    id: &PackageId,
+    version: &str,
+    name: Option<&str>,
+) -> Result<(), ApiError> {
     let app = &request.app;
-    match admit(request, id).await? {
+    match quota {
         Some(quota) if !may_be_exempt(&app.cluster, id, version, name)? => {
             Err(refusal(app, request.caller()?, &quota).await)
         }
@@ -75,9 +87,7 @@ pub(crate) async fn admit(
     request: &PackageRequest,
     id: &PackageId,
 ) -> Result<Option<FullQuota>, ApiError> {
-    let caller = request.caller()?;
-    id.check_level(request.app.cluster.feature_level()?)?;
-    let visibility = visibility_for(&request.app, Some(caller));
+    let visibility = visibility_for(&request.app, Some(request.caller()?));
     let known = visible_parts(&request.app, &visibility, id, &[PackagePart::OnlyVersion])?;
     let nothing = Upload {
         version: known
@@ -90,8 +100,19 @@ pub(crate) async fn admit(
         build: String::new(),
         imported: BTreeMap::new(),
     };
+    admit_upload(request, id, nothing).await
+}
+
+/// Like [`admit`], with what is already known about the upload.
+pub(super) async fn admit_upload(
+    request: &PackageRequest,
+    id: &PackageId,
+    expected: Upload,
+) -> Result<Option<FullQuota>, ApiError> {
+    let caller = request.caller()?;
+    id.check_level(request.app.cluster.feature_level()?)?;
     let change = PackageChange::Publish {
-        upload: Box::new(nothing),
+        upload: Box::new(expected),
         tag: None,
     };
     match caller.dry_run(change.of(id.clone())).await {
@@ -119,7 +140,7 @@ fn may_repeat(request: &PackageRequest, caller: &Caller, id: &PackageId) -> Resu
     Ok(files.any(|file| file.published_by.as_ref() == Some(&caller.account.login)))
 }
 
-/// No format has such a version.
+/// No format that [`admit`] is used for has such a version.
 const OTHER_VERSION: &str = "~";
 
 /// Returns the version that even a token which may only create packages can complete.

@@ -13,9 +13,7 @@ use futures::TryStreamExt;
 
 use super::Images;
 use crate::error::ApiError;
-use crate::limits::IMAGE_UPLOAD_MIB;
 use crate::request::body::IncomingBody;
-use crate::request::caller::Caller;
 use crate::uploads::TakenSpace;
 use crate::uploads::missing::forget;
 
@@ -49,19 +47,6 @@ impl NewBlob {
 }
 
 impl Images {
-    /// Waits until this node has enough resources for another upload.
-    pub(super) async fn admit_upload(
-        &self,
-        app: &App,
-        caller: &Caller,
-    ) -> Result<TakenSpace, ApiError> {
-        if !app.cluster.has_room() {
-            return Err(ApiError::disk_full());
-        }
-        let login = &caller.account.login;
-        self.space.take(login, IMAGE_UPLOAD_MIB).await
-    }
-
     pub(super) async fn begin_content(
         &self,
         app: &App,

@@ -175,7 +175,7 @@ pub(super) async fn push(
         .collect::<Result<Vec<Tag>, _>>()?;
     // The text is in memory, which therefore has a limit, too.
     let (app, images) = (&request.app, &request.images);
-    let admitted = images.admit_upload(app, &caller).await?;
+    let admitted = images.space.take_for_object(app, &caller).await?;
     let incoming = IncomingBody::new(&request.head.headers, body, app.settings.body_idle_timeout);
     let text = Bytes::from(incoming.read_up_to(IMAGE_MANIFEST_BYTES_MAX).await?);
     let hasher = match &reference {

@@ -136,7 +136,7 @@ async fn join(
     let joining = async move {
         let _turn = turn;
         let (app, images) = (&request.app, &request.images);
-        let admitted = images.admit_upload(app, &caller).await?;
+        let admitted = images.space.take_for_object(app, &caller).await?;
         let hasher = ContentHasher::like(&digest);
         let mut content = images.begin_content(app, hasher, admitted).await?;
         progress.copy_to(&mut content, &request, &caller).await?;
@@ -190,7 +190,7 @@ async fn receive(
 ) -> Result<NewContent, ApiError> {
     let mut part = Part::expect(request, body, progress)?;
     let (app, images) = (&request.app, &request.images);
-    let admitted = images.admit_upload(app, caller).await?;
+    let admitted = images.space.take_for_object(app, caller).await?;
     let mut content = images.begin_content(app, hasher, admitted).await?;
     content.receive(&mut part.incoming).await?;
     part.must_have(content.bytes)?;

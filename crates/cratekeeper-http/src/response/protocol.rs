@@ -25,7 +25,7 @@ pub enum Protocol {
 }
 
 /// Where the paths of each protocol begin, and whose packages they are about. All others belong to cargo and our own API.
-const PATHS: [(&str, Protocol, Format); 10] = [
+const PATHS: [(&str, Protocol, Format); 11] = [
     ("/v2", Protocol::Images, Format::Image),
     ("/npm", Protocol::Npm, Format::Npm),
     // Without `/npm`: what npm requests at the root of the host, and what it requests if the URL in its settings is incomplete.
@@ -37,6 +37,7 @@ const PATHS: [(&str, Protocol, Format); 10] = [
     // The same calls, if the address of a client lacks `/gems`.
     ("/api/v1/gems", Protocol::Packages, Format::Gem),
     ("/api/v1/api_key", Protocol::Packages, Format::Gem),
+    ("/files", Protocol::Packages, Format::File),
     ("/_/oidc", Protocol::Exchange, Format::Pypi),
 ];
 

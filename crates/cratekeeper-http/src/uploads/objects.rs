@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use cratekeeper_cluster::DryRunEvents;
 use cratekeeper_domain::{
     Checksum, Command, CrateCommand, CrateEvent, Event, Feature, ObjectId, PackageCommand,
     PackageEvent, PackagePart, SbomChange, SbomCommand, StreamId, Upload,
@@ -83,15 +84,12 @@ async fn publish(
     // Check first whether the leader would reject this, so that no unused file is stored.
     let predicted = caller.dry_run(command.clone()).await?;
     admit_events(app, caller, &predicted).await?;
-    let is_known = |file: &SpooledFile| {
-        let adds_it = |(_, event): &(StreamId, Event)| adds(event, file.checksum);
-        predicted.as_ref().is_some_and(|it| !it.iter().any(adds_it))
-    };
     // Files with the same content share an object.
     let mut contents = BTreeSet::new();
     deletable.retain(|file| contents.insert(file.checksum.0));
-    let (known, new): (Vec<SpooledFile>, Vec<SpooledFile>) =
-        deletable.into_iter().partition(is_known);
+    let (known, new): (Vec<SpooledFile>, Vec<SpooledFile>) = deletable
+        .into_iter()
+        .partition(|file| is_known(&predicted, file.checksum));
 
     // Store the files first. A file without an event only wastes space, but an event without its file would be a broken version.
     for file in permanent {
@@ -112,6 +110,12 @@ async fn publish(
     }
     write_all(app, &mut command, &known).await?;
     caller.execute(command).await.map(drop)
+}
+
+/// Returns whether a dry run shows that the package has this content already.
+pub(super) fn is_known(predicted: &DryRunEvents, checksum: Checksum) -> bool {
+    let adds_it = |(_, event): &(StreamId, Event)| adds(event, checksum);
+    predicted.as_ref().is_some_and(|it| !it.iter().any(adds_it))
 }
 
 /// Returns whether an event adds a file with this content.
@@ -156,7 +160,7 @@ async fn repair(app: &App, command: &Command, file: &SpooledFile) -> Result<(), 
 }
 
 /// Returns the published file with this checksum that the command repeats.
-fn known_file(
+pub(super) fn known_file(
     app: &App,
     command: &Command,
     checksum: Checksum,

@@ -4,12 +4,16 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use cratekeeper_domain::Login;
+use cratekeeper_services::app::App;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use crate::error::ApiError;
-use crate::limits::{RETRY_AFTER_SECONDS, UPLOAD_SPACE_WAIT_MAX, UPLOADS_MIB_MAX};
+use crate::limits::{
+    IMAGE_UPLOAD_MIB, RETRY_AFTER_SECONDS, UPLOAD_SPACE_WAIT_MAX, UPLOADS_MIB_MAX,
+};
+use crate::request::caller::Caller;
 
 /// The directory, in MiB. An account never gets more than it leaves to the others, so one with slow uploads cannot block them. Alone, it can use
 /// half of the directory.
@@ -55,6 +59,18 @@ impl UploadSpace {
             "the account `{login}` has too many uploads in progress on this node. Nothing was stored; wait until some of them have finished"
         );
         Err(ApiError::too_many(sentence, RETRY_AFTER_SECONDS))
+    }
+
+    /// Waits until this node has enough resources for another upload that is written to an object while it arrives.
+    pub(crate) async fn take_for_object(
+        &self,
+        app: &App,
+        caller: &Caller,
+    ) -> Result<TakenSpace, ApiError> {
+        if !app.cluster.has_room() {
+            return Err(ApiError::disk_full());
+        }
+        self.take(&caller.account.login, IMAGE_UPLOAD_MIB).await
     }
 
     fn try_take(&self, login: &Login, mib: u32) -> Option<TakenSpace> {
@@ -113,7 +129,6 @@ mod tests {
 
     use super::*;
     use crate::error::{ErrorBody, render, with_detail};
-    use crate::limits::IMAGE_UPLOAD_MIB;
 
     fn login(name: &str) -> Login {
         Login::parse(name).expect("valid")

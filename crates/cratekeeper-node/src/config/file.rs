@@ -478,13 +478,15 @@ pub(super) struct Docs {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Packages {
-    /// Formats to serve in addition to crates: `pypi` (Python), `npm`, `maven` (Maven and Gradle), `go`, `gem` (Ruby), and `image`
+    /// Formats to serve in addition to crates: `pypi` (Python), `npm`, `maven` (Maven and Gradle), `go`, `gem` (Ruby), `file` (plain files), and `image`
     /// (container images, Helm charts and other OCI artifacts). `image` needs an `http.public_url` without a path, because clients use
     /// `/v2/` at the root of the host.
     #[serde(deserialize_with = "list")]
     pub(super) formats: Vec<String>,
-    /// Maximum size of a file, in bytes. Images have a limit of their own.
+    /// Maximum size of a file, in bytes. Images and plain files have limits of their own.
     pub(super) file_bytes_max: u64,
+    /// Maximum size of a plain file that is uploaded or imported, in bytes. Such a file goes to blob storage while it arrives.
+    pub(super) plain_file_bytes_max: u64,
     /// URL of the index of public Python packages, such as `https://python.example.net/simple/`. Clients that ask for a package which is not
     /// in this registry are redirected there, so that they need only one index. They do not send their token there. It has no effect if an
     /// upstream has the format `pypi`. Default: no fallback.
@@ -500,6 +502,7 @@ impl Default for Packages {
         Packages {
             formats: Vec::new(),
             file_bytes_max: 512 * MIB,
+            plain_file_bytes_max: 20 * 1024 * MIB,
             pypi_fallback: None,
             maven_fallback: None,
         }

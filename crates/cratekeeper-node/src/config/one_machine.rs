@@ -38,7 +38,7 @@ directory = "/var/lib/cratekeeper/tarballs"
 read_access = "authenticated"
 
 {mirrors}{gap}[packages]
-# What the registry serves besides crates: "image", "npm", "pypi", "maven", "go" and "gem".
+# What the registry serves besides crates: "image", "npm", "pypi", "maven", "go", "gem" and "file".
 formats = []
 "#
     );

@@ -222,7 +222,7 @@ mod tests {
         listen = "OPS-1"
 
         [packages]
-        formats = ["image", "npm", "pypi", "maven", "go", "gem"]
+        formats = ["image", "npm", "pypi", "maven", "go", "gem", "file"]
 
         [peer]
         advertise = "PEER-1"

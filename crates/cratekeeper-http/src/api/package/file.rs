@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::State;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use cratekeeper_domain::PackagePart;
 use cratekeeper_services::app::App;
 use futures::TryStreamExt;
 use http::Uri;
-use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 
 use crate::api::package::{PackageParameter, VersionParameter};
 use crate::error::ApiError;
@@ -19,6 +18,7 @@ use crate::request::extractors::Admin;
 use crate::request::lookup::removed::version_removal;
 use crate::request::lookup::visible_parts;
 use crate::request::query::parameter;
+use crate::response::attachment::make_attachment;
 
 /// Get a stored file of a file package.
 ///
@@ -66,9 +66,7 @@ pub(crate) async fn get(
         .inspect_err(move |error| {
             tracing::error!(%checksum, %error, "a download broke off");
         });
-    let headers = [
-        (CONTENT_TYPE, "application/octet-stream"),
-        (CACHE_CONTROL, "no-store"),
-    ];
-    Ok((headers, Body::from_stream(stream)).into_response())
+    let mut response = Response::new(Body::from_stream(stream));
+    make_attachment(response.headers_mut());
+    Ok(response)
 }

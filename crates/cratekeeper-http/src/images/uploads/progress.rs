@@ -106,7 +106,7 @@ impl Progress {
             return Ok(());
         }
         let (app, images) = (&request.app, &request.images);
-        let admitted = images.admit_upload(app, caller).await?;
+        let admitted = images.space.take_for_object(app, caller).await?;
         let hasher = ContentHasher::default();
         let mut list = images.begin_content(app, hasher, admitted).await?;
         list.write(self.parts.encode().into()).await?;

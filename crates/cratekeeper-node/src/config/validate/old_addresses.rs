@@ -13,7 +13,7 @@ use super::values::{incorrect, invalid};
 const KEY: &str = "registry.old_addresses";
 /// Each request is compared with all of them, and each has its own metrics.
 const ADDRESSES_MAX: usize = 1000;
-/// Where the paths of this registry begin.
+/// Where the paths of this registry begin. The root of a later format only counts if it is served, so that no configuration becomes invalid.
 const OWN_PATHS: &str = "/- /_ /admin /api/openapi.json /api/v1 /assets /at /crates /docs /feed.atom /gems /go /index /invitation /login /logout /maven /me /npm /packages /pypi /recall /search /setup /teams /upstream /users /v2";
 
 /// What this registry has itself.
@@ -116,7 +116,7 @@ fn must_fit(address: &OldAddress, own: &Own<'_>) -> Result<(), String> {
     }
     let mut urls = own.urls.iter().flat_map(|url| Url::parse(url));
     let on_host = urls.find(|url| host_in(url).as_ref() == Some(&address.host));
-    match on_host.and_then(|url| hidden(address, &url)) {
+    match on_host.and_then(|url| hidden(address, &url, own.formats)) {
         Some(url) => Err(format!(
             "it would hide {url}, which this registry needs itself; give the registry a host name of its own"
         )),
@@ -125,7 +125,7 @@ fn must_fit(address: &OldAddress, own: &Own<'_>) -> Result<(), String> {
 }
 
 /// Returns one of our own URLs that overlaps with an address on the same host.
-fn hidden(address: &OldAddress, own: &Url) -> Option<String> {
+fn hidden(address: &OldAddress, own: &Url, formats: &[Format]) -> Option<String> {
     // A proxy removes the path of our URL from requests.
     let prefix = Some(own.path().trim_end_matches('/')).filter(|it| !it.is_empty());
     // Our address of the same format keeps working.
@@ -135,7 +135,11 @@ fn hidden(address: &OldAddress, own: &Url) -> Option<String> {
     if address.path.is_empty() {
         return Some(own.to_string());
     }
-    let paths = OWN_PATHS.split(' ').filter(|path| !is_replaced(path));
+    let roots = formats.iter().map(|format| format.facts().root);
+    let paths = OWN_PATHS
+        .split(' ')
+        .chain(roots)
+        .filter(|path| !is_replaced(path));
     let path = paths.chain(prefix).find(overlaps)?;
     Some(own.origin().ascii_serialization() + path)
 }
@@ -185,6 +189,14 @@ mod tests {
             let (found, _) = addresses.find("new.example.com", path).expect("it exists");
             assert_eq!(found.layout, layout);
         }
+    }
+
+    #[test]
+    fn a_later_format_reserves_its_root_only_if_it_is_served() {
+        let old = address("npm+https://new.example.com/files/npm/").expect("it is valid");
+        let own = Url::parse("https://new.example.com").expect("a URL");
+        assert_eq!(hidden(&old, &own, &[Format::Npm]), None);
+        assert!(hidden(&old, &own, &[Format::Npm, Format::File]).is_some());
     }
 
     #[test]

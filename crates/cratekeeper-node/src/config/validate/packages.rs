@@ -3,6 +3,7 @@
 use anyhow::ensure;
 use cratekeeper_domain::Format;
 use cratekeeper_services::app::PackageSettings;
+use cratekeeper_store::OBJECT_BYTES_MAX;
 use url::Url;
 
 use super::values::{invalid, within};
@@ -28,9 +29,21 @@ pub(super) fn with_upstreams(config: &ConfigFile) -> Packages {
 pub(super) fn settings(packages: &Packages, own_urls: &[&str]) -> anyhow::Result<PackageSettings> {
     let (key, file_bytes_max) = ("packages.file_bytes_max", packages.file_bytes_max);
     within("size", file_bytes_max, 1..=FILE_BYTES_MAX, "bytes", key)?;
+    let (plain_key, plain_file_bytes_max) = (
+        "packages.plain_file_bytes_max",
+        packages.plain_file_bytes_max,
+    );
+    within(
+        "size",
+        plain_file_bytes_max,
+        1..=OBJECT_BYTES_MAX,
+        "bytes",
+        plain_key,
+    )?;
     Ok(PackageSettings {
         formats: formats(&packages.formats)?,
         file_bytes_max,
+        plain_file_bytes_max,
         pypi_fallback: fallback(
             packages.pypi_fallback.as_deref(),
             "packages.pypi_fallback",
@@ -121,6 +134,8 @@ mod tests {
         let settings = judged(|_| {}).unwrap();
         assert!(settings.formats.is_empty() && settings.pypi_fallback.is_none());
         assert_eq!(settings.file_bytes_max, 536_870_912);
+        assert_eq!(settings.plain_file_bytes_max, 20 << 30);
+        assert!(judged(|it| it.plain_file_bytes_max = u64::MAX).is_err());
         let settings = judged(|it| it.formats = ["npm", "image", "npm"].map(str::to_owned).into());
         assert_eq!(settings.unwrap().formats, [Format::Npm, Format::Image]);
     }
@@ -141,7 +156,7 @@ mod tests {
     #[test]
     fn formats_limits_and_the_fallback_must_be_valid() {
         let unknown = judged(|it| it.formats.push("nuget".to_owned()));
-        assert_snapshot!(unknown.unwrap_err(), @r#"invalid package format "nuget": expected one of "image", "npm", "pypi", "maven", "go", "gem". Correct packages.formats."#);
+        assert_snapshot!(unknown.unwrap_err(), @r#"invalid package format "nuget": expected one of "image", "npm", "pypi", "maven", "go", "gem", "file". Correct packages.formats."#);
         let large = judged(|it| it.file_bytes_max = u64::MAX);
         assert_snapshot!(large.unwrap_err(), @"invalid size 18446744073709551615: expected 1 to 2147483648 bytes. Correct packages.file_bytes_max.");
         let with_token =

@@ -1,0 +1,3 @@
+//! Plain files, which the registry never opens.
+
+pub mod path;

@@ -1,0 +1,179 @@
+//! A company's own plain files, below `/files/`. Any HTTP client uploads them with `PUT`, and downloads them with `GET`.
+
+mod checksums;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::Path;
+use axum::response::Response;
+use axum::routing::get;
+use checksums::AnnouncedChecksums;
+use cratekeeper_domain::format::plain::LATEST;
+use cratekeeper_domain::{Checksum, Format, PackageChange, PackageFile, PackagePart, Upload};
+use cratekeeper_formats::package::PackageListing;
+use cratekeeper_formats::plain::path::{self, CHECKSUMS, OwnPath};
+use cratekeeper_services::app::App;
+use http::header::CONTENT_RANGE;
+
+use super::documents::{Document, answer, file, rendered, small_file};
+use super::request::PackageRequest;
+use super::upload::{admit_upload, must_fit_quota};
+use crate::error::{ApiError, created, found};
+use crate::limits::PACKAGE_UPLOAD_TIME_MAX;
+use crate::request::body::IncomingBody;
+use crate::request::lookup::{catch_up, read_access, visible_parts};
+use crate::response::attachment::{BINARY, make_attachment};
+use crate::uploads::StreamedFile;
+
+/// Returns the routes of these clients.
+pub(super) fn router() -> Router<Arc<App>> {
+    Router::new().route("/files/{*path}", get(download).put(upload))
+}
+
+/// Rejects spellings that would shift the parts of the path, and so name another package.
+fn parse(request: &PackageRequest, decoded: &str) -> Result<OwnPath, ApiError> {
+    if request.has_trailing_slash || request.uri.path().to_ascii_lowercase().contains("%2f") {
+        return Err(ApiError::invalid(
+            "invalid path: expected a file name without slashes at its end, as in `/files/firmware/pump/2.1.0/pump.bin`",
+        ));
+    }
+    Ok(OwnPath::parse(decoded)?)
+}
+
+async fn download(
+    request: PackageRequest,
+    Path(decoded): Path<String>,
+) -> Result<Response, ApiError> {
+    request.reader()?;
+    let wanted = parse(&request, &decoded).map_err(|error| ApiError::missing(error.described()))?;
+    let OwnPath {
+        package,
+        version,
+        name,
+    } = &wanted;
+    let answered = match (version.as_str(), name.as_str()) {
+        (LATEST, _) => redirect_to_latest(&request, &wanted).await,
+        (_, CHECKSUMS) => list_checksums(&request, &wanted).await,
+        _ => file(&request, package, Some(version), name, BINARY).await,
+    };
+
+    // wget and Gradle send no token until they are asked for one.
+    let mut response = answered.map_err(|error| request.or_ask_for_token(error, Format::File))?;
+    make_attachment(response.headers_mut());
+    Ok(response)
+}
+
+async fn redirect_to_latest(
+    request: &PackageRequest,
+    wanted: &OwnPath,
+) -> Result<Response, ApiError> {
+    // As a document, the version stays in memory until the package changes.
+    let (kind, name) = (format!("latest {}", wanted.name), wanted.name.clone());
+    let render = move |it: &PackageListing<'_>| path::latest(it.package, &name).map(Vec::from);
+    let resolved = rendered(request, &wanted.package, &kind, render).await?;
+
+    // A relative URL also works at an old address, and keeps the credentials in the client's URL.
+    let version = String::from_utf8_lossy(&resolved.bytes);
+    found(&format!("../{version}/{}", path::encoded(&wanted.name)))
+}
+
+/// Answers with the uploaded list, or else with one of the files that the version has now.
+async fn list_checksums(request: &PackageRequest, wanted: &OwnPath) -> Result<Response, ApiError> {
+    let (app, id, version) = (&request.app, &wanted.package, wanted.version.as_str());
+    let find = || {
+        let package = visible_parts(
+            app,
+            &request.reader()?,
+            id,
+            &[PackagePart::Version(version)],
+        )?;
+        Ok::<_, ApiError>(package.filter(|it| it.available(version).is_some()))
+    };
+    let mut package = find()?;
+    if package.is_none() {
+        catch_up(app).await?;
+        package = find()?;
+    }
+
+    let known = package.as_ref().and_then(|it| it.available(version));
+    let Some(without_list) = known.filter(|it| !it.files.contains_key(CHECKSUMS)) else {
+        return small_file(request, id, Some(version), CHECKSUMS, BINARY).await;
+    };
+    let list = path::checksums(without_list);
+    let document = Document {
+        etag: format!("\"{}\"", Checksum::of(list.as_bytes())),
+        bytes: list.into(),
+    };
+    Ok(answer(request, read_access(app, id), BINARY, document))
+}
+
+async fn upload(
+    request: PackageRequest,
+    Path(decoded): Path<String>,
+    body: IncomingBody,
+) -> Result<Response, ApiError> {
+    let caller = request.caller()?;
+    let target = parse(&request, &decoded)?;
+    target.check_upload()?;
+    if request.headers.contains_key(CONTENT_RANGE) {
+        return Err(ApiError::invalid(
+            "cannot continue an upload; send the complete file, without `Content-Range`",
+        ));
+    }
+    let mut announced = AnnouncedChecksums::read(&request.headers, request.uri.query())?;
+    let OwnPath {
+        package,
+        version,
+        name,
+    } = &target;
+    let claimed_bytes = body.claimed_bytes.unwrap_or(0);
+
+    // With a checksum, even a conflict is known before the body is read.
+    let expected = upload_of(&target, announced.sha256().map(|it| (it, claimed_bytes)));
+    let quota = admit_upload(&request, package, expected).await?;
+    must_fit_quota(&request, quota, package, version, Some(name)).await?;
+    let space = &request.shared.space;
+    let mut file = StreamedFile::begin(&request.app, space, caller, claimed_bytes).await?;
+
+    let mut incoming = body.within(PACKAGE_UPLOAD_TIME_MAX);
+    while let Some(piece) = incoming.next().await? {
+        announced.update(&piece);
+        file.write(piece).await?;
+    }
+    let checksum = file.checksum();
+    announced.verify(checksum)?;
+
+    let upload = Box::new(upload_of(&target, Some((checksum, file.bytes))));
+    let change = PackageChange::Publish { upload, tag: None };
+    file.publish(caller, change.of(package.clone()).into())
+        .await?;
+    let url = path::url_path(package, version, name);
+    let mut response = created(&format!("{}{url}", request.url()))?;
+    *response.body_mut() = Body::from(format!(
+        "published {package} {version} {}\n",
+        path::encoded(name)
+    ));
+    Ok(response)
+}
+
+/// `content` is the checksum and the size of the file, if they are known.
+fn upload_of(target: &OwnPath, content: Option<(Checksum, u64)>) -> Upload {
+    let file = content.map(|(checksum, bytes)| PackageFile {
+        name: target.name.clone(),
+        checksum,
+        bytes,
+        hashes: None,
+        object: None,
+    });
+    Upload {
+        version: target.version.clone(),
+        files: Vec::from_iter(file),
+        description: String::new(),
+        facts: Vec::new(),
+        build: String::new(),
+        imported: BTreeMap::new(),
+    }
+}
