@@ -14,7 +14,7 @@ pub(crate) type StoredNeed = (String, String, String);
 /// Returns what the facts about an upload say. Packages that are always needed come first.
 pub fn needs(format: Format, facts: &[u8]) -> PackageNeeds {
     let mut needs = match format {
-        Format::Crate | Format::Image => PackageNeeds::default(),
+        Format::Crate | Format::Image | Format::File => PackageNeeds::default(),
         Format::Npm => npm::needs(facts),
         Format::Pypi => pypi::needs(facts),
         Format::Maven => maven::needs(facts),
@@ -38,7 +38,7 @@ pub(crate) fn requirements<'a>(
 ) -> Vec<&'a PackageFile> {
     let files = known.files.values().map(|published| &published.file);
     match format {
-        Format::Crate | Format::Image => Vec::new(),
+        Format::Crate | Format::Image | Format::File => Vec::new(),
         Format::Npm => npm::requirements::begin(files.collect(), facts, to),
         Format::Pypi => pypi::requirements::begin(known, facts, to),
         Format::Maven => maven::requirements::begin(version, known, to),

@@ -1,11 +1,12 @@
 //! The paths that clients of file packages request, for commands that act like these clients.
 
 use cratekeeper_domain::Format;
+use cratekeeper_domain::page_address::encode;
 
 use crate::go::path::escape;
 use crate::lock_file::Pin;
 
-/// Returns the path of a file in this registry. For Maven, `file` begins with the directory of its
+/// Returns the path of a file in this registry. For Maven and plain files, `file` begins with the directory of its
 /// version. Empty for crates and images, which are not file packages.
 pub fn file_path(format: Format, name: &str, file: &str) -> String {
     match format {
@@ -17,11 +18,12 @@ pub fn file_path(format: Format, name: &str, file: &str) -> String {
         }
         Format::Go => format!("go/{}/@v/{}", escape(name), escape(file)),
         Format::Gem => format!("gems/gems/{file}"),
+        Format::File => format!("files/{name}/{}", encode(file)),
         Format::Crate | Format::Image => String::new(),
     }
 }
 
-/// Returns the path of the version list of a package in this registry. Empty for crates and images.
+/// Returns the path of the version list of a package in this registry. Empty for crates, images and plain files.
 pub fn list_path(format: Format, name: &str) -> String {
     match format {
         Format::Npm => format!("npm/{name}"),
@@ -29,7 +31,7 @@ pub fn list_path(format: Format, name: &str) -> String {
         Format::Maven => file_path(format, name, "maven-metadata.xml"),
         Format::Go => file_path(format, name, "list"),
         Format::Gem => format!("gems/info/{name}"),
-        Format::Crate | Format::Image => String::new(),
+        Format::Crate | Format::Image | Format::File => String::new(),
     }
 }
 
@@ -45,6 +47,6 @@ pub fn pinned_path(pin: &Pin) -> String {
         Format::Pypi => format!("{name}/"),
         Format::Go => format!("{}/@v/{}", escape(name), escape(file)),
         Format::Gem => format!("gems/{file}"),
-        Format::Crate | Format::Image | Format::Maven => String::new(),
+        Format::Crate | Format::Image | Format::Maven | Format::File => String::new(),
     }
 }

@@ -200,9 +200,10 @@ impl Mirrors {
         Some((mirror, mirror.id(name)?))
     }
 
+    /// Leaves out mirrors of paths: clients name these, and no name of an own package leads to them.
     fn public_of(&self, format: Format) -> impl Iterator<Item = &Arc<PublicMirror>> {
         self.all_public()
-            .filter(move |it| it.upstream.format() == format)
+            .filter(move |it| it.upstream.format() == format && !format.facts().mirrors_paths)
     }
 
     fn best_fit(&self, format: Format, name: &str) -> Option<&Arc<PublicMirror>> {
@@ -219,7 +220,7 @@ impl Mirrors {
         let (format, named) = (mirror.upstream.format(), &mirror.name);
         let source = |name: &str| self.best_fit(format, name).map(|it| &it.name);
         let samples = mirror.upstream.sample_names(name);
-        if format == Format::Image || samples.iter().any(|it| source(it) == Some(named)) {
+        if format.facts().has_open_names || samples.iter().any(|it| source(it) == Some(named)) {
             return None;
         }
         Some(match source(name) {

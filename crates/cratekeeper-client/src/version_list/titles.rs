@@ -43,7 +43,11 @@ impl Ecosystem {
     pub(super) const NPM: Ecosystem = Ecosystem::Mirrored(Format::Npm);
 
     pub(super) fn of_word(word: &str) -> Option<Ecosystem> {
-        let is_meant = |words: &str| words.split(' ').any(|it| it.eq_ignore_ascii_case(word));
+        let is_meant = |words: &str| {
+            words
+                .split_whitespace()
+                .any(|it| it.eq_ignore_ascii_case(word))
+        };
         let mirrored = Format::ALL.map(|it| (Ecosystem::Mirrored(it), it.facts().synonyms));
         let others = OTHER_ECOSYSTEMS.map(|(name, words)| (Ecosystem::Other(name), words));
         let mut all = mirrored.into_iter().chain(others);

@@ -38,7 +38,7 @@ impl Layout {
     pub(super) fn of(format: Format) -> &'static Layout {
         match format {
             Format::Crate => &krate::layout::LAYOUT,
-            Format::Image => &Layout::PLAIN,
+            Format::Image | Format::File => &Layout::PLAIN,
             Format::Npm => &npm::layout::LAYOUT,
             Format::Pypi => &pypi::layout::LAYOUT,
             Format::Maven => &maven::layout::LAYOUT,

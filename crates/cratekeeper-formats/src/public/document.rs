@@ -50,7 +50,7 @@ pub fn read_record<'a>(id: &'a PublicId, json: &'a [u8]) -> Result<PublicDocumen
         Format::Npm => npm::public::read(id.name(), json).map(PublicDocument::Npm),
         Format::Pypi => pypi::public::Project::from_json(json).map(PublicDocument::Pypi),
         Format::Image => image::public::Image::from_json(json).map(PublicDocument::Image),
-        Format::Crate => Err(invalid("its format has no documents")),
+        Format::Crate | Format::File => Err(invalid("its format has no documents")),
         format => Inventory::from_json(json).map(|it| PublicDocument::Inventory(format, it)),
     }
 }

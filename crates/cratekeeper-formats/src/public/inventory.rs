@@ -80,36 +80,54 @@ pub struct InventoryFile {
     pub changed: Option<Integrity>,
 }
 
+/// The formats whose documents are inventories.
+#[derive(Clone, Copy)]
+enum ListFormat {
+    Maven,
+    Go,
+    Gem,
+}
+
+impl ListFormat {
+    fn of(format: Format) -> Option<ListFormat> {
+        match format {
+            Format::Maven => Some(ListFormat::Maven),
+            Format::Go => Some(ListFormat::Go),
+            Format::Gem => Some(ListFormat::Gem),
+            Format::Crate | Format::Image | Format::Npm | Format::Pypi | Format::File => None,
+        }
+    }
+}
+
 /// Returns the encoded path of a package's list below the index, if its format has inventories.
 pub fn list_path(id: &PublicId) -> Option<String> {
-    match id.format() {
-        Format::Maven => Some(maven::public::list_path(id.name())),
-        Format::Go => Some(go::public::list_path(id.name())),
-        Format::Gem => Some(gem::public::list_path(id.name())),
-        Format::Crate | Format::Image | Format::Npm | Format::Pypi => None,
-    }
+    Some(match ListFormat::of(id.format())? {
+        ListFormat::Maven => maven::public::list_path(id.name()),
+        ListFormat::Go => go::public::list_path(id.name()),
+        ListFormat::Gem => gem::public::list_path(id.name()),
+    })
 }
 
 /// Returns the name of the file whose probe shows when a version was published, if the format is probed.
 pub fn dated_file(id: &PublicId, version: &str) -> Option<String> {
-    match id.format() {
-        Format::Maven => Some(pom_name(id.name(), version)),
-        Format::Go => Some(format!("{version}.mod")),
-        Format::Crate | Format::Image | Format::Npm | Format::Pypi | Format::Gem => None,
+    match ListFormat::of(id.format())? {
+        ListFormat::Maven => Some(pom_name(id.name(), version)),
+        ListFormat::Go => Some(format!("{version}.mod")),
+        ListFormat::Gem => None,
     }
 }
 
 /// Returns the path of a file that an upstream has as long as it has this version, if its lists can be incomplete.
 pub fn witness_path(id: &PublicId, version: &str, known: &PublicVersions) -> Option<String> {
-    match id.format() {
-        Format::Maven => {
+    match ListFormat::of(id.format())? {
+        ListFormat::Maven => {
             // Builds request the POM first, but some old versions have none.
             let first = known.get(version).and_then(|it| it.files.first());
             let name = first.map_or_else(|| pom_name(id.name(), version), |it| it.name.clone());
             PublicFileName::parse(&name).map(|file| file.path(id.name()))
         }
-        Format::Go => Some(go::public::file_path(id.name(), &format!("{version}.info"))),
-        Format::Crate | Format::Image | Format::Npm | Format::Pypi | Format::Gem => None,
+        ListFormat::Go => Some(go::public::file_path(id.name(), &format!("{version}.info"))),
+        ListFormat::Gem => None,
     }
 }
 
@@ -124,13 +142,11 @@ impl Inventory {
 
     /// Reads a list of the upstream.
     pub(super) fn read(id: &PublicId, answer: &[u8]) -> Result<Inventory, Rejection> {
-        let mut list = match id.format() {
-            Format::Maven => maven::public::read(id.name(), answer),
-            Format::Go => go::public::read(id.name(), answer),
-            Format::Gem => gem::public::read(id.name(), answer),
-            Format::Crate | Format::Image | Format::Npm | Format::Pypi => {
-                Err(invalid("its format has no lists"))
-            }
+        let mut list = match ListFormat::of(id.format()) {
+            Some(ListFormat::Maven) => maven::public::read(id.name(), answer),
+            Some(ListFormat::Go) => go::public::read(id.name(), answer),
+            Some(ListFormat::Gem) => gem::public::read(id.name(), answer),
+            None => Err(invalid("its format has no lists")),
         }?;
         if list.versions.len() > UPSTREAM_VERSIONS_MAX {
             let problem = format!("it has more than {UPSTREAM_VERSIONS_MAX} versions");
@@ -190,20 +206,20 @@ impl Inventory {
 
     /// Renders our list.
     pub fn render(&self, id: &PublicId, standings: &Standings) -> Vec<u8> {
-        match id.format() {
-            Format::Maven => maven::public::render(id.name(), self, standings),
-            Format::Go => go::public::render(id.name(), self, standings),
-            Format::Gem => gem::public::render(id.name(), self, standings),
-            Format::Crate | Format::Image | Format::Npm | Format::Pypi => Vec::new(),
+        match ListFormat::of(id.format()) {
+            Some(ListFormat::Maven) => maven::public::render(id.name(), self, standings),
+            Some(ListFormat::Go) => go::public::render(id.name(), self, standings),
+            Some(ListFormat::Gem) => gem::public::render(id.name(), self, standings),
+            None => Vec::new(),
         }
     }
 
     /// Returns the content type of what [`Inventory::render`] returns.
     pub fn content_type(format: Format) -> &'static str {
-        match format {
-            Format::Maven => "application/xml",
-            Format::Go | Format::Gem => "text/plain; charset=utf-8",
-            Format::Crate | Format::Image | Format::Npm | Format::Pypi => "",
+        match ListFormat::of(format) {
+            Some(ListFormat::Maven) => "application/xml",
+            Some(ListFormat::Go | ListFormat::Gem) => "text/plain; charset=utf-8",
+            None => "",
         }
     }
 

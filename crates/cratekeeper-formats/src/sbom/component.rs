@@ -87,7 +87,8 @@ impl Component {
     /// Returns its format, if this registry has packages of its kind.
     pub fn format(&self) -> Option<Format> {
         let mut formats = Format::ALL.into_iter();
-        formats.find(|format| *format != Format::Image && kind_of(*format) == self.kind)
+        let is_component = |format: Format| format != Format::Image && !format.facts().is_opaque;
+        formats.find(|format| is_component(*format) && kind_of(*format) == self.kind)
     }
 
     /// Returns the ID that it would have in this registry.

@@ -54,7 +54,7 @@ fn mirrors(settings: &Settings) -> Option<&'static str> {
         Some(
             "Reading the advisories about malware. Until then, builds get 503 for public packages.",
         )
-    } else if formats.any(|it| it != Format::Image) {
+    } else if formats.any(|it| it == Format::Crate || it.facts().is_in_osv) {
         Some(
             "No malware is known, because `policy.osv` and `policy.advisories` are empty. --mirror fills them, unless you set them.",
         )

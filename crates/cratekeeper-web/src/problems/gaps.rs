@@ -19,8 +19,7 @@ pub(super) async fn find(visit: &Visit) -> Result<Gaps, ApiError> {
     let app = &visit.app;
     let mut known = Vec::new();
     let all = app.mirrors.all_public().map(|it| it.upstream.format());
-    // Public images have a namespace of their own.
-    let mirrored = all.filter(|it| *it != Format::Image);
+    let mirrored = all.filter(|it| !it.facts().has_open_names);
     for format in BTreeSet::from_iter(mirrored.chain([Format::Npm])) {
         known.extend(packages(app, format, visit.visibility()).await?);
     }
@@ -43,8 +42,7 @@ pub(super) async fn find(visit: &Visit) -> Result<Gaps, ApiError> {
 
 fn lacks_namespaces(app: &App) -> bool {
     let mut formats = app.settings.packages.formats.iter();
-    formats.any(|it| !matches!(it, Format::Crate | Format::Image))
-        && !app.cluster.access().requires_namespaces
+    formats.any(|it| !it.facts().has_open_names) && !app.cluster.access().requires_namespaces
 }
 
 fn lacks_osv(app: &App) -> bool {

@@ -20,7 +20,7 @@ const RECENT_MS: u64 = 90 * 24 * 60 * 60 * 1000;
 pub(super) async fn find(app: &Arc<App>, caller: &Caller) -> Result<MissingNamespaces, ApiError> {
     let mut lacking = Vec::new();
     for format in Format::ALL {
-        if !matches!(format, Format::Crate | Format::Image) {
+        if !format.facts().has_open_names {
             lacking.extend(packages(app, format, visibility_for(app, Some(caller))).await?);
         }
     }

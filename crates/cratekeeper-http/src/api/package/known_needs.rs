@@ -157,5 +157,5 @@ impl Index {
 }
 
 fn has_needs(format: Format) -> bool {
-    !matches!(format, Format::Crate | Format::Image)
+    !matches!(format, Format::Crate | Format::Image) && !format.facts().is_opaque
 }

@@ -101,7 +101,7 @@ pub(super) fn osv(config: &ConfigFile, public_url: &str) -> anyhow::Result<Vec<O
     let sections = config.upstream.values().map(expanded);
     let mirrored = Vec::from_iter(sections.filter_map(|keys| format_of(&keys)));
     let mut formats = Vec::from_iter(Format::of_file_packages());
-    formats.retain(|it| mirrored.contains(it));
+    formats.retain(|it| it.facts().is_in_osv && mirrored.contains(it));
     if formats.is_empty() {
         formats.push(Format::Npm);
     }
