@@ -11,7 +11,7 @@ use cratekeeper_domain::{Format, PackageId, PythonVersion, Rejection, shown};
 
 use crate::archive::invalid;
 use crate::package::{SmallFile, ValidatedFile};
-use crate::{gem, go, maven, npm, pypi};
+use crate::{gem, go, maven, npm, plain, pypi};
 
 /// What an import does with a file that the old registry lists.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,7 +74,7 @@ pub fn version(package: &PackageId, old: &str) -> Result<String, Rejection> {
         // Indexes once accepted any version.
         Format::Pypi => PythonVersion::parse(old)
             .map_or_else(|_| old.to_owned(), |parsed| parsed.as_str().to_owned()),
-        Format::Maven => old.to_owned(),
+        Format::Maven | Format::File => old.to_owned(),
         Format::Go => go::import::version(package, old)?,
         Format::Gem => old.strip_suffix("-ruby").unwrap_or(old).to_owned(),
     };
@@ -104,15 +104,18 @@ pub fn treatment(package: &PackageId, old_version: &str, name: &str) -> Treatmen
         Format::Pypi => pypi::upload::import::treatment(name),
         Format::Maven => maven::import::treatment(package, &version, name),
         Format::Go => go::import::treatment(&version, name),
+        Format::File => plain::import::treatment(&version, name),
         // Crates and images have no valid version here.
         Format::Gem | Format::Crate | Format::Image => {
             gem::import::treatment(package, &version, name)
         }
     };
     match treatment {
-        Treatment::Imported(name) if FILE_NAME_CHARS_MAX < name.len() => Treatment::Refused(
-            format!("its name is too long: maximum {FILE_NAME_CHARS_MAX} characters"),
-        ),
+        Treatment::Imported(name) if FILE_NAME_CHARS_MAX < name.chars().count() => {
+            Treatment::Refused(format!(
+                "its name is too long: maximum {FILE_NAME_CHARS_MAX} characters"
+            ))
+        }
         other => other,
     }
 }
@@ -182,6 +185,7 @@ fn validate_file<R: Read + Seek>(
         Format::Pypi => pypi::upload::import::validate(here, name, file.requires_python, content),
         Format::Maven => maven::import::validate(here, name, content),
         Format::Gem => gem::import::validate(here, name, content, bytes),
+        Format::File => Ok(plain::import::describe(here, name)),
         Format::Crate | Format::Image | Format::Go => invalid("its format has no single files"),
     }
 }

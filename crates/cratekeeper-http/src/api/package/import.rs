@@ -2,6 +2,7 @@
 
 mod body;
 pub(crate) mod name;
+mod plain;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,8 +13,8 @@ use body::{ArrivedFile, ImportBody};
 use cratekeeper_api::{ImportedFile, VersionImport, VersionImported};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{
-    Event, FileOrigin, Owner, PackageChange, PackageEvent, PackageFile, PackageId, Rejection,
-    Upload,
+    Command, Event, FileOrigin, Owner, PackageChange, PackageEvent, PackageFile, PackageId,
+    Rejection, Upload,
 };
 use cratekeeper_formats::import::{OldContent, OldVersion, ValidatedUpload, validate};
 use cratekeeper_services::app::App;
@@ -31,8 +32,8 @@ use crate::uploads::{Publication, UploadSpace, Uploads, no_disk_access, stopped}
 
 /// Import a version of a package.
 ///
-/// Copies files of a version of npm, Python, Maven, Go or Ruby from another registry, all or none. They keep their bytes and dates. Files that the
-/// version already has are no error if their content is the same. Needs the scope `admin`, and `publish-new` or `publish-update`.
+/// Copies files of a version of npm, Python, Maven, Go or Ruby from another registry, all or none. For the format `file`, a request contains one
+/// file. They keep their bytes and dates. Files that the version already has are no error if their content is the same. Needs the scope `admin`, and `publish-new` or `publish-update`.
 #[utoipa::path(
     put, path = "/api/v1/package/version", operation_id = "import_package_version", tag = "packages",
     params(PackageParameter, VersionParameter),
@@ -65,6 +66,16 @@ pub(crate) async fn import(
     let origins: Vec<FileOrigin> = wanted.files.iter().map(origin).collect::<Result<_, _>>()?;
     // So that no one sends large files without effect.
     name::admit(&app, &caller, &id, &owners).await?;
+    if id.format().facts().is_opaque {
+        let (file, upload) = plain::describe(&id, &version, &wanted.files, origins)?;
+        let uploads = vec![upload];
+        let command = Command::from(PackageChange::Import { uploads, owners }.of(id));
+        let new_files = new_files(&caller, &command).await?;
+        let streamed = arriving.stream(file, &directory, &caller).await?;
+        streamed.publish(&caller, command).await?;
+        return Ok(Json(VersionImported { new_files }));
+    }
+
     let bytes = arriving.announced_bytes(&wanted.files)?;
     let space = directory.take(&caller.account.login, in_mib(bytes)).await?;
     let files = arriving.files(&wanted.files).await?;
@@ -75,7 +86,7 @@ pub(crate) async fn import(
     });
     let validated = validating.await;
     let (publication, space) = validated.map_err(|it| stopped("validating the files", it))??;
-    let new_files = new_files(&caller, &publication).await?;
+    let new_files = new_files(&caller, &publication.command).await?;
     uploads.publish(&app, &caller, publication, space).await?;
     Ok(Json(VersionImported { new_files }))
 }
@@ -189,8 +200,8 @@ fn upload(
 }
 
 /// Returns the names of the files that the version lacks, as far as this node knows.
-async fn new_files(caller: &Caller, publication: &Publication) -> Result<Vec<String>, ApiError> {
-    let predicted = caller.dry_run(publication.command.clone()).await?;
+async fn new_files(caller: &Caller, command: &Command) -> Result<Vec<String>, ApiError> {
+    let predicted = caller.dry_run(command.clone()).await?;
     let mut names = Vec::new();
     for (_, event) in predicted.ok_or_else(name::undecided)? {
         if let Event::Package(PackageEvent::FilesPublished { upload }) = event {

@@ -1,20 +1,23 @@
 //! Receives the body of an import: the length of its JSON, the JSON, and the files whose sizes and checksums that announces.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use cratekeeper_api::{ImportedFile, VersionImport};
 use cratekeeper_domain::limits::{IMPORT_BYTES_MAX, IMPORT_FILES_MAX, IMPORT_JSON_BYTES_MAX};
-use cratekeeper_domain::{OtherHashes, Rejection, RejectionKind, shown};
+use cratekeeper_domain::{Checksum, OtherHashes, Rejection, RejectionKind, shown};
 use cratekeeper_services::app::App;
 use cratekeeper_store::spool::{Spool, SpooledFile};
 
 use crate::error::ApiError;
 use crate::limits::PACKAGE_UPLOAD_TIME_MAX;
 use crate::request::body::{IncomingBody, parse_json};
-use crate::uploads::no_disk_access;
+use crate::request::caller::Caller;
 use crate::uploads::package_files::{Hashers, too_large};
+use crate::uploads::{StreamedFile, UploadSpace, no_disk_access};
 
 pub(super) struct ImportBody<'a> {
-    app: &'a App,
+    app: &'a Arc<App>,
     incoming: IncomingBody,
     /// What has arrived, and was not taken yet.
     rest: Bytes,
@@ -27,7 +30,7 @@ pub(super) struct ArrivedFile {
 }
 
 impl<'a> ImportBody<'a> {
-    pub(super) fn new(app: &'a App, body: IncomingBody) -> ImportBody<'a> {
+    pub(super) fn new(app: &'a Arc<App>, body: IncomingBody) -> ImportBody<'a> {
         ImportBody {
             app,
             incoming: body.within(PACKAGE_UPLOAD_TIME_MAX),
@@ -75,12 +78,35 @@ impl<'a> ImportBody<'a> {
         for file in announced {
             files.push(self.file(file).await?);
         }
+        self.must_end().await?;
+        Ok(files)
+    }
+
+    /// Passes the only file of the request to the store while it arrives.
+    pub(super) async fn stream(
+        mut self,
+        announced: &ImportedFile,
+        directory: &UploadSpace,
+        caller: &Caller,
+    ) -> Result<StreamedFile, ApiError> {
+        let name = format!("`{}`", shown(&announced.name));
+        let mut file = StreamedFile::begin(self.app, directory, caller, announced.bytes).await?;
+        while file.bytes < announced.bytes {
+            let piece = self.piece(announced.bytes - file.bytes, &name).await?;
+            file.write(piece).await?;
+        }
+        must_match(announced, file.checksum())?;
+        self.must_end().await?;
+        Ok(file)
+    }
+
+    async fn must_end(&mut self) -> Result<(), ApiError> {
         if self.has_more().await? {
             return Err(ApiError::invalid(
                 "the request contains data after its last file; check the sizes in its JSON",
             ));
         }
-        Ok(files)
+        Ok(())
     }
 
     async fn file(&mut self, announced: &ImportedFile) -> Result<ArrivedFile, ApiError> {
@@ -93,13 +119,7 @@ impl<'a> ImportBody<'a> {
             spool.write(&piece).await.map_err(no_disk_access)?;
         }
         let content = spool.finish().await.map_err(no_disk_access)?;
-        let checksum = content.checksum.to_string();
-        if !checksum.eq_ignore_ascii_case(&announced.checksum) {
-            return Err(ApiError::invalid(format!(
-                "{name} has the checksum {checksum}, but the JSON contains `{}`; send it again",
-                shown(&announced.checksum)
-            )));
-        }
+        must_match(announced, content.checksum)?;
         let hashes = hashers.finish();
         Ok(ArrivedFile { content, hashes })
     }
@@ -134,6 +154,20 @@ impl<'a> ImportBody<'a> {
         }
         Ok(true)
     }
+}
+
+fn must_match(announced: &ImportedFile, checksum: Checksum) -> Result<(), ApiError> {
+    if announced
+        .checksum
+        .eq_ignore_ascii_case(&checksum.to_string())
+    {
+        return Ok(());
+    }
+    Err(ApiError::invalid(format!(
+        "`{}` has the checksum {checksum}, but the JSON contains `{}`; send it again",
+        shown(&announced.name),
+        shown(&announced.checksum)
+    )))
 }
 
 fn too_much(sentence: String) -> ApiError {
