@@ -84,11 +84,11 @@ impl Old {
     }
 
     /// Returns the names of the new files.
-    async fn import(&self, client: &Client) -> Value {
+    pub(crate) async fn import(&self, client: &Client) -> Value {
         self.send(client).await.expect_ok(&self.id).json()["new_files"].take()
     }
 
-    async fn must_be_refused(&self, client: &Client, status: u16, part: &str) {
+    pub(crate) async fn must_be_refused(&self, client: &Client, status: u16, part: &str) {
         must_be_refusal(&self.send(client).await, status, part);
     }
 }

@@ -1,5 +1,7 @@
 //! Plain files: a company's own, and those of upstreams such as the repositories of distributions. The tests run these upstreams, too.
 
+mod imports;
+
 use cratekeeper_tests::{Answer, Client, FileServer, Setup};
 use reqwest::Method;
 

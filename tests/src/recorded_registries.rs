@@ -17,6 +17,7 @@ use http_body_util::BodyExt;
 use hyper::Request;
 use hyper::body::Incoming;
 use parking_lot::Mutex;
+use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
 use crate::http_server::{HttpServer, Reply};
@@ -230,7 +231,7 @@ impl State {
     fn address(&self, name: &str) -> String {
         let prefix = match (self.product, self.repositories[name].format) {
             (Product::Nexus, _) => "repository/".to_owned(),
-            (_, Format::Maven) => String::new(),
+            (_, Format::Maven | Format::File) => String::new(),
             (_, Format::Gem) => "api/gems/".to_owned(),
             (_, format) => format!("api/{}/", format.as_str()),
         };
@@ -239,7 +240,7 @@ impl State {
 
     fn answer(&self, request: &Request<Bytes>) -> Reply {
         let header = |name: &str| request.headers().get(name).map(|it| it.as_bytes());
-        let path = request.uri().path().replace("%2F", "/").replace("%40", "@");
+        let path = percent_decode_str(request.uri().path()).decode_utf8_lossy();
         let Some(below) = path.strip_prefix(&format!("/{}/", self.product.name())) else {
             return Reply::status(404);
         };

@@ -70,13 +70,22 @@ impl Stage {
                 old.address("go").replace("/go/", "/public/"),
             )
             .set("registry.old_addresses", Vec::from_iter(addresses));
+        Stage {
+            tarball,
+            wheel,
+            ..Stage::with(setup, old).await
+        }
+    }
+
+    /// Adds no packages.
+    pub(crate) async fn with(setup: Setup, old: RecordedRegistry) -> Stage {
         let stage = Stage {
             cluster: setup.start().await,
             old,
-            tarball,
-            wheel,
+            tarball: String::new(),
+            wheel: String::new(),
         };
-        stage.write("old-token", product.credential().0);
+        stage.write("old-token", stage.old.product().credential().0);
         stage
     }
 

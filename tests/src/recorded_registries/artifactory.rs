@@ -43,6 +43,7 @@ fn package_type(repository: &Repository) -> &'static str {
         Format::Maven => "Maven",
         Format::Go => "Go",
         Format::Gem => "Gems",
+        Format::File => "Generic",
         Format::Image => "Docker",
         Format::Crate => "Cargo",
     }

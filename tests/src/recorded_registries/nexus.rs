@@ -32,6 +32,7 @@ fn format_of(repository: &Repository) -> &'static str {
     match repository.format {
         Format::Maven => "maven2",
         Format::Gem => "rubygems",
+        Format::File => "raw",
         Format::Image => "docker",
         Format::Crate => "cargo",
         other => other.as_str(),

@@ -111,13 +111,12 @@ impl MergedCatalog {
     }
 }
 
-/// A whole package that stays behind needs a decision, unlike a file next to it.
+/// A whole package that stays behind needs a decision, unlike a file next to it. So does a plain file that belongs to no package.
 fn refuse_invalid_names(problems: &mut [Problem]) {
     let skipped = problems.iter_mut().filter(|it| it.kind == Kind::Skipped);
     for problem in skipped {
-        let is_invalid_artifact =
-            problem.version.is_some() && PackageId::parse(&problem.package).is_err();
-        if is_invalid_artifact || has_invalid_name(&problem.package) {
+        let lacks_package = problem.file.is_some() && PackageId::parse(&problem.package).is_err();
+        if lacks_package || has_invalid_name(&problem.package) {
             problem.kind = Kind::Refused;
         }
     }

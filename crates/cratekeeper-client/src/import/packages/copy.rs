@@ -103,6 +103,10 @@ impl Copier<'_> {
                         .push(problem.in_version(&version.version).in_file(name));
                 }
             }
+            if transfer.is_full() {
+                let full = std::mem::replace(&mut transfer, Transfer::new(id, version));
+                self.send(full, &mut copied).await?;
+            }
         }
         if !transfer.files.is_empty() {
             self.send(transfer, &mut copied).await?;

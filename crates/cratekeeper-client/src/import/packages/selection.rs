@@ -109,7 +109,7 @@ async fn choose(
         }
         answer => parse(&answer?)?,
     };
-    let is_ours = name.exists || name.namespace.is_some();
+    let is_ours = name.exists || name.namespace.is_some() || id.format().facts().has_open_names;
     let leave = |standing| {
         let claim = name.claim.clone();
         let namespace = claim.unwrap_or_else(|| Namespace::suggested_for(id));

@@ -49,9 +49,14 @@ impl<'a> Transfer<'a> {
         self.files.iter().map(|it| it.content.bytes).sum()
     }
 
+    /// The node streams a file that it never opens, and accepts only one of these in a request.
+    pub(super) fn is_full(&self) -> bool {
+        let is_streamed = self.id.format().facts().is_opaque;
+        self.files.len() == if is_streamed { 1 } else { FILES_MAX }
+    }
+
     pub(super) fn has_space_for(&self, bytes: u64) -> bool {
-        self.files.is_empty()
-            || (self.files.len() < FILES_MAX && self.bytes() + bytes <= IMPORT_BYTES_MAX)
+        self.files.is_empty() || self.bytes() + bytes <= IMPORT_BYTES_MAX
     }
 
     /// Returns the reason if this registry refuses the files. A new package gets these `owners`.

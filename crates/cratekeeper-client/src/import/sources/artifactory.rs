@@ -73,7 +73,9 @@ pub(super) async fn list(
     let (root, listed) = find_root(reader, base).await?;
     let all = each(listed, async |it: Listed| describe(reader, &root, it).await).await?;
     let address = |format: Format, name: &str| match format.facts().artifactory_types {
-        [kind, ..] if format != Format::Maven => folder(&root, &["api", kind, name]),
+        [kind, ..] if !matches!(format, Format::Maven | Format::File) => {
+            folder(&root, &["api", kind, name])
+        }
         _ => folder(&root, &[name]),
     };
     let mut listing = Listing::default();

@@ -4,6 +4,7 @@ pub(super) mod gem;
 pub(super) mod go;
 pub(super) mod maven;
 pub(super) mod npm;
+pub(super) mod plain;
 pub(super) mod python;
 
 use cratekeeper_domain::{Format, PackageId};

@@ -23,8 +23,8 @@ use crate::import::faults::{in_words, patient, unreachable};
 
 pub(super) const JSON: &str = "application/json";
 pub(super) const ANYTHING: &str = "*/*";
-/// Larger than any registry allows.
-pub(super) const FILE_BYTES_MAX: u64 = 16 << 30;
+/// Larger than any node can store.
+pub(super) const FILE_BYTES_MAX: u64 = 256 << 30;
 /// Maximum size of a list, or of a page of one.
 const LIST_BYTES_MAX: usize = 256 << 20;
 /// Maximum time between two chunks.

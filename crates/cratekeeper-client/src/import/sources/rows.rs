@@ -61,7 +61,7 @@ pub(in crate::import) struct OldPackage {
 pub(in crate::import) struct SkippedItem {
     /// Text from the old registry, which can contain control characters.
     pub(in crate::import) what: String,
-    /// If this or `file` is known, `what` is the package.
+    /// If this or `file` is known, `what` is the package. For a plain file, it is the repository, and `file` the path.
     pub(in crate::import) version: Option<String>,
     pub(in crate::import) file: Option<String>,
     pub(in crate::import) why: String,

@@ -79,7 +79,10 @@ fn format(prefix: &str) -> Result<Format, String> {
         "sparse" | "crate" | "cargo" => {
             "the old index of crates belongs in registry.own_index_aliases"
         }
-        _ => "expected `npm+`, `pypi+`, `maven+`, `go+` or `gem+` before the URL",
+        _ => {
+            let all = Vec::from_iter(Format::of_file_packages().map(Format::as_str));
+            &format!("expected `{}+` before the URL", all.join("+`, `"))
+        }
     };
     found.ok_or_else(|| problem.to_owned())
 }

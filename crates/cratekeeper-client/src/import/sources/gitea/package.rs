@@ -141,7 +141,7 @@ impl Package<'_> {
             Format::Go => self.in_module(file),
             Format::Maven => return self.maven_row(version, file),
             Format::Gem => return Ok(Some(gem_row(id()?, version, file, at(&["gems", file])))),
-            Format::Crate | Format::Image => return Ok(None),
+            Format::Crate | Format::Image | Format::File => return Ok(None),
         };
         Ok(Some(OldFile::new(id()?, version, file, url)))
     }

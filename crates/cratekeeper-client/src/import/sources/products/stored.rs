@@ -29,15 +29,17 @@ pub(in crate::import::sources) struct RepositoryFile {
 /// Returns whether clients install a file. Products keep their own lists in the same repository.
 pub(in crate::import::sources) fn is_archive(format: Format, path: &str) -> bool {
     let ends_with = |endings: &[&str]| endings.iter().any(|it| path.ends_with(it));
-    !path.starts_with('.')
-        && match format {
-            Format::Npm => ends_with(&[".tgz"]),
-            Format::Gem => ends_with(&[".gem"]),
-            Format::Go => ends_with(&[".zip", ".mod"]),
-            Format::Pypi => !ends_with(&[".asc", ".metadata"]),
-            Format::Maven => !ends_with(&[".md5", ".sha1", ".sha256", ".sha512"]),
-            Format::Crate | Format::Image => false,
-        }
+    match format {
+        // It has no lists, so people have uploaded every file.
+        Format::File => true,
+        _ if path.starts_with('.') => false,
+        Format::Npm => ends_with(&[".tgz"]),
+        Format::Gem => ends_with(&[".gem"]),
+        Format::Go => ends_with(&[".zip", ".mod"]),
+        Format::Pypi => !ends_with(&[".asc", ".metadata"]),
+        Format::Maven => !ends_with(&[".md5", ".sha1", ".sha256", ".sha512"]),
+        Format::Crate | Format::Image => false,
+    }
 }
 
 /// `address` is where clients reach the repository.
@@ -55,6 +57,7 @@ pub(in crate::import::sources) async fn rows(
             Format::Maven => protocols::maven::file(path, url),
             Format::Go => protocols::go::file(path, url),
             Format::Gem => protocols::gem::file(path, url),
+            Format::File => protocols::plain::file(name, path, url).map(Some),
             Format::Crate | Format::Image => Ok(None),
             Format::Npm | Format::Pypi => match file.id(format) {
                 Ok(id) => {
@@ -92,7 +95,7 @@ pub(in crate::import::sources) async fn listed_rows(
         Format::Npm => protocols::npm::read(reader, address, name).await,
         Format::Pypi => protocols::python::read(reader, &folder(address, &["simple"]), name).await,
         // The paths of their files say everything.
-        Format::Crate | Format::Image | Format::Maven | Format::Go | Format::Gem => {
+        Format::Crate | Format::Image | Format::Maven | Format::Go | Format::Gem | Format::File => {
             Ok(PackageRows::default())
         }
     }
