@@ -11,7 +11,7 @@ pub struct SetupNames {
     pub registry: String,
     /// True if reading needs a token.
     pub needs_token: bool,
-    /// Formats that the registry serves: `crate`, `image`, `npm`, `pypi`, `maven`, `go` or `gem`.
+    /// Formats that the registry serves: `crate`, `image`, `npm`, `pypi`, `maven`, `go`, `gem` or `file`.
     pub formats: Vec<String>,
     /// Formats whose clients also get public packages here, from an upstream or by a redirect.
     pub public_formats: Vec<String>,
@@ -33,4 +33,7 @@ pub struct SetupUpstream {
     pub format: String,
     /// Only for images: the hosts with which their public names begin, such as `docker.io`.
     pub image_hosts: Vec<String>,
+    /// Only for plain files: the kind of the upstream, such as `apt` or `rustup`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kind: Option<String>,
 }

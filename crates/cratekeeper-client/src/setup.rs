@@ -8,7 +8,7 @@ use std::io::{self, IsTerminal};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use cratekeeper_formats::client_settings::Client;
+use cratekeeper_formats::client_settings::{Client, Registry, rustup_variables};
 
 use self::plan::Plan;
 use self::record::Record;
@@ -76,6 +76,7 @@ pub(crate) async fn run(arguments: SetupArguments, global: &Global) -> anyhow::R
     }
     plan.warn(is_admin);
     write(&plan, &locations, arguments.yes)?;
+    explain_rustup(&registry);
 
     let checked = if arguments.no_check {
         Ok(())
@@ -134,6 +135,24 @@ fn write(plan: &Plan<'_>, locations: &Locations, is_confirmed: bool) -> anyhow::
         "\nChanged {files}. `cratekeeper setup --undo` takes that back."
     ));
     Ok(())
+}
+
+/// rustup reads only variables, and `setup` changes no profile of a shell.
+fn explain_rustup(registry: &Registry) {
+    let variables = rustup_variables(registry, None);
+    if variables.is_empty() {
+        return;
+    }
+
+    line("\nTo get Rust toolchains from here, add these lines to the profile of your shell:");
+    for (name, url) in variables {
+        line(format!("  export {name}='{url}'"));
+    }
+    if registry.needs_token() {
+        line(
+            "This registry needs a token, which rustup accepts only as `USER:TOKEN@` before the host. It prints that URL in its errors, so use a short-lived token that can only read.",
+        );
+    }
 }
 
 /// Returns `None` without a terminal.

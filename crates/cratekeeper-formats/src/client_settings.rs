@@ -8,12 +8,14 @@ mod javascript;
 mod python;
 mod registry;
 mod ruby;
+mod rustup;
 mod setting;
 mod text;
 
 pub use cargo::CRATES_IO;
 use cratekeeper_domain::Format;
 pub use registry::{Registry, Token};
+pub use rustup::rustup_variables;
 pub use setting::{Setting, SettingsFile, Value};
 pub use text::by_hand;
 

@@ -59,6 +59,11 @@ pub(super) fn is_exchanged(token: &str) -> bool {
     token.starts_with(EXCHANGED)
 }
 
+/// Returns whether a token expires with its job: an exchanged one, or an identity token, which has three parts.
+pub(super) fn is_of_job(token: &str) -> bool {
+    is_exchanged(token) || token.split('.').count() == 3
+}
+
 /// The audience is the URL that the user gave. If the registry chose it, it could get a token for the company's cloud.
 async fn request(service: &str, password: &str, api: &Api) -> anyhow::Result<String> {
     let mut url = Url::parse(service).context("ACTIONS_ID_TOKEN_REQUEST_URL is not a URL")?;

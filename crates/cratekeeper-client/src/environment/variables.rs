@@ -5,10 +5,12 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use anyhow::{Context, ensure};
-use cratekeeper_formats::client_settings::{Client, Setting, SettingsFile, Value};
+use cratekeeper_formats::client_settings::{
+    Client, Setting, SettingsFile, Value, rustup_variables,
+};
 use toml::Table;
 
-use super::identity::is_exchanged;
+use super::identity::{is_exchanged, is_of_job};
 use super::overlay::link_missing;
 use super::projects::Projects;
 use super::shell::Values;
@@ -97,6 +99,7 @@ impl<'a> Variables<'a> {
         for (file, settings) in files.into_iter().rev() {
             self.connect(&FileSettings { file, settings })?;
         }
+        self.rustup();
         Ok(())
     }
 
@@ -149,6 +152,17 @@ impl<'a> Variables<'a> {
             }
         }
         self.name_home(needs, "cargo", "CARGO_HOME")
+    }
+
+    fn rustup(&mut self) {
+        let (registry, token) = (&self.connection.registry, self.connection.token.as_ref());
+        let variables = rustup_variables(registry, token.filter(|_| registry.needs_token()));
+        if !registry.needs_token() || self.api.token().is_some_and(is_of_job) {
+            self.values.extend(variables);
+        } else if !variables.is_empty() {
+            let text = "rustup is not connected, because it would print your token in its errors. It gets only the short-lived token of a job.";
+            self.notes.insert(text.to_owned());
+        }
     }
 
     fn npm(&mut self, needs: &FileSettings) -> anyhow::Result<()> {

@@ -16,6 +16,7 @@ fn upstream(name: &str, format: Format, hosts: &[&str]) -> SetupUpstream {
         name: name.to_owned(),
         format: format.word().to_owned(),
         image_hosts: hosts.iter().copied().map(str::to_owned).collect(),
+        kind: None,
     }
 }
 
@@ -45,6 +46,20 @@ fn mirroring(names: SetupNames) -> SetupNames {
 fn settings(client: Client, url: &str, names: &SetupNames) -> ClientSettings {
     let token = Token::parse("ck_secret").unwrap();
     client.settings(&Registry::new(url, names).unwrap(), Some(&token))
+}
+
+#[test]
+fn rustup_gets_only_an_upstream_of_its_kind() {
+    let variables = |kind: &str| {
+        let mut names = own(&[]);
+        names.upstreams.push(SetupUpstream {
+            kind: Some(kind.to_owned()),
+            ..upstream("rust", Format::File, &[])
+        });
+        rustup_variables(&Registry::new(URL, &names).unwrap(), None)
+    };
+    assert!(variables("apt").is_empty());
+    assert_eq!(variables("rustup")[0].1, format!("{URL}/upstream/rust"));
 }
 
 fn files(needs: &ClientSettings) -> String {

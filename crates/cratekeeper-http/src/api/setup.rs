@@ -44,16 +44,19 @@ pub(crate) async fn show(
 }
 
 fn upstreams(app: &App) -> Vec<SetupUpstream> {
-    let named = |name: &UpstreamName, format: Format, image_hosts: &[String]| SetupUpstream {
+    let named = |name: &UpstreamName, format: Format| SetupUpstream {
         name: name.to_string(),
         format: format.word().to_owned(),
-        image_hosts: image_hosts.to_vec(),
+        image_hosts: Vec::new(),
+        kind: None,
     };
-    let (of_crates, of_others) = (app.mirrors.all(), app.mirrors.all_public());
-    of_crates
-        .map(|it| named(&it.name, Format::Crate, &[]))
-        .chain(of_others.map(|it| named(&it.name, it.upstream.format(), it.upstream.image_hosts())))
-        .collect()
+    let of_crates = app.mirrors.all().map(|it| named(&it.name, Format::Crate));
+    let of_others = app.mirrors.all_public().map(|mirror| SetupUpstream {
+        image_hosts: mirror.upstream.image_hosts().to_vec(),
+        kind: mirror.upstream.file_kind().map(|it| it.as_str().to_owned()),
+        ..named(&mirror.name, mirror.upstream.format())
+    });
+    of_crates.chain(of_others).collect()
 }
 
 /// Callers who may not list namespaces get those in which they can see a package. Otherwise, they could not install it.

@@ -35,6 +35,7 @@ fn settings(registry: &Registry<'_>, upstream: Option<&str>) -> ClientSettings {
         name: name.to_owned(),
         format: Format::Crate.word().to_owned(),
         image_hosts: Vec::new(),
+        kind: None,
     });
     let names = SetupNames {
         upstreams: Vec::from_iter(mirror),
