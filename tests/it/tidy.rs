@@ -211,7 +211,7 @@ const CLIENT_LAYERS: Layers = Layers {
         "program",
         "cli",
         "environment events import owners policy publish setup trust",
-        "accounts audit cluster docs limit login namespace ops package recall retention sbom smoke team tokens upstreams usage verify webhook",
+        "accounts audit cluster docs file limit login namespace ops package recall retention sbom smoke team tokens upstreams usage verify webhook",
         "probes user_settings version_list worker",
         "backup_api node persistent print",
         "global",

@@ -13,14 +13,14 @@ use crate::global::Global;
 use crate::node::{self, Node, OfNode};
 use crate::tokens::TokenCommand;
 use crate::{
-    accounts, audit, cluster, docs, environment, events, import, limit, login, namespace, ops,
-    owners, package, policy, print, publish, recall, retention, sbom, setup, smoke, team, tokens,
-    trust, upstreams, usage, verify, webhook,
+    accounts, audit, cluster, docs, environment, events, file, import, limit, login, namespace,
+    ops, owners, package, policy, print, publish, recall, retention, sbom, setup, smoke, team,
+    tokens, trust, upstreams, usage, verify, webhook,
 };
 
 const EXIT_CODES: &str = "Exit codes: 0 success; 1 rejected or failed; 2 invalid arguments; 3 registry unreachable; 4 `cluster status` has found no majority; 70 the node stopped because Raft or its storage failed; 78 invalid configuration.";
 
-/// A private registry, and mirrors of public ones, for Rust, JavaScript, Python, Java, Go, Ruby and container images.
+/// A private registry, and mirrors of public ones, for Rust, JavaScript, Python, Java, Go, Ruby, container images and plain files.
 #[derive(Debug, Parser)]
 #[command(name = "cratekeeper", version, propagate_version = true, after_long_help = EXIT_CODES)]
 pub(crate) struct Arguments {
@@ -85,6 +85,9 @@ pub(crate) enum Command {
     Usage(usage::UsageArguments),
     /// Publish all crates of a workspace in one step, or none.
     Publish(publish::PublishArguments),
+    /// Upload plain files, such as firmware and installers.
+    #[command(subcommand)]
+    File(file::FileCommand),
     /// Publish and remove the documentation of crates.
     #[command(subcommand)]
     Docs(docs::DocsCommand),
@@ -189,6 +192,7 @@ pub(crate) async fn run(matches: ArgMatches, node: Option<Node>) -> anyhow::Resu
         Command::Publish(arguments) => {
             Box::pin(publish::run(arguments, &global.api()?, output)).await
         }
+        Command::File(command) => Box::pin(file::run(command, &global.api()?, output)).await,
         Command::Docs(command) => Box::pin(docs::run(command, &global)).await,
         Command::Import(arguments) => Box::pin(import::run(arguments, &global)).await,
         Command::Verify(arguments) => Box::pin(verify::run(arguments, &global)).await,

@@ -281,6 +281,28 @@ impl Api {
         Ok(())
     }
 
+    /// Sends a plain file to its URL, which begins with that of the registry.
+    pub(crate) async fn put_file(
+        &self,
+        url: &str,
+        checksum: &str,
+        bytes: u64,
+        body: Body,
+    ) -> anyhow::Result<()> {
+        let request = (self.with_authorization(self.client.put(url)))
+            .header("x-checksum-sha256", checksum)
+            .header("content-length", bytes)
+            .timeout(LARGE_UPLOAD_TIMEOUT);
+        let answer = self.answer(request.body(body)).await?;
+        let status = answer.status();
+        if status.is_success() {
+            return Ok(());
+        }
+
+        let reason = as_client::reason(answer).await;
+        Err(self.rejection(status, &[&reason.replace(char::is_control, " ")]))
+    }
+
     /// Returns the index URL with which cargo would find this registry at the same address.
     pub(crate) fn index_url(&self) -> String {
         index_of(&self.server)
@@ -414,11 +436,14 @@ impl Api {
         if !query.is_empty() {
             url.query_pairs_mut().extend_pairs(query);
         }
-        let request = self.client.request(method, url);
-        Ok(match self.token() {
+        Ok(self.with_authorization(self.client.request(method, url)))
+    }
+
+    fn with_authorization(&self, request: RequestBuilder) -> RequestBuilder {
+        match self.token() {
             Some(token) => request.header("authorization", token),
             None => request,
-        })
+        }
     }
 
     /// Sends a request. cargo reads a public registry without its token, so people do not notice when that expires. It must not stop commands that need
@@ -462,6 +487,10 @@ impl Api {
 
         let body: Value = answer.json().await.unwrap_or_default();
         let sentences = Vec::from_iter(rows(&body, "errors").filter_map(error_message));
+        Err(self.rejection(status, &sentences))
+    }
+
+    fn rejection(&self, status: StatusCode, sentences: &[&str]) -> anyhow::Error {
         let hint = if status == StatusCode::UNAUTHORIZED {
             format!(" ({})", self.token.advice(&self.index_url()))
         } else if sentences.iter().any(|it| it.starts_with(UNKNOWN_ROUTE)) {
@@ -483,8 +512,8 @@ impl Api {
             StatusCode::TOO_MANY_REQUESTS
             | StatusCode::BAD_GATEWAY
             | StatusCode::SERVICE_UNAVAILABLE
-            | StatusCode::GATEWAY_TIMEOUT => Err(TryAgain(message).into()),
-            _ => Err(ApiRejection { status, message }.into()),
+            | StatusCode::GATEWAY_TIMEOUT => TryAgain(message).into(),
+            _ => ApiRejection { status, message }.into(),
         }
     }
 

@@ -11,6 +11,7 @@ mod docs;
 mod environment;
 mod events;
 mod expiry;
+mod file;
 mod global;
 mod import;
 mod limit;

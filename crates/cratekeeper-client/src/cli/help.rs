@@ -33,6 +33,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
         "Manage packages and container images",
         &[
             "package",
+            "file",
             "usage",
             "retention",
             "audit",
@@ -138,7 +139,7 @@ mod tests {
         let help = command.render_help().to_string();
         let (overview, _) = help.split_once("Options:").expect("options");
         insta::assert_snapshot!(overview, @"
-        A private registry, and mirrors of public ones, for Rust, JavaScript, Python, Java, Go, Ruby and container images
+        A private registry, and mirrors of public ones, for Rust, JavaScript, Python, Java, Go, Ruby, container images and plain files
 
         Usage: cratekeeper [OPTIONS] <COMMAND>
 
@@ -170,6 +171,7 @@ mod tests {
 
         Manage packages and container images:
           package      Show, yank and remove crates, other packages and container images, and see who changed them
+          file         Upload plain files, such as firmware and installers
           usage        Show who uses the space, how fast it grows, and what the retention rules would free
           retention    Show and change the rules that remove old versions and images
           audit        Show the vulnerabilities of a release, a lock file or a team

@@ -43,7 +43,7 @@ pub(crate) async fn accepted(answer: Response) -> anyhow::Result<Response> {
 }
 
 /// Each format has its own form of errors.
-async fn reason(answer: Response) -> String {
+pub(super) async fn reason(answer: Response) -> String {
     let status = answer.status();
     let received = in_time(answer.text()).await.ok().and_then(Result::ok);
     let text = received.unwrap_or_default();

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::{is_crate, read};
 use crate::Output;
 use crate::client::{Api, parse};
-use crate::print::{self, commas, line, note, or_dash, table};
+use crate::print::{self, commas, harmless, line, note, or_dash, table};
 
 /// Returns false for an image, which has tags instead.
 pub(super) fn has_versions(package: &str) -> anyhow::Result<bool> {
@@ -32,7 +32,7 @@ pub(super) fn show(
                 ["FILE", "SIZE", "SHA-256"],
                 files.map(|it| {
                     let size = BinaryBytes(it.bytes).to_string();
-                    [it.name, size, it.checksum]
+                    [harmless(&it.name), size, it.checksum]
                 }),
             );
         }
@@ -124,6 +124,10 @@ pub(super) async fn remove(
     let reason = message.to_owned();
     let call = (Method::DELETE, json!(Removal { reason }));
     change(package, versions, call, "removed", api, output).await?;
+    // No public package can have the name of a plain file.
+    if PackageId::parse(package)?.format().facts().mirrors_paths {
+        return Ok(());
+    }
     // The removal has succeeded, also if this token cannot read.
     if output == Output::Json || has_versions_left(package, api).await.unwrap_or(true) {
         return Ok(());

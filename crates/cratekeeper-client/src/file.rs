@@ -1,0 +1,119 @@
+//! `cratekeeper file upload`: publishes plain files, such as firmware and installers.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail, ensure};
+use clap::Subcommand;
+use cratekeeper_domain::format::plain::check_version;
+use cratekeeper_domain::{Checksum, Format, PackageId};
+use cratekeeper_formats::plain::path::{check_name, url_path};
+use futures::TryStreamExt;
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use reqwest::Body;
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+use tokio::fs::File;
+use tokio_util::io::ReaderStream;
+
+use crate::Output;
+use crate::client::Api;
+use crate::persistent::persistent;
+use crate::print::{self, harmless, line};
+
+const PIECE_BYTES: usize = 256 << 10;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum FileCommand {
+    /// Add files to a version of a package, and print their URLs.
+    ///
+    /// The first file creates the package and the version. A file never gets other content, and the same content succeeds again. So after a
+    /// failure, you can repeat the command.
+    Upload {
+        /// Name of the package, such as `firmware/pump`.
+        package: String,
+        /// Version, such as `2.1.0`. Only versions of numbers and dots can become `latest`.
+        version: String,
+        /// Files to upload. They keep their names, without their folders.
+        #[arg(required = true, value_name = "FILE")]
+        files: Vec<PathBuf>,
+    },
+}
+
+pub(crate) async fn run(command: FileCommand, api: &Api, output: Output) -> anyhow::Result<()> {
+    let FileCommand::Upload {
+        package,
+        version,
+        files,
+    } = command;
+    let id = PackageId::new(Format::File, package.trim_start_matches("file:"))?;
+    check_version(&version)?;
+
+    let mut uploaded = Vec::new();
+    for (name, file) in by_name(&files)? {
+        let url = format!("{}{}", api.url(), url_path(&id, &version, name));
+        let sent = upload(file, &url, api).await;
+        uploaded.push(sent.with_context(|| format!("cannot upload {}", shown(file)))?);
+        if output == Output::Text {
+            line(url);
+        }
+    }
+
+    let answer = json!({ "package": id.as_str(), "version": version, "files": uploaded });
+    print::answer(output, &answer, || {});
+    Ok(())
+}
+
+/// Checks all files before the first upload, because no one can replace a published file.
+fn by_name(files: &[PathBuf]) -> anyhow::Result<BTreeMap<&str, &Path>> {
+    let mut named = BTreeMap::new();
+    for file in files {
+        let cannot = format!("cannot upload {}", shown(file));
+        let metadata = file.metadata().with_context(|| cannot.clone())?;
+        ensure!(metadata.is_file(), "{cannot}: it is not a regular file");
+
+        let Some(name) = file.file_name().and_then(|name| name.to_str()) else {
+            bail!("{cannot}: its name is not valid UTF-8");
+        };
+        check_name(name)?;
+        if let Some(other) = named.insert(name, file.as_path()) {
+            ensure!(
+                other == file,
+                "{cannot}: {} has the same name, and a version has no folders. Rename one of them",
+                shown(other)
+            );
+        }
+    }
+    Ok(named)
+}
+
+/// Reads the file twice. With its checksum, the registry refuses a conflict before the transfer, and a file that has changed after it.
+async fn upload(file: &Path, url: &str, api: &Api) -> anyhow::Result<Value> {
+    let (mut hash, mut bytes) = (Sha256::new(), 0);
+    let mut content = read(file).await?;
+    while let Some(piece) = content.try_next().await? {
+        hash.update(&piece);
+        bytes += piece.len() as u64;
+    }
+    let checksum = Checksum(hash.finalize().into()).to_string();
+
+    let style = ProgressStyle::with_template("{bar:40} {bytes} of {total_bytes}, {eta} left")?;
+    persistent(async || {
+        let bar = ProgressBar::new(bytes).with_finish(ProgressFinish::AndClear);
+        bar.set_style(style.clone());
+        let advance = move |piece: &bytes::Bytes| bar.inc(piece.len() as u64);
+        let body = Body::wrap_stream(read(file).await?.inspect_ok(advance));
+        api.put_file(url, &checksum, bytes, body).await
+    })
+    .await?;
+    Ok(json!({ "url": url, "bytes": bytes, "checksum": checksum }))
+}
+
+async fn read(file: &Path) -> std::io::Result<ReaderStream<File>> {
+    let opened = File::open(file).await?;
+    Ok(ReaderStream::with_capacity(opened, PIECE_BYTES))
+}
+
+fn shown(file: &Path) -> String {
+    harmless(&file.display().to_string())
+}
