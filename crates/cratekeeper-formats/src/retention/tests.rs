@@ -11,7 +11,7 @@ fn rule(name: &str, keys: &str) -> RetentionRule {
     let packages = if keys.contains("tag") {
         "'image:*'"
     } else {
-        "['npm:*', 'pypi:*', 'maven:*', 'go:*', 'gem:*']"
+        "['npm:*', 'pypi:*', 'maven:*', 'go:*', 'gem:*', 'file:*']"
     };
     let text = format!("rule = [{{ name = '{name}', packages = {packages}, {keys} }}]");
     rules_file::parse(&text).unwrap().rules.remove(0)
@@ -128,6 +128,20 @@ fn spellings_go_together_and_prereleases_displace_no_release() {
     4.0: is the highest version
     5.0a1: day 98 by r
     5.0a2: is one of the newest for the rule `r`
+    ");
+}
+
+#[test]
+fn plain_files_keep_the_latest_version_and_lose_those_of_any_name() {
+    let versions = daily("1.10, v7, 1.9, 3f2a9c1, 2.0-rc1, 2.0-rc2, main");
+    insta::assert_snapshot!(by_one_rule("file:pump", &versions, "versions = 'all', keep = 1, unused = '90d'"), @"
+    3f2a9c1: day 95 by r
+    main: is one of the newest for the rule `r`
+    v7: day 93 by r
+    2.0-rc1: day 96 by r
+    2.0-rc2: is one of the newest for the rule `r`
+    1.9: day 94 by r
+    1.10: is the highest version
     ");
 }
 

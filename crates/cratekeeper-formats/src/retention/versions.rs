@@ -21,10 +21,13 @@ impl VersionGroup {
     /// Groups all versions of a package. The lowest comes first.
     pub(super) fn all(id: &PackageId, releases: &[ReleaseFacts]) -> Vec<VersionGroup> {
         let format = id.format();
+        // Any text is a version of plain files, such as `v2` or a commit, and has no other spelling.
+        let is_free = format.facts().is_opaque;
         let key = |version| {
             (
                 VersionOrder::of(format, version),
                 Prerelease::of(id, version),
+                is_free.then_some(version),
             )
         };
         let keys: Vec<_> = releases.iter().map(|it| key(&*it.name)).collect();
@@ -38,7 +41,7 @@ impl VersionGroup {
             VersionGroup {
                 members: members.to_vec(),
                 is_prerelease,
-                is_valid: is_prerelease || names.all(|name| is_version(format, name)),
+                is_valid: is_free || is_prerelease || names.all(|name| is_version(format, name)),
             }
         };
         groups.map(group).collect()
