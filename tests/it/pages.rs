@@ -14,7 +14,7 @@ mod public_python;
 mod recall;
 mod rights;
 mod search;
-mod setup;
+pub(crate) mod setup;
 mod site;
 mod start;
 mod stories;

@@ -87,7 +87,19 @@ pub fn find(file_name: &str) -> Option<(&'static Asset, bool)> {
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_domain::Format;
+
     use super::*;
+
+    #[test]
+    fn each_format_has_a_tile_and_visible_steps() {
+        for word in Format::ALL.map(Format::word) {
+            let steps = format!(".chooser:has([value={word}]:checked) .for-{word}");
+            for selector in [format!(".tile.is-{word} "), steps] {
+                assert!(STYLE.text.contains(&selector), "add `{selector}`");
+            }
+        }
+    }
 
     #[test]
     fn an_asset_of_another_release_is_found_but_not_kept() {

@@ -47,9 +47,11 @@ pub struct CodePage<'a> {
 impl CodePage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let has_downloads = self.path.is_empty() && !self.downloads.is_empty();
+        let has_contents = !has_downloads || !self.head.id.format().facts().is_opaque;
+        let has_both = has_downloads && has_contents;
         let body = html! {
-            div.split[has_downloads].pile[!has_downloads] {
-                (self.contents())
+            div.split[has_both].pile[!has_both] {
+                @if has_contents { (self.contents()) }
                 @if has_downloads { (downloads::card(&self.url, &self.downloads, &self.other_downloads, frame.now_ms)) }
                 (self.folder_readme())
             }

@@ -28,7 +28,7 @@ use cratekeeper_http::error::{ApiError, see_other};
 use cratekeeper_pages::RefusedForm;
 pub(super) use head::{OpenPackage, bare_head, current_version};
 pub(super) use history::is_about_blobs;
-pub(super) use overview::Overview;
+pub(super) use overview::{Overview, command_elements};
 
 use super::contents_cache::Inspector;
 use super::visit::Visit;
@@ -112,6 +112,9 @@ async fn of_file_package(
         open.add_retention(&visit.app, !tab.is_empty()).await?;
     }
     let page = match tab {
+        "changes" | "dependencies" | "dependents" if id.format().facts().is_opaque => {
+            overview::page(visit, inspector, open).await
+        }
         "versions" => versions::page(visit, open).await,
         "changes" => return diff::show(visit, open).await,
         "dependencies" => dependencies::page(visit, open).await,

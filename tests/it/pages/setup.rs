@@ -159,7 +159,7 @@ pub(super) fn texts_to_copy(page: &str) -> Vec<String> {
 }
 
 /// Returns the first text to copy that contains `part`.
-pub(super) fn text_to_copy(page: &str, part: &str) -> String {
+pub(crate) fn text_to_copy(page: &str, part: &str) -> String {
     let texts = texts_to_copy(page);
     let text = texts.iter().find(|text| text.contains(part));
     text.unwrap_or_else(|| panic!("no text with `{part}`: {texts:?}"))

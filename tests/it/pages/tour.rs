@@ -134,6 +134,11 @@ const PUBLIC: &[(&str, &str)] = &[
     ("package-maven", "/packages/maven:com.acme:kit"),
     ("package-go", "/packages/go:example.com/acme/kit"),
     ("package-ruby", "/packages/gem:acme_kit"),
+    ("package-plain", "/packages/file:firmware/pump"),
+    (
+        "package-plain-files",
+        "/packages/file:firmware/pump?tab=files",
+    ),
     ("search-python", "/search?q=format:pypi"),
     ("user-with-packages", "/users/admin"),
     ("error-missing", "/crates/no-such-crate"),
@@ -183,7 +188,10 @@ async fn visit_all() -> Vec<Seen> {
         .set("upstream.pypi", python.settings())
         .set("issuer.gitlab", issuer)
         .set("webhook.chat", chat.chat_settings())
-        .set("packages.formats", [&["image"], &FORMATS[..]].concat());
+        .set(
+            "packages.formats",
+            [&["image", "file"], &FORMATS[..]].concat(),
+        );
     let cluster = setup.start().await;
     let mut tour = Tour {
         browser: Browser::start(&cluster.scratch).await,
@@ -264,6 +272,11 @@ async fn publish_packages(admin: &Client) {
     for format in ["pypi", "maven", "go", "gem"] {
         let published = publish_package(admin, format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
+    }
+    for name in ["pump.bin", "Release%20notes.txt"] {
+        let path = format!("/files/firmware/pump/2.1.0/{name}");
+        let uploaded = admin.send(Method::PUT, &path, Some(name.into())).await;
+        assert_eq!(uploaded.status, 201, "{}", uploaded.text());
     }
     let yank = json!({"yanked": true, "message": "leaks sockets"}).to_string();
     let path = "/api/v1/package/version?id=npm:@forge/ui&version=1.0.0";

@@ -2,6 +2,7 @@
 
 use axum::body::Body;
 use axum::response::Response;
+use cratekeeper_domain::page_address::encode;
 use http::HeaderValue;
 use http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_TYPE};
 
@@ -15,9 +16,18 @@ pub fn tarball_response(body: Body, bytes: Option<u64>, file_name: &str) -> Resp
     }
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/gzip"));
     // Without this header, browsers save every tarball as `download`.
-    let disposition = format!("attachment; filename=\"{file_name}\"");
-    if let Ok(disposition) = HeaderValue::try_from(disposition) {
-        headers.insert(CONTENT_DISPOSITION, disposition);
-    }
+    headers.insert(CONTENT_DISPOSITION, disposition(file_name));
     response
+}
+
+/// Returns the header with which browsers save a file under this name. Plain files can have quotes and any Unicode in theirs.
+pub fn disposition(file_name: &str) -> HeaderValue {
+    let is_plain = |letter: char| letter.is_ascii_graphic() && !"\"\\%".contains(letter);
+    let text = if file_name.chars().all(is_plain) {
+        format!("attachment; filename=\"{file_name}\"")
+    } else {
+        let encoded = encode(file_name).replace('@', "%40");
+        format!("attachment; filename*=UTF-8''{encoded}")
+    };
+    HeaderValue::try_from(text).unwrap_or(HeaderValue::from_static("attachment"))
 }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use crate::moment::ago;
 use crate::words::size;
-use crate::{Neighbors, VersionUrl};
+use crate::{Neighbors, VersionUrl, colors};
 
 #[derive(Debug)]
 pub struct FileRow {
@@ -26,7 +26,7 @@ pub(super) fn card(url: &VersionUrl, files: &[FileRow], others: &Neighbors, now_
             ul {
                 @for file in files {
                     li {
-                        a.name href=(url.download(&file.name)) { (file.name) }
+                        a.name href=(url.download(&file.name)) { (colors::plain(&file.name)) }
                         p {
                             @if !file.built_for.is_empty() { span { (file.built_for) } " " }
                             span { (size(file.bytes)) } " "

@@ -9,9 +9,11 @@ use crate::moment::ago;
 use crate::package_list::beginning;
 use crate::setup::{Install, setup_address};
 use crate::words::size;
-use crate::{Contacts, CrateAbout, DownloadsBox, Frame, News, Readme, Setup, Usage, news};
+use crate::{
+    Contacts, CrateAbout, DownloadsBox, Frame, News, Readme, Setup, Usage, VersionUrl, colors, news,
+};
 
-/// Number of versions and of dependencies that take the place of a readme.
+/// Number of files, of versions and of dependencies that take the place of a readme.
 const ROWS_MAX: usize = 6;
 
 #[derive(Debug)]
@@ -48,9 +50,11 @@ pub struct FileAbout {
     pub bytes: Option<u64>,
     /// The language that it needs, such as `Python >=3.9`.
     pub language: Option<String>,
-    /// Elements that a Maven dependency on it needs, such as a classifier.
+    /// What its command needs in addition, such as the classifier of a Maven dependency.
     pub elements: Vec<(&'static str, String)>,
     pub needs: Vec<NeededPackage>,
+    /// Names and sizes of plain files, which take the place of a readme.
+    pub files: Vec<(String, u64)>,
 }
 
 impl OverviewPage {
@@ -102,7 +106,7 @@ impl OverviewPage {
         };
         if !head.is_available() {
             return html! {
-                section.card { p.muted { "The readme was removed with this version." } }
+                @if !head.id.format().facts().is_opaque { section.card { p.muted { "The readme was removed with this version." } } }
                 (self.newest_versions(frame.now_ms))
             };
         }
@@ -117,8 +121,26 @@ impl OverviewPage {
                 }
             }
             @if matches!(self.readme, None | Some(Readme::Missing)) {
+                @if let Specifics::File(file) = &self.specifics { (self.files(version, &file.files)) }
                 (self.newest_versions(frame.now_ms))
                 @if let Specifics::File(file) = &self.specifics { (self.needs(&file.needs)) }
+            }
+        }
+    }
+
+    fn files(&self, version: &str, files: &[(String, u64)]) -> Markup {
+        let url = VersionUrl::of_package(&self.head.id, version);
+        html! {
+            @if !files.is_empty() {
+                section.card {
+                    h2 { "Files" }
+                    ul.rows {
+                        @for (name, bytes) in files.iter().take(ROWS_MAX) {
+                            li { div.about { a.name href=(url.download(name)) { (colors::plain(name)) } } span.end { (size(*bytes)) } }
+                        }
+                    }
+                    (onward(&self.head.address_of(PackageTab::Files), "All files, with checksums"))
+                }
             }
         }
     }

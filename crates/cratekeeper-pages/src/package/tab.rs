@@ -142,11 +142,12 @@ impl PackageHead {
     fn has(&self, tab: PackageTab) -> bool {
         let format = self.id.format();
         let is_image = format == Format::Image;
+        let is_read = !is_image && !format.facts().is_opaque;
         match tab {
             PackageTab::Overview | PackageTab::Versions | PackageTab::History => true,
-            PackageTab::Changes => !is_image && self.versions > Some(1) && self.is_available(),
-            PackageTab::Dependencies => !is_image && self.dependencies.is_some(),
-            PackageTab::Dependents => !is_image,
+            PackageTab::Changes => is_read && self.versions > Some(1) && self.is_available(),
+            PackageTab::Dependencies => is_read && self.dependencies.is_some(),
+            PackageTab::Dependents => is_read,
             PackageTab::Files => self.is_available() || is_image,
             PackageTab::Vulnerabilities => self.is_available(),
             PackageTab::Downloads => format == Format::Crate,
@@ -207,6 +208,10 @@ mod tests {
         assert_eq!(
             names("maven:com.acme:kit", false),
             "Overview, Versions, Changes, Dependencies, Dependents, Files, Vulnerabilities, History, Storage"
+        );
+        assert_eq!(
+            names("file:firmware/pump", false),
+            "Overview, Versions, Files, Vulnerabilities, History, Storage"
         );
         assert_eq!(
             names("image:api", true),

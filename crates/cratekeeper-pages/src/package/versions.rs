@@ -108,7 +108,9 @@ impl VersionsPage {
                 td { (size(row.bytes)) @if let Some(files) = row.files { " in " (files) " files" } }
                 td data-column=(RECENT) { @if row.downloads.known > 0 { (row.downloads.short()) } }
                 td.links {
-                    @if about.mark != Mark::Removed {
+                    @if about.mark != Mark::Removed && self.head.id.format().facts().is_opaque {
+                        a href=(self.head.address(PackageTab::Files, Some(version))) aria-label={ "Files of " (version) } { "Files" }
+                    } @else if about.mark != Mark::Removed {
                         a href=(changes_page(&self.head.id, None, version)) rel="nofollow" aria-label={ "Changes in " (version) } { "Changes" }
                     }
                     @if let Some(address) = &row.docs { " " a href=(address) aria-label={ "Docs of " (version) } { "Docs" } }

@@ -153,6 +153,12 @@ impl Steps {
                     [build, format!("gem push --host {url}/gems {name}.gem")],
                 )
             }
+            Format::File => {
+                let version = format!("${{{}#v}}", tag.trim_start_matches('$'));
+                let target = format!("\"{url}/files/{name}/{version}/\"");
+                let upload = format!("curl -fu \"job:${TOKEN}\" -T YOUR_FILE {target}");
+                Steps::new("buildpack-deps:curl", TOKEN, [upload])
+            }
         }
     }
 
@@ -197,6 +203,13 @@ mod tests {
   script:
     - cargo publish --registry acme-crates";
         assert_eq!(for_gitlab(&Frame::EXAMPLE, &id("anvils")), expected);
+    }
+
+    #[test]
+    fn a_tag_becomes_a_version_that_can_be_the_latest() {
+        let job = for_gitlab(&Frame::EXAMPLE, &id("file:firmware/pump"));
+        let end = r#" "https://crates.example.com/files/firmware/pump/${CI_COMMIT_TAG#v}/""#;
+        assert!(job.ends_with(end), "{job}");
     }
 
     #[test]

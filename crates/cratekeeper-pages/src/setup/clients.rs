@@ -5,6 +5,7 @@ pub(super) mod go;
 pub(super) mod images;
 mod maven;
 mod npm;
+mod plain;
 mod python;
 mod ruby;
 
@@ -33,7 +34,7 @@ pub(super) struct Registry<'a> {
 pub(super) struct PackageCoordinates<'a> {
     pub(super) name: &'a str,
     pub(super) version: &'a str,
-    /// What a Maven dependency needs in addition, such as a classifier.
+    /// What a command needs in addition, such as the classifier of a Maven dependency, or the name of a plain file.
     pub(super) elements: &'a [(&'static str, String)],
 }
 
@@ -57,6 +58,7 @@ impl<'a> Registry<'a> {
             Format::Maven => maven::connect(self, wanted),
             Format::Go => go::connect(self, wanted.name),
             Format::Gem => ruby::connect(self),
+            Format::File => plain::connect(self),
         }
     }
 
@@ -69,6 +71,7 @@ impl<'a> Registry<'a> {
             Format::Maven => maven::install(wanted),
             Format::Go => go::install(wanted),
             Format::Gem => ruby::install(self, wanted),
+            Format::File => plain::install(self, wanted),
         }
     }
 
@@ -83,6 +86,7 @@ impl<'a> Registry<'a> {
             Format::Maven => maven::publish(self),
             Format::Go => go::publish(self),
             Format::Gem => ruby::publish(self),
+            Format::File => return plain::publish(self, name),
         };
         match &client.prefix {
             Some(prefix) => {
@@ -199,7 +203,7 @@ pub(super) fn placeholder(client: &ClientSetup) -> (String, String) {
         Format::Npm => "@SCOPE/",
         Format::Maven => "GROUP:",
         Format::Go => "DOMAIN.COM/COMPANY/",
-        Format::Crate | Format::Image | Format::Pypi | Format::Gem => "",
+        Format::Crate | Format::Image | Format::Pypi | Format::Gem | Format::File => "",
     };
     let prefix = client.prefix.as_deref().unwrap_or(usual);
     (format!("{prefix}NAME"), "VERSION".to_owned())

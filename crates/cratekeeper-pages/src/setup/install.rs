@@ -25,7 +25,7 @@ pub(crate) enum Install<'a> {
     Package {
         id: &'a PackageId,
         version: &'a str,
-        /// What a Maven dependency needs in addition, such as a classifier.
+        /// What a command needs in addition, such as the classifier of a Maven dependency, or the name of a plain file.
         elements: &'a [(&'static str, String)],
     },
     Image {

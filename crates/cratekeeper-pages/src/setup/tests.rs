@@ -180,6 +180,20 @@ fn versions_stay_one_word_for_the_shell() {
 }
 
 #[test]
+fn the_name_of_a_plain_file_stays_one_word() {
+    let command = |name: &str| {
+        let wanted = Install::Package {
+            id: &PackageId::parse("file:firmware/pump").expect("an ID"),
+            version: "1~a",
+            elements: &[("file", name.to_owned())],
+        };
+        texts(all_formats().install(&Frame::EXAMPLE, &wanted)).concat()
+    };
+    assert_snapshot!(command("a.bin"), @"curl --fail -L -O 'https://crates.example.com/files/firmware/pump/1~a/a.bin'");
+    assert_snapshot!(command("-$(a) [ä]"), @"curl --fail -L -o './-$(a) [ä]' 'https://crates.example.com/files/firmware/pump/1~a/-%24%28a%29%20%5B%C3%A4%5D'");
+}
+
+#[test]
 fn clients_get_what_they_need_for_plain_http() {
     let alice = login("alice");
     let frame = Frame {

@@ -120,7 +120,7 @@ impl Shortlist {
 }
 
 /// Returns the version that pages recommend. That is the newest one, unless builds cannot choose it yet, or it is not a release: a Maven snapshot, or a
-/// commit of a Go module.
+/// commit of a Go module. For plain files, it is the one to which `latest` resolves.
 pub fn recommended<'a>(
     cluster: &Cluster,
     id: &PackageId,
@@ -154,6 +154,10 @@ fn examine<'a>(
                 }
                 examined.incomplete.push(version);
             }
+        }
+        Format::File => {
+            let highest = Choices::new(id.format(), usable(package)).newest();
+            examined.release = versions.into_iter().find(|it| Some(*it) == highest);
         }
         _ => {}
     }

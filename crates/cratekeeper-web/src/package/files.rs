@@ -10,11 +10,12 @@ use cratekeeper_formats::pypi::upload::METADATA_ENDING;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::downloader::{count_download, note_download};
 use cratekeeper_http::request::lookup::{package_parts, read_access};
+use cratekeeper_http::response::attachment::make_attachment;
 use cratekeeper_http::response::caching::revalidated;
-use cratekeeper_http::response::tarball::tarball_response;
+use cratekeeper_http::response::tarball::{disposition, tarball_response};
 use futures::TryStreamExt;
 use http::HeaderValue;
-use http::header::{CONTENT_TYPE, VARY};
+use http::header::{CONTENT_DISPOSITION, VARY};
 
 use crate::archive_fetch::{Archive, send_file};
 use crate::visit::Visit;
@@ -68,9 +69,9 @@ pub(super) async fn download(
     let bytes = Some(file.file.bytes);
     let mut response = tarball_response(Body::from_stream(stream), bytes, name);
     let headers = response.headers_mut();
-    // Never a type that browsers open, because pages have the same origin.
-    let bytes = HeaderValue::from_static("application/octet-stream");
-    headers.insert(CONTENT_TYPE, bytes);
+    // Browsers must never open the file, because pages have the same origin.
+    make_attachment(headers);
+    headers.insert(CONTENT_DISPOSITION, disposition(name));
     // An administrator can remove the version later, so caches must ask before they use their copy.
     revalidated(read_access(app, id), headers);
     headers.append(VARY, HeaderValue::from_static("cookie"));

@@ -98,7 +98,9 @@ impl OpenPackage {
             }
             None => newest,
         };
-        if let Some(known) = shown.and_then(|version| package.available(version)) {
+        if let Some(known) = shown.and_then(|version| package.available(version))
+            && !format.facts().is_opaque
+        {
             self.needs = needs_of(&app.cluster, format, known)?;
             head.dependencies = Some(self.needs.packages.len());
             head.problems.found = problems::of_needs(app, format, &self.needs.packages)?;

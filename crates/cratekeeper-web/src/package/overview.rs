@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Format, Login, Owner, PackageId};
+use cratekeeper_domain::{Format, Login, Owner, PackageId, PackageVersion};
 use cratekeeper_formats::about::About;
 use cratekeeper_formats::maven::dependency_elements;
 use cratekeeper_http::error::ApiError;
@@ -94,8 +94,10 @@ pub(super) async fn page(
         && let Some(known) = open.package.available(version)
     {
         file.bytes = Some(known.files.values().map(|it| it.file.bytes).sum());
-        if id.format() == Format::Maven {
-            file.elements = dependency_elements(id, version, known);
+        file.elements = command_elements(id, version, known);
+        if id.format().facts().is_opaque {
+            let files = known.files.values();
+            file.files = Vec::from_iter(files.map(|it| (it.file.name.clone(), it.file.bytes)));
         }
         let reading = inspector.contents_of_file_package(&visit.app, id, version, known);
         contents = reading.await;
@@ -109,6 +111,23 @@ pub(super) async fn page(
         specifics: Specifics::File(file),
     };
     overview.page(visit, inspector).await
+}
+
+/// Returns what the command for a version needs in addition to its name.
+pub(crate) fn command_elements(
+    id: &PackageId,
+    version: &str,
+    known: &PackageVersion,
+) -> Vec<(&'static str, String)> {
+    match id.format() {
+        Format::Maven => dependency_elements(id, version, known),
+        Format::File => {
+            // The others are often checksums, signatures and notes.
+            let largest = known.files.values().max_by_key(|it| it.file.bytes);
+            Vec::from_iter(largest.map(|it| ("file", it.file.name.clone())))
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Returns the size of all versions, if this node knows it.

@@ -26,7 +26,7 @@ pub(super) enum User {
     FilePackage(PackageId),
 }
 
-/// Sums up the dependents that the visitor can see. `None` for an image, and while this node has not read all packages. Blocks for a moment.
+/// Sums up the dependents that the visitor can see. `None` for images and plain files, and while this node has not read all packages. Blocks for a moment.
 pub(crate) fn usage(
     app: &App,
     inspector: &Inspector,
@@ -63,7 +63,8 @@ pub(super) fn users(
     id: &PackageId,
 ) -> Result<Option<Vec<User>>, ApiError> {
     let cluster = &app.cluster;
-    if id.format() == Format::Image || !cluster.can_see_package(visibility, id)? {
+    let has_none = id.format() == Format::Image || id.format().facts().is_opaque;
+    if has_none || !cluster.can_see_package(visibility, id)? {
         return Ok(None);
     }
     Ok(match id.stream() {

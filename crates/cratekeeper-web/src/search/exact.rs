@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::{CrateName, Format, PackageId};
-use cratekeeper_formats::maven::dependency_elements;
 use cratekeeper_http::cargo::crates::max_version;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::{crates, visible_listed};
 use cratekeeper_pages::{CrateTargets, ListedPackage, Readme, VersionUrl};
 
 use crate::contents_cache::{Inspector, Tarball};
-use crate::package::current_version;
+use crate::package::{command_elements, current_version};
 use crate::visit::Visit;
 
 pub(super) async fn complete(
@@ -40,10 +39,9 @@ async fn show_current(
         };
         Ok(current_version(app, &id, &package)?.and_then(|version| {
             let known = package.available(version)?;
-            let elements =
-                (id.format() == Format::Maven).then(|| dependency_elements(&id, version, known));
+            let elements = command_elements(&id, version, known);
             let time_ms = known.files.values().map(|it| it.published_at_ms).min();
-            Some((version.to_owned(), time_ms, elements.unwrap_or_default()))
+            Some((version.to_owned(), time_ms, elements))
         }))
     });
     if let Some((version, time_ms, elements)) = looking.await? {

@@ -73,11 +73,8 @@ impl<'a> Viewer<'a> {
 
     pub(super) fn client(&self, format: Format) -> ClientSetup {
         let prefix = self.prefix(format);
-        let first = match format {
-            // Their names need no namespace.
-            Format::Crate | Format::Image => self.first_package(format, ""),
-            _ => prefix.and_then(|prefix| self.first_package(format, prefix)),
-        };
+        let beginning = format.facts().has_open_names.then_some("").or(prefix);
+        let first = beginning.and_then(|it| self.first_package(format, it));
         ClientSetup {
             token: self.best_token(format, first.as_ref()),
             prefix: prefix.map(str::to_owned),

@@ -230,7 +230,7 @@ pub fn visible_for_newest(
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<Arc<Package>>, ReadError> {
-    if matches!(id.format(), Format::Go | Format::Maven) {
+    if matches!(id.format(), Format::Go | Format::Maven | Format::File) {
         return visible_listed(app, visibility, id);
     }
     visible_parts(app, visibility, id, &[])
