@@ -1,6 +1,8 @@
 //! Plain files: a company's own, and those of upstreams such as the repositories of distributions. The tests run these upstreams, too.
 
+mod commands_and_pages;
 mod imports;
+mod rustup_variables;
 
 use cratekeeper_tests::{Answer, Client, FileServer, Setup};
 use reqwest::Method;
