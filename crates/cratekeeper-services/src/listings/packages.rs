@@ -156,8 +156,8 @@ fn examine<'a>(
             }
         }
         Format::File => {
-            let highest = Choices::new(id.format(), usable(package)).newest();
-            examined.release = versions.into_iter().find(|it| Some(*it) == highest);
+            let choices = Choices::new(id.format(), usable(package));
+            examined.release = versions.into_iter().find(|it| Some(*it) == choices.newest());
         }
         _ => {}
     }
