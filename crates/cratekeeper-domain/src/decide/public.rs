@@ -89,6 +89,9 @@ fn record_files(files: &[UsedFile], view: &View, now_ms: u64) -> Vec<(StreamId, 
         let file = recordable(&used.file, now_ms);
         let event = match known {
             None => PublicEvent::PublicFileUsed { file: file.clone() },
+            Some(known) if gives_object(&known, &file) && has_new_date(package, &known) => {
+                PublicEvent::PublicFileStored { file: file.clone() }
+            }
             Some(known) if gives_object(&known, &file) => {
                 // The version stays in use, even if the upstream now lists the file with another one.
                 let file = FetchedFile {
@@ -118,6 +121,11 @@ fn recordable(file: &FetchedFile, now_ms: u64) -> FetchedFile {
 /// Several nodes can fetch a file at the same time. The first object stays, and the sweep deletes the others.
 fn gives_object(known: &FetchedFile, file: &FetchedFile) -> bool {
     known.checksum == file.checksum && known.object.is_none() && file.object.is_some()
+}
+
+/// The version of a plain file is its date, which changes with the content that an administrator has accepted.
+fn has_new_date(package: &PublicId, known: &FetchedFile) -> bool {
+    package.format().facts().mirrors_paths && known.bytes == 0
 }
 
 fn record_removals(
@@ -287,6 +295,35 @@ mod tests {
         assert_eq!(package.used_versions(), ["1.0.0"].into());
         let file = &package.files[FILE];
         assert_eq!((file.first_used_ms, file.changed_ms), (NOW_MS, NOW_MS + 1));
+    }
+
+    #[test]
+    fn a_plain_file_gets_a_new_date_only_with_accepted_content() {
+        let mut registry = Registry::with(&[("root", Role::Admin)]);
+        let claim = AccessCommand::ClaimNamespace {
+            patterns: vec![Pattern::parse("file:*").unwrap()],
+            owner: NameOwner::Company,
+        };
+        assert!(registry.ask("root", claim).contains("NamespaceClaimed"));
+        let package = PublicId::parse_stored("debian/file:pool/a.deb").unwrap();
+        let date_after = |registry: &mut Registry, content, number, date: &str| {
+            let mut fetched = used("pad", content, number);
+            (fetched.package, fetched.file.version) = (package.clone(), date.to_owned());
+            record(registry, [fetched]);
+            registry.view.public(&package).unwrap().files[FILE]
+                .version
+                .clone()
+        };
+        assert_eq!(date_after(&mut registry, "a", None, "1.0"), "1.0");
+        assert_eq!(date_after(&mut registry, "a", Some(1), "2.0"), "1.0");
+
+        let accept = PublicCommand::AcceptPublicFile {
+            package: package.clone(),
+            file: FILE.to_owned(),
+            checksum: Checksum::of(b"b"),
+        };
+        registry.ask("root", accept);
+        assert_eq!(date_after(&mut registry, "b", Some(2), "3.0"), "3.0");
     }
 
     #[test]

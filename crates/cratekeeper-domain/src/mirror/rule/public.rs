@@ -66,11 +66,10 @@ impl Rule {
         })
     }
 
-    /// Returns whether the rule names a path or an upstream, and asks for nothing that only the content of a file or a version list reveals.
-    fn can_match_paths(&self) -> bool {
+    /// Returns whether the rule names a path or an upstream, and has no other condition. Nothing else is known about a plain file before its fetch.
+    pub fn can_match_paths(&self) -> bool {
         let is_name = |it: &Condition| matches!(it, Condition::Upstream(_) | Condition::Package(_));
-        let is_known = |it: &Condition| is_name(it) || matches!(it, Condition::ExactVersion(_));
-        self.conditions.iter().any(is_name) && self.conditions.iter().all(is_known)
+        !self.conditions.is_empty() && self.conditions.iter().all(is_name)
     }
 
     /// Returns the format of the packages that the rule names.
