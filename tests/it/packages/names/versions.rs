@@ -37,6 +37,10 @@ pub(crate) async fn publish(client: &Client, id: &str, version: &str) -> Answer 
             let path = "/gems/api/v1/gems".to_owned();
             (Method::POST, path, gem(name, version))
         }
+        Format::File => {
+            let path = format!("/files/{name}/{version}/kit.bin");
+            (Method::PUT, path, OUR_CODE.as_bytes().to_vec())
+        }
     };
     client.send(method, &path, Some(body.into())).await
 }
