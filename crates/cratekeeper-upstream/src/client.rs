@@ -28,6 +28,7 @@ use crate::hosts::{Hosts, Route};
 use crate::images::ImageState;
 use crate::meaning::{Resource, StatusMeaning, head_timeout, needs_text};
 use crate::options::{InvalidOption, Options};
+use crate::plain_files::FixedPaths;
 use crate::room::Room;
 use crate::share::Share;
 use crate::slots::{INDEX_FILES_MAX, Slot, Slots, TARBALLS_MAX, WAITING_MAX};
@@ -50,6 +51,7 @@ pub(crate) struct ClientState {
     pub(crate) index: Url,
     pub(crate) hosts: Hosts,
     pub(crate) share: Share,
+    pub(crate) fixed_paths: FixedPaths,
     pub(crate) token_file: Option<PathBuf>,
     pub(crate) tarball_bytes_max: u64,
     stored_bytes_max: u64,
@@ -110,6 +112,7 @@ impl Upstream {
             format: options.format,
             hosts: Hosts::new(origins, proxies),
             share: Share::new(options, &index)?,
+            fixed_paths: FixedPaths::new(options, &index)?,
             index,
             token_file: options.token_file.clone(),
             tarball_bytes_max: options.tarball_bytes_max,

@@ -31,6 +31,7 @@ impl Upstream {
                 Format::Go => return self.check_file("golang.org/x/text/@v/list", "v0.").await,
                 Format::Gem => return self.check_file("info/rake", "checksum:").await,
                 Format::Image => return self.check_images().await,
+                Format::File => return self.check_plain().await,
             }
             let downloads = self.read_downloads().await?;
             let url = downloads.url("example", "1.0.0", &Checksum([0; 32]))?;
@@ -68,7 +69,7 @@ impl Upstream {
     }
 
     /// Asks for a file that every public registry of the format has. Further Maven repositories need not have it.
-    async fn check_file(&self, path: &str, content: &str) -> Result<(), Fault> {
+    pub(crate) async fn check_file(&self, path: &str, content: &str) -> Result<(), Fault> {
         let answer = match self.get_small(path).await? {
             Some(file) if String::from_utf8_lossy(&file.body).contains(content) => return Ok(()),
             None if !self.packages().is_empty() => return Ok(()),

@@ -50,7 +50,7 @@ pub(crate) fn head_timeout(format: Format, resource: Resource) -> Duration {
 pub(crate) fn needs_text(format: Format, status: StatusCode) -> bool {
     matches!(
         (format, status.as_u16()),
-        (Format::Go | Format::Pypi, 403) | (_, 429)
+        (Format::Go | Format::Pypi | Format::File, 403) | (_, 429)
     )
 }
 
@@ -91,6 +91,10 @@ impl StatusMeaning {
             (Format::Crate, Resource::File) => StatusMeaning::ProbablyAbsent,
             // So is PyTorch's index. The page of a firewall must not count, because pip chooses older versions after a 404.
             (Format::Pypi, Resource::Metadata) if text.contains("<Code>AccessDenied<") => {
+                StatusMeaning::ProbablyAbsent
+            }
+            // Toolchains and system packages are often in such buckets, and their clients ask for files that need not exist.
+            (Format::File, _) if text.contains("<Code>AccessDenied<") => {
                 StatusMeaning::ProbablyAbsent
             }
             // The CDN of Maven Central refuses single requests (scalacenter/scaladex#1826).

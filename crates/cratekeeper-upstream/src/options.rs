@@ -7,9 +7,6 @@ use reqwest::Certificate;
 use reqwest::header::HeaderValue;
 use url::{Origin, Url};
 
-const OTHER_FORMATS: &str =
-    ", or a `format`: \"npm\", \"pypi\", \"maven\", \"go\", \"gem\" or \"image\"";
-
 /// Configuration of one upstream, as the operator wrote it.
 #[derive(Clone)]
 pub struct Options {
@@ -40,6 +37,10 @@ pub struct Options {
     pub image_hosts: Vec<String>,
     /// For images: patterns of the tags that also resolve to digests which have left them during their waiting period.
     pub rolling_tags: Vec<String>,
+    /// For plain files: the name of a [`FileKind`](crate::FileKind).
+    pub kind: Option<String>,
+    /// For plain files without a kind: patterns of the paths that can get other content. Without any, there is a default.
+    pub changing: Vec<String>,
     /// Send no requests.
     pub offline: bool,
 }
@@ -79,6 +80,8 @@ impl Options {
             packages: Vec::new(),
             image_hosts: Vec::new(),
             rolling_tags: Vec::new(),
+            kind: None,
+            changing: Vec::new(),
             checksum_database: None,
             offline: false,
         }
@@ -96,7 +99,8 @@ impl Options {
         let expected = self.format.facts().expected_index;
         let mut url = url.ok_or_else(|| {
             let other = web_url(text).filter(|_| self.format == Format::Crate);
-            let advice = other.map_or("", |_| OTHER_FORMATS);
+            let formats = format_words(|it| it != Format::Crate);
+            let advice = other.map_or_else(String::new, |_| format!(", or a `format`: {formats}"));
             let problem = format!("invalid upstream index {text:?}: expected {expected}{advice}");
             InvalidOption::new("index", problem)
         })?;
@@ -173,6 +177,14 @@ impl Options {
     }
 }
 
+/// Lists values of the key `format` for an error message.
+pub fn format_words(is_listed: impl Fn(Format) -> bool) -> String {
+    let listed = Format::ALL.into_iter().filter(|it| is_listed(*it));
+    let mut words = Vec::from_iter(listed.map(|it| format!("{:?}", it.word())));
+    let last = words.pop().unwrap_or_default();
+    format!("{} or {last}", words.join(", "))
+}
+
 fn sparse_url(text: &str) -> Option<Url> {
     let sparse = if text.eq_ignore_ascii_case("crates.io") {
         crates_index::sparse::URL
@@ -228,7 +240,7 @@ mod tests {
 
         let refused = |index: &str| url(index).unwrap_err();
         assert_snapshot!(refused("crates.io/"), @r#"invalid upstream index "crates.io/": expected "crates.io" or "sparse+https://…/""#);
-        assert_snapshot!(refused("https://example.com/"), @r#"invalid upstream index "https://example.com/": expected "crates.io" or "sparse+https://…/", or a `format`: "npm", "pypi", "maven", "go", "gem" or "image""#);
+        assert_snapshot!(refused("https://example.com/"), @r#"invalid upstream index "https://example.com/": expected "crates.io" or "sparse+https://…/", or a `format`: "image", "npm", "pypi", "maven", "go", "gem" or "file""#);
         assert_snapshot!(refused("sparse+https://me:secret@example.com/"), @"the upstream index contains a user name or a password. Put the token into a file, and name it in `token_file`");
         for index in ["", "sparse+", "sparse+file:///index/", "sparse+https://"] {
             assert_eq!(refused(index).key, "index", "{index}");

@@ -8,7 +8,7 @@ use cratekeeper_domain::Checksum;
 use futures::Stream;
 use futures::future::BoxFuture;
 use futures::stream::try_unfold;
-use reqwest::header::{HeaderMap, LAST_MODIFIED};
+use reqwest::header::{HeaderMap, HeaderName, LAST_MODIFIED};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 use tokio::time::{Instant, timeout_at};
@@ -107,9 +107,13 @@ impl Receiving {
     }
 }
 
-/// Reads `Last-Modified`, which has a time such as `Sat, 21 Nov 2026 12:00:00 GMT`.
 pub(crate) fn modified_ms(headers: &HeaderMap) -> Option<u64> {
-    let time = OffsetDateTime::parse(header(headers, LAST_MODIFIED)?, &Rfc2822).ok()?;
+    time_ms(headers, LAST_MODIFIED)
+}
+
+/// Reads a header with a time such as `Sat, 21 Nov 2026 12:00:00 GMT`.
+pub(crate) fn time_ms(headers: &HeaderMap, name: HeaderName) -> Option<u64> {
+    let time = OffsetDateTime::parse(header(headers, name)?, &Rfc2822).ok()?;
     u64::try_from(time.unix_timestamp()).ok()?.checked_mul(1000)
 }
 

@@ -541,16 +541,16 @@ impl Default for Images {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Upstream {
-    /// What the upstream contains: `crate`, `npm`, `pypi`, `maven`, `go`, `gem` or `image`. It adds its format to `packages.formats`, and
-    /// clients get its packages at the same URL as yours. Images are at `NAME/IMAGE`. Several upstreams can have crates or images, and Maven
-    /// or Python packages if all but one have `packages`.
+    /// What the upstream contains: `crate`, `npm`, `pypi`, `maven`, `go`, `gem`, `image` or `file`. It adds its format to `packages.formats`, and
+    /// clients get its packages at the same URL as yours. Images are at `NAME/IMAGE`, and plain files at `/upstream/NAME/PATH`. Several
+    /// upstreams can have crates, images or plain files, and Maven or Python packages if all but one have `packages`.
     pub(super) format: String,
     /// For crates, `crates.io`, or `sparse+` and the URL of another sparse index. For npm, the URL that `npm config get registry` prints. For
     /// Python, the index URL of pip, such as `https://python.example.net/simple/`. For other formats, the URL of the repository, proxy or
     /// registry. Every mirror needs this key. These presets need no `format`, and have defaults for `hosts`, `packages` and `image_hosts`:
     /// `crates.io`, `rubygems.org`, `docker.io`, `ghcr.io`, `quay.io`, `registry.k8s.io`, `maven.google.com` and `plugins.gradle.org`.
     pub(super) index: Option<String>,
-    /// File that contains the token for the upstream. For Maven, Go, Ruby and images, it can contain `USER:PASSWORD`. It is only sent
+    /// File that contains the token for the upstream. For Maven, Go, Ruby, images and plain files, it can contain `USER:PASSWORD`. It is only sent
     /// to the host of `index` and to `hosts`, and is read again for each request.
     pub(super) token_file: Option<String>,
     /// More hosts from which the upstream may send tarballs. Only hosts in `index` and in this list may have private addresses.
@@ -568,6 +568,13 @@ pub(super) struct Upstream {
     /// the newest digest that is old enough, even if the upstream has replaced it since. Other tags skip such a digest.
     #[serde(deserialize_with = "list")]
     pub(super) rolling_tags: Vec<String>,
+    /// For plain files: `apt`, `apk`, `rpm` or `rustup`. It decides which paths are fixed, so that the mirror fetches them only once. For all
+    /// other paths, each request asks the upstream whether the file has changed.
+    pub(super) kind: Option<String>,
+    /// For plain files without `kind`: the paths that can get other content. All others are fixed. `*` stands for any text in a name, and `**`
+    /// for any folders. A pattern without a slash matches in every folder. Default: `index.*` and `**/latest*/**`.
+    #[serde(deserialize_with = "list")]
+    pub(super) changing: Vec<String>,
     /// How the operators of the upstream can reach you, such as an email address. It is part of every request. Default:
     /// `http.public_url`.
     pub(super) contact: Option<String>,
@@ -580,8 +587,8 @@ pub(super) struct Upstream {
     /// Maximum size of all tarballs that the mirror stores, in bytes. When it is reached, clients still get other versions, but the mirror
     /// does not keep them. If the store is a directory, mirrors also stop storing before its disk is full.
     pub(super) stored_bytes_max: u64,
-    /// Days without a download after which the mirror deletes its copy of a public file, if the upstream still has it. At most 90. With 0, it
-    /// keeps all copies, as it always does for crates.
+    /// Days without a download after which the mirror deletes its copy of a public file, if the upstream still has it. With a `kind`, it
+    /// also deletes those that the upstream has deleted. At most 90. With 0, it keeps all copies, as it always does for crates.
     pub(super) unused_days: u32,
     /// Only for Go, which needs it: the database that verifies all modules, as `go env GOSUMDB` prints it. The mirror reads it through the index, or
     /// directly if the index does not serve it. For another address, add a space and its URL.
@@ -601,6 +608,8 @@ impl Default for Upstream {
             packages: Vec::new(),
             image_hosts: Vec::new(),
             rolling_tags: Vec::new(),
+            kind: None,
+            changing: Vec::new(),
             contact: None,
             proxy: None,
             ca_file: None,

@@ -268,6 +268,8 @@ impl Access {
             packages: Vec::new(),
             image_hosts: Vec::new(),
             rolling_tags: Vec::new(),
+            kind: None,
+            changing: Vec::new(),
             checksum_database: None,
             offline: false,
         });

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::ensure;
 use cratekeeper_domain::{Format, ImageName, UpstreamName};
 use cratekeeper_downloads::RECORDED_DAYS;
-use cratekeeper_upstream::{AdvisorySource, Options, OsvSource, Upstream};
+use cratekeeper_upstream::{AdvisorySource, Options, OsvSource, Upstream, format_words};
 
 use super::values::{incorrect, invalid, missing, within};
 use crate::config::file::{self, ConfigFile};
@@ -44,7 +44,7 @@ fn conflict(first: &UpstreamName, other: &Upstream, new: &Upstream) -> Option<St
     let format = new.format();
     match format {
         _ if other.format() != format => None,
-        Format::Crate => None,
+        Format::Crate | Format::File => None,
         Format::Image => shared(new.image_hosts(), other.image_hosts())
             .map(|it| format!("{it} in `image_hosts`, whose default is the host of `index`")),
         Format::Maven if new.packages().is_empty() && other.packages().is_empty() => Some(format!(
@@ -127,7 +127,7 @@ pub(in crate::config) fn upstream(
         invalid(
             "upstream format",
             &keys.format,
-            "\"crate\", \"npm\", \"pypi\", \"maven\", \"go\", \"gem\" or \"image\"",
+            &format_words(|_| true),
             &key("format"),
         )
     })?;
@@ -142,6 +142,8 @@ pub(in crate::config) fn upstream(
         packages: keys.packages.clone(),
         image_hosts: keys.image_hosts.clone(),
         rolling_tags: keys.rolling_tags.clone(),
+        kind: keys.kind.clone(),
+        changing: keys.changing.clone(),
         contact: keys
             .contact
             .clone()
@@ -173,7 +175,7 @@ fn index(
     };
     let own = match format {
         Format::Crate => format!("sparse+{public_url}/"),
-        Format::Image => format!("{public_url}/"),
+        Format::Image | Format::File => format!("{public_url}/"),
         _ => format!("{public_url}{}/", format.facts().root),
     };
     let index = keys.index.clone();
@@ -230,7 +232,7 @@ mod tests {
         insta::assert_snapshot!(npm("index = \"https://crates.example.org/npm\""), @r#"invalid upstream index "https://crates.example.org/npm": expected the index of another registry than this one. Correct upstream.a.index."#);
         insta::assert_snapshot!(npm(&format!("{index}\nunused_days = 91")), @"invalid number of days 91: expected 0 to 90. Correct upstream.a.unused_days.");
         insta::assert_snapshot!(npm(&format!("{index}\n[upstream.b]\nformat = \"npm\"\n{index}")), @r#"upstream.a already has the format "npm", and only one upstream can have it. Correct [upstream.b]."#);
-        insta::assert_snapshot!(configured("[upstream.a]\nformat = \"pip\""), @r#"invalid upstream format "pip": expected "crate", "npm", "pypi", "maven", "go", "gem" or "image". Correct upstream.a.format."#);
+        insta::assert_snapshot!(configured("[upstream.a]\nformat = \"pip\""), @r#"invalid upstream format "pip": expected "crate", "image", "npm", "pypi", "maven", "go", "gem" or "file". Correct upstream.a.format."#);
     }
 
     #[test]
@@ -268,6 +270,22 @@ mod tests {
         assert!(two("pypi", "", "packages = [\"pypi:a\"]").contains("invalid pattern"));
         assert!(two("image", "", "").contains("already has \"example.net\""));
         assert!(two("gem", "", android).contains("only upstreams with the format \"maven\""));
+    }
+
+    #[test]
+    fn several_upstreams_can_have_plain_files() {
+        let keys = "format = \"file\"\nindex = \"https://files.example.net/\"";
+        let two = |first: &str| {
+            configured(&format!(
+                "[upstream.a]\n{keys}\n{first}\n[upstream.b]\n{keys}"
+            ))
+        };
+        assert_eq!(two("kind = \"apt\""), "ab");
+        assert_eq!(two("changing = [\"*.json\"]"), "ab");
+        assert!(two("kind = \"deb\"").ends_with("Correct upstream.a.kind."));
+        let own =
+            "[upstream.a]\nformat = \"file\"\nindex = \"https://crates.example.org/upstream/a\"";
+        assert!(configured(own).contains("another registry than this one"));
     }
 
     #[test]

@@ -1,0 +1,259 @@
+//! Decides which paths of an upstream of plain files never get other content.
+
+use cratekeeper_domain::{Format, shown};
+use url::Url;
+
+use crate::options::{InvalidOption, Options};
+
+/// For an upstream without `kind` and `changing`.
+const DEFAULT_CHANGING: [&str; 2] = ["index.*", "**/latest*/**"];
+/// In these branches of Alpine, a name can get other content (docker-alpine#555).
+const ROLLING_BRANCHES: [&str; 2] = ["**/edge/**", "**/latest-stable/**"];
+
+/// The layout of an upstream of plain files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FileKind {
+    Apt,
+    Apk,
+    Rpm,
+    Rustup,
+}
+
+/// A path is fixed if it matches one of `fixed`, and none of `changing`.
+pub(crate) struct FixedPaths {
+    pub(super) kind: Option<FileKind>,
+    fixed: Vec<Glob>,
+    changing: Vec<Glob>,
+}
+
+/// The parts of a pattern. `**` stands for any number of parts, and `*` for any text in one part.
+struct Glob(Vec<String>);
+
+impl FileKind {
+    const ALL: [FileKind; 4] = [Self::Apt, Self::Apk, Self::Rpm, Self::Rustup];
+
+    /// Returns the value of the key `kind`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            FileKind::Apt => "apt",
+            FileKind::Apk => "apk",
+            FileKind::Rpm => "rpm",
+            FileKind::Rustup => "rustup",
+        }
+    }
+
+    fn parse(text: &str) -> Result<FileKind, InvalidOption> {
+        let known = FileKind::ALL.into_iter().find(|it| it.as_str() == text);
+        known.ok_or_else(|| {
+            let (typed, kinds) = (shown(text), FileKind::ALL.map(FileKind::as_str));
+            let problem = format!("invalid upstream kind {typed:?}: expected one of {kinds:?}");
+            InvalidOption::new("kind", problem)
+        })
+    }
+}
+
+impl FixedPaths {
+    pub(crate) fn new(options: &Options, index: &Url) -> Result<FixedPaths, InvalidOption> {
+        let kind = options.kind.as_deref().map(FileKind::parse).transpose()?;
+        let is_plain = options.format == Format::File;
+        if kind.is_some() && !is_plain {
+            let problem = r#"only upstreams with the format "file" can have `kind`"#;
+            return Err(InvalidOption::new("kind", problem));
+        }
+        if !options.changing.is_empty() && (kind.is_some() || !is_plain) {
+            let problem =
+                r#"only upstreams with the format "file" and without `kind` can have `changing`"#;
+            return Err(InvalidOption::new("changing", problem));
+        }
+
+        let own = Vec::from_iter(options.changing.iter().map(String::as_str));
+        let (fixed, changing): (&[&str], &[&str]) = match kind {
+            Some(FileKind::Apt) => (&["pool/**", "**/*.deb", "**/by-hash/**"], &[]),
+            Some(FileKind::Apk) => (&["**/*.apk"], &ROLLING_BRANCHES),
+            Some(FileKind::Rpm) => (&["**/*.rpm"], &[]),
+            Some(FileKind::Rustup) => (&["dist/20*/**", "rustup/archive/**"], &[]),
+            None if own.is_empty() => (&["**"], &DEFAULT_CHANGING),
+            None => (&["**"], &own),
+        };
+        let mut paths = FixedPaths {
+            kind,
+            fixed: Glob::parse_all(fixed)?,
+            changing: Glob::parse_all(changing)?,
+        };
+        // The index itself can be inside of such a branch.
+        if kind == Some(FileKind::Apk) && Glob::any_matches(&paths.changing, index.path()) {
+            paths.fixed.clear();
+        }
+        Ok(paths)
+    }
+
+    pub(super) fn contains(&self, path: &str) -> bool {
+        Glob::any_matches(&self.fixed, path) && !Glob::any_matches(&self.changing, path)
+    }
+}
+
+impl Glob {
+    fn parse_all(patterns: &[&str]) -> Result<Vec<Glob>, InvalidOption> {
+        patterns.iter().map(|it| Glob::parse(it)).collect()
+    }
+
+    /// A pattern without a slash matches in every folder.
+    fn parse(text: &str) -> Result<Glob, InvalidOption> {
+        let is_part = |part: &str| {
+            let has_stray_stars = part.contains("**") && part != "**";
+            !(has_stray_stars || matches!(part, "" | "." | ".."))
+        };
+        if !text.split('/').all(is_part) || text.contains(['?', '[', '{', '\\', '%']) {
+            let problem = format!(
+                "invalid pattern {:?}: expected a path below the index with `*` and `**`, such as \"*.json\" or \"nightly/**\"",
+                shown(text)
+            );
+            return Err(InvalidOption::new("changing", problem));
+        }
+
+        // Paths arrive in this spelling.
+        let encoded = String::from_iter(text.bytes().map(|byte| match byte {
+            _ if byte.is_ascii_alphanumeric() || b"._-+~/*".contains(&byte) => {
+                char::from(byte).to_string()
+            }
+            _ => format!("%{byte:02X}"),
+        }));
+        let folders = (!text.contains('/')).then_some("**");
+        let parts = folders.into_iter().chain(encoded.split('/'));
+        Ok(Glob(parts.map(str::to_owned).collect()))
+    }
+
+    fn any_matches(globs: &[Glob], path: &str) -> bool {
+        let parts = Vec::from_iter(path.split('/'));
+        let fits = |pattern: &String, part: &&str| {
+            matches(
+                pattern.as_bytes(),
+                part.as_bytes(),
+                |it| *it == b'*',
+                u8::eq,
+            )
+        };
+        globs
+            .iter()
+            .any(|glob| matches(&glob.0, &parts, |it| it == "**", fits))
+    }
+}
+
+/// Matches a text with wildcards. After a mismatch, only the last wildcard grows, so no path takes more than quadratic time.
+fn matches<P, T>(
+    pattern: &[P],
+    text: &[T],
+    is_wildcard: impl Fn(&P) -> bool,
+    fits: impl Fn(&P, &T) -> bool,
+) -> bool {
+    let (mut in_pattern, mut in_text, mut retry) = (0, 0, None);
+    while let Some(next) = text.get(in_text) {
+        match (pattern.get(in_pattern), retry) {
+            (Some(expected), _) if is_wildcard(expected) => {
+                in_pattern += 1;
+                retry = Some((in_pattern, in_text + 1));
+            }
+            (Some(expected), _) if fits(expected, next) => {
+                (in_pattern, in_text) = (in_pattern + 1, in_text + 1);
+            }
+            (_, Some((after_wildcard, start))) => {
+                (in_pattern, in_text) = (after_wildcard, start);
+                retry = Some((after_wildcard, start + 1));
+            }
+            (_, None) => return false,
+        }
+    }
+    pattern[in_pattern..].iter().all(is_wildcard)
+}
+
+#[cfg(test)]
+mod tests {
+    use insta::assert_snapshot;
+
+    use super::*;
+
+    fn options(kind: Option<&str>, changing: &[&str]) -> Options {
+        Options {
+            format: Format::File,
+            kind: kind.map(str::to_owned),
+            changing: changing.iter().map(ToString::to_string).collect(),
+            ..Options::for_crates("https://files.example.net/", "platform@example.com")
+        }
+    }
+
+    fn paths(options: &Options) -> Result<FixedPaths, InvalidOption> {
+        FixedPaths::new(options, &options.index_url()?)
+    }
+
+    #[track_caller]
+    fn assert_sorts(options: &Options, fixed: &str, changing: &str) {
+        let sorted = paths(options).unwrap();
+        for path in fixed.split_whitespace() {
+            assert!(sorted.contains(path), "{path} can change");
+        }
+        for path in changing.split_whitespace() {
+            assert!(!sorted.contains(path), "{path} is fixed");
+        }
+    }
+
+    #[test]
+    fn a_kind_names_the_fixed_paths() {
+        assert_sorts(
+            &options(Some("apt"), &[]),
+            "pool/main/a/a.dsc a.deb x/y/a_1%3A2.deb.deb dists/a/main/by-hash/SHA256/ab",
+            "InRelease dists/a/Packages.xz x/pool/Packages a.deb.asc a.deb/Release",
+        );
+        assert_sorts(
+            &options(Some("apk"), &[]),
+            "v3.20/main/x86_64/edge-1.apk",
+            "v3.20/main/x86_64/APKINDEX.tar.gz edge/main/a.apk alpine/latest-stable/a.apk",
+        );
+        assert_sorts(
+            &options(Some("rpm"), &[]),
+            "a.rpm Packages/a/a.rpm",
+            "repodata/repomd.xml",
+        );
+        assert_sorts(
+            &options(Some("rustup"), &[]),
+            "dist/2026-01-01/rustc.tar.xz rustup/archive/1.28.0/a/rustup-init",
+            "dist/channel-rust-stable.toml rustup/dist/a/rustup-init rustup/release-stable.toml",
+        );
+    }
+
+    #[test]
+    fn nothing_is_fixed_below_a_rolling_branch_of_alpine() {
+        let mut edge = options(Some("apk"), &[]);
+        edge.index += "alpine/edge";
+        assert_sorts(&edge, "", "main/x86_64/a.apk");
+    }
+
+    #[test]
+    fn without_a_kind_only_the_patterns_can_change() {
+        assert_sorts(
+            &options(None, &[]),
+            "v20.0.0/node.tar.xz reindex.json index.d/a",
+            "index.json dist/index.tab latest/a dist/latest-v20.x/win/node.exe latest.yml",
+        );
+        assert_sorts(
+            &options(None, &["nightly/**/*-a*z", "top/a b:*"]),
+            "index.json x/nightly/b-az nightly/b-azy top/a",
+            "nightly/b-az nightly/x/y/-a-azz top/a%20b%3A1",
+        );
+    }
+
+    #[test]
+    fn mistakes_in_the_keys_are_refused() {
+        let refused = |options: Options| paths(&options).err().unwrap();
+        assert_snapshot!(refused(options(Some("deb"), &[])), @r#"invalid upstream kind "deb": expected one of ["apt", "apk", "rpm", "rustup"]"#);
+        assert_eq!(refused(options(Some("apt"), &["a"])).key, "changing");
+        for pattern in ["", "/a", "a/", "../a", "a**", "a?", "*.{a,b}", "a%20b"] {
+            assert_eq!(refused(options(None, &[pattern])).key, "changing");
+        }
+        let npm = |keys: Options| Options {
+            format: Format::Npm,
+            ..keys
+        };
+        assert_eq!(refused(npm(options(Some("apt"), &[]))).key, "kind");
+        assert_eq!(refused(npm(options(None, &["a"]))).key, "changing");
+    }
+}
