@@ -13,7 +13,7 @@ use std::str::FromStr;
 use clap::Subcommand;
 pub(super) use cratekeeper_api::mirrored::{split_upstream, split_version};
 use cratekeeper_api::{self as api, AcceptedChecksum};
-use cratekeeper_domain::split_at_colon;
+use cratekeeper_domain::{Format, split_at_colon};
 use cratekeeper_wire::bundle::BundledTarball;
 use export::ExportArguments;
 use import::ImportArguments;
@@ -38,9 +38,9 @@ pub(super) enum UpstreamCommand {
     },
     /// Accept the checksum that an upstream has changed, after you have checked the new tarball.
     Accept {
-        /// Version in a mirror, such as `crates-io/serde@1.0.0`, `npm/axios@1.14.1` or `maven/org.example:kit@1.0`.
+        /// Version in a mirror, such as `crates-io/serde@1.0.0`, `npm/axios@1.14.1` or `maven/org.example:kit@1.0`. A plain file needs no version: `debian/pool/a.deb`.
         #[arg(value_name = "NAME/CRATE@VERSION")]
-        mirrored: MirroredVersion,
+        mirrored: String,
     },
     /// Store all packages and images that lock files need, so that builds work while an upstream is down.
     Prefetch(prefetch::PrefetchArguments),
@@ -147,7 +147,29 @@ pub(super) async fn run(command: UpstreamCommand, global: &Global) -> anyhow::Re
     Ok(())
 }
 
-async fn accept(wanted: &MirroredVersion, api: &Api, output: Output) -> anyhow::Result<()> {
+/// The path of a plain file can contain `@` and `:`, so only the format of the upstream shows whether `typed` has a version.
+async fn accept(typed: &str, api: &Api, output: Output) -> anyhow::Result<()> {
+    let (upstream, name) = split_upstream(typed).map_err(anyhow::Error::msg)?;
+    let all: api::UpstreamList = parse(&api.get(&["upstreams"]).await?)?;
+    let is_plain = |it: &api::Upstream| {
+        it.name == upstream && it.format.as_deref() == Some(Format::File.word())
+    };
+    if !all.upstreams.iter().any(is_plain) {
+        let wanted = MirroredVersion::from_str(typed).map_err(anyhow::Error::msg)?;
+        return accept_version(&wanted, api, output).await;
+    }
+
+    let path = ["upstreams", upstream, "crates", name, "-", "checksum"];
+    let checksum = String::new();
+    let done = api
+        .send(Method::PUT, &path, AcceptedChecksum { checksum })
+        .await?;
+    let text = format!("clients get the file that the upstream now has for {typed}");
+    print::answer(output, &done, || line(text));
+    Ok(())
+}
+
+async fn accept_version(wanted: &MirroredVersion, api: &Api, output: Output) -> anyhow::Result<()> {
     let answer = wanted.get(api).await?;
     let recorded: api::MirroredVersion = parse(&answer)?;
     let path = [&wanted.path()[..], &["checksum"]].concat();

@@ -118,6 +118,21 @@ impl MirrorFailure {
         MirrorFailure::cannot_download(FailureKind::Corrupt, what, &why)
     }
 
+    /// The same for a plain file, whose path is enough.
+    pub(super) fn other_fixed_file(id: &PublicId) -> MirrorFailure {
+        let why = format!(
+            "the upstream now has other content. If that can be trusted, an administrator can run cratekeeper upstream accept {id}"
+        );
+        MirrorFailure::cannot_download(FailureKind::Corrupt, id.name(), &why)
+    }
+
+    pub(super) fn unused_path(id: &PublicId) -> MirrorFailure {
+        let message = format!(
+            "cannot accept {id}: no fixed file with this path is in use. Check the spelling, and add no version."
+        );
+        MirrorFailure::new(FailureKind::Missing, message)
+    }
+
     /// A Maven file does not match the checksum next to it. Some old ones never do.
     pub(super) fn mislabeled(what: &str, id: &PublicId, version: &str) -> MirrorFailure {
         let mut failure = MirrorFailure::corrupt(what, id.upstream());

@@ -32,6 +32,8 @@ pub(crate) type TarballBytes = Pin<Box<dyn Stream<Item = Result<Bytes, MirrorFai
 pub(super) struct Growth {
     /// Expected size, if it is known.
     bytes: Option<u64>,
+    /// The upstream's `Last-Modified`.
+    pub(super) modified_ms: Option<u64>,
     /// Where the released bytes are.
     source: Option<Source>,
     released: u64,
@@ -62,6 +64,20 @@ impl GrowingFile {
             bytes,
             ..Growth::default()
         });
+    }
+
+    /// Notes the upstream's `Last-Modified`, after a restart.
+    pub(super) fn set_modified(&self, modified_ms: Option<u64>) {
+        self.0
+            .send_modify(|growth| growth.modified_ms = modified_ms);
+    }
+
+    pub(super) fn modified_ms(&self) -> Option<u64> {
+        self.0.borrow().modified_ms
+    }
+
+    pub(super) fn announced_bytes(&self) -> Option<u64> {
+        self.0.borrow().bytes
     }
 
     /// Replaces the claim for the temporary file, and returns the previous one.

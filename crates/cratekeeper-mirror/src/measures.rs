@@ -4,7 +4,7 @@ use std::time::UNIX_EPOCH;
 
 use cratekeeper_api::UpstreamFailure;
 use cratekeeper_base::with_causes;
-use cratekeeper_domain::UpstreamName;
+use cratekeeper_domain::{Format, UpstreamName};
 use cratekeeper_upstream::{Fault, Upstream};
 use metrics::Counter;
 use parking_lot::Mutex;
@@ -197,7 +197,9 @@ impl Measures {
         )
         .record(started.elapsed().as_secs_f64());
         self.contact();
-        if let Err(fault) = &answer {
+        if let Err(fault) = &answer
+            && !self.is_normal(fault)
+        {
             let (upstream, error) = (&self.name, with_causes(fault));
             tracing::warn!(upstream, subject, error, "a request to an upstream failed");
             if let Some(described) = of_fault(subject, fault) {
@@ -205,6 +207,11 @@ impl Measures {
             }
         }
         answer
+    }
+
+    /// Nothing lists plain files, so their clients also ask for some that do not exist.
+    pub(super) fn is_normal(&self, fault: &Fault) -> bool {
+        matches!(fault, Fault::Missing) && self.upstream.format() == Format::File
     }
 
     /// Returns the last request of this node that has failed.

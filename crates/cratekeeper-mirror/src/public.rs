@@ -28,7 +28,7 @@ use cratekeeper_store::Store;
 use cratekeeper_upstream::Upstream;
 use documents::Documents;
 use files::Files;
-pub use files::{CurrentFile, ReadFrom};
+pub use files::{CurrentFile, FixedFile, ReadFrom};
 use gem_dependencies::GemDependencies;
 use gem_names::GemNames;
 use go_checksums::Checksums;

@@ -77,7 +77,7 @@ impl Receiver {
                 Ok(Outcome::NoSpace { bytes }) => return Err(self.no_space(what, bytes)),
                 Ok(Outcome::NotWritten(error)) => return Err(self.not_written(what, &error)),
                 Err(fault) => {
-                    if matches!(fault, Fault::Missing) {
+                    if matches!(fault, Fault::Missing) && !self.measures.is_normal(&fault) {
                         self.measures.note_unusable(
                             what,
                             "the upstream does not have a file that it has listed",
@@ -110,6 +110,7 @@ impl Receiver {
         }
 
         file.restart(transfer.bytes);
+        file.set_modified(transfer.modified_ms);
         let mut stream = transfer.stream;
         while let Some(chunk) = stream.try_next().await? {
             let added = chunk.len() as u64;

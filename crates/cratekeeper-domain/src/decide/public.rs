@@ -93,9 +93,15 @@ fn record_files(files: &[UsedFile], view: &View, now_ms: u64) -> Vec<(StreamId, 
                 PublicEvent::PublicFileStored { file: file.clone() }
             }
             Some(known) if gives_object(&known, &file) => {
-                // The version stays in use, even if the upstream now lists the file with another one.
+                // The version stays in use, even if the upstream now lists the file with another one. But that of a plain file is its
+                // date, and accepted content has its own.
+                let is_accepted = package.format().facts().mirrors_paths && known.bytes == 0;
                 let file = FetchedFile {
-                    version: known.version,
+                    version: if is_accepted {
+                        file.version.clone()
+                    } else {
+                        known.version
+                    },
                     ..file.clone()
                 };
                 PublicEvent::PublicFileStored { file }

@@ -6,7 +6,16 @@ use flate2::read::GzDecoder;
 use rawzip::{RECOMMENDED_BUFFER_SIZE, ZipArchive};
 
 /// Size of the beginning in which a web page has its first tag.
-const PAGE_BEGINNING_BYTES: u64 = 512;
+const PAGE_BEGINNING_BYTES: usize = 4096;
+/// The pages of proxies and portals often lack the outer tags.
+const FIRST_TAGS: [&str; 6] = [
+    "<!doctype html",
+    "<html",
+    "<head>",
+    "<body",
+    "<meta ",
+    "<script",
+];
 /// An archive that is intact up to this size passes.
 const UNPACKED_BYTES_MAX: u64 = 1 << 30;
 
@@ -19,10 +28,10 @@ pub fn seems_complete(
 ) -> io::Result<bool> {
     let mut first = Vec::new();
     (&mut content)
-        .take(PAGE_BEGINNING_BYTES)
+        .take(PAGE_BEGINNING_BYTES as u64)
         .read_to_end(&mut first)?;
     content.rewind()?;
-    if is_page(&first) && !name.ends_with(".html") {
+    if is_unexpected_page(name, &first) {
         return Ok(false);
     }
 
@@ -39,11 +48,51 @@ pub fn seems_complete(
             let mut unpacked = GzDecoder::new(content).take(UNPACKED_BYTES_MAX);
             io::copy(&mut unpacked, &mut io::sink()).is_ok()
         }
+        Some("deb" | "rpm" | "apk" | "xz") => bytes > 0,
         _ => bytes > 0 || announced == Some(0),
     })
 }
 
-fn is_page(beginning: &[u8]) -> bool {
-    let text = beginning.trim_ascii_start().to_ascii_lowercase();
-    text.starts_with(b"<!doctype html") || text.starts_with(b"<html")
+/// Returns whether a file begins like a web page, although its name promises something else.
+pub fn is_unexpected_page(name: &str, content: &[u8]) -> bool {
+    let beginning = &content[..content.len().min(PAGE_BEGINNING_BYTES)];
+    let text = String::from_utf8_lossy(beginning).to_ascii_lowercase();
+
+    let mut rest = text.trim_start_matches('\u{feff}').trim_start();
+    while let Some((_, after)) = match rest {
+        _ if rest.starts_with("<!--") => rest.split_once("-->"),
+        _ if rest.starts_with("<?xml") => rest.split_once("?>"),
+        _ => None,
+    } {
+        rest = after.trim_start();
+    }
+
+    let is_expected = matches!(name.rsplit_once('.'), Some((_, "html" | "htm" | "xhtml")));
+    !is_expected && FIRST_TAGS.iter().any(|tag| rest.starts_with(tag))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_is_recognized_after_comments_and_without_its_outer_tags() {
+        for page in [
+            "\u{feff}\n<!DOCTYPE HTML>",
+            "<?xml version=\"1.0\"?> <!-- <a> --> <html>",
+            "<meta http-equiv=\"refresh\">",
+        ] {
+            assert!(is_unexpected_page("InRelease", page.as_bytes()), "{page}");
+            assert!(!is_unexpected_page("a/index.htm", page.as_bytes()));
+        }
+        for other in ["", "<?xml?><metadata>", "<!-- <html>", "echo '<html>'"] {
+            assert!(!is_unexpected_page("a.xml", other.as_bytes()), "{other}");
+        }
+    }
+
+    #[test]
+    fn no_system_package_is_empty() {
+        let passes = |name| seems_complete(name, io::empty(), 0, Some(0)).unwrap();
+        assert!(passes("by-hash/SHA256/e3b0") && !passes("a.deb"));
+    }
 }

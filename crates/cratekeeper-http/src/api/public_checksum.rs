@@ -1,6 +1,6 @@
 //! Accepts the files with which an upstream has replaced those of a public package.
 
-use cratekeeper_domain::{PublicCommand, PublicId, Rejection, RejectionKind, shown};
+use cratekeeper_domain::{Format, PublicCommand, PublicId, Rejection, RejectionKind, shown};
 use cratekeeper_mirror::public::{CurrentFile, PublicMirror};
 use cratekeeper_services::app::App;
 
@@ -24,7 +24,11 @@ pub(super) async fn accept(
             shown(&path.name)
         ))
     })?;
-    let version = spelling(app, mirror, &id, &path.version).await?;
+    let version = match id.format() {
+        // A path has only one file.
+        Format::File => String::new(),
+        _ => spelling(app, mirror, &id, &path.version).await?,
+    };
     let current = mirror.current_files(&id, &version).await?;
     let is_meant = |file: &&CurrentFile| {
         ["", &file.integrity.to_string(), &file.checksum.to_string()].contains(&expected)

@@ -1,5 +1,5 @@
 //! Takes the objects from files that no client needs, so that the sweep deletes them. The history keeps their checksums. A file stays unless the
-//! upstream can deliver it again. `serve/sweep/public_files.rs` chooses the files.
+//! upstream can deliver it again, or is a distribution that has deleted it. `serve/sweep/public_files.rs` chooses the files.
 
 use std::time::Duration;
 
@@ -30,6 +30,7 @@ impl PublicMirror {
         for some in unused.chunks(USES_PER_COMMAND_MAX) {
             let files = match id.format() {
                 Format::Image => self.replaceable_parts(id, some).await,
+                Format::File => self.dispensable_fixed(id, some).await,
                 _ => self.replaceable(cluster, id, some).await,
             };
             if files.is_empty() {
@@ -45,6 +46,22 @@ impl PublicMirror {
             }
         }
         Ok(cleaned)
+    }
+
+    async fn dispensable_fixed(&self, id: &PublicId, unused: &[PublicFile]) -> Vec<UnusedFile> {
+        let mut files = Vec::new();
+        for file in unused {
+            if let Some(object) = file.object
+                && self.can_clean_fixed(id, file).await
+            {
+                files.push(UnusedFile {
+                    package: id.clone(),
+                    name: file.name.clone(),
+                    object,
+                });
+            }
+        }
+        files
     }
 
     /// Returns the files that the upstream can deliver again. Never sends a name that has become private.

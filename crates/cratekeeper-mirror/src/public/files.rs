@@ -7,6 +7,7 @@ mod hashes;
 mod layers;
 mod listing;
 mod metadata;
+mod plain;
 mod stored;
 
 use std::borrow::Cow;
@@ -26,6 +27,7 @@ use futures::future::BoxFuture;
 use hashes::HASHES_BYTES_MAX;
 use listing::{DATES_BYTES_MAX, ProbedDate};
 use parking_lot::Mutex;
+pub use plain::FixedFile;
 use stored::Lack;
 pub use stored::ReadFrom;
 

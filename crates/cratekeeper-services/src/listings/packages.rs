@@ -157,7 +157,9 @@ fn examine<'a>(
         }
         Format::File => {
             let choices = Choices::new(id.format(), usable(package));
-            examined.release = versions.into_iter().find(|it| Some(*it) == choices.newest());
+            examined.release = versions
+                .into_iter()
+                .find(|it| Some(*it) == choices.newest());
         }
         _ => {}
     }

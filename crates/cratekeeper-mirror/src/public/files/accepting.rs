@@ -31,6 +31,9 @@ impl PublicMirror {
         id: &PublicId,
         version: &str,
     ) -> Result<Vec<CurrentFile>, MirrorFailure> {
+        if id.format() == Format::File {
+            return Ok(vec![Box::pin(self.current_fixed(id)).await?]);
+        }
         let versions = self.asked_again(id, version).await?;
         let missing = || MirrorFailure::missing(&format!("{} {version}", id.name()), &self.name);
         let listed = versions.find(id.format(), version).ok_or_else(missing)?;

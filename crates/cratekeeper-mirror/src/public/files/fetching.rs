@@ -133,8 +133,10 @@ impl PublicMirror {
         file: &GrowingFile,
     ) -> Result<(Arc<SpooledFile>, FetchedFile), MirrorFailure> {
         self.can_fetch(wanted)?;
-        if wanted.id.format() == Format::Image {
-            return Box::pin(self.verified_content(wanted, file)).await;
+        match wanted.id.format() {
+            Format::Image => return Box::pin(self.verified_content(wanted, file)).await,
+            Format::File => return Box::pin(self.verified_fixed(wanted, file)).await,
+            _ => {}
         }
         let Listing {
             version,
@@ -170,7 +172,12 @@ impl PublicMirror {
                 self.examine_gem(&wanted.id, &version, &received.content)
                     .await?
             }
-            Format::Crate | Format::Image | Format::Npm | Format::Maven | Format::Go => license,
+            Format::Crate
+            | Format::Image
+            | Format::Npm
+            | Format::Maven
+            | Format::Go
+            | Format::File => license,
         };
         let used = FetchedFile {
             name: listed.name,

@@ -1,0 +1,182 @@
+//! The fixed files of an upstream: each is fetched once, stored only if it is complete, and keeps its content until an administrator accepts other.
+
+use std::sync::Arc;
+
+use cratekeeper_tests::{
+    Client, Cluster, FileServer, Reply, Scratch, UpstreamFault, figure, wait_until,
+};
+use futures::future::join_all;
+use time::{Duration, OffsetDateTime, Time};
+use tokio::sync::Notify;
+
+use super::{get, mirroring_files};
+use crate::images::passing_time::Registry;
+use crate::public::history::{clean_after, record_quiet_day};
+
+/// Waits until the history has this number of events of a type about the file.
+async fn wait_for_events(admin: &Client, kind: &str, name: &str, count: usize) {
+    wait_until(&format!("{name} has {count} of {kind}"), async || {
+        let history = admin.history().await;
+        let of_kind = history.iter().filter(|event| event["type"] == kind);
+        let about_file = of_kind.filter(|event| event.to_string().contains(name));
+        about_file.count() == count
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fixed_file_keeps_its_first_complete_content() {
+    let upstream = FileServer::start().await;
+    let cluster = mirroring_files(1, &upstream).start().await;
+    let admin = cluster.admin();
+
+    all_clients_share_one_fetch(&admin, &upstream).await;
+    other_content_needs_an_administrator(&cluster, &upstream).await;
+    an_absence_is_not_remembered(&admin, &upstream).await;
+    fragments_and_pages_are_never_stored(&admin, &upstream).await;
+}
+
+async fn all_clients_share_one_fetch(admin: &Client, upstream: &FileServer) {
+    // Its responses begin before it is complete.
+    let content = vec![7; 3 << 20];
+    upstream.write("pool/a_1:2+b.deb", &content);
+    let spellings = ["pool/a_1:2+b.deb", "pool/a_1%3a2%2bb.deb"].repeat(3);
+    let mut answers = join_all(spellings.iter().map(|path| get(admin, path))).await;
+
+    wait_for_events(admin, "public_file_used", "a_1%3A2+b.deb", 1).await;
+    answers.push(get(admin, spellings[0]).await);
+    for answer in answers {
+        assert!(answer.body == content, "{}", answer.status);
+        let date = answer.header("last-modified");
+        assert_eq!(date, Some("Wed, 01 Jan 2020 00:00:00 GMT"));
+    }
+    assert_eq!(upstream.request_lines(), ["GET /pool/a_1%3A2%2Bb.deb"]);
+}
+
+async fn other_content_needs_an_administrator(cluster: &Cluster, upstream: &FileServer) {
+    let (admin, path) = (cluster.admin(), "pool/signed@1:2.deb");
+    let accept = ["upstream", "accept", "debian/pool/signed@1:2.deb"];
+    upstream.write(path, "signed");
+    let unused = cluster.refused_command(&accept).await;
+    assert!(unused.contains("no fixed file with this path"), "{unused}");
+    assert_eq!(get(&admin, path).await.text(), "signed");
+    wait_for_events(&admin, "public_file_used", "signed", 1).await;
+
+    upstream.write(path, "<html>Sign in</html>");
+    cluster.refused_command(&accept).await;
+    upstream.write(path, "signed again");
+    assert_eq!(get(&admin, path).await.text(), "signed");
+    cluster.command(&accept).await;
+
+    upstream.write(path, "replaced");
+    let refused = get(&admin, path).await;
+    assert_eq!(refused.status, 502);
+    assert!(refused.text().contains("upstream accept debian/pool/"));
+
+    upstream.write(path, "signed again");
+    let has_new_date = async || {
+        let answer = get(&admin, path).await;
+        let date = answer.header("last-modified");
+        answer.text() == "signed again" && date == Some("Wed, 01 Jan 2020 00:05:00 GMT")
+    };
+    wait_until("the accepted file arrives", has_new_date).await;
+    wait_for_events(&admin, "public_file_stored", "signed", 1).await;
+    assert!(has_new_date().await);
+}
+
+async fn an_absence_is_not_remembered(admin: &Client, upstream: &FileServer) {
+    assert_eq!(get(admin, "pool/late.deb").await.status, 404);
+    let listed = admin.get("/api/v1/upstreams").await.text();
+    assert!(
+        !listed.contains("late.deb"),
+        "a 404 is no failure: {listed}"
+    );
+
+    upstream.write("pool/late.deb", "late");
+    wait_until("the file arrives", async || {
+        get(admin, "pool/late.deb").await.text() == "late"
+    })
+    .await;
+}
+
+async fn fragments_and_pages_are_never_stored(admin: &Client, upstream: &FileServer) {
+    let notified = Arc::new(Notify::new());
+    notified.notify_one();
+    let without_length = Reply::late_body(&b"\x1f\x8b\x08"[..], &notified);
+    upstream.write("login", "<!-- portal -->\n<html>Sign in</html>");
+
+    for (path, reply, status) in [
+        ("pool/cut.deb", Reply::half_of("complete".into()), 503),
+        ("pool/cut.tar.gz", without_length, 502),
+        ("pool/empty.deb", Reply::body(""), 502),
+        ("pool/page.deb", Reply::body("<!doctype html>"), 502),
+        ("pool/moved.deb", Reply::redirect("/login"), 502),
+    ] {
+        upstream.write(path, "complete");
+        upstream.reply(path, reply);
+        assert_eq!(get(admin, path).await.status, status, "{path}");
+
+        upstream.recover();
+        wait_until(&format!("{path} arrives"), async || {
+            get(admin, path).await.text() == "complete"
+        })
+        .await;
+    }
+
+    wait_for_events(admin, "public_file_used", "moved.deb", 1).await;
+    upstream.fail(UpstreamFault::Down);
+    assert_eq!(get(admin, "pool/moved.deb").await.text(), "complete");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_with_a_kind_cleaning_deletes_what_the_upstream_has_deleted() {
+    let upstream = FileServer::start().await;
+    let briefly = |kind| {
+        let mut settings = upstream.settings(kind);
+        settings.insert("unused_days".to_owned(), 2.into());
+        settings
+    };
+    let setup = mirroring_files(1, &upstream)
+        .set("upstream.debian", briefly(Some("apt")))
+        .set("upstream.vendor", briefly(None));
+    let Some(registry) = Registry::start(setup, Scratch::new()).await else {
+        let reason = "skipped: libfaketime is not installed: run scripts/setup";
+        return figure("cleaning of plain files", reason);
+    };
+    let admin = &registry.admin;
+    let names = ["same.deb", "deleted.deb", "replaced.deb", "refused.deb"];
+    for name in names {
+        upstream.write(name, name);
+        for mirror in ["debian", "vendor"] {
+            let address = format!("/upstream/{mirror}/{name}");
+            admin.get(&address).await.expect_ok(&address);
+        }
+    }
+    wait_for_events(admin, "public_file_used", ".deb", 8).await;
+
+    upstream.remove("deleted.deb");
+    upstream.write("replaced.deb", "other content");
+    let refusal = Reply::body("<Error><Code>AccessDenied</Code></Error>");
+    upstream.reply("refused.deb", refusal.with_status(403));
+
+    // At noon, no day ends during the test.
+    let now = OffsetDateTime::now_utc();
+    let noon = now.replace_time(Time::MIDNIGHT) + Duration::hours(10 * 24 + 12);
+    for days in -3..=0 {
+        record_quiet_day(&registry.store(), noon.date() + Duration::days(days));
+    }
+    clean_after(&registry, (noon - now).whole_seconds()).await;
+    wait_until("both mirrors are cleaned", async || {
+        let log = registry.cluster.nodes[0].said();
+        log.matches("looked for unused public files").count() >= 2
+    })
+    .await;
+    for (name, cleanings) in names.into_iter().zip([2, 1, 0, 0]) {
+        wait_for_events(admin, "public_file_stored", name, cleanings).await;
+    }
+
+    let kept = admin.get("/upstream/vendor/deleted.deb").await;
+    assert_eq!(kept.text(), "deleted.deb");
+    assert_eq!(get(admin, "deleted.deb").await.status, 502);
+    assert_eq!(get(admin, "same.deb").await.text(), "same.deb");
+}
