@@ -1,6 +1,7 @@
 //! Mirrors of public packages, of all formats except crates. Their documents are records in the tarball store, and only the files that builds use are
 //! part of the history. `http/files/public` answers clients.
 
+pub mod changing;
 mod cleaning;
 pub mod documents;
 mod files;
@@ -54,6 +55,8 @@ pub struct PublicMirror {
     pub names: PublicNames,
     pub documents: Documents,
     pub files: Files,
+    pub changing: changing::Records,
+    turns: changing::Turns,
     pub gem_names: GemNames,
     pub gem_dependencies: GemDependencies,
     go_queries: GoQueries,
@@ -79,10 +82,13 @@ impl PublicMirror {
             measures: Arc::clone(&measures),
             go: Checksums::new(&name, &upstream, cluster, store, &measures),
         });
+        let files = Files::new(&prober, disk);
         PublicMirror {
             names: PublicNames::default(),
             documents: Documents::new(&prober),
-            files: Files::new(&prober, disk),
+            changing: changing::Records::new(&name, store, &files.stored),
+            turns: changing::Turns::default(),
+            files,
             go_queries: GoQueries::default(),
             images: Images::default(),
             permits: Permits::default(),
@@ -127,6 +133,7 @@ impl PublicMirror {
         tokio::join!(
             self.documents.maintain(),
             self.files.maintain(),
+            self.forget_changing(),
             self.report_shadowing(),
             self.confirm_tags(),
             self.prober.maintain_go(),

@@ -91,6 +91,18 @@ impl Store {
         ))
     }
 
+    /// Returns all folders of [`Store::changing_records`], to list them.
+    pub fn all_changing_records(&self, upstream: &UpstreamName) -> RecordStore {
+        self.records(&format!("{PUBLIC_RECORDS}/changing/{upstream}"))
+    }
+
+    /// Returns one of the folders with the last copies of an upstream's changing files.
+    pub fn changing_records(&self, upstream: &UpstreamName, folder: u8) -> RecordStore {
+        self.records(&format!(
+            "{PUBLIC_RECORDS}/changing/{upstream}/{folder:02x}"
+        ))
+    }
+
     /// Returns the records with the names of all packages of an upstream.
     pub fn name_records(&self, upstream: &UpstreamName) -> RecordStore {
         self.records(&format!("{PUBLIC_RECORDS}/names/{upstream}"))

@@ -50,7 +50,7 @@ pub struct Files {
     receiver: Receiver,
     running: SharedTasks<FileId, Growth>,
     storing: StoreScheduler,
-    stored: Arc<StoredBytes>,
+    pub(super) stored: Arc<StoredBytes>,
     /// By package and version.
     dates: Mutex<SizedCache<(PublicId, String), (Edition, ProbedDate)>>,
     uses: Uses,

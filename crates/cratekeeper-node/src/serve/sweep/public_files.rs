@@ -48,10 +48,17 @@ async fn clean(app: &App, mirror: &PublicMirror, now_ms: u64) -> anyhow::Result<
     if days == 0 || mirror.upstream.is_offline() {
         return Ok(());
     }
+    let before_ms = now_ms.saturating_sub(u64::from(days) * DAY_MS);
+    if mirror.upstream.format().facts().mirrors_paths {
+        owned_history(&app.cluster, &app.store).await?;
+        let cleaned = mirror.changing.clean(before_ms).await?;
+        tracing::info!(upstream, cleaned, "looked for unused changing files");
+    }
+
     let mut old = OldFiles {
         cluster: &app.cluster,
         mirror,
-        before_ms: now_ms.saturating_sub(u64::from(days) * DAY_MS),
+        before_ms,
         after: None,
     };
     let mut page = old.next().await?;
