@@ -18,12 +18,12 @@ use crate::packages::serving_npm;
 pub(crate) struct Bundle {
     path: String,
     /// The value of `--after` for the next one.
-    until: u64,
+    pub(crate) until: u64,
     /// Number of public files.
     files: u64,
 }
 
-fn offline(mut settings: Table) -> Table {
+pub(crate) fn offline(mut settings: Table) -> Table {
     settings.insert("offline".to_owned(), true.into());
     settings
 }
@@ -33,7 +33,7 @@ pub(crate) fn closed_npm(nodes: usize, upstream: &NpmUpstream) -> Setup {
     serving_npm(nodes).set("upstream.npm", offline(upstream.settings()))
 }
 
-async fn export(open: &Cluster, name: &str, after: u64) -> Bundle {
+pub(crate) async fn export(open: &Cluster, name: &str, after: u64) -> Bundle {
     let path = open.scratch.path().join(name).display().to_string();
     let options = ["--after", &after.to_string(), "--to", &path];
     let command = [&["upstream", "export", "--output", "json"][..], &options].concat();
@@ -47,7 +47,7 @@ async fn export(open: &Cluster, name: &str, after: u64) -> Bundle {
 }
 
 /// Returns everything that the command has printed.
-async fn import(closed: &Cluster, bundle: &Bundle, options: &[&str]) -> String {
+pub(crate) async fn import(closed: &Cluster, bundle: &Bundle, options: &[&str]) -> String {
     let mut command = closed.tool(&["upstream", "import", &bundle.path]);
     let output = command.args(options).output().await;
     let outcome = Outcome::from(output.expect("the binary starts"));

@@ -1,5 +1,7 @@
 //! Plain files: a company's own, and those of upstreams such as the repositories of distributions. The tests run these upstreams, too.
 
+mod bundles;
+mod changing_files;
 mod commands_and_pages;
 mod fixed_files;
 mod imports;

@@ -22,14 +22,14 @@ fn place(cluster: &Cluster) -> String {
     cluster.scratch.path().join("backup").display().to_string()
 }
 
-pub(super) async fn back_up(cluster: &Cluster) {
+pub(crate) async fn back_up(cluster: &Cluster) {
     let mut command = cluster.tool(&["backup", "create", "--to", &place(cluster)]);
     let outcome = Outcome::from(command.output().await.expect("the binary starts"));
     assert!(outcome.success, "{}", outcome.stderr);
 }
 
 /// Restores that backup on an empty machine, and returns what the command has printed.
-pub(super) async fn restore(cluster: &mut Cluster) -> String {
+pub(crate) async fn restore(cluster: &mut Cluster) -> String {
     let backup = place(cluster);
     cluster.nodes[0].kill();
     let printed = lose_and_restore(cluster, &backup).await;

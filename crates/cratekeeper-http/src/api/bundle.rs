@@ -153,8 +153,11 @@ pub(crate) async fn contents(
         Ok(vec![exportable(cluster, id)?])
     });
     let packages = reading.await?;
-    // An unused upstream whose advisories cannot be read must not stop the export of others.
-    let records = if packages.is_empty() {
+    let records = if mirror.upstream.format().facts().mirrors_paths {
+        // Without packages, the client cannot tell whether an earlier bundle has had this upstream.
+        record::changing_files(mirror, if packages.is_empty() { 0 } else { since_ms }).await?
+    } else if packages.is_empty() {
+        // An unused upstream whose advisories cannot be read must not stop the export of others.
         Vec::new()
     } else {
         record::names(app, mirror, since_ms).await?
@@ -197,8 +200,9 @@ pub(crate) async fn follow(
     request: BundleRequest,
 ) -> Result<Json<BundlePosition>, ApiError> {
     let (app, mirror) = (&request.app, &request.mirror);
-    Feature::public(mirror.upstream.format()).check(app.cluster.feature_level()?)?;
-    if !app.cluster.access().requires_namespaces {
+    let format = mirror.upstream.format();
+    Feature::public(format).check(app.cluster.feature_level()?)?;
+    if !format.facts().mirrors_paths && !app.cluster.access().requires_namespaces {
         let sentence = "publishers could still take the names of public packages. Run `cratekeeper namespace require`, and import again";
         return Err(Rejection::new(RejectionKind::Conflict, sentence).into());
     }

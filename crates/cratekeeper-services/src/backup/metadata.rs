@@ -1,5 +1,5 @@
-//! The records about public packages in a backup: package metadata, advisories, tags of images, and Go's checksum database. The history lacks
-//! them, and an air-gapped registry cannot fetch them again. A backup has only their newest state, each after its SHA-256.
+//! The records about public packages in a backup: package metadata, advisories, tags of images, Go's checksum database, and changing files.
+//! The history lacks them, and an air-gapped registry cannot fetch them again. A backup has only their newest state, each after its SHA-256.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 

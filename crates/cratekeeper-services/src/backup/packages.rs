@@ -307,7 +307,7 @@ pub async fn restore_packages(
     let mut needs_metadata = false;
     for segment in archive.segments_until(until) {
         let mut needed = removals.lasting(&archive.records_until(segment, until).await?)?;
-        needs_metadata |= needed.iter().any(NeededTarball::is_public_file);
+        needs_metadata |= needed.iter().any(|it| it.needs_metadata);
         needed.retain(|it| copies.is_some() || !it.is_public);
         for some in needed.chunks(LOOKED_FOR_MAX) {
             match &copies {

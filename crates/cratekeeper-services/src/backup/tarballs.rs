@@ -53,6 +53,8 @@ pub(super) struct NeededTarball {
     /// A mirrored crate, or a file of a public package. Backups contain it, because the upstream can remove it. But its loss is no error: nodes fetch it again.
     /// See also [`after_removal`].
     pub(super) is_public: bool,
+    /// Clients find this file only with the metadata of its public package.
+    pub(super) needs_metadata: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -81,6 +83,7 @@ impl NeededTarball {
             place,
             bytes: Some(bytes),
             is_public: false,
+            needs_metadata: false,
         }
     }
 
@@ -93,10 +96,6 @@ impl NeededTarball {
 
     pub(super) fn is_mirrored_crate(&self) -> bool {
         self.bytes.is_none()
-    }
-
-    pub(super) fn is_public_file(&self) -> bool {
-        self.is_public && matches!(self.place, Place::Object(..))
     }
 
     /// Returns whether this is a `go.mod` that can retract versions. Such a file is never an object.
@@ -353,6 +352,7 @@ fn needed_public(id: &PublicId, file: &FetchedFile) -> Option<Need> {
     let needed = NeededTarball {
         file: Some(file.name.clone()),
         is_public: true,
+        needs_metadata: !id.format().facts().mirrors_paths,
         ..NeededTarball::new(id, &file.version, place, file.bytes)
     };
     Some((vec![Part::PublicFile(file.name.clone())], needed))
@@ -368,6 +368,7 @@ fn needed_mirrored(krate: &UpstreamCrateId, event: &UpstreamEvent) -> Vec<Need> 
             place: Place::Tarball(checksum),
             bytes: None,
             is_public: true,
+            needs_metadata: false,
         };
         (Vec::new(), tarball)
     };

@@ -5,7 +5,7 @@ use std::io::Write;
 
 use anyhow::{Context, ensure};
 use cratekeeper_api::{BundleContents, BundleFile, BundlePackage, ExportablePackage, UpstreamList};
-use cratekeeper_domain::{Ecosystem, Event, PublicEvent, RecordedEvent, StreamId};
+use cratekeeper_domain::{Ecosystem, Event, Format, PublicEvent, RecordedEvent, StreamId};
 use cratekeeper_wire::bundle::{
     AcceptedFile, BundleManifest, BundleWriter, BundledFile, BundledPackage, BundledPublicFile,
     BundledRecord, BundledUpstream,
@@ -202,7 +202,10 @@ impl Plan {
         let mut contents = Contents { bundle, written };
         let mut upstreams = Vec::new();
         for (mut upstream, records) in self.upstreams {
-            let names = Vec::from_iter(upstream.packages.iter().map(|it| it.name.clone()));
+            let are_paths =
+                Format::named(&upstream.format).is_some_and(|it| it.facts().mirrors_paths);
+            let with_documents = upstream.packages.iter().filter(|_| !are_paths);
+            let names = Vec::from_iter(with_documents.map(|it| it.name.clone()));
             let path = bundle_path(&upstream.name, "document");
             let documents = contents.add_named(api, &path, &names).await?;
             for (package, document) in upstream.packages.iter_mut().zip(documents) {
@@ -262,7 +265,7 @@ async fn upstreams(api: &Api, without: &[String]) -> anyhow::Result<Vec<(String,
     Ok(public)
 }
 
-/// Returns `None` if the upstream has no packages to export.
+/// Returns `None` if the upstream has nothing to export.
 async fn contents_in_use(
     api: &Api,
     name: &str,
@@ -279,7 +282,7 @@ async fn contents_in_use(
         answer => {
             let context = || format!("cannot export `{name}`, which `--without {name}` leaves out");
             let contents: BundleContents = parse(&answer.with_context(context)?)?;
-            Ok(Some(contents).filter(|it| !it.packages.is_empty()))
+            Ok(Some(contents).filter(|it| !it.packages.is_empty() || !it.records.is_empty()))
         }
     }
 }

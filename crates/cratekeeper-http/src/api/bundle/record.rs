@@ -1,5 +1,5 @@
-//! `/api/v1/upstreams/{upstream}/bundle/record`: what belongs to no single package. These are the advisories, and excerpts of Go's checksum
-//! database.
+//! `/api/v1/upstreams/{upstream}/bundle/record`: what belongs to no single package. These are the advisories, excerpts of Go's checksum
+//! database, and changing files.
 
 use std::collections::BTreeSet;
 
@@ -13,6 +13,7 @@ use cratekeeper_domain::{
 };
 use cratekeeper_mirror::FailureKind;
 use cratekeeper_mirror::public::PublicMirror;
+use cratekeeper_mirror::public::changing::ImportOutcome;
 use cratekeeper_services::app::App;
 
 use super::{BundleRequest, UpstreamPath, binary, for_each_package};
@@ -23,6 +24,8 @@ use crate::request::confirmed::ConfirmedCaller;
 use crate::request::extractors::Admin;
 
 const ADVISORIES: &str = "advisories";
+/// Precedes the key of a changing file.
+const CHANGING: &str = "changing-";
 /// Average number of Go versions in an excerpt. Each needs about 20 KB.
 const EXCERPT_VERSIONS: usize = 500;
 
@@ -83,6 +86,20 @@ pub(super) async fn names(
     Ok(names)
 }
 
+/// Like [`names`], for an upstream of plain files.
+pub(super) async fn changing_files(
+    mirror: &PublicMirror,
+    since_ms: u64,
+) -> Result<Vec<String>, ApiError> {
+    let keys = mirror.changing.changed(since_ms).await?;
+    Ok(keys.iter().map(|key| format!("{CHANGING}{key}")).collect())
+}
+
+fn changing_key(mirror: &PublicMirror, name: &str) -> Option<Checksum> {
+    let key = Checksum::parse(name.strip_prefix(CHANGING)?).ok();
+    key.filter(|_| mirror.upstream.format().facts().mirrors_paths)
+}
+
 async fn stored_versions(
     app: &App,
     mirror: &PublicMirror,
@@ -121,6 +138,10 @@ pub(crate) async fn get(
         let found = list.ok_or_else(|| unknown(&name))?;
         return Ok(binary(Bytes::from_owner(found)));
     }
+    if let Some(key) = changing_key(mirror, &name) {
+        let found = mirror.changing.export(key).await?;
+        return found.map(binary).ok_or_else(|| unknown(&name));
+    }
     let wanted = mirror.prober.go_checksums().zip(Excerpt::parse(&name));
     let (checksums, excerpt) = wanted.ok_or_else(|| unknown(&name))?;
     let mut versions = stored_versions(app, mirror, excerpt.since_ms).await?;
@@ -147,6 +168,7 @@ pub(crate) async fn get(
         (status = 408, description = "The client stopped sending the body."),
         (status = 409, description = "An excerpt of the checksum database does not continue the known one."),
         (status = 413, description = "The body is larger than 128 MiB."),
+        (status = 507, description = "The mirror has reached its `stored_bytes_max`."),
     ),
     security(("token" = [])),
 )]
@@ -159,6 +181,13 @@ pub(crate) async fn put(
     let bytes = request.verify(body, BUNDLE_RECORD_BYTES_MAX).await?;
     if name == ADVISORIES {
         import_advisories(app, mirror.upstream.format().into(), bytes, None).await?;
+    } else if let Some(key) = changing_key(mirror, &name) {
+        let now_ms = app.cluster.time_ms();
+        match mirror.changing.import(key, bytes.into(), now_ms).await? {
+            ImportOutcome::Stored => {}
+            ImportOutcome::Full => return Err(ApiError::mirror_full(&mirror.name)),
+            ImportOutcome::Invalid => return Err(ApiError::invalid("the record is corrupt")),
+        }
     } else {
         let wanted = Excerpt::parse(&name).and(mirror.prober.go_checksums());
         let checksums = wanted.ok_or_else(|| unknown(&name))?;
