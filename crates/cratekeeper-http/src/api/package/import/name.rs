@@ -45,7 +45,7 @@ pub(crate) async fn show(
     let namespace = access.namespace_of(&id, &policy);
     let own = namespace.filter(|(_, owner)| **owner != NameOwner::Public);
     let public = app.mirrors.public_id(id.format(), id.name());
-    let mirror = public.filter(|_| competes(&id)).map(|(mirror, _)| mirror);
+    let mirror = public.map(|(mirror, _)| mirror);
     let mut answer = NameImport {
         id: id.to_string(),
         exists: known.is_some(),
@@ -124,12 +124,7 @@ pub(super) async fn admit(
 
 /// Old registries list copies of public packages like their own. The leader does not know the upstreams, so the node decides this.
 fn needs_claim(app: &App, id: &PackageId) -> Result<bool, ApiError> {
-    Ok(competes(id) && app.mirrors.public(id.format()).is_some() && is_public(&app.cluster, id)?)
-}
-
-/// Returns whether clients request own and public packages of this format at the same address.
-fn competes(id: &PackageId) -> bool {
-    !id.format().facts().mirrors_paths
+    Ok(app.mirrors.public(id.format()).is_some() && is_public(&app.cluster, id)?)
 }
 
 /// Returns another package whose name people could confuse with this one.
