@@ -147,6 +147,11 @@ impl PublicMirror {
                 if !download.buffer_until(stream_at).await? {
                     return Ok(Answer::Arriving(download));
                 }
+                if download.transfer.bytes.is_none() {
+                    // Such a response can end too early without an error.
+                    let size = timeout(SILENCE_MAX, self.upstream.fixed_file_bytes(path)).await;
+                    download.transfer.bytes = size.map_err(silent)??;
+                }
                 download.into_record().await?
             }
             PlainAnswer::Missing => Record::absent(header, Presence::Missing),
