@@ -170,13 +170,12 @@ impl State {
         let etag = format!("\"{:x}-{:x}\"", modified.unix_timestamp(), bytes.len());
         let rfc_2822 = modified.format(&Rfc2822).expect("a time of these days");
         let date = rfc_2822.replace("+0000", "GMT");
-        let reply = match is_unchanged(&received, &etag, &date) {
-            true => Reply::status(304),
-            false => {
-                let damaged = self.behavior.damaged(&bytes);
-                let content = damaged.unwrap_or_else(|| Reply::body(bytes));
-                content.header("content-type", content_type(&received.path))
-            }
+        let reply = if is_unchanged(&received, &etag, &date) {
+            Reply::status(304)
+        } else {
+            let damaged = self.behavior.damaged(&bytes);
+            let content = damaged.unwrap_or_else(|| Reply::body(bytes));
+            content.header("content-type", content_type(&received.path))
         };
         reply.header("etag", &etag).header("last-modified", &date)
     }
