@@ -45,8 +45,8 @@ struct Shared {
     gem_lists: gem::GemLists,
 }
 
-/// Returns the routes for the clients of these formats. Images have routes of their own.
-pub fn routes(formats: &[Format], uploads: Uploads, space: UploadSpace) -> Router<Arc<App>> {
+/// Returns the routes for the clients of the registry's formats, and of its upstreams of plain files. Images have routes of their own.
+pub fn routes(app: &App, uploads: Uploads, space: UploadSpace) -> Router<Arc<App>> {
     let shared = Extension(Arc::new(Shared {
         uploads,
         space,
@@ -57,8 +57,14 @@ pub fn routes(formats: &[Format], uploads: Uploads, space: UploadSpace) -> Route
         gem_lists: gem::GemLists::default(),
     }));
 
+    let with_layers = |router: Router<Arc<App>>, format: Format| {
+        let label = format.as_str();
+        let measured = from_fn(move |request, next| package_requests::answer(label, request, next));
+        router.layer((shared.clone(), measured))
+    };
+
     let mut routes = Router::new();
-    for format in formats {
+    for format in &app.settings.packages.formats {
         let of_format = match format {
             Format::Crate | Format::Image => continue,
             Format::Npm => npm::router(),
@@ -68,10 +74,11 @@ pub fn routes(formats: &[Format], uploads: Uploads, space: UploadSpace) -> Route
             Format::Gem => gem::router(),
             Format::File => plain::router(),
         };
-        let format = format.as_str();
-        let measured =
-            from_fn(move |request, next| package_requests::answer(format, request, next));
-        routes = routes.merge(of_format.layer((shared.clone(), measured)));
+        routes = routes.merge(with_layers(of_format, *format));
+    }
+    for mirror in app.mirrors.of_paths() {
+        let of_upstream = public::paths::router(mirror);
+        routes = routes.merge(with_layers(of_upstream, mirror.upstream.format()));
     }
     routes
 }

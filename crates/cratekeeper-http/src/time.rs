@@ -3,6 +3,7 @@
 use cratekeeper_base::timestamp;
 use cratekeeper_domain::{Rejection, RejectionKind, shown};
 use time::OffsetDateTime;
+use time::format_description::well_known::Rfc2822;
 use time::macros::format_description;
 
 /// Parses a time and returns it in milliseconds since the Unix epoch.
@@ -24,6 +25,12 @@ pub(crate) fn http_date(time_ms: u64) -> String {
     let time = OffsetDateTime::from_unix_timestamp(seconds).ok();
     let time = time.and_then(|time| time.format(format).ok());
     time.unwrap_or_default()
+}
+
+/// Parses what [`http_date`] returns.
+pub(crate) fn parse_http_date(text: &str) -> Option<u64> {
+    let time = OffsetDateTime::parse(text, &Rfc2822).ok()?;
+    Some(u64::try_from(time.unix_timestamp()).ok()? * 1000)
 }
 
 /// Returns the last millisecond of a day such as `2026-12-01`, or of a time. Both must be in the past, because they could still change.
@@ -61,6 +68,7 @@ mod tests {
     fn headers_have_times_in_their_own_format() {
         let date = http_date(1_797_934_500_999);
         assert_eq!(date, "Tue, 22 Dec 2026 10:15:00 GMT");
+        assert_eq!(parse_http_date(&date), Some(1_797_934_500_000));
     }
 
     #[test]

@@ -206,6 +206,17 @@ impl Mirrors {
             .filter(move |it| it.upstream.format() == format && !format.facts().mirrors_paths)
     }
 
+    /// Returns the mirrors whose clients request `/upstream/NAME/PATH`.
+    pub fn of_paths(&self) -> impl Iterator<Item = &Arc<PublicMirror>> {
+        self.all_public()
+            .filter(|it| it.upstream.format().facts().mirrors_paths)
+    }
+
+    /// Returns whether an upstream is one of [`Mirrors::of_paths`].
+    pub fn has_paths(&self, upstream: &str) -> bool {
+        self.of_paths().any(|it| it.name.as_str() == upstream)
+    }
+
     fn best_fit(&self, format: Format, name: &str) -> Option<&Arc<PublicMirror>> {
         let fitting = self
             .public_of(format)

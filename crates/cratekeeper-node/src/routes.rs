@@ -87,11 +87,7 @@ pub(crate) fn router(
     if let Some(settings) = app.settings.images {
         routes = routes.merge(images::routes(settings, space.clone()));
     }
-    routes = routes.merge(files::routes(
-        &app.settings.packages.formats,
-        uploads,
-        space,
-    ));
+    routes = routes.merge(files::routes(&app, uploads, space));
     if let Some(limit) = app.settings.rate_limit {
         let state = (Arc::clone(&app), Arc::new(RateLimit::new(limit)));
         routes = routes.layer(from_fn_with_state(state, limited));

@@ -216,7 +216,7 @@ pub async fn explain_errors(
     answer: impl AsyncFnOnce(Request) -> Response,
 ) -> Response {
     let is_api = request.uri().path().starts_with("/api/");
-    let is_api = is_api || Protocol::of(&request) != Protocol::Cargo;
+    let is_api = is_api || Protocol::of(app, &request) != Protocol::Cargo;
     if is_api || !prefers_html(request.headers()) {
         return answer(request).await;
     }

@@ -63,7 +63,7 @@ pub async fn envelope(
     request.extensions_mut().insert(asked_by);
     let span = asked.span(request.headers());
     let (version, unread) = (request.version(), UnreadBody::default());
-    let protocol = Protocol::of(&request);
+    let protocol = Protocol::of(app, &request);
     let is_browser = is_browser(request.headers());
     let url_here = app.settings.url_for(request.uri(), request.headers());
     if !request.body().is_end_stream() {

@@ -4,6 +4,7 @@ use cratekeeper_domain::Format;
 use cratekeeper_formats::go;
 use cratekeeper_formats::maven::path::is_artifact;
 use cratekeeper_formats::npm::document::ABBREVIATED;
+use cratekeeper_services::app::App;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, Method, Request, StatusCode};
 use serde_json::json;
@@ -78,7 +79,16 @@ fn known(path: &str) -> Option<(Protocol, Format)> {
 }
 
 impl Protocol {
-    pub fn of<B>(request: &Request<B>) -> Protocol {
+    /// Below `/upstream/NAME/`, the format of the upstream decides first.
+    pub fn of<B>(app: &App, request: &Request<B>) -> Protocol {
+        let below = request.uri().path().strip_prefix("/upstream/");
+        match below.and_then(|rest| rest.split_once('/')) {
+            Some((upstream, _)) if app.mirrors.has_paths(upstream) => Protocol::Packages,
+            _ => Protocol::of_client(request),
+        }
+    }
+
+    fn of_client<B>(request: &Request<B>) -> Protocol {
         match Protocol::at(request.uri().path()) {
             Protocol::Cargo if is_python_upload(request) => Protocol::Packages,
             // The URL in npm's settings is incomplete, and only the name of a package follows.
@@ -201,7 +211,7 @@ mod tests {
     fn uploads_to_the_start_page_are_packages() {
         let of = |path: &str, content_type: &str| {
             let request = Request::post(path).header(CONTENT_TYPE, content_type);
-            Protocol::of(&request.body(()).expect("a request"))
+            Protocol::of_client(&request.body(()).expect("a request"))
         };
         for path in ["/", "/legacy"] {
             let upload = of(path, "multipart/form-data; boundary=a");
@@ -224,7 +234,7 @@ mod tests {
             let request = Request::builder().uri("/left-pad").header(header, value);
             let request = request.body(()).expect("a request");
             assert_eq!(format_of(&request), format, "{value}");
-            let is_npm = Protocol::of(&request) == Protocol::Npm;
+            let is_npm = Protocol::of_client(&request) == Protocol::Npm;
             assert_eq!(is_npm, format.is_some(), "{value}");
         }
     }

@@ -196,7 +196,7 @@ async fn size(
     }
 }
 
-fn whole(body: Body, bytes: Option<u64>) -> Response {
+pub(super) fn whole(body: Body, bytes: Option<u64>) -> Response {
     match bytes {
         Some(bytes) => content(body, None, bytes),
         None => Response::new(body),

@@ -43,12 +43,7 @@ pub(crate) async fn find_public_for<'a>(
     if is_ours && !seems_public(app, visibility, &deciding)? {
         return Ok(None);
     }
-    if !visibility.shows_public(id.package()) {
-        let format = format.as_str();
-        return Err(ApiError::forbidden(format!(
-            "this token can only read some packages, so it cannot get public ones; create one without `--package`, or with `--package '{format}:*'`"
-        )));
-    }
+    must_show_public(visibility, &id)?;
     must_be_enabled(&app.cluster, &id)?;
     app.mirrors.osv.ready(format).await?;
     if is_ours {
@@ -56,6 +51,17 @@ pub(crate) async fn find_public_for<'a>(
         return Err(Box::pin(pretending).await.into());
     }
     Ok(Some((mirror, id)))
+}
+
+/// Rejects a token that is limited to other packages.
+pub(crate) fn must_show_public(visibility: &Visibility, id: &PublicId) -> Result<(), ApiError> {
+    if visibility.shows_public(id.package()) {
+        return Ok(());
+    }
+    let format = id.format().as_str();
+    Err(ApiError::forbidden(format!(
+        "this token can only read some packages, so it cannot get public ones; create one without `--package`, or with `--package '{format}:*'`"
+    )))
 }
 
 /// Returns the ID under which a mirror seems to serve a package to this client. Like [`find_public`], this reveals no hidden package.
