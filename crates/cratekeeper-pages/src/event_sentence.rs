@@ -90,6 +90,7 @@ pub(crate) fn event_sentence(recorded: &RecordedEvent, names: Names<'_>) -> Mark
             (login.to_string(), account(login.as_str()))
         }
         StreamId::Upstream(krate) | StreamId::Use(krate, _) => (krate.to_string(), mirrored(krate)),
+        StreamId::Public(id) if id.package().is_upstream_path() => (id.to_string(), html! { (id) }),
         StreamId::Public(id) => (
             id.to_string(),
             html! { a href={ "/upstream/" (id) } { (id) } },

@@ -120,7 +120,8 @@ impl MirrorsPage {
                     (large_tile(upstream.format))
                     div.title { h1 { (upstream.name) } }
                     p.lead {
-                        "Pull-through cache of public " (upstream.format.noun()) "s. "
+                        "Pull-through cache of public "
+                        @if upstream.format.facts().mirrors_paths { "file" } @else { (upstream.format.noun()) } "s. "
                         a href=(setup_address(upstream.format)) { "Connect a computer" } ", or see " a href="/mirrors" { "all mirrors" } "."
                     }
                 }

@@ -7,6 +7,7 @@ use maud::{Markup, Render, html};
 pub(crate) struct Row {
     /// The tile of a format, or an avatar.
     pub picture: Markup,
+    /// Empty for what has no page.
     pub address: String,
     pub name: Markup,
     /// What follows the name, such as a version or a badge.
@@ -23,7 +24,8 @@ impl Render for Row {
             li {
                 (self.picture)
                 div.about {
-                    a.name href=(self.address) { (self.name) } " " (self.after)
+                    @if self.address.is_empty() { strong { (self.name) } } @else { a.name href=(self.address) { (self.name) } }
+                    " " (self.after)
                     @if !self.text.0.is_empty() { p { (self.text) } }
                 }
                 (self.end)

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_base::SizedCache;
-use cratekeeper_domain::{Access, PackageId, Visibility};
+use cratekeeper_domain::{Access, Format, PackageId, Visibility};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{CachedPackages, Catalog, EntrancePage, HomePage, Usability};
@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use super::contents_cache::Inspector;
 use super::feed::{Audience, audience};
 use super::latest::{Latest, Recent};
-use super::mirrors::used_last;
+use super::mirrors::used_last_in;
 use super::problems::{KnownFindings, Reader};
 use super::search::list_cached;
 use super::setup;
@@ -106,7 +106,8 @@ async fn page(
 
 /// Leaves out packages with malware, because the list would seem to recommend them.
 async fn public_in_use(visit: &Visit) -> Result<CachedPackages, ApiError> {
-    let mut cached = used_last(visit, None, PUBLIC_MAX).await?;
+    let mut cached = used_last_in(visit, &Format::ALL, "", PUBLIC_MAX).await?;
+    cached.has_more = false;
     if cached.rows.is_empty() {
         return Ok(cached);
     }

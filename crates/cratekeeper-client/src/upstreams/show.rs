@@ -3,6 +3,7 @@
 use anyhow::Context;
 use clap::Args;
 use cratekeeper_api::mirrored::denied_target;
+use cratekeeper_api::policy_file::parse_rule;
 use cratekeeper_api::{
     CachedPackageList, Conditions, MirrorDownloads, Policy, Refusal, RefusalList, Rule, Upstream,
 };
@@ -99,6 +100,10 @@ async fn rules_of(upstream: &Upstream, api: &Api) -> anyhow::Result<Option<Vec<R
     policy
         .rule
         .retain(|rule| effect(rule).is_some_and(|(_, conditions)| applies(conditions)));
+    if format.is_some_and(|it| it.facts().mirrors_paths) {
+        let can_match = |rule: &Rule| parse_rule(rule).is_ok_and(|it| it.can_match_paths());
+        policy.rule.retain(can_match);
+    }
     // Thousands of denials must not displace the general rules.
     policy.rule.sort_by_key(|rule| rule.name.contains('/'));
     Ok(Some(policy.rule))

@@ -104,6 +104,8 @@ fn public_to_api(mirror: &PublicMirror, app: &App) -> Upstream {
         // The name of an image begins with the host alone.
         let host = public_url.split('/').nth(2).unwrap_or_default();
         format!("{host}/{}/", mirror.name)
+    } else if facts.mirrors_paths {
+        format!("{public_url}/upstream/{}/", mirror.name)
     } else {
         format!("{public_url}{}{}", facts.root, facts.index_suffix)
     };

@@ -92,7 +92,11 @@ impl CachedRow {
     pub(crate) fn row(&self, now_ms: u64) -> Row {
         Row {
             picture: tile(self.format),
-            address: format!("/upstream/{}/{}", self.upstream, self.name),
+            address: if self.format.facts().mirrors_paths {
+                String::new()
+            } else {
+                format!("/upstream/{}/{}", self.upstream, self.name)
+            },
             name: html! { (cut(&self.name, NAME_BYTES_MAX)) },
             after: html! { span.version { (self.upstream) } },
             text: Markup::default(),

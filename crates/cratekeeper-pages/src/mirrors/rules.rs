@@ -57,6 +57,12 @@ impl Rules {
         html! {
             section.card.verdicts #rules {
                 h2 { "Rules and exceptions" }
+                @if page.shown().iter().any(|it| it.format.facts().mirrors_paths) {
+                    p.muted {
+                        "Rules about age, malware and removals never match plain files. Only a rule that names a path or the upstream does: "
+                        code { "cratekeeper policy deny UPSTREAM/PATH" }
+                    }
+                }
                 @if !self.rows.is_empty() { (table("Rules and exceptions", columns, &lines)) }
                 @else if page.sees_details { p { "No rule applies, so builds can download every version, including malware." } }
                 @else { p { "No rule that you may see applies." } }

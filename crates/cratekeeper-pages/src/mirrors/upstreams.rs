@@ -129,6 +129,9 @@ impl UpstreamRow {
             after: html! { @if self.stored_bytes > 0 { span.version { (size(self.stored_bytes)) } } },
             text: match failure {
                 Some(failure) => sentence(&cut(&failure.reason, ROW_BYTES_MAX)),
+                None if self.format.facts().mirrors_paths => {
+                    html! { "No rules about age or malware" }
+                }
                 None => self.advisories.in_short(now_ms),
             },
             end: html! {

@@ -14,7 +14,7 @@ use crate::visit::Visit;
 const LISTED_MAX: usize = 1000;
 
 /// Returns the packages that builds have used last.
-pub(crate) async fn used_last(
+pub(super) async fn used_last(
     visit: &Visit,
     upstream: Option<&str>,
     limit: usize,
@@ -34,17 +34,20 @@ pub(crate) async fn used_last(
     })
 }
 
-/// Like [`used_last`], for the packages of these formats whose names contain `search`. Also tells whether there are more.
+/// Like [`used_last`], for the packages of these formats whose names contain `search`. Also tells whether there are more. Leaves out paths,
+/// which have no pages, and of which one build uses hundreds.
 pub(crate) async fn used_last_in(
     visit: &Visit,
     formats: &[Format],
     search: &str,
     limit: usize,
 ) -> Result<CachedPackages, ApiError> {
+    let mut with_pages = formats.to_vec();
+    with_pages.retain(|format| !format.facts().mirrors_paths);
     list(
         visit,
         None,
-        formats,
+        &with_pages,
         search,
         CachedPackageOrder::Used,
         limit,

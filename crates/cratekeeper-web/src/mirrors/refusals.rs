@@ -89,7 +89,9 @@ fn of_package(
         return Ok(Some(RefusalRemedy::Malware));
     }
     let Some(listed) = versions.and_then(|it| it.get(version)) else {
-        return Ok(None);
+        // A path is in no list, and its verdict needs none.
+        let is_free = id.package().is_upstream_path() && judged.verdict == Verdict::Free;
+        return Ok(is_free.then_some(RefusalRemedy::AllowedNow));
     };
 
     // A file can be younger than its version, and some rules only decide when they see a file.

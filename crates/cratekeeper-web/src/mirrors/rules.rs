@@ -143,6 +143,9 @@ fn is_exception(rule: &Rule) -> bool {
 
 /// Returns whether a rule can match the packages of an upstream.
 fn concerns(rule: &Rule, upstream: &str, format: Format) -> bool {
+    if format.facts().mirrors_paths && !rule.can_match_paths() {
+        return false;
+    }
     rule.conditions.iter().all(|condition| match condition {
         Condition::Upstream(name) => name.as_str() == upstream,
         Condition::Crate(pattern) | Condition::Package(pattern) => pattern.format() == format,
