@@ -6,6 +6,8 @@ mod commands_and_pages;
 mod fixed_files;
 mod imports;
 mod rustup_variables;
+mod upstream_requests;
+mod upstream_rules;
 
 use cratekeeper_tests::{Answer, Client, FileServer, Setup};
 use reqwest::Method;

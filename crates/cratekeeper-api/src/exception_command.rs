@@ -11,6 +11,14 @@ pub fn exception_command<'a>(target: &str, rules: impl IntoIterator<Item = &'a s
     format!("cratekeeper policy allow {target}{rules} --reason TICKET")
 }
 
+/// Returns the target for a version, or for a path, which has none. The upstream chooses the text of a version, and people paste it into a shell.
+pub fn exception_target(id: &str, version: &str) -> String {
+    match version {
+        "" => id.to_owned(),
+        _ => format!("{id}@{}", quoted(version)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -2,8 +2,9 @@
 
 use std::str::FromStr;
 
+use cratekeeper_domain::format::plain::{UNDATED, date_of_version};
 use cratekeeper_domain::{
-    Condition, ContentDigest, Format, Rejection, RejectionKind, shown, split_at_colon,
+    Condition, ContentDigest, Format, Pattern, Rejection, RejectionKind, shown, split_at_colon,
 };
 
 use crate::{Conditions, Rule, UpstreamList};
@@ -14,6 +15,8 @@ use crate::{Conditions, Rule, UpstreamList};
 pub struct MirroredSelector {
     pub text: String,
     pub conditions: Conditions,
+    /// The input, in which a colon is still a colon.
+    typed: String,
 }
 
 impl FromStr for MirroredSelector {
@@ -42,6 +45,7 @@ impl FromStr for MirroredSelector {
                 version,
                 ..Conditions::default()
             },
+            typed: text.to_owned(),
         })
     }
 }
@@ -56,6 +60,17 @@ impl MirroredSelector {
         let mut upstreams = mirrors?.upstreams.iter();
         let upstream = upstreams.find(|it| self.conditions.upstream.as_ref() == Some(&it.name))?;
         Format::named(upstream.format.as_deref()?)
+    }
+
+    /// Reads the input again if the upstream has paths, which can contain `:` and `@`. A rule is about every content of a path, so a date is dropped.
+    pub fn for_format(self, format: Option<Format>) -> Result<MirroredSelector, String> {
+        let Some(of_paths) = format.filter(|it| it.facts().mirrors_paths) else {
+            return Ok(self);
+        };
+        let (upstream, path) = split_upstream(split_date(&self.typed).0)?;
+        let prefix = format!("{}:/", of_paths.as_str());
+        let pattern = Pattern::parse(&format!("{prefix}{path}")).map_err(|it| it.sentence)?;
+        format!("{upstream}/{}", &pattern.as_str()[prefix.len()..]).parse()
     }
 
     pub fn denial_name(&self) -> String {
@@ -98,8 +113,13 @@ pub fn refusal_clause(rule: &str) -> String {
     }
 }
 
-/// Returns the path and query of the page of a version. `id` is a valid one, such as `npm/@types/node`.
+/// Returns the path and query of the page of a version. `id` is a valid one, such as `npm/@types/node`. A path has neither a version
+/// nor a page, so its result is the page with the rules of its upstream.
 pub fn version_page(id: &str, version: &str) -> String {
+    if let (Some((upstream, _)), "") = (id.split_once('/'), version) {
+        return format!("/mirrors/{upstream}?tab=rules");
+    }
+
     let encode = |byte: u8| {
         if byte.is_ascii_alphanumeric() || b".-_:".contains(&byte) {
             char::from(byte).to_string()
@@ -140,9 +160,39 @@ pub fn split_version(text: &str) -> Option<(&str, &str)> {
     text.rsplit_once('@').filter(|(name, _)| !name.is_empty())
 }
 
+/// Like [`split_version`], for the path of a plain file, whose version is its date.
+pub fn split_date(text: &str) -> (&str, Option<&str>) {
+    let is_date = |version: &str| version == UNDATED || date_of_version(version).is_some();
+    match split_version(text) {
+        Some((path, version)) if is_date(version) => (path, Some(version)),
+        _ => (text, None),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_part_of_a_path_is_taken_for_a_version() {
+        let read = |typed: &str| {
+            typed
+                .parse::<MirroredSelector>()?
+                .for_format(Some(Format::File))
+        };
+        for (typed, text) in [
+            ("debian/pool/b_1:2+c.deb", "debian/pool/b_1%3A2+c.deb"),
+            ("debian/./icons@2.tar.gz", "debian/icons%402.tar.gz"),
+            ("debian/pool/a.deb@20261230.080000", "debian/pool/a.deb"),
+            ("debian/pool/a.deb@undated", "debian/pool/a.deb"),
+            ("debian/pool/b_1:*", "debian/pool/b_1%3A*"),
+            ("debian/*", "debian/*"),
+        ] {
+            let selector = read(typed).unwrap();
+            assert_eq!((&*selector.text, selector.conditions.version), (text, None));
+        }
+        assert!(read("debian/../a").is_err());
+    }
 
     #[test]
     fn only_the_generated_name_of_a_denial_is_reworded() {

@@ -38,6 +38,7 @@ pub use listing::Limits;
 use listing::Listing;
 use lists::ListEvidence;
 use question::Question;
+pub use question::is_path;
 use releases::releases_since;
 use sentences::Warning;
 use targets::Targets;

@@ -49,6 +49,7 @@ pub(crate) struct DisallowArguments {
 }
 
 /// Replaces the tag of an image with the digest that the upstream last had for it. A rule about a tag would also cover later content.
+/// A path gets its canonical spelling.
 pub(super) async fn with_digest(
     mirrored: &MirroredSelector,
     mirrors: Option<&UpstreamList>,
@@ -58,8 +59,9 @@ pub(super) async fn with_digest(
         Some(exact) => ContentDigest::parse(&exact[1..]).is_err(),
         None => mirrored.text.contains(':'),
     };
-    if mirrored.format(mirrors) != Some(Format::Image) || !has_tag {
-        return Ok(mirrored.clone());
+    let format = mirrored.format(mirrors);
+    if format != Some(Format::Image) || !has_tag {
+        return (mirrored.clone().for_format(format)).map_err(anyhow::Error::msg);
     }
     let with_at_sign = mirrored.text.replacen(':', "@", 1);
     let tagged: MirroredVersion = with_at_sign.parse().map_err(anyhow::Error::msg)?;
@@ -78,7 +80,9 @@ fn check_exception(
     policy: &Policy,
     format: Option<Format>,
 ) -> anyhow::Result<()> {
-    let MirroredSelector { text, conditions } = mirrored;
+    let MirroredSelector {
+        text, conditions, ..
+    } = mirrored;
     let is_prefix = conditions
         .krate
         .as_deref()
@@ -245,7 +249,9 @@ fn added(
     let mut added = Vec::new();
     for mirrored in allowed {
         check_exception(mirrored, &arguments.rules, policy, mirrored.format(mirrors))?;
-        let MirroredSelector { text, conditions } = mirrored;
+        let MirroredSelector {
+            text, conditions, ..
+        } = mirrored;
         added.extend(rules.iter().copied().map(|rule| Rule {
             name: rule.map_or_else(|| text.clone(), |rule| format!("{text}: {rule}")),
             hide: None,
@@ -267,7 +273,10 @@ pub(super) async fn mirrors(api: &Api) -> Option<UpstreamList> {
 
 /// Only warns, because a rule can precede its mirror.
 pub(super) fn report_unknown_mirrors(allowed: &[MirroredSelector], list: &UpstreamList) {
-    for MirroredSelector { text, conditions } in allowed {
+    for MirroredSelector {
+        text, conditions, ..
+    } in allowed
+    {
         let mut names = list.upstreams.iter().map(|it| &it.name);
         if !names.any(|name| conditions.upstream.as_ref() == Some(name)) {
             note(format!(

@@ -169,7 +169,9 @@ impl<'a> Choice<'a> {
         }
 
         let format = own.or(self.usual);
-        let fitting = Vec::from_iter(self.upstreams.iter().filter(|it| fits(it, format)));
+        // Reports name packages, never paths.
+        let can_have = |it: &&Upstream| fits(it, format) && !format_of(it).facts().mirrors_paths;
+        let fitting = Vec::from_iter(self.upstreams.iter().filter(can_have));
         let names = Vec::from_iter(fitting.iter().map(|it| it.name.as_str()));
         match (&fitting[..], own) {
             ([only], _) => Ok(Some(only)),

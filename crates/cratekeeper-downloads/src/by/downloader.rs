@@ -62,9 +62,9 @@ pub(super) fn is_name(word: &str) -> bool {
     !word.starts_with(UNNAMED)
 }
 
-/// Returns how a line of a record begins.
+/// Returns how a line of a record begins. Readers compare it with IDs, which are single words already, and can contain escapes.
 pub(super) fn subject(id: impl fmt::Display, version: &str) -> String {
-    format!("{} {}", Word(id), Word(version))
+    format!("{id} {}", Word(version))
 }
 
 /// Displays any text so that it cannot end a word or a line, or look like the mark of an audit. Such bytes are encoded as in URLs.

@@ -108,6 +108,7 @@ fn name_package(conditions: &mut Conditions, mirror: &PublicMirror, is_denial: b
         }
         (_, Some(id)) => id.package().to_string(),
         (Format::Image, None) => format!("image:{}/{name}", mirror.name),
+        (_, None) if format.facts().mirrors_paths => format!("{}:/{name}", format.as_str()),
         (_, None) => format!("{}:{name}", format.as_str()),
     });
     // pip installs `2.0+cpu` for `==2.0`, so a denial includes such builds. An exception does not.

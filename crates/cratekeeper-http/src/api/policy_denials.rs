@@ -10,7 +10,7 @@ use cratekeeper_api::{ChangedDenials, DenialChange};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::DENIALS_PER_COMMAND_MAX;
 use cratekeeper_domain::{
-    Event, Feature, PolicyCommand, PolicyEvent, Rule, Visibility, shown, validate_policy,
+    Event, Feature, Format, PolicyCommand, PolicyEvent, Rule, Visibility, shown, validate_policy,
 };
 use cratekeeper_services::app::App;
 
@@ -108,8 +108,7 @@ fn plan(app: &App, visibility: &Visibility, change: DenialChange) -> Result<Plan
     let (policy, mut plan) = (app.cluster.policy()?, Plan::default());
     plan.total_before = policy.denials.count();
     for text in change.versions {
-        let mirrored = text
-            .parse::<MirroredSelector>()
+        let mirrored = selector(app, &text)
             .map_err(|cause| ApiError::invalid(format!("invalid `{}`: {cause}", shown(&text))))?;
         let parsed = denial(app, &mirrored, change.reason.as_deref());
         // Its name is enough to end a denial, also if its upstream is gone.
@@ -140,9 +139,19 @@ fn plan(app: &App, visibility: &Visibility, change: DenialChange) -> Result<Plan
     Ok(plan)
 }
 
-fn denial(app: &App, mirrored: &MirroredSelector, reason: Option<&str>) -> Result<Rule, ApiError> {
+fn selector(app: &App, text: &str) -> Result<MirroredSelector, String> {
+    let mirrored: MirroredSelector = text.parse()?;
+    let format = format_of(app, &mirrored);
+    mirrored.for_format(format)
+}
+
+fn format_of(app: &App, mirrored: &MirroredSelector) -> Option<Format> {
     let mirror = app.mirrors.public_named(mirrored.upstream());
-    let mut rule = mirrored.denial(mirror.map(|it| it.upstream.format()), reason)?;
+    mirror.map(|it| it.upstream.format())
+}
+
+fn denial(app: &App, mirrored: &MirroredSelector, reason: Option<&str>) -> Result<Rule, ApiError> {
+    let mut rule = mirrored.denial(format_of(app, mirrored), reason)?;
     complete(app, &mut rule);
     Ok(parse_rule(&rule)?)
 }

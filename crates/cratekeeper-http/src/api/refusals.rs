@@ -6,10 +6,9 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use cratekeeper_api::exception_command::exception_command;
+use cratekeeper_api::exception_command::{exception_command, exception_target};
 use cratekeeper_api::mirrored::version_page;
 use cratekeeper_api::{Refusal, RefusalList, RefusedClient};
-use cratekeeper_base::shell::quoted;
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_mirror::is_private;
 use cratekeeper_services::app::App;
@@ -124,6 +123,9 @@ fn is_served(app: &App, caller: Option<&Caller>, key: &RefusalKey) -> Result<boo
     let visibility = visibility_for(app, caller);
     let public = app.mirrors.public_named(&key.upstream);
     if let Some(id) = public.and_then(|mirror| mirror.id(&key.name)) {
+        if id.package().is_upstream_path() {
+            return Ok(visibility.shows_public(id.package()));
+        }
         return Ok(mirrored_as(app, &visibility, id.package())?.is_some());
     }
 
@@ -139,7 +141,7 @@ fn row_to_api(entries: &[&RefusalEntry], is_named: impl Fn(ClientKind) -> bool) 
     let (last, key) = (entries[0], &entries[0].key);
     let first_ms = entries.iter().map(|it| it.first_ms).min();
     let id = format!("{}/{}", key.upstream, key.name);
-    let target = format!("{id}@{}", quoted(&key.version));
+    let target = exception_target(&id, &key.version);
     let rules = last.refused_by.iter().map(String::as_str);
 
     let mut clients = clients_to_api(entries, is_named);

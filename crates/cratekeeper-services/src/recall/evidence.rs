@@ -259,7 +259,7 @@ fn origins(app: &App, target: &Target) -> Vec<String> {
     let mut origins = vec![origin(&target.about.id).to_owned()];
     if target.is_own && target.format == Format::Crate {
         origins.extend(app.mirrors.all().map(|it| format!("{}/", it.name)));
-    } else if target.is_own {
+    } else if target.is_own && !target.format.facts().mirrors_paths {
         let all = app.mirrors.all_public();
         let public = all.filter(|it| it.upstream.format() == target.format);
         origins.extend(public.map(|it| format!("{}/", it.name)));

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_api::RecallQuestion;
+use cratekeeper_api::mirrored::split_date;
 use cratekeeper_domain::limits::VERSIONS_PER_RECALL_MAX;
 use cratekeeper_domain::{
     Ecosystem, Format, PackageId, PublicId, Rejection, RejectionKind, UpstreamCrateId, shown,
@@ -63,7 +64,11 @@ impl Question {
                 advisories.insert(text.to_owned());
                 continue;
             }
-            let (id, version) = split(text)?;
+            let (id, version) = if is_path(app, text) {
+                split_date(text)
+            } else {
+                split(text)?
+            };
             let package = package(app, id)?;
             if !asker.may_ask_about(&package) {
                 let sentence = format!("this token cannot read `{}`", shown(id));
@@ -91,6 +96,14 @@ fn is_advisory(text: &str) -> bool {
     is_plain && text.len() <= VERSION_BYTES_MAX && text.split_once('-').is_some_and(has_prefix)
 }
 
+/// An upstream of plain files is often named after its distribution. Then `debian/openssl` remains a package in lists of contents.
+pub fn is_path(app: &App, text: &str) -> bool {
+    split_at_upstream(text).is_some_and(|(upstream, name)| {
+        app.mirrors.has_paths(upstream)
+            && (name.contains('/') || unmirrored(app, upstream).is_none())
+    })
+}
+
 /// Separates the ID from the version. An `@` at the beginning of a name belongs to a scope of npm.
 fn split(text: &str) -> Result<(&str, Option<&str>), Rejection> {
     let parts = text.rsplit_once('@');
@@ -112,7 +125,8 @@ fn package(app: &App, id: &str) -> Result<Package, Rejection> {
     let Some((upstream, name)) = split_at_upstream(id) else {
         return PackageId::parse(id).map(Package::Own);
     };
-    let found = if let Some(mirror) = app.mirrors.public_named(upstream) {
+    let is_mirrored = !app.mirrors.has_paths(upstream) || is_path(app, id);
+    let found = if let Some(mirror) = app.mirrors.public_named(upstream).filter(|_| is_mirrored) {
         mirror.typed_id(name).map(Package::Public)
     } else if let Some(mirror) = app.mirrors.get(upstream) {
         mirror.krate(&name.to_ascii_lowercase()).map(Package::Crate)

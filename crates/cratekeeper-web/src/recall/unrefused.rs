@@ -6,6 +6,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::public_packages::seems_public;
 use cratekeeper_mirror::public::owner::is_public;
 use cratekeeper_services::app::App;
+use cratekeeper_services::recall::is_path;
 
 /// Returns their names, as `cratekeeper policy deny` accepts them.
 pub(super) fn unrefused(
@@ -48,6 +49,9 @@ fn is_permanent(rule: &Rule) -> bool {
 /// Returns false if the name is ours, because no rule applies then.
 fn is_mirrored(app: &App, visibility: &Visibility, id: &str) -> Result<bool, ApiError> {
     let (upstream, name) = id.split_once('/').unwrap_or_default();
+    if app.mirrors.has_paths(upstream) {
+        return Ok(is_path(app, id));
+    }
     let mirror = app.mirrors.public_named(upstream);
     let Some(public) = mirror.and_then(|it| it.id(name)) else {
         return Ok(app.mirrors.get(upstream).is_some());

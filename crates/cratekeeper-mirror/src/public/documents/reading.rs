@@ -33,6 +33,11 @@ impl Documents {
         reload: Reload,
     ) -> BoxFuture<'a, Result<Option<Arc<Document>>, MirrorFailure>> {
         Box::pin(async move {
+            // Paths have no documents, and a policy can concern thousands of them.
+            if id.format().facts().mirrors_paths {
+                return Ok(None);
+            }
+
             let records = &self.0.checker.records;
             if let Reload::After(fresh_for) = reload
                 && records.is_kept(id)

@@ -1,6 +1,6 @@
 //! What clients print about a version of a public package that a rule holds back. Each text is one line, because it can be a reason phrase.
 
-use cratekeeper_api::exception_command::exception_command;
+use cratekeeper_api::exception_command::{exception_command, exception_target};
 use cratekeeper_api::mirrored::{refusal_clause, version_page};
 use cratekeeper_base::shell::quoted;
 use cratekeeper_base::timestamp::rfc3339;
@@ -11,6 +11,7 @@ use crate::refused_version::{RefusedVersion, with_link};
 /// Why a version or one of its files is hidden or denied.
 pub(super) struct Refusal<'a> {
     pub(super) id: &'a PublicId,
+    /// Empty for a path.
     pub(super) version: &'a str,
     /// Only if the file has a verdict of its own.
     pub(super) file: Option<&'a str>,
@@ -43,6 +44,7 @@ impl Refusal<'_> {
                 format!("{file}, which was added to {name} {version} later")
             }
             Some(file) => file.to_owned(),
+            None if version.is_empty() => name.to_owned(),
             None => format!("{name} {version}"),
         };
         (!self.spares_file()).then(|| format!("cannot download {what}: {}", self.reason()))
@@ -109,8 +111,7 @@ impl Refusal<'_> {
     }
 
     fn command(&self, version: &str) -> String {
-        // The upstream chooses the text of a version, and people paste the command into a shell.
-        let target = format!("{}@{}", self.id, quoted(version));
+        let target = exception_target(&self.id.to_string(), version);
         exception_command(&target, self.refused_by.iter().map(String::as_str))
     }
 }
