@@ -5,6 +5,7 @@ mod changing_files;
 mod commands_and_pages;
 mod fixed_files;
 mod imports;
+mod real_clients;
 mod rustup_variables;
 mod upstream_requests;
 mod upstream_rules;

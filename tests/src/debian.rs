@@ -115,6 +115,11 @@ pub fn small_debian() -> Option<PathBuf> {
     Some(tools().join("debian-python.tar")).filter(|path| path.exists())
 }
 
+/// Returns a directory with the signed index of a real Debian and some of its packages, if `scripts/setup` has made it.
+pub fn debian_archive() -> Option<PathBuf> {
+    Some(tools().join("debian-archive")).filter(|path| path.exists())
+}
+
 /// Returns the only child of a process, if it has one.
 fn child_of(process: u32) -> Option<u32> {
     let children = fs::read_to_string(format!("/proc/{process}/task/{process}/children"));

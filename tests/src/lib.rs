@@ -84,7 +84,7 @@ pub use cluster::{Cluster, Setup, Store};
 pub use compose::{Compose, Service, interpolate};
 pub use container::{Container, ContainerSpec};
 pub use containers::{BASE_IMAGE, Containers, IMAGE};
-pub use debian::{Debian, small_debian};
+pub use debian::{Debian, debian_archive, small_debian};
 pub use effort::{amount, prove_time, seed, within};
 pub use example_provider::ExampleProvider;
 pub use file_server::FileServer;

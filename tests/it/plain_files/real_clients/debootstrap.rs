@@ -1,0 +1,77 @@
+//! debootstrap with the real index and packages of Debian.
+
+use cratekeeper_tests::{
+    ClientNetwork, Cluster, FileServer, PackageUser, Scratch, UpstreamFault, debian_archive,
+    figure, prove_time,
+};
+
+use super::mirror_url;
+use crate::plain_files::{mirroring_files, serving_files};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn debootstrap_works_without_the_upstream() {
+    let scratch = Scratch::new();
+    let Some(unconnected) = ClientNetwork::new(&scratch, "debootstrap", &["debootstrap"]).await
+    else {
+        return;
+    };
+    let Some(upstream) = serve_debian().await else {
+        return;
+    };
+    let mut offline = upstream.settings(Some("apt"));
+    offline.insert("offline".to_owned(), true.into());
+    let (open, closed) = tokio::join!(
+        mirroring_files(1, &upstream).start(),
+        serving_files(1).set("upstream.debian", offline).start(),
+    );
+    let network = unconnected.with(&open.public_url).with(&closed.public_url);
+    let rules = open.command(&["policy", "show"]).await;
+    assert!(rules.contains("a day old"), "{rules}");
+
+    let first = bootstrap(network.user("first"), &open).await;
+    assert!(first.contains("/libc6_"), "{first}");
+
+    upstream.fail(UpstreamFault::Down);
+    let importing = async {
+        let bundle = scratch.path().join("bundle.tar").display().to_string();
+        open.command(&["upstream", "export", "--to", &bundle]).await;
+        closed.command(&["upstream", "import", &bundle]).await;
+        bootstrap(network.user("air-gapped"), &closed).await
+    };
+    let (in_an_outage, from_a_bundle) =
+        tokio::join!(bootstrap(network.user("second"), &open), importing);
+    assert_eq!(in_an_outage, first);
+    assert_eq!(from_a_bundle, first);
+}
+
+/// Serves a part of Debian's archive. If `scripts/setup` has not copied it, reports that the test is skipped, and returns `None`.
+pub(super) async fn serve_debian() -> Option<FileServer> {
+    let Some(archive) = debian_archive() else {
+        figure(
+            "Debian's archive",
+            "SKIPPED, it is missing: run scripts/setup",
+        );
+        return None;
+    };
+    Some(FileServer::serve(&archive).await)
+}
+
+/// The command that creates a minimal Debian in `root`, and verifies all signatures and checksums. Its mounts end with it.
+pub(super) fn debootstrap(cluster: &Cluster, options: &str) -> String {
+    let url = mirror_url(cluster, "debian");
+    format!(
+        ". /etc/os-release; unshare --mount debootstrap --force-check-gpg --variant=minbase {options} $VERSION_CODENAME root {url} >&2"
+    )
+}
+
+/// Returns the checksums of all downloaded packages.
+async fn bootstrap(user: PackageUser, cluster: &Cluster) -> String {
+    // Resolving takes 10 seconds, and installing a minute.
+    let options = match prove_time() {
+        Some(_) => "",
+        None => "--download-only --no-resolve-deps --include=libc6",
+    };
+    user.ok(&debootstrap(cluster, options)).await;
+    let listing = "cd root/var/cache/apt; cksum archives/*.deb";
+    user.ok(listing).await.stdout
+}
