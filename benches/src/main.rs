@@ -8,6 +8,7 @@ mod company;
 mod distance;
 mod downloads;
 mod etcd;
+mod files;
 mod full_size;
 mod garage;
 mod go;
@@ -106,6 +107,8 @@ enum Part {
     Maven,
     /// A mirror of public Go modules, with the real `go`.
     Go,
+    /// A mirror of Debian, with the real apt, and a file of 5 GiB.
+    Files,
     /// Records of downloads and recalls in a company of 3,000 people and 2,000 projects.
     Recall,
     /// Three nodes with a distant bucket at the peak of such a company, and while S3 is down.
@@ -228,6 +231,7 @@ async fn run(part: Part, effort: &Effort) -> anyhow::Result<Vec<Row>> {
         Part::Npm => npm::measure(effort).await,
         Part::Maven => maven::measure(effort).await,
         Part::Go => go::measure(effort).await,
+        Part::Files => files::measure(effort).await,
         Part::Recall => recall::measure(effort).await,
         Part::Company => company::measure(effort).await,
         Part::S3Requests => company::count_requests(effort).await,
