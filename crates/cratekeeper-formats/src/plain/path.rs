@@ -5,18 +5,12 @@ use cratekeeper_domain::limits::FILE_NAME_CHARS_MAX;
 use cratekeeper_domain::{
     Format, Mark, Package, PackageId, PackageVersion, Rejection, RejectionKind, shown,
 };
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use crate::maven::completion::is_completion;
+use crate::paths::file_path;
 
 /// The list of checksums that each version has.
 pub const CHECKSUMS: &str = "SHA256SUMS";
-
-/// What is encoded in a file name. `curl -O` saves a file under the encoded name, so common punctuation stays.
-const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
-    .remove(b'.')
-    .remove(b'_')
-    .remove(b'-')
-    .remove(b'+')
-    .remove(b'~');
 
 /// The parts of an address.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,6 +57,13 @@ pub fn check_name(name: &str) -> Result<(), Rejection> {
             shown(name)
         )));
     }
+    // Backups and pages skip files with such names.
+    if is_completion(name) {
+        return Err(invalid(format!(
+            "invalid file name `{}`: it is reserved. Rename the file",
+            shown(name)
+        )));
+    }
     Ok(())
 }
 
@@ -72,12 +73,8 @@ fn invalid(sentence: String) -> Rejection {
 
 /// Returns the path at which clients get a file, such as `/files/firmware/pump/2.1.0/read%20me.txt`.
 pub fn url_path(package: &PackageId, version: &str, name: &str) -> String {
-    format!("/files/{}/{version}/{}", package.name(), encoded(name))
-}
-
-/// Returns a file name as the last part of a URL.
-pub fn encoded(name: &str) -> String {
-    utf8_percent_encode(name, ENCODED).to_string()
+    let below = format!("{version}/{name}");
+    format!("/{}", file_path(Format::File, package.name(), &below))
 }
 
 /// Returns the version to which `latest` resolves for this file. Every version has checksums, whether or not they were uploaded.
@@ -124,5 +121,6 @@ mod tests {
         }
         assert!(check_name(&"ä".repeat(255)).is_ok());
         assert!(check_name(&"a".repeat(256)).is_err());
+        assert!(check_name("maven-metadata.xml of 1").is_err());
     }
 }

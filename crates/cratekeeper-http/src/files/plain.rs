@@ -12,6 +12,7 @@ use axum::response::Response;
 use axum::routing::get;
 use checksums::AnnouncedChecksums;
 use cratekeeper_domain::format::plain::LATEST;
+use cratekeeper_domain::page_address::encode;
 use cratekeeper_domain::{Checksum, Format, PackageChange, PackageFile, PackagePart, Upload};
 use cratekeeper_formats::package::PackageListing;
 use cratekeeper_formats::plain::path::{self, CHECKSUMS, OwnPath};
@@ -77,7 +78,7 @@ async fn redirect_to_latest(
 
     // A relative URL also works at an old address, and keeps the credentials in the client's URL.
     let version = String::from_utf8_lossy(&resolved.bytes);
-    found(&format!("../{version}/{}", path::encoded(&wanted.name)))
+    found(&format!("../{version}/{}", encode(&wanted.name)))
 }
 
 /// Answers with the uploaded list, or else with one of the files that the version has now.
@@ -152,10 +153,7 @@ async fn upload(
         .await?;
     let url = path::url_path(package, version, name);
     let mut response = created(&format!("{}{url}", request.url()))?;
-    *response.body_mut() = Body::from(format!(
-        "published {package} {version} {}\n",
-        path::encoded(name)
-    ));
+    *response.body_mut() = Body::from(format!("published {package} {version} {}\n", encode(name)));
     Ok(response)
 }
 
