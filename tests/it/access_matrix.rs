@@ -54,7 +54,7 @@ impl Matrix {
             .set("registry.read_access", read_access)
             .set(
                 "packages.formats",
-                vec!["image", "npm", "pypi", "maven", "go", "gem"],
+                vec!["image", "npm", "pypi", "maven", "go", "gem", "file"],
             );
         let cluster = setup.start().await;
         let admin = cluster.admin();

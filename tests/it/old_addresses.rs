@@ -8,7 +8,7 @@ use cratekeeper_tests::{
 };
 use reqwest::Method;
 
-use crate::packages::all_formats::{FORMATS, publish, serving_all_formats};
+use crate::packages::all_formats::{MANAGED_FORMATS, publish, serving_all_formats};
 
 /// Format, beginning of the host name, and path of each address.
 const ADDRESSES: [(&str, &str, &str); 9] = [
@@ -68,7 +68,10 @@ async fn get(url: &str, headers: &[(&str, &str)]) -> Answer {
 }
 
 async fn assert_reads(client: &Client, name: &str, status: u16) {
-    for path in FORMATS.iter().flat_map(|format| paths(format, name)) {
+    for path in MANAGED_FORMATS
+        .iter()
+        .flat_map(|format| paths(format, name))
+    {
         let answer = client.get(&path).await;
         assert_eq!(answer.status, status, "{path}: {}", answer.text());
     }
@@ -77,7 +80,7 @@ async fn assert_reads(client: &Client, name: &str, status: u16) {
 /// Publishes a package in all formats, at their old addresses.
 async fn publish_all(cluster: &Cluster, name: &str) {
     let client = nexus(cluster, &cluster.admin_token);
-    for format in FORMATS {
+    for format in MANAGED_FORMATS {
         let answer = publish(&client, format, name).await;
         assert!(answer.status < 300, "{format}: {}", answer.text());
     }

@@ -24,7 +24,7 @@ mod turned_off;
 
 pub(crate) use copies::{
     a_lost_file_is_named, a_lost_machine_gets_its_packages_back, lose_and_restore, rebuild,
-    serving_everything,
+    serving_everything, serving_older_formats,
 };
 pub(crate) use npm::{LOG_IN as NPM_LOG_IN, outdated_documents_change_nothing, serving_npm};
 pub(crate) use objects::{objects_in, store_of};

@@ -12,9 +12,9 @@ use serde_json::json;
 use crate::backups::run_release;
 use crate::closed_registries::closed_npm;
 use crate::images::small_image;
-use crate::packages::all_formats::{FORMATS, id, paths, publish};
+use crate::packages::all_formats::{MANAGED_FORMATS, id, paths, publish};
 use crate::packages::names::versions::published;
-use crate::packages::{lose_and_restore, serving_everything};
+use crate::packages::{lose_and_restore, serving_everything, serving_older_formats};
 use crate::public::{list, mirroring_npm, tarball_path, use_version, versions};
 use crate::rebuild::verified;
 
@@ -46,7 +46,7 @@ async fn run(program: &Path, cluster: &Cluster, arguments: &[&str]) -> String {
 
 /// Publishes a package with this name in each format.
 async fn publish_everywhere(admin: &Client, name: &str) {
-    for format in FORMATS {
+    for format in MANAGED_FORMATS {
         let answer = publish(admin, format, name).await;
         assert!(answer.status < 300, "{format}: {}", answer.text());
     }
@@ -57,13 +57,16 @@ async fn publish_everywhere(admin: &Client, name: &str) {
 /// Returns the files of these packages. It requests their lists, too, but each release renders those in its own way.
 async fn download(admin: &Client, name: &str) -> Vec<Bytes> {
     let mut files = vec![admin.download(name, "1.0.0").await.expect_ok(name).body];
-    for path in FORMATS.into_iter().flat_map(|format| paths(format, name)) {
+    for path in MANAGED_FORMATS
+        .into_iter()
+        .flat_map(|format| paths(format, name))
+    {
         let answer = admin.get(&path).await.expect_ok(&path);
         if path.contains("1.0") && !path.contains(".gemspec") {
             files.push(answer.body);
         }
     }
-    assert!(files.len() > FORMATS.len(), "a format has no file");
+    assert!(files.len() > MANAGED_FORMATS.len(), "a format has no file");
 
     admin.image(IMAGE).assert_has(name, &small_image(1)).await;
     files
@@ -89,7 +92,7 @@ fn the_previous_release_is_built_and_kept() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_keeps_the_packages_of_all_formats() {
-    let Some(mut cluster) = start_previous(serving_everything()).await else {
+    let Some(mut cluster) = start_previous(serving_older_formats()).await else {
         return;
     };
     let admin = cluster.admin();
@@ -108,7 +111,7 @@ async fn a_downgrade_keeps_what_this_release_has_stored() {
     let Some(previous) = previous_release() else {
         return;
     };
-    let setup = serving_everything().set("cluster.feature_level_max", PREVIOUS_LEVEL);
+    let setup = serving_older_formats().set("cluster.feature_level_max", PREVIOUS_LEVEL);
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
     publish_everywhere(&admin, "kit").await;
@@ -154,7 +157,7 @@ async fn a_released_backup_restores_the_packages_of_all_formats() {
     let Some(previous) = previous_release() else {
         return;
     };
-    let mut cluster = serving_everything().binary(previous).start().await;
+    let mut cluster = serving_older_formats().binary(previous).start().await;
     let admin = cluster.admin();
     publish_everywhere(&admin, "kit").await;
     let files = download(&admin, "kit").await;
@@ -215,13 +218,15 @@ async fn a_released_bundle_can_be_imported() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_released_cli_manages_this_release() {
     if let Some(previous) = previous_release() {
-        manage(previous, &serving_everything().start().await).await;
+        let cluster = serving_everything().start().await;
+        published(&cluster.admin(), &id("file", "kit"), "1.0.0").await;
+        manage(previous, &cluster).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn this_cli_manages_the_previous_release() {
-    if let Some(cluster) = start_previous(serving_everything()).await {
+    if let Some(cluster) = start_previous(serving_older_formats()).await {
         manage(&cratekeeper(), &cluster).await;
     }
 }
@@ -232,7 +237,7 @@ async fn manage(program: &Path, cluster: &Cluster) {
     let run = async |line: &str| run(program, cluster, &line.split(' ').collect::<Vec<_>>()).await;
 
     let listed = run("package list").await;
-    for format in FORMATS {
+    for format in MANAGED_FORMATS {
         assert!(listed.contains(&id(format, "kit")), "{listed}");
     }
 

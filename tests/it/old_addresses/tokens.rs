@@ -10,7 +10,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use super::{assert_reads, nexus, publish_all, start};
-use crate::packages::all_formats::{FORMATS, id, limit, publish, serving_all_formats};
+use crate::packages::all_formats::{MANAGED_FORMATS, id, limit, publish, serving_all_formats};
 use crate::trusted_jobs::{gitlab_job, trust};
 
 const VALID: &str = "Bearer valid-old-secret";
@@ -44,7 +44,7 @@ pub(crate) async fn an_old_token_changes_nothing(cluster: &Cluster) {
     let client = nexus(cluster, VALID);
     assert_reads(&client, "kit", 200).await;
     let mut answers = Vec::new();
-    for format in FORMATS {
+    for format in MANAGED_FORMATS {
         answers.push(publish(&client, format, "new").await);
     }
     for (method, path) in [
@@ -74,7 +74,7 @@ async fn old_tokens_read_only_what_the_old_registry_confirms() {
     let mut cluster = start(setup).await;
     publish_all(&cluster, "kit").await;
     publish_all(&cluster, "secret").await;
-    for format in FORMATS {
+    for format in MANAGED_FORMATS {
         limit(&cluster.admin(), &id(format, "secret")).await;
     }
     assert_reads(&nexus(&cluster, &cluster.admin_token), "secret", 200).await;

@@ -13,7 +13,9 @@ use crate::images::assert_explained;
 use crate::reading_limits::without_unique_parts;
 use crate::trusted_jobs::{gitlab_job, trust};
 
-pub(crate) const FORMATS: [&str; 5] = ["npm", "pypi", "maven", "go", "gem"];
+pub(crate) const FORMATS: [&str; 6] = ["npm", "pypi", "maven", "go", "gem", "file"];
+/// The formats that package managers install. Their packages have dependencies, and older releases know them.
+pub(crate) const MANAGED_FORMATS: [&str; 5] = ["npm", "pypi", "maven", "go", "gem"];
 /// Two names of the same length, so that responses about them can be compared.
 const HIDDEN: &str = "lagoon";
 const FREE: &str = "vacant";
@@ -32,6 +34,7 @@ pub(crate) fn id(format: &str, name: &str) -> String {
         "pypi" => format!("pypi:acme-{name}"),
         "maven" => format!("maven:com.acme:{name}"),
         "go" => format!("go:example.com/acme/{name}"),
+        "file" => format!("file:acme/{name}"),
         _ => format!("gem:acme_{name}"),
     }
 }
@@ -89,6 +92,14 @@ pub(super) async fn publish_needing(
                 Method::PUT,
                 path,
                 zip(&[("README.md", README), ("go.mod", &module)]),
+            )
+        }
+        "file" => {
+            let path = format!("/files/acme/{name}/1.0.0/{name}.bin");
+            (
+                Method::PUT,
+                path,
+                format!("firmware of {name}").into_bytes(),
             )
         }
         _ => (
@@ -150,6 +161,11 @@ pub(crate) fn paths(format: &str, name: &str) -> Vec<String> {
             "/go/example.com/acme/NAME/@latest",
             "/go/example.com/acme/NAME/@v/v1.0.0.mod",
             "/go/example.com/acme/NAME/@v/v1.0.0.zip",
+        ],
+        "file" => &[
+            "/files/acme/NAME/1.0.0/NAME.bin",
+            "/files/acme/NAME/1.0.0/SHA256SUMS",
+            "/files/acme/NAME/latest/NAME.bin",
         ],
         _ => &[
             "/gems/info/acme_NAME",
@@ -412,9 +428,9 @@ async fn patterns_for_crates_match_no_package() {
         join_all(seen).await
     };
     limit(&admin, "np*").await;
-    assert_eq!(sees_all().await, [200; 5]);
+    assert_eq!(sees_all().await, [200; FORMATS.len()]);
     limit(&admin, "*").await;
-    assert_eq!(sees_all().await, [404; 5]);
+    assert_eq!(sees_all().await, [404; FORMATS.len()]);
 }
 
 /// `owner` has published the package `kit` of each format. The patterns also match those of others.

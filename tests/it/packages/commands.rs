@@ -5,9 +5,9 @@ use cratekeeper_tests::{Cluster, IdentityProvider, Package, Setup, frame, older_
 use serde_json::{Value, json};
 
 use super::names::versions::published;
-use super::names::{in_each_format, trusting};
+use super::names::{in_each_format, publisher, trusting};
 use crate::documentation::{documentation, store};
-use crate::images::{serving_images, token_for};
+use crate::images::serving_images;
 
 /// Runs a command whose arguments contain no spaces, and returns its output.
 async fn run(cluster: &Cluster, line: &str) -> String {
@@ -39,16 +39,11 @@ async fn state(cluster: &Cluster, id: &str, version: &str) -> Value {
 async fn every_command_accepts_every_format() {
     let gitlab = IdentityProvider::start().await;
     let setup = trusting(&gitlab).set("registry.read_access", "authenticated");
-    let formats = Format::of_file_packages().chain([Format::Image]);
-    let words = Vec::from_iter(formats.map(Format::word));
-    let cluster = setup.set("packages.formats", words).start().await;
-    cluster.admin().publisher("alice").await;
+    let cluster = setup.start().await;
+    let alice = publisher(&cluster.admin(), "alice").await;
     cluster.admin().publisher("bob").await;
-    let mut ids = in_each_format("kit");
-    ids.push("file:acme/kit".to_owned());
+    let ids = in_each_format("kit");
     assert_eq!(ids.len(), Format::ALL.len());
-    let patterns = Vec::from_iter(ids.iter().map(String::as_str));
-    let alice = token_for(&cluster.admin(), "alice", &patterns).await;
     for id in &ids {
         published(&alice, id, "1.0.0").await;
         let format = PackageId::parse(id).expect("an ID").format();

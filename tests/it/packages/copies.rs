@@ -12,7 +12,7 @@ use cratekeeper_tests::{
 use reqwest::Method;
 use serde_json::json;
 
-use super::all_formats::{FORMATS, paths, publish, serving_all_formats, wheel};
+use super::all_formats::{FORMATS, MANAGED_FORMATS, paths, publish, serving_all_formats, wheel};
 use crate::documentation::{documentation, store};
 use crate::hostile_input::files_below;
 use crate::images::small_image;
@@ -74,6 +74,12 @@ async fn a_node_that_joins_by_snapshot_serves_the_same_packages() {
 
 pub(crate) fn serving_everything() -> Setup {
     let formats = [&["image"][..], &FORMATS].concat();
+    Setup::nodes(1).set("packages.formats", formats)
+}
+
+/// Like [`serving_everything`], for nodes that run an older release, or its feature level.
+pub(crate) fn serving_older_formats() -> Setup {
+    let formats = [&["image"][..], &MANAGED_FORMATS].concat();
     Setup::nodes(1).set("packages.formats", formats)
 }
 

@@ -4,7 +4,7 @@ use cratekeeper_tests::{Client, NpmPackage, NpmUpstream, Visitor};
 use serde_json::json;
 
 use super::all_formats::{
-    FORMATS, id, limit, publish, publish_needing, publisher, serving_all_formats,
+    MANAGED_FORMATS, id, limit, publish, publish_needing, publisher, serving_all_formats,
 };
 use crate::public::mirroring_npm;
 
@@ -34,7 +34,7 @@ async fn dependencies_and_dependents_of_packages_stay_hidden() {
     ];
     let visitor = Visitor::new(&cluster.public_url);
     let [alices, bobs] = [&alice, &bob].map(|it| visitor.with_token(it.token()));
-    for format in FORMATS {
+    for format in MANAGED_FORMATS {
         publish_both(&alice, format).await;
         let (kit, app) = (id(format, "kit"), id(format, "app"));
         let link = |id: &str| format!("<a class=\"name\" href=\"/packages/{id}\">");

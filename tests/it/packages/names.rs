@@ -6,6 +6,7 @@ mod real_clients;
 mod upgrades;
 pub(crate) mod versions;
 
+use cratekeeper_domain::Feature;
 use cratekeeper_tests::{
     Client, Cluster, IdentityProvider, PUBLISHER_SCOPES, PypiFeatures, PypiUpstream, Setup, Visitor,
 };
@@ -38,9 +39,14 @@ pub(super) fn in_each_format(name: &str) -> Vec<String> {
 /// Creates a publisher with a token for everything.
 pub(crate) async fn publisher(admin: &Client, login: &str) -> Client {
     admin.publisher(login).await;
-    let all = [
+    let mut all = vec![
         "*", "image:*", "npm:*", "pypi:*", "maven:*", "go:*", "gem:*",
     ];
+    // Some tests run an older release.
+    let level = admin.cluster().await["feature_level"].as_u64();
+    if level >= Some(Feature::PLAIN_FILES.level.into()) {
+        all.push("file:*");
+    }
     token_for(admin, login, &all).await
 }
 
@@ -113,6 +119,7 @@ pub(crate) async fn claims_ignore_spelling(cluster: &Cluster) {
         ("maven:com.acme:tool", "maven:com.Acme:Tool"),
         ("go:example.com/acme/tool", "go:example.com/Acme/tool"),
         ("gem:Acme_Tool", "gem:acme-tool"),
+        ("file:acme/tool", "file:Acme/Tool"),
     ] {
         published(&alice, first, "1.0.0").await;
         refused(&bob, other, 409, "use that spelling").await;

@@ -12,8 +12,8 @@ use cratekeeper_tests::{Client, Cluster, Package, Scratch, wait_until, zip};
 use reqwest::Method;
 use serde_json::json;
 
-use super::all_formats::{FORMATS, id, paths, publish, wheel};
-use super::copies::{lose_and_restore, serving_everything};
+use super::all_formats::{FORMATS, MANAGED_FORMATS, id, paths, publish, wheel};
+use super::copies::{lose_and_restore, serving_everything, serving_older_formats};
 use crate::documentation::{documentation, store};
 use crate::hostile_input::files_below;
 use crate::images::passing_time::{DAY, Registry};
@@ -23,9 +23,9 @@ pub(super) const DOCS: &str = "/docs/anvils/1.0.0/anvils/forge.js";
 pub(super) const SNAPSHOT: &str = "/maven/com/acme/nightly/1.0-SNAPSHOT/nightly-1.0";
 const MODULE: &str = "/go/example.com/acme/old/@v";
 
-/// Publishes `kit` in all formats, and a crate with documentation. Can be repeated.
-async fn publish_everything(admin: &Client) {
-    for format in FORMATS {
+/// Publishes `kit` in these formats, and a crate with documentation. Can be repeated.
+async fn publish_everything(admin: &Client, formats: &[&str]) {
+    for format in formats {
         let published = publish(admin, format, "kit").await;
         assert!(published.status < 300, "{format}: {}", published.text());
     }
@@ -41,8 +41,8 @@ pub(super) async fn document(admin: &Client, text: &str) {
 }
 
 /// Returns what clients get of [`publish_everything`], and at these other paths.
-async fn downloads(admin: &Client, more: &[String]) -> Vec<Bytes> {
-    let of_kit = FORMATS.map(|format| paths(format, "kit")).concat();
+async fn downloads(admin: &Client, formats: &[&str], more: &[String]) -> Vec<Bytes> {
+    let of_kit = Vec::from_iter(formats.iter().flat_map(|format| paths(format, "kit")));
     let mut bodies = Vec::new();
     for path in of_kit.iter().chain(more).map(|it| &**it).chain([DOCS]) {
         bodies.push(admin.get(path).await.expect_ok(path).body);
@@ -66,7 +66,7 @@ pub(crate) fn store_of(cluster: &Cluster) -> PathBuf {
 async fn publishing_again_repairs_missing_and_corrupt_files() {
     let mut cluster = serving_everything().start().await;
     let (admin, store) = (cluster.admin(), store_of(&cluster));
-    publish_everything(&admin).await;
+    publish_everything(&admin, &FORMATS).await;
     let (objects, sequence) = (objects_in(&store), admin.sequence().await);
     // Wheels and Go modules have two files.
     assert_eq!(objects.len(), FORMATS.len() + 2 + 1, "{objects:?}");
@@ -75,8 +75,8 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
         let times = files().map(|it| fs::metadata(it).and_then(|it| it.modified()));
         times.map(|it| it.expect("it is stored")).collect()
     };
-    let (before, first_written) = (downloads(&admin, &[]).await, written());
-    publish_everything(&admin).await;
+    let (before, first_written) = (downloads(&admin, &FORMATS, &[]).await, written());
+    publish_everything(&admin, &FORMATS).await;
     assert_eq!(written(), first_written, "an intact file was stored again");
 
     let lose = |file: &Path| fs::remove_file(file);
@@ -87,11 +87,14 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
         let resumed = admin.try_send(Method::GET, tarball, None, &rest).await;
         let is_complete = resumed.is_ok_and(|it| it.status < 300);
         assert!(!is_complete, "a client can complete a corrupt file");
-        publish_everything(&admin).await;
+        publish_everything(&admin, &FORMATS).await;
         // Documentation stays in memory.
         cluster.nodes[0].stop().await;
         cluster.nodes[0].start_and_wait().await;
-        assert!(downloads(&admin, &[]).await == before, "a file differs");
+        assert!(
+            downloads(&admin, &FORMATS, &[]).await == before,
+            "a file differs"
+        );
     }
     assert_eq!(objects_in(&store), objects);
     assert_eq!(admin.sequence().await, sequence);
@@ -99,11 +102,11 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn files_by_checksum_are_served_after_the_level_rises() {
-    let setup = serving_everything().set("cluster.feature_level_max", 12);
+    let setup = serving_older_formats().set("cluster.feature_level_max", 12);
     let mut cluster = setup.start().await;
     let (admin, store) = (cluster.admin(), store_of(&cluster));
-    publish_everything(&admin).await;
-    let before = downloads(&admin, &[]).await;
+    publish_everything(&admin, &MANAGED_FORMATS).await;
+    let before = downloads(&admin, &MANAGED_FORMATS, &[]).await;
     cluster.nodes[0].stop().await;
     cluster.nodes[0].unset("cluster.feature_level_max");
     cluster.nodes[0].start_and_wait().await;
@@ -111,14 +114,20 @@ async fn files_by_checksum_are_served_after_the_level_rises() {
         admin.cluster().await["feature_level"].as_u64() > Some(12)
     })
     .await;
-    assert!(downloads(&admin, &[]).await == before, "a file differs");
+    assert!(
+        downloads(&admin, &MANAGED_FORMATS, &[]).await == before,
+        "a file differs"
+    );
 
     let checksum = Checksum::of(&wheel("kit").bytes()).to_string();
     let lost = cluster.stored_tarball(&checksum).expect("it is stored");
     fs::remove_file(lost).expect("it is writable");
     let sequence = admin.sequence().await;
-    publish_everything(&admin).await;
-    assert!(downloads(&admin, &[]).await == before, "a file differs");
+    publish_everything(&admin, &MANAGED_FORMATS).await;
+    assert!(
+        downloads(&admin, &MANAGED_FORMATS, &[]).await == before,
+        "a file differs"
+    );
     assert_eq!(admin.sequence().await, sequence);
     assert_eq!(objects_in(&store), BTreeSet::new());
     publish(&admin, "npm", "tool").await;
@@ -176,11 +185,11 @@ async fn restored_backups_find_all_files() {
     let scratch = registry.cluster.scratch.path().to_owned();
     let places = ["continued", "new"].map(|name| scratch.join(name).display().to_string());
     let create = |place| ["backup", "create", "--check-tarballs", "all", "--to", place];
-    publish_everything(&admin).await;
+    publish_everything(&admin, &FORMATS).await;
     admin.image("acme/api").push("1.0", &small_image(1)).await;
     registry.cluster.command(&create(&places[0])).await;
     let kept = publish_and_discard(&admin).await;
-    let (before, stored) = (downloads(&admin, &kept).await, objects_in(&store));
+    let (before, stored) = (downloads(&admin, &FORMATS, &kept).await, objects_in(&store));
     for days in [2, 4, 6] {
         registry.sweep_after(days * DAY).await;
     }
@@ -202,6 +211,9 @@ async fn restored_backups_find_all_files() {
     assert!(!restored.contains("missing"), "{restored}");
     assert_eq!(objects_in(&store), named);
     cluster.nodes[0].start_and_wait().await;
-    assert!(downloads(&admin, &kept).await == before, "a file differs");
+    assert!(
+        downloads(&admin, &FORMATS, &kept).await == before,
+        "a file differs"
+    );
     assert_retracted(&admin).await;
 }

@@ -11,7 +11,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use time::{Date, OffsetDateTime};
 
-use super::all_formats::{FORMATS, id};
+use super::all_formats::{FORMATS, MANAGED_FORMATS, id};
 use super::names::publisher;
 use super::names::versions::published;
 use crate::images::small_image;
@@ -43,7 +43,12 @@ impl Registry {
     }
 
     async fn start_with(nodes: Setup, binary: Option<&Path>) -> Option<Registry> {
-        let formats = [&FORMATS[..], &["image"]].concat();
+        let known: &[&str] = if binary.is_some() {
+            &MANAGED_FORMATS
+        } else {
+            &FORMATS
+        };
+        let formats = [known, &["image"]].concat();
         let setup = nodes.set("packages.formats", formats);
         let mut clocks = Vec::new();
         let starting = setup.start_with(|cluster| {
@@ -190,6 +195,7 @@ pub(crate) fn address(format: &str, version: &str) -> String {
         "pypi" => format!("/pypi/files/acme-kit/acme_kit-{version}-py3-none-any.whl"),
         "maven" => format!("/maven/com/acme/kit/{version}/kit-{version}.pom"),
         "go" => format!("/go/example.com/acme/kit/@v/{version}.mod"),
+        "file" => format!("/files/acme/kit/{version}/kit.bin"),
         _ => format!("/gems/gems/acme_kit-{version}.gem"),
     }
 }

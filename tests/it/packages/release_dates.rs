@@ -24,7 +24,7 @@ async fn programs_find_release_dates_on_one_node() {
         let published_at = package["versions"][0]["published_at"].as_str();
         let published_at = OffsetDateTime::parse(published_at.unwrap_or_default(), &Rfc3339);
         let seconds = published_at.expect("a time").unix_timestamp();
-        let endings = [".tgz", ".whl", ".pom", ".zip", ".gem"];
+        let endings = [".tgz", ".whl", ".pom", ".zip", ".gem", ".bin"];
         let mut paths = paths(format, "kit").into_iter();
         let file = paths.rfind(|path| endings.iter().any(|ending| path.ends_with(ending)));
         files_have_dates(&admin, &file.expect("a file"), seconds).await;

@@ -8,7 +8,7 @@ use cratekeeper_tests::{
 };
 use reqwest::Method;
 
-use super::all_formats::{FORMATS, paths, publish, serving_all_formats};
+use super::all_formats::{MANAGED_FORMATS, paths, publish, serving_all_formats};
 use crate::rebuild::verified;
 
 /// Feature level of release 0.3.0.
@@ -81,7 +81,7 @@ async fn add_version(client: &Client, name: &str, minor: usize) {
 }
 
 async fn create(client: &Client, name: &str) {
-    for format in FORMATS {
+    for format in MANAGED_FORMATS {
         assert_stored(&publish(client, format, name).await);
     }
 }
@@ -89,7 +89,9 @@ async fn create(client: &Client, name: &str) {
 /// Requests the first versions and the lists, as far as their paths fit. Returns all answers.
 async fn read(client: &Client, name: &str, fits: fn(&str) -> bool) -> Vec<(String, Bytes)> {
     let mut answers = Vec::new();
-    let all = FORMATS.into_iter().flat_map(|format| paths(format, name));
+    let all = MANAGED_FORMATS
+        .into_iter()
+        .flat_map(|format| paths(format, name));
     for path in all.filter(|path| fits(path)) {
         let answer = client.get(&path).await.expect_ok(&path);
         answers.push((path, answer.body));
@@ -167,7 +169,7 @@ async fn upgrades_and_rollbacks_keep_all_packages() {
         return;
     };
     let old = before_a_rollback().binary(&previous);
-    let setup = old.set("packages.formats", FORMATS.to_vec());
+    let setup = old.set("packages.formats", MANAGED_FORMATS.to_vec());
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
     create(&admin, "kit").await;
@@ -206,7 +208,7 @@ pub(crate) async fn files_keep_their_content_after_a_rollback(cluster: &mut Clus
     };
     let admin = cluster.admin();
     let node = &mut cluster.nodes[0];
-    node.set("packages.formats", FORMATS.to_vec());
+    node.set("packages.formats", MANAGED_FORMATS.to_vec());
     restart(node, None).await;
     let path = "/maven/com/acme/kit/1.0/kit-1.0.txt";
     assert_stored(&publish(&admin, "maven", "kit").await);

@@ -22,7 +22,7 @@ use crate::packages::names::publisher;
 use crate::packages::names::versions::{publish, published};
 use crate::packages::serving_everything;
 
-const NAMESPACES: [&str; 7] = [
+const NAMESPACES: [&str; 8] = [
     "anvil*",
     "image:web/*",
     "npm:@acme/*",
@@ -30,8 +30,9 @@ const NAMESPACES: [&str; 7] = [
     "maven:com.acme:*",
     "go:example.com/acme/*",
     "gem:acme_*",
+    "file:web/*",
 ];
-const PACKAGES: [&str; 7] = [
+const PACKAGES: [&str; 8] = [
     "anvils",
     "image:web/api",
     "npm:@acme/kit",
@@ -39,6 +40,7 @@ const PACKAGES: [&str; 7] = [
     "maven:com.acme:kit",
     "go:example.com/acme/kit",
     "gem:acme_kit",
+    "file:web/kit",
 ];
 const WAY_OUT: &str = "see `cratekeeper usage --team web`, or ask an administrator";
 
@@ -342,6 +344,7 @@ async fn new_uploads_fail(cluster: &Cluster, alice: &Client, bob: &Client) {
         ("/npm/@acme%2fkit", npm),
         ("/maven/com/acme/kit/1.1.0/kit-1.1.0.jar", ""),
         ("/go/example.com/acme/kit/@v/v1.1.0.zip", ""),
+        ("/files/web/kit/1.1.0/kit.bin", ""),
     ] {
         let status = status_before_the_end(cluster, alice, path, beginning).await;
         assert_eq!(status, "HTTP/1.1 403", "{path}");

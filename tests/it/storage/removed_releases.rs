@@ -14,7 +14,7 @@ use crate::packages::prune::{address, prerelease};
 use crate::recall::withdrawal::withdraw;
 
 const RULES: &str = r#"rule = [
-  { name = "nightlies", packages = ["npm:*", "pypi:*", "maven:*", "go:*", "gem:*"], versions = "prereleases", keep = 1, unused = "7d" },
+  { name = "nightlies", packages = ["npm:*", "pypi:*", "maven:*", "go:*", "gem:*", "file:*"], versions = "prereleases", keep = 1, unused = "7d" },
   { name = "commits", packages = ["image:*"], tags = "git-*", keep = 1, unused = "7d" },
 ]"#;
 const IMAGE: &str = "image:shop/api";
@@ -117,6 +117,7 @@ async fn readers_learn_the_way_back(calendar: &Calendar, alice: &Client) {
                 format!("/maven/com/acme/kit/{version}/maven-metadata.xml"),
             ],
             "go" => vec![file.replace(".mod", ".info"), file.replace(".mod", ".zip")],
+            "file" => vec![file.replace("kit.bin", "SHA256SUMS")],
             _ => vec![format!(
                 "/gems/quick/Marshal.4.8/acme_kit-{version}.gemspec.rz"
             )],

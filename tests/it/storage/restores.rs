@@ -15,7 +15,7 @@ use crate::packages::prune::{address, finals, prerelease};
 use crate::packages::{objects_in, store_of};
 
 const RULES: &str = r#"rule = [
-  { name = "nightlies", packages = ["npm:*", "pypi:*", "maven:*", "go:*", "gem:*"], versions = "prereleases", keep = 1, unused = "7d" },
+  { name = "nightlies", packages = ["npm:*", "pypi:*", "maven:*", "go:*", "gem:*", "file:*"], versions = "prereleases", keep = 1, unused = "7d" },
   { name = "commits", packages = ["image:*"], tags = "git-*", keep = 1, unused = "7d" },
 ]"#;
 const IMAGE: &str = "image:shop/api";

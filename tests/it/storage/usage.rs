@@ -14,9 +14,9 @@ use super::calendar::Calendar;
 use crate::documentation::{documentation, store};
 use crate::images::{small_image, small_index};
 use crate::mirror::{mirroring, tarball_path};
-use crate::packages::all_formats::{FORMATS, id};
+use crate::packages::all_formats::{FORMATS, MANAGED_FORMATS, id};
 use crate::packages::names::versions::published;
-use crate::packages::serving_everything;
+use crate::packages::{serving_everything, serving_older_formats};
 use crate::public::use_version;
 use crate::rebuild::verified;
 
@@ -69,9 +69,9 @@ async fn equals_the_store(cluster: &Cluster, when: &str) -> (u64, u64) {
 }
 
 /// Publishes two versions in each format.
-async fn publish_everything(admin: &Client) {
+async fn publish_everything(admin: &Client, formats: &[&str]) {
     for (version, seed) in [("1.0.0", 10), ("1.1.0", 20)] {
-        for format in FORMATS {
+        for format in formats {
             published(admin, &id(format, "kit"), version).await;
         }
         published(admin, "anvils", version).await;
@@ -119,7 +119,7 @@ async fn usage_equals_the_store() {
     let is_counted = async || usage(&admin, "").await.total.bytes == mirrored_bytes;
     wait_until("the mirrors count", is_counted).await;
 
-    publish_everything(&admin).await;
+    publish_everything(&admin, &FORMATS).await;
     let (all, _) = equals_the_store(&calendar.cluster, "after publishes").await;
     let first = usage(&admin, "").await;
     assert_eq!(
@@ -197,9 +197,13 @@ async fn usage_equals_the_store_after_an_upgrade() {
     let Some(previous) = previous_release() else {
         return;
     };
-    let mut cluster = serving_everything().faulty().binary(previous).start().await;
+    let mut cluster = serving_older_formats()
+        .faulty()
+        .binary(previous)
+        .start()
+        .await;
     let admin = cluster.admin();
-    publish_everything(&admin).await;
+    publish_everything(&admin, &MANAGED_FORMATS).await;
     let before = stored_bytes(&cluster);
 
     let node = &mut cluster.nodes[0];

@@ -8,12 +8,20 @@ use super::{
     assert_explained, claim, in_each_format, owners, publisher, team_of_alice, trusted_job,
     trusting,
 };
+use crate::packages::all_formats::MANAGED_FORMATS;
 use crate::rebuild::verified;
+
+fn in_older_formats(name: &str) -> Vec<String> {
+    let mut ids = in_each_format(name);
+    ids.retain(|id| !id.starts_with("file:"));
+    ids
+}
 
 /// Returns `None` if the release cannot be built.
 async fn without_namespaces(gitlab: &IdentityProvider) -> Option<Cluster> {
-    let setup = trusting(gitlab).binary(&older_release("0.3.0")?);
-    Some(setup.start().await)
+    let formats = [&MANAGED_FORMATS[..], &["image"]].concat();
+    let setup = trusting(gitlab).set("packages.formats", formats);
+    Some(setup.binary(&older_release("0.3.0")?).start().await)
 }
 
 async fn upgrade(cluster: &mut Cluster) {
@@ -37,7 +45,7 @@ async fn released_packages_keep_their_owners() {
     let admin = cluster.admin();
     let alice = publisher(&admin, "alice").await;
     let bob = publisher(&admin, "bob").await;
-    let mut packages = in_each_format("kit");
+    let mut packages = in_older_formats("kit");
     packages.extend(
         [
             "maven:com.acme:Kit",
@@ -47,7 +55,7 @@ async fn released_packages_keep_their_owners() {
         ]
         .map(str::to_owned),
     );
-    let of_alice = in_each_format("kit");
+    let of_alice = in_older_formats("kit");
     let people = |id: &String| {
         if of_alice.contains(id) {
             ("alice", &alice, &bob)
@@ -90,13 +98,13 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
     };
     let admin = cluster.admin();
     let bob = publisher(&admin, "bob").await;
-    for id in in_each_format("kit") {
+    for id in in_older_formats("kit") {
         published(&bob, &id, "1.0.0").await;
     }
     upgrade(&mut cluster).await;
 
     let others = ["npm:@shop/ui", "go:example.com/acme/kit/tools"].map(str::to_owned);
-    for id in in_each_format("new").into_iter().chain(others) {
+    for id in in_older_formats("new").into_iter().chain(others) {
         published(&bob, &id, "1.0.0").await;
     }
     let visitor = Visitor::new(&cluster.public_url).with_token(admin.token());
@@ -126,7 +134,7 @@ async fn upgrades_refuse_no_name_until_an_administrator_requires_namespaces() {
     cluster.command(&["namespace", "require"]).await;
     assert!(!is_reported().await);
     let is_open = |id: &String| !id.contains(':') || id.starts_with("image:") || id.contains('@');
-    let (open, closed): (Vec<_>, Vec<_>) = in_each_format("later").into_iter().partition(is_open);
+    let (open, closed): (Vec<_>, Vec<_>) = in_older_formats("later").into_iter().partition(is_open);
     for id in open {
         published(&bob, &id, "1.0.0").await;
     }
@@ -151,7 +159,7 @@ async fn an_upgrade_lets_no_job_create_packages_of_a_team() {
     let admin = cluster.admin();
     let alice = publisher(&admin, "alice").await;
     team_of_alice(&cluster, "acme").await;
-    let job = trusted_job(&cluster, &gitlab, &alice, &in_each_format("*")).await;
+    let job = trusted_job(&cluster, &gitlab, &alice, &in_older_formats("*")).await;
     published(&job, "pypi:acme-kit", "1.0.0").await;
     upgrade(&mut cluster).await;
 

@@ -1,0 +1,227 @@
+//! Uploads of a company's own files: a file never changes, and a failed upload stores nothing.
+
+use bytes::Bytes;
+use cratekeeper_domain::Checksum;
+use cratekeeper_tests::{Answer, Client, Cluster, NO_TOKEN, raw_exchange, wait_until};
+use reqwest::Method;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use super::serving_files;
+use crate::packages::names::publisher;
+use crate::packages::{objects_in, store_of};
+
+const PUMP: &str = "/files/firmware/pump/2.1.0/pump.bin";
+const BYTES_MAX: usize = 1000;
+/// The hashes of `abc`.
+const SHA1: &str = "a9993e364706816aba3e25717850c26c9cd0d89d";
+const MD5: &str = "900150983cd24fb0d6963f7d28e17f72";
+
+async fn put(client: &Client, path: &str, content: &str, headers: &[(&str, &str)]) -> Answer {
+    let body = Some(Bytes::from(content.to_owned()));
+    let answer = client.try_send(Method::PUT, path, body, headers).await;
+    answer.unwrap_or_else(|error| panic!("{path}: {error:?}"))
+}
+
+pub(super) async fn upload(client: &Client, path: &str, content: &str) {
+    assert_answer(&put(client, path, content, &[]).await, 201, "published");
+}
+
+#[track_caller]
+fn assert_answer(answer: &Answer, status: u16, part: &str) {
+    let text = answer.text();
+    assert!(
+        answer.status == status && text.contains(part),
+        "{} {text}",
+        answer.status
+    );
+}
+
+/// Returns the head of a request.
+fn head(client: &Client, path: &str, headers: &str) -> String {
+    let token = client.token();
+    format!(
+        "PUT {path} HTTP/1.1\r\nhost: x\r\nauthorization: {token}\r\nconnection: close\r\n{headers}\r\n\r\n"
+    )
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_complete_and_allowed_uploads_are_stored() {
+    let setup = serving_files(1).set("packages.plain_file_bytes_max", BYTES_MAX as i64);
+    let cluster = setup.set("packages.file_bytes_max", 1).start().await;
+    let admin = cluster.admin();
+    let (alice, bob) = (
+        publisher(&admin, "alice").await,
+        publisher(&admin, "bob").await,
+    );
+
+    let before = admin.sequence().await;
+    wrong_checksums_are_refused(&alice).await;
+    odd_addresses_are_refused(&alice).await;
+    incomplete_and_large_bodies_are_refused(&cluster, &alice).await;
+    assert_eq!(admin.sequence().await, before);
+    let is_empty = async || objects_in(&store_of(&cluster)).is_empty();
+    wait_until("nothing is left of the uploads", is_empty).await;
+
+    a_file_never_changes(&admin, &alice).await;
+    refusals_come_before_the_body(&cluster, &alice, &bob).await;
+    for path in ["/files/firmware/1/a", "/files/firmware/pump/tools/1/a"] {
+        assert_answer(&put(&bob, path, "abc", &[]).await, 403, "firmware/pump");
+    }
+    upload(&bob, "/files/firmware/valve/1/a", "abc").await;
+}
+
+async fn wrong_checksums_are_refused(alice: &Client) {
+    let sha256 = Checksum::of(b"abc").to_string();
+    for (header, value, reason) in [
+        ("x-checksum-sha256", &*sha256, "Nothing was stored"),
+        ("x-checksum-sha1", SHA1, "Nothing was stored"),
+        ("x-checksum-md5", MD5, "Nothing was stored"),
+        ("x-checksum-sha256", SHA1, "expected 64 hex digits"),
+        ("x-checksum-deploy", "true", "unsupported checksum header"),
+        ("content-range", "bytes 3-5/6", "send the complete file"),
+    ] {
+        assert_answer(
+            &put(alice, PUMP, "abd", &[(header, value)]).await,
+            400,
+            reason,
+        );
+    }
+    let in_query = put(alice, &format!("{PUMP}?sha256={sha256}"), "abd", &[]).await;
+    assert_answer(&in_query, 400, &Checksum::of(b"abd").to_string());
+}
+
+async fn odd_addresses_are_refused(alice: &Client) {
+    for (path, reason) in [
+        ("pump/pump.bin", "expected package, version and file"),
+        ("firmware/pump/2.1.0/", "expected a file name"),
+        ("pump/2.1.0/a%2Fb", "expected a file name"),
+        ("pump/latest/a", "invalid version"),
+        ("pump/2.1.0/a%0Ab", "invalid file name"),
+        ("pump%20two/2.1.0/a", "pump two"),
+    ] {
+        assert_answer(
+            &put(alice, &format!("/files/{path}"), "abc", &[]).await,
+            400,
+            reason,
+        );
+    }
+}
+
+async fn incomplete_and_large_bodies_are_refused(cluster: &Cluster, alice: &Client) {
+    let address = cluster.nodes[0].http;
+    let chunked = head(alice, PUMP, "transfer-encoding: chunked");
+    let long = format!(
+        "{chunked}{:x}\r\n{}\r\n0\r\n\r\n",
+        BYTES_MAX + 1,
+        "x".repeat(BYTES_MAX + 1)
+    );
+    let too_large = raw_exchange(address, long.as_bytes()).await;
+    assert!(
+        too_large.body().contains("plain_file_bytes_max"),
+        "{too_large:?}"
+    );
+
+    for incomplete in [
+        head(alice, PUMP, "content-length: 9") + "abc",
+        chunked + "3\r\nabc\r\n",
+    ] {
+        let mut stream = TcpStream::connect(address).await.expect("it listens");
+        stream
+            .write_all(incomplete.as_bytes())
+            .await
+            .expect("it reads");
+        stream.shutdown().await.expect("it is open");
+        // The node may close the connection without an answer.
+        let mut answer = String::new();
+        let _ = stream.read_to_string(&mut answer).await;
+        assert!(
+            answer.is_empty() || answer.contains("the connection broke"),
+            "{answer}"
+        );
+    }
+}
+
+async fn a_file_never_changes(admin: &Client, alice: &Client) {
+    let sha256 = Checksum::of(b"abc").to_string().to_uppercase();
+    let all = [
+        ("x-checksum-sha256", &*sha256),
+        ("x-checksum-sha1", SHA1),
+        ("x-checksum-md5", MD5),
+    ];
+    assert_answer(
+        &put(alice, PUMP, "abc", &all).await,
+        201,
+        "file:firmware/pump 2.1.0 pump.bin",
+    );
+
+    let before = admin.sequence().await;
+    upload(alice, PUMP, "abc").await;
+    assert_answer(
+        &put(alice, PUMP, "abd", &[]).await,
+        409,
+        "exists with different content",
+    );
+    assert_eq!(admin.sequence().await, before);
+    assert_eq!(alice.get(PUMP).await.expect_ok(PUMP).text(), "abc");
+}
+
+/// curl waits for permission before it sends a large body.
+async fn refusals_come_before_the_body(cluster: &Cluster, alice: &Client, bob: &Client) {
+    let removed = "/files/firmware/pump/1.0/pump.bin";
+    upload(alice, removed, "abc").await;
+    cluster
+        .command(&[
+            "package",
+            "remove",
+            "file:firmware/pump",
+            "1.0",
+            "--reason",
+            "broken",
+        ])
+        .await;
+
+    let other = format!(
+        "content-length: 3\r\nx-checksum-sha256: {}",
+        Checksum::of(b"abd")
+    );
+    for (client, path, headers, status) in [
+        (
+            &alice.with_token(NO_TOKEN),
+            PUMP,
+            "content-length: 3",
+            "401",
+        ),
+        (bob, PUMP, "content-length: 3", "403"),
+        (alice, PUMP, &*other, "409"),
+        (alice, removed, "content-length: 3", "409"),
+        (alice, PUMP, "content-length: 1001", "413"),
+    ] {
+        let mut stream = TcpStream::connect(cluster.nodes[0].http)
+            .await
+            .expect("it listens");
+        let request = head(client, path, &format!("{headers}\r\nexpect: 100-continue"));
+        stream
+            .write_all(request.as_bytes())
+            .await
+            .expect("it reads");
+        let mut line = [0; 12];
+        stream.read_exact(&mut line).await.expect("it answers");
+        assert_eq!(
+            String::from_utf8_lossy(&line),
+            format!("HTTP/1.1 {status}"),
+            "{path} {headers}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn uploads_wait_for_their_feature_level() {
+    let cluster = serving_files(1)
+        .set("cluster.feature_level_max", 20)
+        .start()
+        .await;
+    let refused = put(&cluster.admin(), PUMP, "abc", &[]).await;
+    assert!(refused.text().contains("level 21"), "{}", refused.text());
+    assert!(objects_in(&store_of(&cluster)).is_empty());
+}
