@@ -1,6 +1,6 @@
 apiVersion: v2
 name: cratekeeper
-description: A private registry for Rust, JavaScript, Python, Java, Go, Ruby and container images, without an external database
+description: A private registry for Rust, JavaScript, Python, Java, Go, Ruby, container images and plain files, without an external database
 type: application
 version: 0.5.0
 appVersion: "0.5.0"
