@@ -56,7 +56,7 @@ pub(super) struct Turns(Mutex<HashMap<PublicId, Weak<Turn>>>);
 enum Answer {
     /// The known record is still right.
     Confirmed(Arc<Record>),
-    New(Record),
+    New(Box<Record>),
     Arriving(Box<Download>),
 }
 
@@ -96,7 +96,7 @@ impl PublicMirror {
             let asking = Box::pin(self.ask_for_changes(path, known, arrived + STREAM_AFTER));
             let record = match self.measures.request(What::Index, path, asking).await {
                 Ok(Answer::Confirmed(record)) => self.changing.renew(record, self.time_ms()),
-                Ok(Answer::New(record)) => self.changing.save(record, self.time_ms()).await,
+                Ok(Answer::New(record)) => self.changing.save(*record, self.time_ms()).await,
                 Ok(Answer::Arriving(download)) => return Ok(self.relay_changing(download)),
                 Err(fault) => {
                     drop(last);
@@ -161,7 +161,7 @@ impl PublicMirror {
             }
         };
         let same = known.filter(|it| it.header.answer == record.header.answer);
-        Ok(same.map_or(Answer::New(record), Answer::Confirmed))
+        Ok(same.map_or(Answer::New(Box::new(record)), Answer::Confirmed))
     }
 
     /// A late request continues without its client, so that its timeout counts toward an outage. Later clients then do not wait.
