@@ -159,7 +159,9 @@ async fn accept(typed: &str, api: &Api, output: Output) -> anyhow::Result<()> {
         return accept_version(&wanted, api, output).await;
     }
 
-    let path = ["upstreams", upstream, "crates", name, "-", "checksum"];
+    // Recalls and pages show a path with its date.
+    let (file, _) = api::mirrored::split_date(name);
+    let path = ["upstreams", upstream, "crates", file, "-", "checksum"];
     let checksum = String::new();
     let done = api
         .send(Method::PUT, &path, AcceptedChecksum { checksum })

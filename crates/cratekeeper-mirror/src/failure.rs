@@ -128,7 +128,7 @@ impl MirrorFailure {
 
     pub(super) fn unused_path(id: &PublicId) -> MirrorFailure {
         let message = format!(
-            "cannot accept {id}: no fixed file with this path is in use. Check the spelling, and add no version."
+            "cannot accept {id}: no fixed file with this path is in use. Check the spelling."
         );
         MirrorFailure::new(FailureKind::Missing, message)
     }

@@ -67,6 +67,8 @@ async fn other_content_needs_an_administrator(cluster: &Cluster, upstream: &File
     upstream.write(path, "signed again");
     assert_eq!(get(&admin, path).await.text(), "signed");
     cluster.command(&accept).await;
+    let dated = format!("debian/{path}@20200101.000100");
+    cluster.command(&["upstream", "accept", &dated]).await;
 
     upstream.write(path, "replaced");
     let refused = get(&admin, path).await;
