@@ -93,15 +93,9 @@ fn record_files(files: &[UsedFile], view: &View, now_ms: u64) -> Vec<(StreamId, 
                 PublicEvent::PublicFileStored { file: file.clone() }
             }
             Some(known) if gives_object(&known, &file) => {
-                // The version stays in use, even if the upstream now lists the file with another one. But that of a plain file is its
-                // date, and accepted content has its own.
-                let is_accepted = package.format().facts().mirrors_paths && known.bytes == 0;
+                // The version stays in use, even if the upstream now lists the file with another one.
                 let file = FetchedFile {
-                    version: if is_accepted {
-                        file.version.clone()
-                    } else {
-                        known.version
-                    },
+                    version: known.version,
                     ..file.clone()
                 };
                 PublicEvent::PublicFileStored { file }
