@@ -451,9 +451,6 @@ impl Command {
         if self.needs_namespaces() {
             Feature::NAMESPACES.check(level)?;
         }
-        if self.scopes().contains(&Scope::ReadMatching) {
-            Feature::READ_MATCHING.check(level)?;
-        }
         if self.has_files_in_objects() {
             Feature::FILE_OBJECTS.check(level)?;
         }
@@ -484,8 +481,7 @@ impl Command {
             Command::Release(_)
             | Command::Storage(_)
             | Command::Access(AccessCommand::SetQuota { .. }) => {
-                Feature::RETENTION.check(level)?;
-                self.check_formats(level)
+                self.check_with_formats(Feature::RETENTION, level)
             }
             Command::Access(_)
             | Command::Session(_)
@@ -508,10 +504,7 @@ impl Command {
             Command::Crate(CrateCommand::Publish(publish)) if publish.imported.is_some() => {
                 Feature::IMPORTS.check(level)
             }
-            Command::Sbom(_) | Command::Audit(_) => {
-                Feature::SBOMS.check(level)?;
-                self.check_formats(level)
-            }
+            Command::Sbom(_) | Command::Audit(_) => self.check_with_formats(Feature::SBOMS, level),
             Command::Public(command) => command.check_level(level),
             Command::PublishAll(_) => Feature::JOINT_PUBLISHES.check(level),
             Command::Crate(CrateCommand::StoreDocs { .. } | CrateCommand::RemoveDocs { .. }) => {
@@ -521,8 +514,9 @@ impl Command {
         }
     }
 
-    /// Checks the formats in a command about retention or audits. They can be newer than the command.
-    fn check_formats(&self, level: u32) -> Result<(), Rejection> {
+    /// Checks the feature of a command about retention or audits, and the formats in it, which can be newer.
+    fn check_with_formats(&self, feature: Feature, level: u32) -> Result<(), Rejection> {
+        feature.check(level)?;
         match self {
             Command::Release(ReleaseCommand { package, .. })
             | Command::Sbom(SbomCommand { package, .. }) => package.check_level(level),
@@ -538,11 +532,12 @@ impl Command {
         }
     }
 
-    /// Checks the scopes of workers, which older releases cannot decode.
+    /// Checks the scopes that older releases cannot decode.
     fn check_scopes(&self, level: u32) -> Result<(), Rejection> {
         self.scopes().iter().try_for_each(|scope| match scope {
             Scope::Docs => Feature::DOCS.check(level),
             Scope::Sbom => Feature::SBOMS.check(level),
+            Scope::ReadMatching => Feature::READ_MATCHING.check(level),
             _ => Ok(()),
         })
     }
