@@ -61,7 +61,11 @@ impl PublicCommand {
         let own = |id: &PublicId| StreamId::Public(id.clone());
         // No public package may get a private name, even if that is published or claimed at the same time.
         let with_owner = |id: &PublicId| {
-            [
+            // A path is never private, and no stream has its name.
+            if id.package().is_upstream_path() {
+                return vec![own(id)];
+            }
+            vec![
                 own(id),
                 id.package().stream(),
                 StreamId::Access,
@@ -73,7 +77,7 @@ impl PublicCommand {
                 .iter()
                 .flat_map(|it| with_owner(&it.package))
                 .collect(),
-            PublicCommand::RecordPublicRemovals { package, .. } => with_owner(package).into(),
+            PublicCommand::RecordPublicRemovals { package, .. } => with_owner(package),
             PublicCommand::AcceptPublicFile { package, .. } => vec![own(package)],
             PublicCommand::CleanPublicFiles(files) => {
                 files.iter().map(|it| own(&it.package)).collect()

@@ -56,6 +56,9 @@ pub(super) fn decide(
 
 /// A node asks the upstream only for public names, but this one may have been published or claimed since then.
 fn is_public(id: &PublicId, view: &View) -> bool {
+    if id.package().is_upstream_path() {
+        return true;
+    }
     let own = view.package(id.package());
     let is_available = own.is_some_and(|own| own.available_versions() > 0);
     let leaves = |policy: &Policy| {
@@ -324,6 +327,22 @@ mod tests {
         };
         registry.ask("root", accept);
         assert_eq!(date_after(&mut registry, "b", Some(2), "3.0"), "3.0");
+    }
+
+    #[test]
+    fn the_use_of_a_plain_file_reads_only_valid_streams() {
+        let package = PublicId::parse_stored("debian/file:pool/a.deb").unwrap();
+        let stream = StreamId::Public(package.clone());
+        let file = used("pad", "a", None).file;
+        let command = Command::from(PublicCommand::RecordPublicFiles(vec![UsedFile {
+            package,
+            file,
+        }]));
+        let reads = command.reads(&Actor::default());
+        assert!(reads.contains(&stream));
+        for read in reads {
+            assert_eq!(StreamId::parse(&read.to_string()), Ok(read));
+        }
     }
 
     #[test]
