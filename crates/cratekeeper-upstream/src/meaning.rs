@@ -11,6 +11,8 @@ pub const FILE_HEAD_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// Go's proxy asks the origin about a path that it has not cached, and can need a minute for its 404 (golang/go#73403).
 const GO_HEAD_TIMEOUT: Duration = Duration::from_secs(70);
+/// The mirror sends its copy of a changing file much earlier, but it still records a late answer.
+const CHANGING_HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What a request asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +44,7 @@ pub(crate) fn head_timeout(format: Format, resource: Resource) -> Duration {
     match (format, resource) {
         (_, Resource::File | Resource::FileHead) => FILE_HEAD_TIMEOUT,
         (Format::Go, Resource::Metadata) => GO_HEAD_TIMEOUT,
+        (Format::File, Resource::Metadata) => CHANGING_HEAD_TIMEOUT,
         (_, Resource::Metadata) => HEAD_TIMEOUT,
     }
 }

@@ -86,7 +86,7 @@ impl Upstream {
     }
 
     /// Requests a changing file, with conditions unless `known` is empty. `path` is the name of its `PublicId`. The head of the response must
-    /// arrive within 10 seconds, but the wait for a slot or a rate limit comes on top of that. Downloads of fixed files never delay it.
+    /// arrive within 30 seconds, but the wait for a slot or a rate limit comes on top of that. Downloads of fixed files never delay it.
     pub fn changing_file<'a>(
         &'a self,
         path: &'a str,

@@ -11,12 +11,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cratekeeper_domain::{Checksum, PublicId};
-use cratekeeper_upstream::{Fault, PlainAnswer, Validators};
+use cratekeeper_upstream::{Fault, PlainAnswer, Upstream, Validators};
 use download::{Download, SILENCE_MAX, silent};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use record::{Header, Presence, Record};
 pub use records::{ImportOutcome, Records};
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::PublicMirror;
@@ -28,6 +29,10 @@ use crate::measures::{Origin, What};
 const TURN_WAIT_MAX: Duration = Duration::from_secs(2);
 /// Time after which a client gets a file while it arrives. apt and rustup give up after 30 seconds without a byte.
 const STREAM_AFTER: Duration = Duration::from_secs(15);
+/// Replaces [`SILENCE_MAX`] if there is no copy. Another pull-through cache may receive the whole file before it answers.
+const SILENCE_WITHOUT_COPY_MAX: Duration = Duration::from_secs(25);
+/// Maximum time for a download for which no client waits anymore.
+const LATE_DOWNLOAD_MAX: Duration = Duration::from_secs(10 * 60);
 const MEMORY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The current content of a changing file, or its last copy during an outage.
@@ -53,6 +58,15 @@ type Turn = tokio::sync::Mutex<Option<(Instant, Arc<Record>)>>;
 #[derive(Default)]
 pub(super) struct Turns(Mutex<HashMap<PublicId, Weak<Turn>>>);
 
+/// A request to the upstream, and how long it may take.
+struct Inquiry {
+    header: Header,
+    known: Option<Arc<Record>>,
+    silence_max: Duration,
+    /// When the file is passed on, even if it is still arriving.
+    stream_at: Instant,
+}
+
 enum Answer {
     /// The known record is still right.
     Confirmed(Arc<Record>),
@@ -68,6 +82,25 @@ impl Turns {
         *place = Arc::downgrade(&turn);
         turn
     }
+}
+
+/// Sends a conditional request. Returns a 304 only if it confirms the known record.
+async fn request_changes(
+    upstream: Upstream,
+    path: String,
+    known: Option<Arc<Record>>,
+) -> Result<PlainAnswer, Fault> {
+    if let Some(record) = known {
+        let ours = record.header.validators();
+        let response = upstream.changing_file(&path, &ours).await?;
+        match response {
+            PlainAnswer::NotModified(theirs) if !record.header.is_confirmed_by(&theirs) => {}
+            usable => return Ok(usable),
+        }
+    }
+
+    let none = Validators::default();
+    upstream.changing_file(&path, &none).await
 }
 
 impl PublicMirror {
@@ -92,8 +125,19 @@ impl PublicMirror {
                 return self.deliver(record, Origin::Upstream);
             }
 
-            let (known, began) = (self.changing.recent(path).await, Instant::now());
-            let asking = Box::pin(self.ask_for_changes(path, known, arrived + STREAM_AFTER));
+            let recent = self.changing.recent(path).await;
+            let began = Instant::now();
+            let inquiry = Inquiry {
+                header: Header::new(path, self.time_ms()),
+                silence_max: match &recent {
+                    Ok(None) => SILENCE_WITHOUT_COPY_MAX,
+                    _ => SILENCE_MAX,
+                },
+                known: recent.ok().flatten(),
+                stream_at: arrived + STREAM_AFTER,
+            };
+
+            let asking = Box::pin(self.ask_for_changes(inquiry));
             let record = match self.measures.request(What::Index, path, asking).await {
                 Ok(Answer::Confirmed(record)) => self.changing.renew(record, self.time_ms()),
                 Ok(Answer::New(record)) => self.changing.save(*record, self.time_ms()).await,
@@ -116,26 +160,55 @@ impl PublicMirror {
         })
     }
 
-    async fn ask_for_changes(
-        &self,
-        path: &str,
-        known: Option<Arc<Record>>,
-        stream_at: Instant,
-    ) -> Result<Answer, Fault> {
-        let mut header = Header::new(path, self.time_ms());
-        let ours = known.as_ref().map(|it| it.header.validators());
-        let mut answer = self
-            .request_changing(path, ours.unwrap_or_default())
-            .await?;
-        if let (PlainAnswer::NotModified(theirs), Some(record)) = (&answer, &known) {
-            if record.header.is_confirmed_by(theirs) {
-                return Ok(Answer::Confirmed(Arc::clone(record)));
+    async fn ask_for_changes(self: &Arc<Self>, inquiry: Inquiry) -> Result<Answer, Fault> {
+        let mut request = tokio::spawn(request_changes(
+            self.upstream.clone(),
+            inquiry.header.path.clone(),
+            inquiry.known.clone(),
+        ));
+        let waited = timeout(inquiry.silence_max, &mut request).await;
+        match waited {
+            Ok(ended) => self.receive_changes(inquiry, ended.map_err(silent)??).await,
+            Err(elapsed) => {
+                tokio::spawn(Arc::clone(self).record_late_answer(inquiry, request));
+                Err(silent(elapsed))
             }
-            answer = self.request_changing(path, Validators::default()).await?;
         }
+    }
 
+    /// Continues a request without its client. Otherwise, a file that is always slow would keep its old copy forever.
+    async fn record_late_answer(
+        self: Arc<Self>,
+        mut inquiry: Inquiry,
+        request: JoinHandle<Result<PlainAnswer, Fault>>,
+    ) {
+        let Ok(Ok(response)) = request.await else {
+            return;
+        };
+
+        inquiry.silence_max = SILENCE_WITHOUT_COPY_MAX;
+        inquiry.stream_at = Instant::now() + LATE_DOWNLOAD_MAX;
+        let Ok(Answer::New(record)) = self.receive_changes(inquiry, response).await else {
+            return;
+        };
+        self.changing.save(*record, self.time_ms()).await;
+    }
+
+    async fn receive_changes(
+        &self,
+        inquiry: Inquiry,
+        response: PlainAnswer,
+    ) -> Result<Answer, Fault> {
+        let Inquiry {
+            mut header,
+            known,
+            silence_max,
+            stream_at,
+        } = inquiry;
+        let refused = || Fault::Unusable("the upstream refuses the file".to_owned());
         let has_copy = known.as_ref().is_some_and(|it| it.is_present());
-        let record = match answer {
+
+        let record = match response {
             PlainAnswer::File {
                 transfer,
                 validators,
@@ -144,32 +217,25 @@ impl PublicMirror {
                 header.describe(transfer.modified_ms, validators, date_ms);
                 let counter = self.measures.received_bytes.clone();
                 let mut download = Box::new(Download::new(header, transfer, counter));
-                if !download.buffer_until(stream_at).await? {
+                if !download.buffer_until(stream_at, silence_max).await? {
                     return Ok(Answer::Arriving(download));
                 }
                 if download.transfer.bytes.is_none() {
                     // Such a response can end too early without an error.
-                    let size = timeout(SILENCE_MAX, self.upstream.fixed_file_bytes(path)).await;
+                    let path = download.header.path.clone();
+                    let size = timeout(silence_max, self.upstream.fixed_file_bytes(&path)).await;
                     download.transfer.bytes = size.map_err(silent)??;
                 }
                 download.into_record().await?
             }
             PlainAnswer::Missing => Record::absent(header, Presence::Missing),
             PlainAnswer::ProbablyMissing if !has_copy => Record::absent(header, Presence::Refused),
-            PlainAnswer::ProbablyMissing | PlainAnswer::NotModified(_) => {
-                return Err(Fault::Unusable("the upstream refuses the file".to_owned()));
-            }
+            PlainAnswer::ProbablyMissing => return Err(refused()),
+            PlainAnswer::NotModified(_) => return known.map(Answer::Confirmed).ok_or_else(refused),
         };
+
         let same = known.filter(|it| it.header.answer == record.header.answer);
         Ok(same.map_or(Answer::New(Box::new(record)), Answer::Confirmed))
-    }
-
-    /// A late request continues without its client, so that its timeout counts toward an outage. Later clients then do not wait.
-    async fn request_changing(&self, path: &str, known: Validators) -> Result<PlainAnswer, Fault> {
-        let (upstream, wanted) = (self.upstream.clone(), path.to_owned());
-        let request = tokio::spawn(async move { upstream.changing_file(&wanted, &known).await });
-        let ended = timeout(SILENCE_MAX, request).await.map_err(silent)?;
-        ended.map_err(silent)?
     }
 
     /// The last byte waits until the file is validated and recorded.

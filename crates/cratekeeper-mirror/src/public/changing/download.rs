@@ -59,8 +59,12 @@ impl Download {
     }
 
     /// Returns true if the file is complete, and false if the client must get it while it arrives.
-    pub(super) async fn buffer_until(&mut self, deadline: Instant) -> Result<bool, Fault> {
-        while timeout(SILENCE_MAX, self.receive())
+    pub(super) async fn buffer_until(
+        &mut self,
+        deadline: Instant,
+        silence_max: Duration,
+    ) -> Result<bool, Fault> {
+        while timeout(silence_max, self.receive())
             .await
             .map_err(silent)??
         {
@@ -109,15 +113,14 @@ impl Download {
 
     /// Validates a file that has arrived completely.
     pub(super) async fn into_record(self: Box<Self>) -> Result<Record, Fault> {
-        let (
-            announced,
-            Download {
-                header,
-                buffer,
-                memory,
-                ..
-            },
-        ) = (self.transfer.bytes, *self);
+        let announced = self.transfer.bytes;
+        let Download {
+            header,
+            buffer,
+            memory,
+            ..
+        } = *self;
+
         let validating = spawn_blocking(move || {
             let bytes = buffer.len() as u64;
             let checked = seems_complete(&header.path, Cursor::new(&buffer), bytes, announced);
@@ -153,7 +156,9 @@ mod tests {
     }
 
     async fn relayed(download: &mut Download) -> Vec<u8> {
-        let is_complete = download.buffer_until(Instant::now() + DEADLINE).await;
+        let is_complete = download
+            .buffer_until(Instant::now() + DEADLINE, SILENCE_MAX)
+            .await;
         assert!(!is_complete.unwrap());
         let mut bytes = Vec::new();
         while let Some(piece) = download.next_piece().await.unwrap() {
@@ -184,7 +189,19 @@ mod tests {
             download(vec![7], 6, None),
             download(b"<html>".to_vec(), 4, None),
         ] {
-            assert!(bad.buffer_until(Instant::now() + DEADLINE).await.is_err());
+            let buffered = bad
+                .buffer_until(Instant::now() + DEADLINE, SILENCE_MAX)
+                .await;
+            assert!(buffered.is_err());
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_longer_limit_tolerates_longer_pauses() {
+        let mut slow = download(vec![7], 6, None);
+        let buffered = slow
+            .buffer_until(Instant::now() + DEADLINE, 2 * SILENCE_MAX)
+            .await;
+        assert!(buffered.is_ok());
     }
 }

@@ -62,12 +62,12 @@ impl Records {
         }
     }
 
-    /// Returns a copy that the upstream can confirm, if one is available soon.
-    pub(super) async fn recent(&self, path: &str) -> Option<Arc<Record>> {
+    /// Returns a copy that the upstream can confirm, or `None` if there is none. Fails if the store is slow.
+    pub(super) async fn recent(&self, path: &str) -> anyhow::Result<Option<Arc<Record>>> {
         let key = key_of(path);
         match self.in_memory(key) {
-            Some(record) => Some(record),
-            None => timeout(READ_WAIT_MAX, self.load(key)).await.ok()?.ok()?,
+            Some(record) => Ok(Some(record)),
+            None => timeout(READ_WAIT_MAX, self.load(key)).await?,
         }
     }
 
