@@ -97,11 +97,8 @@ pub(super) async fn deny(
 
     // Most versions of a list were never requested here, and each would need a request.
     for mirrored in denied.iter().filter(|_| arguments.file.is_none()) {
-        let format = mirrored.format(mirrors.as_ref());
         if arguments.undo {
             report_other_rules(&mirrored.text, api).await;
-        } else if format.is_some_and(|it| it.facts().mirrors_paths) {
-            confirm_path(&mirrored.text, api).await;
         } else {
             confirm(&mirrored.text, api).await?;
         }
@@ -193,21 +190,6 @@ fn report_other_images(typed: &MirroredSelector, pinned: &MirroredSelector, stor
     {
         note(format!(
             "warning: this denial does not include `{upstream}/library/{name}`. If you mean that name, deny it, too"
-        ));
-    }
-}
-
-/// Warns unless the mirror has cached such a path. People may type the name of a package instead, such as `debian/openssl`.
-async fn confirm_path(text: &str, api: &Api) {
-    let query = [("q", text.trim_end_matches('*').to_owned())];
-    let answer = api.get_with(&["upstreams", "packages"], &query).await;
-    let cached = answer.and_then(|it| parse::<api::CachedPackageList>(&it));
-    let is_meant = |it: &api::CachedPackage| {
-        text.ends_with('*') || format!("{}/{}", it.upstream, it.name) == text
-    };
-    if cached.is_ok_and(|it| it.complete && !it.packages.iter().any(is_meant)) {
-        note(format!(
-            "warning: this registry has no fixed file at {text}; check the spelling. Write the full path below the URL of the upstream"
         ));
     }
 }

@@ -80,9 +80,7 @@ fn check_exception(
     policy: &Policy,
     format: Option<Format>,
 ) -> anyhow::Result<()> {
-    let MirroredSelector {
-        text, conditions, ..
-    } = mirrored;
+    let (text, conditions) = (&mirrored.text, &mirrored.conditions);
     let is_prefix = conditions
         .krate
         .as_deref()
@@ -249,9 +247,7 @@ fn added(
     let mut added = Vec::new();
     for mirrored in allowed {
         check_exception(mirrored, &arguments.rules, policy, mirrored.format(mirrors))?;
-        let MirroredSelector {
-            text, conditions, ..
-        } = mirrored;
+        let (text, conditions) = (&mirrored.text, &mirrored.conditions);
         added.extend(rules.iter().copied().map(|rule| Rule {
             name: rule.map_or_else(|| text.clone(), |rule| format!("{text}: {rule}")),
             hide: None,
@@ -273,10 +269,7 @@ pub(super) async fn mirrors(api: &Api) -> Option<UpstreamList> {
 
 /// Only warns, because a rule can precede its mirror.
 pub(super) fn report_unknown_mirrors(allowed: &[MirroredSelector], list: &UpstreamList) {
-    for MirroredSelector {
-        text, conditions, ..
-    } in allowed
-    {
+    for (text, conditions) in allowed.iter().map(|it| (&it.text, &it.conditions)) {
         let mut names = list.upstreams.iter().map(|it| &it.name);
         if !names.any(|name| conditions.upstream.as_ref() == Some(name)) {
             note(format!(

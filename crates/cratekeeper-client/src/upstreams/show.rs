@@ -224,7 +224,8 @@ fn refusal_cells(refusal: &Refusal) -> [String; 5] {
         counted(count, "time")
     };
     let rule = denied_target(&refusal.rule).map_or(refusal.rule.as_str(), |_| "policy deny");
-    let version = format!("{}@{}", refusal.name, refusal.version);
+    let at_sign = if refusal.version.is_empty() { "" } else { "@" };
+    let version = format!("{}{at_sign}{}", refusal.name, refusal.version);
     [
         version,
         rule.to_owned(),
