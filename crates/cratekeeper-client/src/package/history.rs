@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::versions;
 use crate::Output;
 use crate::client::{Api, parse};
-use crate::print::{self, commas, or_dash, table};
+use crate::print::{self, commas, harmless, or_dash, table};
 
 const EVENTS_PER_PAGE: usize = 1000;
 
@@ -43,7 +43,8 @@ pub(super) async fn run(
 
     print::answer(output, &json!({ "events": events }), || {
         let head = ["TIME", "EVENT", "ABOUT", "BY", "JOB"];
-        table(head, events.iter().map(row));
+        let rows = events.iter().map(row);
+        table(head, rows.map(|cells| cells.map(|cell| harmless(&cell))));
     });
     Ok(())
 }
