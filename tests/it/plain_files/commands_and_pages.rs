@@ -62,7 +62,7 @@ async fn mistakes_store_nothing(user: &PackageUser, cluster: &Cluster) {
     // The registry refuses this one while the client is still sending it.
     user.write("other/pump.bin", vec![7; 8 << 20]);
     for (arguments, reason) in [
-        ("2.1.0 other/pump.bin", "other content"),
+        ("2.1.0 other/pump.bin", "different content"),
         ("4 build/pump.bin other/pump.bin", "has the same name"),
         ("4 build/pump.bin other", "not a regular file"),
         ("4 build/pump.bin missing", "cannot upload missing"),

@@ -301,5 +301,5 @@ fn only_those_without_a_fitting_token_are_sent_for_one() {
 fn the_chooser_leaves_space_for_the_rest_of_the_start_page() {
     let alice = login("alice");
     let size = all_formats().chooser(&closed(&alice), "Set up").0.len();
-    assert!(size < 14_000, "{size}");
+    assert!(size < 2_000 * Format::ALL.len(), "{size}");
 }
