@@ -96,7 +96,10 @@ async fn publishing_again_repairs_missing_and_corrupt_files() {
             "a file differs"
         );
     }
-    assert_eq!(objects_in(&store), objects);
+    // Each repair of a plain file leaves the object of its upload to the sweep.
+    let after = objects_in(&store);
+    assert!(after.is_superset(&objects), "{after:?}");
+    assert_eq!(after.len(), objects.len() + 2);
     assert_eq!(admin.sequence().await, sequence);
 }
 

@@ -25,16 +25,6 @@ async fn own_files_are_served_as_they_were_uploaded() {
     each_version_has_checksums(&admin).await;
     no_file_runs_in_a_browser(&cluster).await;
     parts_and_etags_work(&admin).await;
-
-    cluster.command(&["limit", ID, "--to", "admin"]).await;
-    for path in [format!("{PUMP}/1.9/pump.bin"), "/files/free/1/a".to_owned()] {
-        let asked = admin.with_token(NO_TOKEN).get(&path).await;
-        let challenge = asked.header("www-authenticate").unwrap_or_default();
-        assert!(
-            asked.status == 401 && challenge.starts_with("Basic"),
-            "{asked:?}"
-        );
-    }
 }
 
 async fn latest_is_the_highest_usable_version_with_the_file(cluster: &Cluster) {
@@ -126,6 +116,14 @@ async fn parts_and_etags_work(admin: &Client) {
 async fn curl_uploads_downloads_and_verifies() {
     let setup = serving_files(1).set("registry.read_access", "authenticated");
     let cluster = setup.start().await;
+    let anonymous = cluster.admin().with_token(NO_TOKEN);
+    let asked = anonymous.get(&format!("{PUMP}/latest/pump.bin")).await;
+    let challenge = asked.header("www-authenticate").unwrap_or_default();
+    assert!(
+        asked.status == 401 && challenge.starts_with("Basic"),
+        "{asked:?}"
+    );
+
     let programs = ["curl", "sha256sum"];
     let Some(network) =
         ClientNetwork::new(&cluster.scratch, "own files with curl", &programs).await

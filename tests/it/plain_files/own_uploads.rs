@@ -176,7 +176,7 @@ async fn refusals_come_before_the_body(cluster: &Cluster, alice: &Client, bob: &
             "remove",
             "file:firmware/pump",
             "1.0",
-            "--reason",
+            "--message",
             "broken",
         ])
         .await;

@@ -200,7 +200,7 @@ async fn webhooks_get_sums_and_restores(
         ["version.restored", "2.0.0-rc.3"],
     ]);
     assert_eq!(Value::from_iter(subjects), expected);
-    assert_eq!(messages[0]["data"]["packages"], 6);
+    assert_eq!(messages[0]["data"]["packages"], FORMATS.len() + 1);
     assert_eq!(news(only_npm).await, &messages[2..]);
 }
 

@@ -268,7 +268,7 @@ impl Accounts {
     /// Returns the team to which new images with this name belong.
     pub(super) fn team_for(&self, package: &PackageId) -> Option<&TeamName> {
         let group = match package.format() {
-            Format::Image => package.name(),
+            Format::Image | Format::File => package.name(),
             Format::Npm => package.name().trim_start_matches('@'),
             _ => return None,
         };

@@ -62,7 +62,7 @@ impl NameLog {
     /// Returns whether only administrators can create the package if no namespace contains it.
     pub(super) fn needs_claim(&self, id: &PackageId) -> bool {
         match (id.format(), id.as_str().split_once('/')) {
-            (Format::Crate | Format::Image, _) => false,
+            (Format::Crate | Format::Image | Format::File, _) => false,
             (Format::Npm, None) => true,
             (Format::Npm, Some((scope, _))) => {
                 let start = format!("{scope}/");
@@ -72,7 +72,7 @@ impl NameLog {
         }
     }
 
-    /// Returns whether this is a Go module whose path belongs to another one, or to one of its major versions.
+    /// Returns whether this is a Go module whose path belongs to another one, or to one of its major versions, or a plain package below another one.
     pub(super) fn is_below_module(&self, id: &PackageId) -> bool {
         let path = format!("{}/", spelled(id.as_str()));
         let is_above = |other: &String| {
@@ -81,7 +81,13 @@ impl NameLog {
             let start = major.map_or(other.as_str(), |(start, _)| start);
             path.starts_with(&format!("{start}/"))
         };
-        id.format() == Format::Go && self.others(id).any(is_above)
+        match id.format() {
+            Format::Go => self.others(id).any(is_above),
+            Format::File => self
+                .others(id)
+                .any(|other| path.starts_with(&format!("{other}/"))),
+            _ => false,
+        }
     }
 
     fn others(&self, id: &PackageId) -> impl Iterator<Item = &String> {
