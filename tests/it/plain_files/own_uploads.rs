@@ -75,10 +75,10 @@ async fn wrong_checksums_are_refused(alice: &Client) {
     let sha256 = Checksum::of(b"abc").to_string();
     for (header, value, reason) in [
         ("x-checksum-sha256", &*sha256, "Nothing was stored"),
-        ("x-checksum-sha1", SHA1, "Nothing was stored"),
-        ("x-checksum-md5", MD5, "Nothing was stored"),
-        ("x-checksum-sha256", SHA1, "expected 64 hex digits"),
-        ("x-checksum-deploy", "true", "unsupported checksum header"),
+        ("x-checksum-sha1", SHA1, "unsupported checksum"),
+        ("x-checksum-md5", MD5, "unsupported checksum"),
+        ("x-checksum-sha256", SHA1, "invalid checksum"),
+        ("x-checksum-deploy", "true", "unsupported checksum"),
         ("content-range", "bytes 3-5/6", "send the complete file"),
     ] {
         assert_answer(
@@ -96,6 +96,7 @@ async fn odd_addresses_are_refused(alice: &Client) {
         ("pump/pump.bin", "expected package, version and file"),
         ("firmware/pump/2.1.0/", "expected a file name"),
         ("pump/2.1.0/a%2Fb", "expected a file name"),
+        ("pump/2.1.0/a?md5=00", "unsupported checksum"),
         ("pump/latest/a", "invalid version"),
         ("pump/2.1.0/a%0Ab", "invalid file name"),
         ("pump%20two/2.1.0/a", "pump two"),
@@ -144,13 +145,9 @@ async fn incomplete_and_large_bodies_are_refused(cluster: &Cluster, alice: &Clie
 
 async fn a_file_never_changes(admin: &Client, alice: &Client) {
     let sha256 = Checksum::of(b"abc").to_string().to_uppercase();
-    let all = [
-        ("x-checksum-sha256", &*sha256),
-        ("x-checksum-sha1", SHA1),
-        ("x-checksum-md5", MD5),
-    ];
+    let announced = [("x-checksum-sha256", &*sha256)];
     assert_answer(
-        &put(alice, PUMP, "abc", &all).await,
+        &put(alice, PUMP, "abc", &announced).await,
         201,
         "file:firmware/pump 2.1.0 pump.bin",
     );

@@ -1,7 +1,5 @@
 //! A company's own plain files, below `/files/`. Any HTTP client uploads them with `PUT`, and downloads them with `GET`.
 
-mod checksums;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -10,7 +8,6 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::get;
-use checksums::AnnouncedChecksums;
 use cratekeeper_domain::format::plain::LATEST;
 use cratekeeper_domain::page_address::encode;
 use cratekeeper_domain::{Checksum, Format, PackageChange, PackageFile, PackagePart, Upload};
@@ -18,6 +15,7 @@ use cratekeeper_formats::package::PackageListing;
 use cratekeeper_formats::plain::path::{self, CHECKSUMS, OwnPath};
 use cratekeeper_services::app::App;
 use http::header::CONTENT_RANGE;
+use url::form_urlencoded;
 
 use super::documents::{Document, answer, file, rendered, small_file};
 use super::request::PackageRequest;
@@ -124,7 +122,7 @@ async fn upload(
             "cannot continue an upload; send the complete file, without `Content-Range`",
         ));
     }
-    let mut announced = AnnouncedChecksums::read(&request.headers, request.uri.query())?;
+    let announced = announced_checksum(&request)?;
     let OwnPath {
         package,
         version,
@@ -133,7 +131,7 @@ async fn upload(
     let claimed_bytes = body.claimed_bytes.unwrap_or(0);
 
     // With a checksum, even a conflict is known before the body is read.
-    let expected = upload_of(&target, announced.sha256().map(|it| (it, claimed_bytes)));
+    let expected = upload_of(&target, announced.map(|it| (it, claimed_bytes)));
     let quota = admit_upload(&request, package, expected).await?;
     must_fit_quota(&request, quota, package, version, Some(name)).await?;
     let space = &request.shared.space;
@@ -141,11 +139,14 @@ async fn upload(
 
     let mut incoming = body.within(PACKAGE_UPLOAD_TIME_MAX);
     while let Some(piece) = incoming.next().await? {
-        announced.update(&piece);
         file.write(piece).await?;
     }
     let checksum = file.checksum();
-    announced.verify(checksum)?;
+    if let Some(other) = announced.filter(|it| *it != checksum) {
+        return Err(ApiError::invalid(format!(
+            "the SHA-256 of the uploaded bytes is {checksum}, not {other}. Nothing was stored; check the file, and send it again"
+        )));
+    }
 
     let upload = Box::new(upload_of(&target, Some((checksum, file.bytes))));
     let change = PackageChange::Publish { upload, tag: None };
@@ -155,6 +156,25 @@ async fn upload(
     let mut response = created(&format!("{}{url}", request.url()))?;
     *response.body_mut() = Body::from(format!("published {package} {version} {}\n", encode(name)));
     Ok(response)
+}
+
+/// Returns the SHA-256 in Artifactory's header or in the query. Refuses further checksums, because no one would verify them.
+fn announced_checksum(request: &PackageRequest) -> Result<Option<Checksum>, ApiError> {
+    let query = form_urlencoded::parse(request.uri.query().unwrap_or_default().as_bytes());
+    let in_headers = request.headers.iter().filter_map(|(name, value)| {
+        let rest = name.as_str().strip_prefix("x-checksum")?;
+        Some((
+            rest.trim_start_matches('-').into(),
+            String::from_utf8_lossy(value.as_bytes()),
+        ))
+    });
+    match &Vec::from_iter(query.chain(in_headers))[..] {
+        [] => Ok(None),
+        [(name, text)] if name == "sha256" => Ok(Some(Checksum::parse(&text.to_lowercase())?)),
+        _ => Err(ApiError::invalid(
+            "unsupported checksum or parameter: expected only `X-Checksum-Sha256`, or only `?sha256=`",
+        )),
+    }
 }
 
 /// `content` is the checksum and the size of the file, if they are known.
