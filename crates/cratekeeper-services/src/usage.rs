@@ -127,7 +127,7 @@ pub fn team_of(cluster: &Cluster, id: &PackageId) -> Result<Option<TeamName>, Re
         (None, Some((_, NameOwner::Team(team)))) => Some(team.clone()),
         (None, Some(_)) => None,
         // Only members and administrators can create a package whose name begins with a team, and the team then owns it.
-        (None, None) => id.team(),
+        (None, None) => access.team_in_name(id).map(|(team, _)| team.clone()),
     };
     Ok(team.filter(|team| access.teams.contains_key(team)))
 }

@@ -90,6 +90,8 @@ impl Namespace {
 
 /// Rejects a namespace with all names of a format whose clients reach the public registry through this one.
 pub(crate) fn must_leave_public_names(pattern: &Pattern) -> Result<(), Rejection> {
+    pattern.must_name_own_packages()?;
+
     let format = pattern.format();
     // All scopes of npm are `npm:@*`.
     let is_whole = matches!(pattern.as_str().split_once(':'), Some((_, "*" | "@*")));

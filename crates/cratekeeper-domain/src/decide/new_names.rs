@@ -267,10 +267,8 @@ fn owners_without_namespace(
     caller: &Caller<'_>,
     view: &View,
 ) -> Result<Vec<OwnershipEvent>, Rejection> {
-    if let Some(name) = package.team()
-        && let Some(team) = caller.access.teams.get(&name)
-    {
-        return owners_by_name(name, team, package, caller, view);
+    if let Some((name, team)) = caller.access.team_in_name(package) {
+        return owners_by_name(name.clone(), team, package, caller, view);
     }
     let has_scope = package.name().starts_with('@');
     let is_open = if package.format().facts().has_open_names {
@@ -639,7 +637,17 @@ mod tests {
     #[test]
     fn plain_files_that_begin_with_a_team_belong_to_it() {
         let mut registry = registry();
-        for id in ["file:shop", "file:shop/till", "file:Shop/till"] {
+        let set = AccessCommand::SetTeam {
+            team: team("pump-team"),
+            groups: Vec::new(),
+        };
+        registry.ask("root", set);
+        for id in [
+            "file:shop",
+            "file:shop/till",
+            "file:Shop/till",
+            "file:Pump_team",
+        ] {
             let refused = create(&mut registry, "bob", id);
             assert!(refused.contains("only members of the team"), "{refused}");
         }

@@ -16,6 +16,7 @@ pub(super) fn limit(
     view: &View,
 ) -> Decision<AccessEvent> {
     caller.may_administer()?;
+    crates.must_name_own_packages()?;
     if readers.len() > READERS_MAX {
         return invalid(format!(
             "too many readers: {}, maximum {READERS_MAX}; use a team",
@@ -26,7 +27,7 @@ pub(super) fn limit(
         must_be_usable(reader, caller, view)?;
     }
     let limits = &caller.access.limits;
-    let known = limits.get(&crates.canonical());
+    let known = limits.get(&crates.limit_key());
     if known.is_none() && limits.len() >= READING_LIMITS_MAX {
         return invalid(format!(
             "there are already {READING_LIMITS_MAX} reading limits; use prefixes such as `secret-*`"
@@ -44,7 +45,7 @@ pub(super) fn limit(
 
 pub(super) fn open(crates: &Pattern, caller: &Caller<'_>) -> Decision<AccessEvent> {
     caller.may_administer()?;
-    let is_limited = caller.access.limits.contains_key(&crates.canonical());
+    let is_limited = caller.access.limits.contains_key(&crates.limit_key());
     let opened = is_limited.then(|| AccessEvent::ReadingOpened {
         crates: crates.clone(),
     });
@@ -56,7 +57,7 @@ mod tests {
     use insta::assert_snapshot;
 
     use crate::test_registry::{Registry, krate, publish, version};
-    use crate::{AccessCommand, CrateCommand, Owner, Pattern};
+    use crate::{AccessCommand, CrateCommand, Owner, PackageId, Pattern};
 
     fn limit(crates: &str, readers: &[&str]) -> AccessCommand {
         let readers = readers.iter().map(|reader| Owner::parse(reader).unwrap());
@@ -87,6 +88,19 @@ mod tests {
         registry.ask("root", limit("secret-key", &["bob"]));
         assert_snapshot!(registry.ask("bob", yank()), @"Forbidden: the crate `secret-key` is owned by alice; ask them or an administrator to run `cargo owner --registry crates --add bob secret-key`");
         assert_snapshot!(registry.ask("alice", yank()), @"crate:secret_key VersionYanked { version: Version(Version { major: 1, minor: 0, patch: 0 }) }");
+    }
+
+    #[test]
+    fn a_limit_of_plain_files_covers_all_spellings_but_no_upstream() {
+        let mut registry = registry();
+        registry.ask("root", limit("file:Top_secret/*", &[]));
+        for id in ["file:Top_secret/a", "file:top-secret/b"] {
+            let package = PackageId::parse(id).unwrap();
+            assert!(registry.view.access().limit_of(&package).is_some(), "{id}");
+        }
+
+        let refused = registry.ask("root", limit("file:/pool/*", &[]));
+        assert!(refused.starts_with("Invalid:"), "{refused}");
     }
 
     #[test]

@@ -99,6 +99,25 @@ impl Pattern {
         canonical_text(&self.0).into_owned()
     }
 
+    /// Returns the key of a reading limit. That of plain files covers all spellings, because every publisher can create `Secret/b` next to
+    /// `secret/a`.
+    pub(crate) fn limit_key(&self) -> String {
+        match self.format() {
+            Format::File => self.one_spelling(),
+            _ => self.canonical(),
+        }
+    }
+
+    /// Rejects a pattern for the files of upstreams where only own packages count, so that it does not seem to protect them.
+    pub(crate) fn must_name_own_packages(&self) -> Result<(), Rejection> {
+        if !self.0.contains(":/") {
+            return Ok(());
+        }
+        invalid(format!(
+            "invalid pattern `{self}`: reading limits and namespaces do not apply to the files of upstreams. For your own packages, remove the first slash"
+        ))
+    }
+
     /// Rejects the pattern while the cluster is at a level at which nodes may not know such packages.
     pub(crate) fn check_level(&self, level: u32) -> Result<(), Rejection> {
         let (format, name) = Format::split(&self.0)?;

@@ -15,6 +15,7 @@ use crate::access::{Claims, Grant, GrantSource, Namespace, Role, Scope, TrustedP
 use crate::event::{AccessEvent, RecordedEvent};
 use crate::format::Format;
 use crate::format::npm::is_old_npm;
+use crate::name::package_id::one_spelling;
 use crate::name::{Login, Owner, PackageId, Pattern, TeamName, TrustId};
 use crate::rejection::{Rejection, RejectionKind};
 use crate::state::access::team::Team;
@@ -118,10 +119,10 @@ impl Access {
                     crates: crates.clone(),
                     readers: readers.iter().cloned().collect(),
                 };
-                self.limits.insert(crates.canonical(), limit);
+                self.limits.insert(crates.limit_key(), limit);
             }
             AccessEvent::ReadingOpened { crates } => {
-                self.limits.remove(&crates.canonical());
+                self.limits.remove(&crates.limit_key());
             }
             AccessEvent::NamespaceClaimed { pattern, owner } => {
                 self.claim(pattern.clone(), owner.clone());
@@ -235,7 +236,11 @@ impl Access {
 
     /// Like [`Access::limit_of`], for a text that is known to be a canonical ID. A search does this for every package.
     pub(crate) fn limit_for(&self, canonical: &str) -> Option<&ReadingLimit> {
-        let mut limit = longest_match(&self.limits, canonical);
+        let mut limit = if canonical.starts_with("file:") {
+            longest_match(&self.limits, &one_spelling(canonical))
+        } else {
+            longest_match(&self.limits, canonical)
+        };
         // Limits in lowercase letters were written for all npm names, so they also hide the imported ones with capital letters.
         if canonical.starts_with("npm:") && is_old_npm(Format::Npm, canonical) {
             let lowercase = longest_match(&self.limits, &canonical.to_ascii_lowercase());

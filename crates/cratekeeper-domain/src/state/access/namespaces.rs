@@ -4,8 +4,9 @@ use crate::access::namespace::longest_match;
 use crate::access::{NameOwner, Namespace};
 use crate::format::Format;
 use crate::name::package_id::one_spelling;
-use crate::name::{PackageId, Pattern};
+use crate::name::{PackageId, Pattern, TeamName};
 use crate::state::access::Access;
+use crate::state::access::team::Team;
 use crate::state::mirror::policy::Policy;
 
 impl Access {
@@ -51,6 +52,20 @@ impl Access {
         }
     }
 
+    /// Returns the team with whose name that of the package begins. The owners of `file:a_b` also own the names below `file:a-b`, so for nested
+    /// names, both spellings are the team's.
+    pub fn team_in_name(&self, id: &PackageId) -> Option<(&TeamName, &Team)> {
+        let name = id.team()?;
+        let exact = self.teams.get_key_value(&name);
+        if exact.is_some() || !id.format().facts().has_nested_names {
+            return exact;
+        }
+
+        let spelling = |team: &TeamName| team.as_str().replace('_', "-");
+        let mut teams = self.teams.iter();
+        teams.find(|(team, _)| spelling(team) == spelling(&name))
+    }
+
     /// Returns whether a package is an npm package because of which every publisher can create others in its scope: no one owns the scope as a whole.
     pub fn opens_scope(&self, id: &PackageId, policy: &Policy) -> bool {
         let Some((scope, _)) = id.as_str().split_once('/') else {
@@ -59,7 +74,7 @@ impl Access {
         let whole = self.namespace_around(&format!("{scope}/"), &policy.private_names);
         id.format() == Format::Npm
             && whole.is_none()
-            && !id.team().is_some_and(|team| self.teams.contains_key(&team))
+            && self.team_in_name(id).is_none()
             && !matches!(self.namespace_of(id, policy), Some((_, NameOwner::Public)))
     }
 
