@@ -28,7 +28,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 pub use self::aliases::{IndexAliases, host_in, plain_host, requested_host};
 use self::connection::Connection;
-pub use self::connection::TrailingSlash;
+pub use self::connection::{EmptySegment, TrailingSlash};
 use self::net::TcpListener;
 pub use self::old_addresses::{OldAddress, OldAddresses, OldRequest, python_names};
 pub use self::open::OpenConnections;

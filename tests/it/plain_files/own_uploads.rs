@@ -97,6 +97,7 @@ async fn odd_addresses_are_refused(alice: &Client) {
         ("firmware/pump/2.1.0/", "expected a file name"),
         ("pump/2.1.0/a%2Fb", "expected a file name"),
         ("pump/2.1.0/a?md5=00", "unsupported checksum"),
+        ("firmware/pump//a", "expected no `//`"),
         ("pump/latest/a", "invalid version"),
         ("pump/2.1.0/a%0Ab", "invalid file name"),
         ("pump%20two/2.1.0/a", "pump two"),

@@ -115,6 +115,12 @@ async fn upload(
     body: IncomingBody,
 ) -> Result<Response, ApiError> {
     let caller = request.caller()?;
+    // `firmware/pump//pump.bin` would create the package `firmware`, whose owner gets all names below it.
+    if request.has_empty_segment {
+        return Err(ApiError::invalid(
+            "invalid path: expected no `//`. Check whether a variable in the URL is empty",
+        ));
+    }
     let target = parse(&request, &decoded)?;
     target.check_upload()?;
     if request.headers.contains_key(CONTENT_RANGE) {

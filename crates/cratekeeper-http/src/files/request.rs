@@ -6,7 +6,7 @@ use axum::extract::{Extension, FromRequestParts};
 use cratekeeper_domain::{Format, PackageId, Scope, Visibility};
 use cratekeeper_formats::npm::tarball_url::{Layout, Tarballs};
 use cratekeeper_services::app::{App, ReadAccess};
-use cratekeeper_services::listen::{OldAddress, OldRequest, TrailingSlash};
+use cratekeeper_services::listen::{EmptySegment, OldAddress, OldRequest, TrailingSlash};
 use http::header::AUTHORIZATION;
 use http::request::Parts;
 use http::{HeaderMap, Method, Uri};
@@ -30,6 +30,8 @@ pub(crate) struct PackageRequest {
     pub headers: HeaderMap,
     /// Whether the path had a slash at its end.
     pub(super) has_trailing_slash: bool,
+    /// Whether the path had two slashes in a row.
+    pub(super) has_empty_segment: bool,
     pub(super) shared: Arc<Shared>,
     /// The old address to which the client has sent it, if any.
     pub(super) old_address: Option<Arc<OldAddress>>,
@@ -65,6 +67,7 @@ impl FromRequestParts<Arc<App>> for PackageRequest {
             uri: parts.uri.clone(),
             headers: parts.headers.clone(),
             has_trailing_slash: parts.extensions.get::<TrailingSlash>().is_some(),
+            has_empty_segment: parts.extensions.get::<EmptySegment>().is_some(),
             shared,
             old_address,
             caller,

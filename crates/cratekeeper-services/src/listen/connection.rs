@@ -94,6 +94,9 @@ impl Connection {
             if request.uri().path().ends_with('/') {
                 request.extensions_mut().insert(TrailingSlash);
             }
+            if request.uri().path().trim_start_matches('/').contains("//") {
+                request.extensions_mut().insert(EmptySegment);
+            }
             simplify(request.uri_mut());
             if !aliases.resolve(&mut request) {
                 old_addresses.resolve(&mut request);
@@ -150,6 +153,10 @@ async fn in_turns(
 /// Marks a request whose path ended with a slash before this node removed it. Relative links in the answer depend on it.
 #[derive(Debug, Clone, Copy)]
 pub struct TrailingSlash;
+
+/// Marks a request whose path had `//` after its first segment, before this node removed it. An empty variable in a script causes that.
+#[derive(Debug, Clone, Copy)]
+pub struct EmptySegment;
 
 /// Removes empty segments from a path. People and tools create them when they join URLs: `/index//config.json`, `/crates/serde/`.
 fn simplify(uri: &mut Uri) {
