@@ -25,7 +25,8 @@ async fn rustup_installs_a_toolchain() {
 
     release(&vendor, 1).await;
     let stranger = using(network.user("stranger"), &url);
-    stranger.refused(INSTALL, &["401"]).await;
+    // rustup reports a 401 like a 404.
+    stranger.refused(INSTALL, &["no release found"]).await;
     let returning = using(network.user("returning"), &with_token);
     assert_eq!(returning.ok(INSTALL).await.stdout, "1.1.0\n");
     release(&vendor, 2).await;
