@@ -7,6 +7,7 @@ mod gem;
 mod go;
 mod maven;
 mod npm;
+mod parts;
 mod plain;
 mod public;
 mod pypi;

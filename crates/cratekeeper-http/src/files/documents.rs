@@ -3,7 +3,6 @@
 //! A document is rendered for the first client that asks for it after a change, and stays in memory. Its ETag contains the position of the package, as
 //! for index files. So a client never gets an older document than one that it has seen: a node that is behind waits for the newer one.
 
-use std::ops::Range;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use axum::body::Body;
@@ -15,7 +14,6 @@ use cratekeeper_domain::{Checksum, Format, PackageId, PublishedFile};
 use cratekeeper_formats::image::range::RangeRequest;
 use cratekeeper_formats::package::PackageListing;
 use cratekeeper_services::app::ReadAccess;
-use cratekeeper_store::{ChunkStream, Store, StoreError, StoredFile};
 use futures::TryStreamExt;
 use http::header::{
     ACCEPT_RANGES, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED, VARY,
@@ -24,6 +22,7 @@ use http::{HeaderName, HeaderValue, Method};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
+use super::parts::read_part;
 use super::removed::{VersionRequest, or_removed};
 use super::request::PackageRequest;
 use crate::error::{ApiError, not_modified};
@@ -357,26 +356,6 @@ async fn send(
     // An administrator can remove the version later, so caches must ask before they use their copy.
     revalidated(read_access(app, id), headers);
     Ok(response)
-}
-
-/// The download of a corrupt file breaks off, and clients such as wget then request the rest and check nothing. So the end of a file comes from
-/// a verified copy, or after the whole file was read.
-async fn read_part(
-    store: &Store,
-    file: StoredFile,
-    bytes: u64,
-    part: Option<Range<u64>>,
-) -> Result<ChunkStream, StoreError> {
-    let mut unwanted = match &part {
-        Some(rest) if rest.end == bytes && store.cached_bytes(file).is_none() => rest.start,
-        _ => return Ok(store.read_cached(file, part).await?.1),
-    };
-    let (_, whole) = store.read_cached(file, None).await?;
-    Ok(Box::pin(whole.map_ok(move |piece| {
-        let skipped = usize::try_from(unwanted).map_or(piece.len(), |it| it.min(piece.len()));
-        unwanted -= skipped as u64;
-        piece.slice(skipped..)
-    })))
 }
 
 #[cfg(test)]
