@@ -179,6 +179,8 @@ pub struct HttpSettings {
     pub publish_deadline: Duration,
     /// Directory for tarballs that are being received. Its disk needs space for `publish_in_flight_max` tarballs of the maximum size.
     pub spool_dir: PathBuf,
+    /// With less free space on its volume, the node accepts no changes.
+    pub disk_reserve_bytes: u64,
     /// `None` means that requests are not limited.
     pub rate_limit: Option<RateLimitSettings>,
     /// Proxies that this node trusts to report the address of the client.

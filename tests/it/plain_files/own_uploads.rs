@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use cratekeeper_domain::Checksum;
+use cratekeeper_tests::lab::{SmallDisk, is_available};
 use cratekeeper_tests::{Answer, Client, Cluster, NO_TOKEN, raw_exchange, wait_until};
 use reqwest::Method;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -69,6 +70,36 @@ async fn only_complete_and_allowed_uploads_are_stored() {
         assert_answer(&put(&bob, path, "abc", &[]).await, 403, "firmware/pump");
     }
     upload(&bob, "/files/firmware/valve/1/a", "abc").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upload_leaves_the_reserve_of_the_volume_free() {
+    if !is_available("a plain file on a small volume") {
+        return;
+    }
+    let mut disk = None;
+    let setup = serving_files(1).set("node.disk_reserve_bytes", 64 << 20);
+    let starting = setup.start_with(|cluster| {
+        let volume = cluster.scratch.path().join("volume");
+        disk = Some(SmallDisk::mount(&volume, 400));
+        let store = volume.join("store").display().to_string();
+        cluster.nodes[0].set("tarballs.directory", store);
+    });
+    let mut cluster = starting.await;
+
+    let headers = format!("content-length: {}\r\nexpect: 100-continue", 320 << 20);
+    let request = head(&cluster.admin(), PUMP, &headers);
+    let connecting = TcpStream::connect(cluster.nodes[0].http);
+    let mut stream = connecting.await.expect("it listens");
+    let sending = stream.write_all(request.as_bytes());
+    sending.await.expect("it reads");
+    let mut line = [0; 12];
+    stream.read_exact(&mut line).await.expect("it answers");
+    assert_eq!(&line, b"HTTP/1.1 413");
+    upload(&cluster.admin(), PUMP, "abc").await;
+
+    cluster.nodes[0].kill();
+    drop(disk);
 }
 
 async fn wrong_checksums_are_refused(alice: &Client) {

@@ -87,6 +87,7 @@ pub(super) fn settings(config: &ConfigFile, data_dir: &Path) -> anyhow::Result<H
         rate_limit: rate_limit(http)?,
         trusted_proxies: trusted_proxies(http)?,
         spool_dir: data_dir.join("uploads"),
+        disk_reserve_bytes: config.node.disk_reserve_bytes,
         request_timeout: seconds("http.request_timeout_seconds", http.request_timeout_seconds)?,
         body_idle_timeout: seconds(
             "http.body_idle_timeout_seconds",
