@@ -111,6 +111,7 @@ async fn wrong_checksums_are_refused(alice: &Client) {
         ("x-checksum-sha256", SHA1, "invalid checksum"),
         ("x-checksum-deploy", "true", "unsupported checksum"),
         ("content-range", "bytes 3-5/6", "send the complete file"),
+        ("content-type", "multipart/form-data", "not a form"),
     ] {
         assert_answer(
             &put(alice, PUMP, "abd", &[(header, value)]).await,
@@ -130,6 +131,7 @@ async fn odd_addresses_are_refused(alice: &Client) {
         ("pump/2.1.0/a?md5=00", "unsupported checksum"),
         ("firmware/pump//a", "expected no `//`"),
         ("pump/latest/a", "invalid version"),
+        ("firmware/pump/3.0.0", "ends with the version"),
         ("pump/2.1.0/a%0Ab", "invalid file name"),
         ("pump%20two/2.1.0/a", "pump two"),
     ] {

@@ -8,13 +8,13 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::get;
-use cratekeeper_domain::format::plain::LATEST;
+use cratekeeper_domain::format::plain::{LATEST, PlainOrder};
 use cratekeeper_domain::page_address::encode;
 use cratekeeper_domain::{Checksum, Format, PackageChange, PackageFile, PackagePart, Upload};
 use cratekeeper_formats::package::PackageListing;
 use cratekeeper_formats::plain::path::{self, CHECKSUMS, OwnPath};
 use cratekeeper_services::app::App;
-use http::header::CONTENT_RANGE;
+use http::header::{CONTENT_RANGE, CONTENT_TYPE};
 use url::form_urlencoded;
 
 use super::documents::{Document, answer, file, rendered, small_file};
@@ -72,7 +72,16 @@ async fn redirect_to_latest(
     // As a document, the version stays in memory until the package changes.
     let (kind, name) = (format!("latest {}", wanted.name), wanted.name.clone());
     let render = move |it: &PackageListing<'_>| path::latest(it.package, &name).map(Vec::from);
-    let resolved = rendered(request, &wanted.package, &kind, render).await?;
+    let found_version = rendered(request, &wanted.package, &kind, render).await;
+    let resolved = found_version.map_err(|error| {
+        if !error.is_missing() {
+            return error;
+        }
+        ApiError::missing(format!(
+            "no version of `{}` that counts for `latest` has the file `{}`. Only versions of numbers and dots count, unless they are yanked",
+            wanted.package, wanted.name
+        ))
+    })?;
 
     // A relative URL also works at an old address, and keeps the credentials in the client's URL.
     let version = String::from_utf8_lossy(&resolved.bytes);
@@ -123,11 +132,7 @@ async fn upload(
     }
     let target = parse(&request, &decoded)?;
     target.check_upload()?;
-    if request.headers.contains_key(CONTENT_RANGE) {
-        return Err(ApiError::invalid(
-            "cannot continue an upload; send the complete file, without `Content-Range`",
-        ));
-    }
+    reject_mistakes(&request, &target)?;
     let announced = announced_checksum(&request)?;
     let OwnPath {
         package,
@@ -162,6 +167,32 @@ async fn upload(
     let mut response = created(&format!("{}{url}", request.url()))?;
     *response.body_mut() = Body::from(format!("published {package} {version} {}\n", encode(name)));
     Ok(response)
+}
+
+/// Rejects uploads that would permanently publish something else than the client means.
+fn reject_mistakes(request: &PackageRequest, target: &OwnPath) -> Result<(), ApiError> {
+    if request.headers.contains_key(CONTENT_RANGE) {
+        return Err(ApiError::invalid(
+            "cannot continue an upload; send the complete file, without `Content-Range`",
+        ));
+    }
+
+    let content_type = request.headers.get(CONTENT_TYPE);
+    if content_type.is_some_and(|it| it.as_bytes().starts_with(b"multipart/form-data")) {
+        return Err(ApiError::invalid(
+            "invalid body: expected the file itself, not a form. With curl, use `-T FILE` instead of `-F`",
+        ));
+    }
+
+    // `curl -T FILE` adds the name of the file only after a slash.
+    let name = &target.name;
+    let is_version = name.contains('.') && PlainOrder::of(name).is_some();
+    if is_version && PlainOrder::of(&target.version).is_none() {
+        return Err(ApiError::invalid(format!(
+            "invalid path: it ends with the version `{name}`. Add a slash and the name of the file"
+        )));
+    }
+    Ok(())
 }
 
 /// Returns the SHA-256 in Artifactory's header or in the query. Refuses further checksums, because no one would verify them.
