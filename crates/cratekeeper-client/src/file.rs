@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use clap::Subcommand;
-use cratekeeper_domain::format::plain::check_version;
+use cratekeeper_domain::format::plain::{PlainOrder, check_version};
 use cratekeeper_domain::{Checksum, Format, PackageId};
 use cratekeeper_formats::plain::path::{check_name, url_path};
 use futures::TryStreamExt;
@@ -47,6 +47,13 @@ pub(crate) async fn run(command: FileCommand, api: &Api, output: Output) -> anyh
         files,
     } = command;
     let id = PackageId::new(Format::File, package.trim_start_matches("file:"))?;
+    // With `PACKAGE $EMPTY *.bin`, the first file would become the version, permanently.
+    ensure!(
+        PlainOrder::of(&version).is_some() || !Path::new(&version).is_file(),
+        "invalid version `{}`: it is the name of a file. Put the version before the files, as in `cratekeeper file upload {} 2.1.0 FILE`",
+        harmless(&version),
+        id.name()
+    );
     check_version(&version)?;
 
     let mut uploaded = Vec::new();
@@ -70,6 +77,10 @@ fn by_name(files: &[PathBuf]) -> anyhow::Result<BTreeMap<&str, &Path>> {
     for file in files {
         let cannot = format!("cannot upload {}", shown(file));
         let metadata = file.metadata().with_context(|| cannot.clone())?;
+        ensure!(
+            !metadata.is_dir(),
+            "{cannot}: it is a directory, and a version has no folders. Name its files, or pack it into an archive"
+        );
         ensure!(metadata.is_file(), "{cannot}: it is not a regular file");
 
         let Some(name) = file.file_name().and_then(|name| name.to_str()) else {

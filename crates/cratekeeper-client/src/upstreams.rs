@@ -117,8 +117,14 @@ impl FromStr for MirroredVersion {
         let colon = rest.rsplit_once(':');
         let tagged = colon.filter(|(_, end)| split_at_colon(text).is_some() || is_tag(end));
         let (krate, version) = split_version(rest).or(tagged).ok_or_else(|| {
-            format!(
+            let advice = format!(
                 "add a version, such as `{text}@1.0.0`; the page `/upstream/{text}` of your registry lists all of them"
+            );
+            if rest.starts_with('@') || !rest.contains('/') {
+                return advice;
+            }
+            format!(
+                "{advice}. For a plain file, add its `Last-Modified`, as in `@20261230.080000`, or run `cratekeeper recall {text}`"
             )
         })?;
         Ok(MirroredVersion {

@@ -64,7 +64,8 @@ async fn mistakes_store_nothing(user: &PackageUser, cluster: &Cluster) {
     for (arguments, reason) in [
         ("2.1.0 other/pump.bin", "different content"),
         ("4 build/pump.bin other/pump.bin", "has the same name"),
-        ("4 build/pump.bin other", "not a regular file"),
+        ("4 build/pump.bin other", "it is a directory"),
+        ("build/empty build/pump.bin", "Put the version before"),
         ("4 build/pump.bin missing", "cannot upload missing"),
         ("latest build/pump.bin", "invalid version"),
         (".. build/pump.bin", "invalid version"),
