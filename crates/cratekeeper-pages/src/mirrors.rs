@@ -93,7 +93,7 @@ impl MirrorsPage {
 
         let content = html! {
             div.mirrors {
-                (self.head())
+                (self.head(frame))
                 @if !self.upstreams.is_empty() { (self.tabs(part)) }
                 (body)
             }
@@ -113,16 +113,21 @@ impl MirrorsPage {
         mirrors_address(self.chosen.as_ref().map(|it| it.name.as_str()))
     }
 
-    fn head(&self) -> Markup {
+    fn head(&self, frame: &Frame<'_>) -> Markup {
         html! {
             @if let Some(upstream) = &self.chosen {
                 div.head.package {
                     (large_tile(upstream.format))
                     div.title { h1 { (upstream.name) } }
                     p.lead {
-                        "Pull-through cache of public "
-                        @if upstream.format.facts().mirrors_paths { "file" } @else { (upstream.format.noun()) } "s. "
-                        a href=(setup_address(upstream.format)) { "Connect a computer" } ", or see " a href="/mirrors" { "all mirrors" } "."
+                        @if upstream.format.facts().mirrors_paths {
+                            "Pull-through cache of public files. Clients get them below "
+                            code { (frame.public_url) "/upstream/" (upstream.name) "/" } ". See "
+                        } @else {
+                            "Pull-through cache of public " (upstream.format.noun()) "s. "
+                            a href=(setup_address(upstream.format)) { "Connect a computer" } ", or see "
+                        }
+                        a href="/mirrors" { "all mirrors" } "."
                     }
                 }
             } @else {

@@ -156,7 +156,8 @@ impl Steps {
             Format::File => {
                 let version = format!("${{{}#v}}", tag.trim_start_matches('$'));
                 let target = format!("\"{url}/files/{name}/{version}/\"");
-                let upload = format!("curl -fu \"job:${TOKEN}\" -T YOUR_FILE {target}");
+                let upload =
+                    format!("curl --fail-with-body -u \"job:${TOKEN}\" -T YOUR_FILE {target}");
                 Steps::new("buildpack-deps:curl", TOKEN, [upload])
             }
         }
