@@ -1,6 +1,7 @@
 //! Which versions of a file package belong together, and which must stay.
 
 use cratekeeper_domain::format::order::{VersionOrder, is_version};
+use cratekeeper_domain::format::plain::PlainOrder;
 use cratekeeper_domain::format::prerelease::{Prerelease, is_stable};
 use cratekeeper_domain::format::without_platform;
 use cratekeeper_domain::{Format, PackageId};
@@ -69,6 +70,13 @@ impl VersionGroup {
         tags.map(|tag| tag.name.as_str()).min()
     }
 
+    /// Returns the key that finds the highest version of plain files. As text, `v9` would be above `v10`, and commits in no useful order.
+    fn plain_rank(&self, all: &[ReleaseFacts]) -> (Option<PlainOrder>, u64) {
+        let release = &all[self.members[0]];
+        let numbers = release.name.strip_prefix('v').unwrap_or(&release.name);
+        (PlainOrder::of(numbers), release.published_at_ms)
+    }
+
     fn candidate<'a>(&self, all: &'a [ReleaseFacts], is_highest: bool) -> Candidate<'a> {
         let times = self.releases(all).map(|release| release.published_at_ms);
         let uses = self.releases(all).map(ReleaseFacts::used_on);
@@ -122,16 +130,21 @@ fn highest(format: Format, groups: &[VersionGroup], releases: &[ReleaseFacts]) -
             && !version.contains('+')
             && without_platform(format, version) == version
     };
+    let is_free = format.facts().is_opaque;
+
     let mut found = Vec::new();
     for accepts_withdrawn in [true, false] {
         let last = |accepts_prerelease: bool, accepts: &dyn Fn(&str) -> bool| {
-            groups.iter().rposition(|group| {
+            let accepted = groups.iter().enumerate().filter(|(_, group)| {
                 let mut members = group.releases(releases);
                 group.is_valid
                     && (accepts_prerelease || !group.is_prerelease)
                     && members
                         .any(|it| (accepts_withdrawn || !it.is_withdrawn) && accepts(&it.name))
-            })
+            });
+            accepted
+                .max_by_key(|(at, group)| (is_free.then(|| group.plain_rank(releases)), *at))
+                .map(|(at, _)| at)
         };
         found.extend(last(false, &|_| true).or_else(|| last(true, &|_| true)));
         found.extend(last(false, &|version| is_stable(format, version)));
