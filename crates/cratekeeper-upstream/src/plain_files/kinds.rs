@@ -9,6 +9,8 @@ use crate::options::{InvalidOption, Options};
 const DEFAULT_CHANGING: [&str; 2] = ["index.*", "**/latest*/**"];
 /// In these branches of Alpine, a name can get other content (docker-alpine#555).
 const ROLLING_BRANCHES: [&str; 2] = ["**/edge/**", "**/latest-stable/**"];
+/// Installation guides name links such as `epel-release-latest-9.noarch.rpm`, which lead to each new version.
+const LATEST_LINKS: [&str; 2] = ["*-latest*", "*_latest*"];
 
 /// The layout of an upstream of plain files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,9 +70,9 @@ impl FixedPaths {
 
         let own = Vec::from_iter(options.changing.iter().map(String::as_str));
         let (fixed, changing): (&[&str], &[&str]) = match kind {
-            Some(FileKind::Apt) => (&["pool/**", "**/*.deb", "**/by-hash/**"], &[]),
+            Some(FileKind::Apt) => (&["pool/**", "**/*.deb", "**/by-hash/**"], &LATEST_LINKS),
             Some(FileKind::Apk) => (&["**/*.apk"], &ROLLING_BRANCHES),
-            Some(FileKind::Rpm) => (&["**/*.rpm"], &[]),
+            Some(FileKind::Rpm) => (&["**/*.rpm"], &LATEST_LINKS),
             Some(FileKind::Rustup) => (&["dist/20*/**", "rustup/archive/**"], &[]),
             None if own.is_empty() => (&["**"], &DEFAULT_CHANGING),
             None => (&["**"], &own),
@@ -80,8 +82,9 @@ impl FixedPaths {
             fixed: Glob::parse_all(fixed)?,
             changing: Glob::parse_all(changing)?,
         };
-        // The index itself can be inside of such a branch.
-        if kind == Some(FileKind::Apk) && Glob::any_matches(&paths.changing, index.path()) {
+
+        // The index itself can be in a changing folder, such as GitHub's `releases/latest/download/`. The operator's patterns begin below it.
+        if own.is_empty() && Glob::any_matches(&paths.changing, index.path()) {
             paths.fixed.clear();
         }
         Ok(paths)
@@ -204,6 +207,11 @@ mod tests {
             "InRelease dists/a/Packages.xz x/pool/Packages a.deb.asc a.deb/Release",
         );
         assert_sorts(
+            &options(Some("apt"), &[]),
+            "pool/main/l/linux-latest/a.deb",
+            "pool/main/z/z/z-release_latest+debian12_all.deb",
+        );
+        assert_sorts(
             &options(Some("apk"), &[]),
             "v3.20/main/x86_64/edge-1.apk",
             "v3.20/main/x86_64/APKINDEX.tar.gz edge/main/a.apk alpine/latest-stable/a.apk",
@@ -211,7 +219,7 @@ mod tests {
         assert_sorts(
             &options(Some("rpm"), &[]),
             "a.rpm Packages/a/a.rpm",
-            "repodata/repomd.xml",
+            "repodata/repomd.xml epel-release-latest-9.noarch.rpm",
         );
         assert_sorts(
             &options(Some("rustup"), &[]),
@@ -225,6 +233,16 @@ mod tests {
         let mut edge = options(Some("apk"), &[]);
         edge.index += "alpine/edge";
         assert_sorts(&edge, "", "main/x86_64/a.apk");
+    }
+
+    #[test]
+    fn nothing_is_fixed_below_an_index_in_a_latest_folder() {
+        let in_latest = |changing: &[&str]| Options {
+            index: "https://files.example.net/releases/latest/download/".to_owned(),
+            ..options(None, changing)
+        };
+        assert_sorts(&in_latest(&[]), "", "tool.tar.gz");
+        assert_sorts(&in_latest(&["releases/**", "*.json"]), "tool.tar.gz", "");
     }
 
     #[test]
