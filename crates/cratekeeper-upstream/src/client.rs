@@ -93,6 +93,7 @@ pub(crate) struct Answer {
 impl Upstream {
     /// Validates the options. Sends no requests.
     pub fn new(options: &Options) -> Result<Upstream, InvalidOption> {
+        FixedPaths::check_keys(options)?;
         let index = options.index_url()?;
         let origins = options.origins(&index)?;
         let user_agent = options.user_agent()?;

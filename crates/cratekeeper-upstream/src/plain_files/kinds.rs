@@ -55,19 +55,23 @@ impl FileKind {
 }
 
 impl FixedPaths {
-    pub(crate) fn new(options: &Options, index: &Url) -> Result<FixedPaths, InvalidOption> {
-        let kind = options.kind.as_deref().map(FileKind::parse).transpose()?;
-        let is_plain = options.format == Format::File;
-        if kind.is_some() && !is_plain {
+    /// Call this before the index is parsed, because a forgotten `format` also makes that invalid.
+    pub(crate) fn check_keys(options: &Options) -> Result<(), InvalidOption> {
+        let (has_kind, is_plain) = (options.kind.is_some(), options.format == Format::File);
+        if has_kind && !is_plain {
             let problem = r#"only upstreams with the format "file" can have `kind`"#;
             return Err(InvalidOption::new("kind", problem));
         }
-        if !options.changing.is_empty() && (kind.is_some() || !is_plain) {
+        if !options.changing.is_empty() && (has_kind || !is_plain) {
             let problem =
                 r#"only upstreams with the format "file" and without `kind` can have `changing`"#;
             return Err(InvalidOption::new("changing", problem));
         }
+        Ok(())
+    }
 
+    pub(crate) fn new(options: &Options, index: &Url) -> Result<FixedPaths, InvalidOption> {
+        let kind = options.kind.as_deref().map(FileKind::parse).transpose()?;
         let own = Vec::from_iter(options.changing.iter().map(String::as_str));
         let (fixed, changing): (&[&str], &[&str]) = match kind {
             Some(FileKind::Apt) => (&["pool/**", "**/*.deb", "**/by-hash/**"], &LATEST_LINKS),
@@ -185,6 +189,7 @@ mod tests {
     }
 
     fn paths(options: &Options) -> Result<FixedPaths, InvalidOption> {
+        FixedPaths::check_keys(options)?;
         FixedPaths::new(options, &options.index_url()?)
     }
 
