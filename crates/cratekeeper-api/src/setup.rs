@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 
 /// The names from which clients get their settings. It contains no URL, so that an answer cannot send a token elsewhere.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
-#[schema(example = json!({"registry": "crates", "needs_token": true, "formats": ["crate", "npm"], "public_formats": ["npm"], "upstreams": [{"name": "npm", "format": "npm", "image_hosts": []}], "namespaces": ["npm:@acme/*"], "login": "alice", "is_admin": false}))]
+#[schema(example = json!({"registry": "crates", "needs_token": true, "formats": ["crate", "npm"], "public_formats": ["npm"], "upstreams": [{"name": "npm", "format": "npm", "image_hosts": [], "kind": null}], "namespaces": ["npm:@acme/*"], "login": "alice", "is_admin": false}))]
 pub struct SetupNames {
     /// Name of the registry in cargo's configuration.
     pub registry: String,
@@ -34,6 +34,5 @@ pub struct SetupUpstream {
     /// Only for images: the hosts with which their public names begin, such as `docker.io`.
     pub image_hosts: Vec<String>,
     /// Only for plain files: the kind of the upstream, such as `apt` or `rustup`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
 }
