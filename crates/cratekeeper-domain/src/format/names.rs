@@ -155,6 +155,10 @@ mod tests {
             assert!(!is_valid(format, &"a".repeat(PACKAGE_NAME_CHARS_MAX + 1)));
             assert!(!can_begin_with(format, "a b"));
         }
+    }
+
+    #[test]
+    fn an_incomplete_name_can_be_a_prefix() {
         for (format, prefix) in [
             (Format::Npm, "@ac"),
             (Format::Npm, "@acme/"),

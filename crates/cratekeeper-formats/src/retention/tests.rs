@@ -135,11 +135,11 @@ fn spellings_go_together_and_prereleases_displace_no_release() {
 fn plain_files_keep_the_latest_version_and_lose_those_of_any_name() {
     let versions = daily("1.10, v7, 1.9, 3f2a9c1, 2.0-rc1, 2.0-rc2, main");
     insta::assert_snapshot!(by_one_rule("file:pump", &versions, "versions = 'all', keep = 1, unused = '90d'"), @"
+    2.0-rc1: day 96 by r
+    2.0-rc2: is one of the newest for the rule `r`
     3f2a9c1: day 95 by r
     main: is one of the newest for the rule `r`
     v7: is the highest version
-    2.0-rc1: day 96 by r
-    2.0-rc2: is one of the newest for the rule `r`
     1.9: day 94 by r
     1.10: is the highest version
     ");
