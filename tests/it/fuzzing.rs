@@ -16,7 +16,7 @@ use edits::{applied, edits};
 use watched::{Finding, Watched};
 
 /// Time for the mutations of each target in an ordinary test run.
-const TIME_PER_TARGET: Duration = Duration::from_secs(2);
+const TIME_PER_TARGET: Duration = Duration::from_millis(500);
 /// Every machine gets the same inputs in the same order. Only the number of inputs depends on its speed.
 const SEED: u64 = 20_261_127;
 

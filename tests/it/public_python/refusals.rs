@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cratekeeper_tests::{Cluster, PypiUpstream, Wheel};
+use cratekeeper_tests::{Cluster, PypiUpstream, Wheel, amount};
 
 use super::clients::{Office, PROGRAMS, Program, UV, installed};
 use super::{file_path, list, mirroring_python, use_file, yanked};
@@ -16,13 +16,15 @@ const TWO_DAYS: Duration = Duration::from_secs(2 * 24 * 3600);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hidden_versions_in_use_look_yanked() {
-    let Some(company) = Company::start(&PROGRAMS).await else {
+    // The last one is Poetry, which starts slowly.
+    let programs = &PROGRAMS[..amount(2, 3)];
+    let Some(company) = Company::start(programs).await else {
         return;
     };
-    company.hide_a_version_in_use(&PROGRAMS).await;
-    company.refuse_a_pinned_version(&PROGRAMS).await;
+    company.hide_a_version_in_use(programs).await;
+    company.refuse_a_pinned_version(programs).await;
     company.allow_the_pinned_version().await;
-    company.deny_a_locked_version(&PROGRAMS).await;
+    company.deny_a_locked_version(programs).await;
 }
 
 pub(super) struct Company {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use cratekeeper_domain::NEWEST_LEVEL;
 use cratekeeper_tests::{
     Cluster, NpmPackage, NpmUpstream, Package, PypiUpstream, PythonFile, Upstream, WebhookReceiver,
-    Wheel, previous_release, wait_until,
+    Wheel, amount, previous_release, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -122,7 +122,7 @@ async fn a_denial_has_an_effect_in_any_spelling_or_fails() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_list_of_50_000_versions_is_denied_and_undone() {
+async fn a_long_list_of_versions_is_denied_and_undone() {
     let (upstream, receiver) = (NpmUpstream::start().await, WebhookReceiver::start().await);
     let [good, bad] = ["1.0.0", "1.0.1"].map(|version| NpmPackage::new("kit", version));
     upstream.add(&good);
@@ -146,9 +146,13 @@ async fn a_list_of_50_000_versions_is_denied_and_undone() {
     worm(&cluster, 0..2_000, "");
     cluster.command(&deny).await;
     let known = admin.get(&list_path("kit")).await.expect_ok("a list");
-    worm(&cluster, 0..49_999, "npm/kit@1.0.1");
+    let count = amount(6_000, 50_000);
+    worm(&cluster, 0..count - 1, "npm/kit@1.0.1");
     let denied = cluster.command(&deny).await;
-    assert_eq!(denied.trim(), "denied: 50000, of which new: 48000");
+    assert_eq!(
+        denied.trim(),
+        format!("denied: {count}, of which new: {}", count - 2_000)
+    );
     assert_eq!([status(&good).await, status(&bad).await], [200, 403]);
     let listed = get_again(&admin, &known, "kit").await;
     assert_eq!(versions(&listed.expect_ok("a list").json()), ["1.0.0"]);
@@ -161,7 +165,7 @@ async fn a_list_of_50_000_versions_is_denied_and_undone() {
     // A program that was written for release 0.4.0 reads and replaces everything.
     let mut policy = admin.get("/api/v1/policy").await.json();
     let rules = policy["rule"].as_array_mut().expect("rules");
-    assert_eq!(rules.len(), 50_003);
+    assert_eq!(rules.len(), count + 3);
     rules.retain(|rule| rule["name"] != "npm/worm-0@1.0.0 denied");
     rules.push(json!({"name": "npm/kit denied", "deny": {"upstream": "npm", "crate": "kit"}}));
     let body = Some(policy.to_string().into());
@@ -180,7 +184,10 @@ async fn a_list_of_50_000_versions_is_denied_and_undone() {
 
     let undo = [&deny[..], &["--undo"]].concat();
     let undone = cluster.command(&undo).await;
-    assert_eq!(undone.trim(), "ended: 49998, not denied for this reason: 2");
+    assert_eq!(
+        undone.trim(),
+        format!("ended: {}, not denied for this reason: 2", count - 2)
+    );
     assert_eq!(status(&bad).await, 200);
     let left = admin.get("/api/v1/policy").await.json();
     assert_eq!(left["rule"].as_array().map(Vec::len), Some(1));
