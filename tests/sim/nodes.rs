@@ -248,6 +248,7 @@ impl Slot {
         all.extend(numbers.map(|(key, value)| format!("{key}={value}")));
         // Uploads have small parts in a simulation, and there is a maximum number of them.
         all.push(text("images.blob_bytes_max", "1000000"));
+        all.push(text("packages.plain_file_bytes_max", "1000000"));
         if let Some(days) = swarm.restorable_days {
             let formats = r#"["image", "npm", "pypi", "maven", "go", "gem"]"#;
             all.push(text("packages.formats", formats));
