@@ -2,7 +2,7 @@
 
 use cratekeeper_tests::{
     ClientNetwork, Cluster, FileServer, PackageUser, Scratch, UpstreamFault, debian_archive,
-    figure, prove_time,
+    figure, prove_time, wait_until,
 };
 
 use super::mirror_url;
@@ -30,6 +30,15 @@ async fn debootstrap_works_without_the_upstream() {
 
     let first = bootstrap(network.user("first"), &open).await;
     assert!(first.contains("/libc6_"), "{first}");
+
+    // A bundle has only recorded files, and downloads do not wait for that.
+    wait_until("the history has all packages", async || {
+        let history = open.admin().history().await;
+        let used = history.iter().filter(|it| it["type"] == "public_file_used");
+        let packages = used.filter(|it| it.to_string().contains(".deb"));
+        packages.count() == first.lines().count()
+    })
+    .await;
 
     upstream.fail(UpstreamFault::Down);
     let importing = async {
