@@ -135,8 +135,8 @@ async fn a_corrupt_backup_never_passes_verification() {
     let made = run(&cluster, &["backup", "create", "--to", text(&place)]).await;
     assert!(made.success, "{}", made.stderr);
     let mut files = files_below(&place);
-    // This file is not part of what is restored. Without it, the backup is not reserved.
-    files.retain(|file| !file.ends_with("reserved-until"));
+    // These files are not part of what is restored. They only tell the next backup who has the location, and where its check begins.
+    files.retain(|file| !file.ends_with("reserved-until") && !file.ends_with("checked-until"));
     let mut tally = Tally::default();
     for number in 0..16 {
         // The manifest is small, so a random choice would rarely hit it.
