@@ -3,6 +3,7 @@
 
 mod operations;
 mod registry;
+mod traffic;
 
 use bytes::Bytes;
 use cratekeeper_store::RecordStore;
