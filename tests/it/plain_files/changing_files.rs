@@ -107,6 +107,16 @@ async fn a_client_that_returns_gets_a_file_that_is_always_slow() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn long_scans_of_an_installer_do_not_fail_its_first_download() {
+    let upstream = FileServer::start().await;
+    let setup = mirroring_files(1, &upstream).set("upstream.debian", upstream.settings(None));
+    let cluster = setup.set("http.request_timeout_seconds", 50).start().await;
+    upstream.reply("setup.exe", Reply::body("scanned").delayed(Duration::from_secs(27)));
+
+    assert_eq!(text(&cluster.admin(), "setup.exe").await, "scanned");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_404_keeps_the_copy_and_adds_no_record() {
     let upstream = FileServer::start().await;
     let mut cluster = mirroring_files(1, &upstream).start().await;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use cratekeeper_domain::format::plain::file_name;
 use cratekeeper_domain::{Checksum, PublicId};
+use cratekeeper_upstream::FILE_HEAD_TIMEOUT;
 use futures::future::BoxFuture;
 use futures::{TryStreamExt, stream};
 pub use record::{HEADER_BYTES_MAX, for_backup, named_objects, object_in};
@@ -27,7 +28,7 @@ use crate::shared_tasks::{SharedTasks, last_report};
 
 /// Time without a byte from the upstream after which a client gets the last copy.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
-/// Replaces [`SILENCE_MAX`] if there is no copy. Another pull-through cache may receive the whole file before it answers.
+/// Replaces [`SILENCE_MAX`] for an index without a copy. Another pull-through cache may receive the whole file before it answers.
 const SILENCE_WITHOUT_COPY_MAX: Duration = Duration::from_secs(25);
 /// Time after which clients get a file while it arrives. They can wait for two checks, and apt gives up after 30 seconds.
 const STREAM_AFTER: Duration = Duration::from_secs(10);
@@ -232,7 +233,11 @@ impl PublicMirror {
         // A fetch records its file before it ends. In this order, no check misses both.
         let running = self.newest_fetch(id.name());
         let recent = self.changing.recent(id.name()).await;
-        let limit = if matches!(recent, Ok(None)) { SILENCE_WITHOUT_COPY_MAX } else { SILENCE_MAX };
+        let limit = match recent {
+            Ok(None) if self.upstream.can_be_fixed(id.name()) => FILE_HEAD_TIMEOUT,
+            Ok(None) => SILENCE_WITHOUT_COPY_MAX,
+            _ => SILENCE_MAX,
+        };
 
         let mut reports = self.start_fetch(id, recent.ok().flatten(), running);
         loop {

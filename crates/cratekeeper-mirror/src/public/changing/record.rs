@@ -180,7 +180,8 @@ pub async fn for_backup(store: &Store, encoded: Bytes) -> Result<Option<Bytes>, 
     Ok(Some(chunks.map_ok(Vec::from).try_concat().await?.into()))
 }
 
-/// Returns the objects that garbage collection must keep, also for upstreams that this node does not know.
+/// Returns the objects that garbage collection must keep, also for upstreams that this node does not know. A corrupt record keeps
+/// nothing: no reader can find its object, so the next request fetches the file again.
 pub async fn named_objects(store: &Store) -> Result<Vec<ObjectId>, RecordStoreError> {
     let records = &store.changing_records_of_all();
     let mut listed = records.list_all().await?;

@@ -166,6 +166,7 @@ impl Records {
         };
 
         self.cached.lock().remove(&key);
+        let mut with_content: Option<Bytes> = None;
         for _ in 0..WRITE_ATTEMPTS_MAX {
             let (bytes, stamp) = folder.get(&name).await?.map(|it| (it.bytes, it.stamp)).unzip();
             let old = bytes.as_ref().and_then(Record::parse);
@@ -193,9 +194,12 @@ impl Records {
                     }
                 };
 
-            let encoded = match content {
-                Some(file) => self.encode(new, file, old).await?,
-                None => with_old_copy(new, old),
+            let encoded = match (content, &with_content) {
+                (_, Some(earlier)) => earlier.clone(),
+                (Some(file), None) => {
+                    with_content.insert(self.encode(new, file, old).await?).clone()
+                }
+                (None, None) => with_old_copy(new, old),
             };
             match folder.replace(&name, encoded.clone(), stamp.as_ref()).await {
                 Err(RecordStoreError::Changed(_)) => continue,
