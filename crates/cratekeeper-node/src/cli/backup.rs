@@ -166,7 +166,7 @@ async fn create_one(arguments: CreateArguments, global: &Global) -> anyhow::Resu
     }
     if let Some(count @ 1..) = created.packages.as_ref().map(|it| it.omitted_changing_files) {
         print::note(format!(
-            "warning: changing files that were not copied, because their content is missing or corrupt: {count}. Download or import them again"
+            "warning: changing files that were not copied, because their content is missing or corrupt: {count}. The node's log names them. Download or import them again"
         ));
     }
     must_be_complete(created.missing().len())
@@ -319,6 +319,7 @@ fn created_json(created: &CreatedBackup, volume: Option<&VolumeReport>) -> anyho
             "copied": packages.packages,
             "bytes": packages.bytes,
             "missing": packages.missing,
+            "omitted_changing_files": packages.omitted_changing_files,
         })),
         "packages_at": created.packages_at.as_ref().map(|at| &at.location),
         "volume": volume,

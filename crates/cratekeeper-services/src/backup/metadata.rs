@@ -99,8 +99,7 @@ impl MetadataArchive {
         objects: &Copies,
         files: Vec<MetadataFile>,
     ) -> anyhow::Result<usize> {
-        let is_changing = |file: &&MetadataFile| file.name.starts_with("changing/");
-        let changing = files.iter().filter(is_changing).count();
+        let changing = files.iter().filter(|it| is_changing(&it.name)).count();
         let record_store = &self.record_store;
         let copies = stream::iter(files).map(|file| async move {
             let copied = copy(source, objects, &file.name, record_store).await;
@@ -109,7 +108,7 @@ impl MetadataArchive {
         });
         let added: Vec<_> = copies.buffer_unordered(TRANSFERS_MAX).try_collect().await?;
 
-        let left_out = changing - added.iter().flatten().filter(is_changing).count();
+        let left_out = changing - added.iter().flatten().filter(|it| is_changing(&it.name)).count();
         for file in added.into_iter().flatten() {
             self.files.insert(file.name.clone(), file);
             self.is_saved = false;
@@ -147,9 +146,14 @@ async fn copy(
     Ok(true)
 }
 
+/// Returns whether a metadata file is the record of a changing file.
+pub(super) fn is_changing(name: &str) -> bool {
+    name.starts_with("changing/")
+}
+
 /// Returns the object of a changing file that is too large for its record.
 fn needed_by(name: &str, record: &Bytes) -> Option<NeededTarball> {
-    let (object, checksum, bytes) = name.starts_with("changing/").then(|| object_in(record))??;
+    let (object, checksum, bytes) = is_changing(name).then(|| object_in(record))??;
     Some(NeededTarball::new(name, checksum, Place::of(checksum, Some(object)), bytes))
 }
 

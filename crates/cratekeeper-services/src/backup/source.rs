@@ -12,7 +12,7 @@ use cratekeeper_mirror::public::changing::for_backup;
 use cratekeeper_store::{RecordStoreError, Store};
 use tokio::sync::mpsc;
 
-use super::metadata::list_metadata;
+use super::metadata::{is_changing, list_metadata};
 use super::tarballs::{Removals, check, check_events};
 
 /// Size of a batch. At most `BATCHES_WAITING` batches wait to be stored.
@@ -133,7 +133,7 @@ pub async fn read_record(store: &Store, name: &str) -> Result<Option<Bytes>, Rec
     }
     match store.public_records().content(name).await? {
         // A backup never deletes an object, so it would keep each index of each day.
-        Some(record) if name.starts_with("changing/") => {
+        Some(record) if is_changing(name) => {
             let read = Box::pin(for_backup(store, record)).await;
             read.map_err(|it| RecordStoreError::Unavailable {
                 place: store.describe(),
