@@ -63,10 +63,12 @@ impl Store {
         let (records, name) = (self.suspect_records(), file.record_name());
         let read = timeout(READ_WITHIN, records.content(&name)).await;
         let record = read.map_err(StoreError::unavailable)?.map_err(StoreError::unavailable)?;
-        Ok(record.is_some_and(|it| it != edition.record(file)))
+        // An upstream need not announce the size.
+        let same = [edition, Edition { bytes: None, ..edition }].map(|it| it.record(file));
+        Ok(record.is_some_and(|it| same.iter().all(|text| it != *text)))
     }
 
-    /// Lets clients resume only this edition. If they may have parts of two, they can resume none.
+    /// Lets clients resume only this edition. If it has no date, or they may have parts of two, they can resume none.
     pub async fn mark_interrupted(&self, key: FileKey<'_>, edition: Edition) {
         let (records, name, text) =
             (self.suspect_records(), key.record_name(), edition.record(key));
@@ -74,9 +76,14 @@ impl Store {
             records.replace(&name, text.clone().into(), None).await.is_ok()
                 || matches!(records.content(&name).await, Ok(Some(earlier)) if earlier == text)
         };
-        if timeout(WRITE_WITHIN, writing).await != Ok(true) {
-            self.mark_suspect(key).await;
+        if edition.modified_ms.is_none() || timeout(WRITE_WITHIN, writing).await != Ok(true) {
+            return self.mark_suspect(key).await;
         }
+        tracing::info!(
+            file = key.describe(),
+            record = name,
+            "the first download of a file broke off"
+        );
     }
 
     /// Call this before the download breaks off, and before any repair. It continues if the client leaves.
@@ -103,5 +110,31 @@ impl Store {
             Some((chunk, (store, chunks, true)))
         });
         Box::pin(marking.fuse())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn only_a_file_with_the_same_date_can_be_resumed() {
+        let cases = [
+            ((Some(1), Some(9)), (Some(1), Some(9)), false),
+            ((Some(1), None), (Some(1), Some(9)), false),
+            ((Some(1), Some(8)), (Some(1), Some(9)), true),
+            ((Some(1), None), (Some(2), Some(9)), true),
+            ((None, Some(9)), (None, Some(9)), true),
+        ];
+        for (first, later, expected) in cases {
+            let directory = tempfile::tempdir().unwrap();
+            let store = Store::disk(directory.path().join("store")).await;
+            let edition = |(modified_ms, bytes)| Edition { modified_ms, bytes };
+            let key = FileKey::Content(Checksum::of(b""));
+
+            store.mark_interrupted(key, edition(first)).await;
+            let is_suspect = store.is_suspect(key, edition(later)).await.unwrap();
+            assert_eq!(is_suspect, expected, "{first:?} {later:?}");
+        }
     }
 }
