@@ -256,6 +256,11 @@ impl ApiError {
         self.status == StatusCode::NOT_FOUND && !self.is_removal
     }
 
+    /// Returns whether rights or existing names forbid a command.
+    pub(crate) fn is_refusal(&self) -> bool {
+        matches!(self.status, StatusCode::FORBIDDEN | StatusCode::CONFLICT)
+    }
+
     /// Returns whether the command was based on a state that has changed since.
     pub fn is_outdated(&self) -> bool {
         self.status == StatusCode::PRECONDITION_FAILED

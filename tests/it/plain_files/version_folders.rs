@@ -147,6 +147,33 @@ async fn limits_and_namespaces_keep_their_effect(cluster: &Cluster, alice: &Clie
     cluster.command(&["team", "create", "shop"]).await;
     cluster.command(&["namespace", "claim", "file:cart/*", "--team", "shop"]).await;
     refused(bob, "cart/1.0/linux/cart", 403, "belongs to the team").await;
+    readers_of_folders_can_change(cluster, alice, bob).await;
+}
+
+async fn readers_of_folders_can_change(cluster: &Cluster, alice: &Client, bob: &Client) {
+    let limit = async |pattern: &str, reader: &str| {
+        cluster.command(&["limit", pattern, "--to", "alice", "--to", reader]).await
+    };
+    store(alice, "pair 1.0 linux/pair").await;
+    cluster.command(&["limit", "file:pair", "--to", "alice"]).await;
+    limit("file:pair/*", "bob").await;
+    refused(alice, "pair/2.0/linux/pair", 403, "has other readers or owners").await;
+    limit("file:pair", "bob").await;
+    assert_eq!(read(bob, "pair/1.0/linux/pair").await, "pair/1.0/linux/pair");
+
+    for pattern in ["file:pair", "file:pair/*"] {
+        cluster.command(&["limit", pattern, "--to", "alice"]).await;
+        assert_eq!(read(bob, "pair/1.0/linux/pair").await, "404");
+    }
+    store(alice, "pair 2.0 linux/pair").await;
+    cluster.command(&["namespace", "claim", "file:pair/*", "--team", "shop"]).await;
+    refused(&cluster.admin(), "pair/3.0/linux/pair", 403, "has other readers or owners").await;
+
+    // Only the longer pattern names bob, so his folders must stay packages.
+    limit("file:z*", "admin").await;
+    limit("file:zip/*", "bob").await;
+    store(alice, "zip/1.0 linux zip").await;
+    assert_eq!(read(bob, "zip/1.0/linux/zip").await, "zip/1.0/linux/zip");
 }
 
 async fn no_url_gets_two_files(cluster: &Cluster, alice: &Client) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::ownership::must_be_usable;
-use super::version_folders::must_not_separate;
+use super::version_folders::must_not_expose;
 use super::{Caller, Decision};
 use crate::event::AccessEvent;
 use crate::limits::{READERS_MAX, READING_LIMITS_MAX};
@@ -40,7 +40,7 @@ pub(super) fn limit(
     if known.is_some_and(|known| known.readers == readers) {
         return Ok(Vec::new());
     }
-    must_not_separate(ReadingLimit { crates: crates.clone(), readers: readers.clone() }, view)?;
+    must_not_expose(ReadingLimit { crates: crates.clone(), readers: readers.clone() }, view)?;
     Ok(vec![AccessEvent::ReadingLimited {
         crates: crates.clone(),
         readers: readers.into_iter().collect(),

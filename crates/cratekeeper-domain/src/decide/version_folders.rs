@@ -46,8 +46,8 @@ fn must_be_free(path: &OwnPath, view: &View) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Rejects a reading limit that would give stored folders other readers than their package, because it would have no effect on them.
-pub(super) fn must_not_separate(limit: ReadingLimit, view: &View) -> Result<(), Rejection> {
+/// Rejects a reading limit after which stored folders would seem to have fewer readers than their package.
+pub(super) fn must_not_expose(limit: ReadingLimit, view: &View) -> Result<(), Rejection> {
     let (pattern, before) = (limit.crates.clone(), &view.access().limits);
     let mut after = before.clone();
     after.insert(limit);
@@ -59,9 +59,9 @@ pub(super) fn must_not_separate(limit: ReadingLimit, view: &View) -> Result<(), 
             // A pattern can also name the last folder or the file, which are never packages.
             let names = in_folders.flat_map(|name| [name.clone(), format!("{name}/x/x")]);
             let mut paths = names.map(|name| OwnPath::new(id, version, &name));
-            if paths.any(|it| after.separate(&it) && !before.separate(&it)) {
+            if paths.any(|it| after.expose(&it) && !before.expose(&it)) {
                 return invalid(format!(
-                    "cannot limit `{pattern}`: the folders in version {version} of `{id}` must have the readers of their package. Limit only `{id}`, after you have removed any limit for `{id}/*`"
+                    "cannot limit `{pattern}`: the folders in version {version} of `{id}` must have the readers of their package. To remove readers, limit `{id}` first. To add some, first add them to any limit for `{id}/*`"
                 ));
             }
         }

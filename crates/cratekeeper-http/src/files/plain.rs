@@ -26,7 +26,7 @@ use crate::error::{ApiError, created, found};
 use crate::limits::PACKAGE_UPLOAD_TIME_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::caller::visibility_for;
-use crate::request::lookup::plain::{is_in_folder, stored_file};
+use crate::request::lookup::plain::{has_lost_its_folders, is_in_folder, stored_file};
 use crate::request::lookup::{catch_up, read_access, visible_parts};
 use crate::response::attachment::{BINARY, make_attachment};
 use crate::uploads::StreamedFile;
@@ -194,25 +194,46 @@ async fn reading_for_upload(
 ) -> Result<(OwnPath, Option<Checksum>), ApiError> {
     let app = &request.app;
     let visibility = visibility_for(app, Some(request.caller()?));
-    let is_usual = stored_file(app, &visibility, &usual)?.is_some()
-        || (is_in_folder(app, &visibility, &usual)?
-            && !needs_inner_package(request, &usual).await?);
-    let target = if is_usual { usual.clone() } else { usual.by_last_folder()? };
-
-    // A refusal for the inner package would reveal that a reading limit names it.
-    if target != usual
-        && app.cluster.access().limit_of(&target.package).is_some()
-        && visible_parts(app, &visibility, &target.package, &[])?.is_none()
-        && predict(request, &target).await.is_err()
-    {
-        predict(request, &usual).await?;
+    if let Some(stored) = stored_file(app, &visibility, &usual)? {
+        return Ok((usual, Some(stored.checksum)));
     }
 
-    let stored = stored_file(app, &visibility, &target)?;
+    let is_usual =
+        is_in_folder(app, &visibility, &usual)? && !needs_inner_package(request, &usual).await?;
+    let target = if is_usual { usual.clone() } else { usual.by_last_folder()? };
+
+    if target != usual && visible_parts(app, &visibility, &target.package, &[])?.is_none() {
+        check_new_inner_package(request, &usual, &target).await?;
+    }
+
+    let stored = if is_usual { None } else { stored_file(app, &visibility, &target)? };
     if stored.is_none() {
         reject_mistaken_path(app, &visibility, &target)?;
     }
     Ok((target, stored.map(|it| it.checksum)))
+}
+
+/// Checks an upload that would make a folder a package of its own.
+async fn check_new_inner_package(
+    request: &PackageRequest,
+    usual: &OwnPath,
+    inner: &OwnPath,
+) -> Result<(), ApiError> {
+    let (app, id) = (&request.app, &usual.package);
+    // `latest` and `SHA256SUMS` would silently miss the file.
+    if has_lost_its_folders(app, &visibility_for(app, Some(request.caller()?)), id)? {
+        return Err(ApiError::forbidden(format!(
+            "cannot add files to the folders of `{id}`, because `{id}/*` has other readers or owners. Ask an administrator to give both the same limit and namespace"
+        )));
+    }
+
+    // A refusal for the inner package would reveal that a reading limit names it.
+    if app.cluster.access().limit_of(&inner.package).is_some()
+        && predict(request, inner).await.is_err()
+    {
+        predict(request, usual).await?;
+    }
+    Ok(())
 }
 
 /// Returns whether the outer package is missing, and the caller cannot create it, or has a credential for exactly the inner one.
@@ -226,9 +247,7 @@ async fn needs_inner_package(request: &PackageRequest, usual: &OwnPath) -> Resul
         return Ok(true);
     }
 
-    let is_refused = predict(request, usual)
-        .await
-        .is_err_and(|it| matches!(it.outcome(), "forbidden" | "conflict"));
+    let is_refused = predict(request, usual).await.is_err_and(|it| it.is_refusal());
     Ok(is_refused && predict(request, &inner).await.is_ok())
 }
 

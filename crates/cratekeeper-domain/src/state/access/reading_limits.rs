@@ -73,13 +73,27 @@ impl ReadingLimits {
 
     /// Returns whether the folder of this file has other limits than its package. One for `PACKAGE/*` only counts with other readers.
     pub(crate) fn separate(&self, path: &OwnPath) -> bool {
+        self.differ(path, |of_package, below| {
+            of_package.is_empty() || of_package.iter().any(|it| it.readers != below.readers)
+        })
+    }
+
+    /// Returns whether the package of this file can have readers whom a limit for its folder excludes.
+    pub(crate) fn expose(&self, path: &OwnPath) -> bool {
+        self.differ(path, |of_package, below| {
+            !of_package.iter().any(|it| it.readers.is_subset(&below.readers))
+        })
+    }
+
+    /// `compare` gets the limits of the package, and one for `PACKAGE/*`. A more precise limit always differs.
+    fn differ(&self, path: &OwnPath, compare: fn(&[&ReadingLimit], &ReadingLimit) -> bool) -> bool {
         let (outer, Some(inner)) = (path.package.as_str(), path.inner_packages().pop()) else {
             return false;
         };
         let of_package = self.applying_to(outer);
         self.applying_to(inner.as_str()).iter().any(|limit| {
             match limit.crates.as_str().get(outer.len()..).unwrap_or_default() {
-                "/*" => of_package.iter().all(|it| it.readers != limit.readers),
+                "/*" => compare(&of_package, limit),
                 rest => rest.starts_with('/'),
             }
         })

@@ -22,6 +22,12 @@ impl OwnPath {
 }
 
 impl Package {
+    /// Returns whether a version that was not removed has files in folders. Needs all versions.
+    pub fn has_folders(&self) -> bool {
+        let versions = self.versions.values().filter(|it| !it.is_gone());
+        versions.flat_map(|it| it.files.keys()).any(|name| name.contains('/'))
+    }
+
     /// Returns whether all versions are like `22.04`. Such an inner package shares no URL with the folders next to it. Needs all versions.
     pub fn has_only_dotted_versions(&self) -> bool {
         self.versions.keys().all(|it| is_like_version(it))

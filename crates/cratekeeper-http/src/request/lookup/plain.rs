@@ -1,7 +1,7 @@
 //! Finds the package to which the path of a plain file belongs. Hidden packages do not count, so the choice reveals none.
 
 use cratekeeper_domain::format::plain::OwnPath;
-use cratekeeper_domain::{Feature, PackageFile, PackagePart, Visibility};
+use cratekeeper_domain::{Feature, PackageFile, PackageId, PackagePart, Visibility};
 use cratekeeper_services::app::App;
 
 use super::{visible, visible_parts};
@@ -43,4 +43,15 @@ pub(crate) fn is_in_folder(
     Ok(usual.has_folders()
         && Feature::VERSION_FOLDERS.level <= app.cluster.feature_level()?
         && !app.cluster.access().separates(usual, &app.cluster.policy()?.private_names))
+}
+
+/// Returns whether a package has folders, but a later limit or namespace for `PACKAGE/*` makes each new one a package of its own.
+pub(crate) fn has_lost_its_folders(
+    app: &App,
+    visibility: &Visibility,
+    package: &PackageId,
+) -> Result<bool, ApiError> {
+    let any_folder = OwnPath::new(package, "0.0", "folder/file");
+    Ok(app.cluster.access().separates(&any_folder, &app.cluster.policy()?.private_names)
+        && visible(app, visibility, package)?.is_some_and(|it| it.has_folders()))
 }
