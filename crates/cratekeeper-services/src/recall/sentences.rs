@@ -283,7 +283,8 @@ pub(super) fn about_version(
     }
     match first_ms {
         Some(ms) => sentences.push(format!("It was first downloaded on {}.", moment(ms))),
-        None if about.used && !is_published => {
+        // The history never has the downloads of changing files.
+        None if about.used && !is_published && !target.format.facts().mirrors_paths => {
             sentences.push(
                 "The history has no download of it, so it may have come from elsewhere.".into(),
             );
