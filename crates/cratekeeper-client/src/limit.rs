@@ -80,6 +80,12 @@ pub(super) async fn run(
     let new = Readers { readers };
     let answer = api.send(Method::PUT, &path, new).await?;
     print::answer(output, &answer, || line(sentence));
+
+    if let Some(package) = pattern.strip_suffix("/*").filter(|it| it.starts_with("file:")) {
+        print::note(format!(
+            "note: if `{package}` is a package with a limit of its own, give it the same readers. That limit applies to the folders in its versions"
+        ));
+    }
     Ok(())
 }
 

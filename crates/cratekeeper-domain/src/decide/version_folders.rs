@@ -61,7 +61,7 @@ pub(super) fn must_not_expose(limit: ReadingLimit, view: &View) -> Result<(), Re
             let mut paths = names.map(|name| OwnPath::new(id, version, &name));
             if paths.any(|it| after.expose(&it) && !before.expose(&it)) {
                 return invalid(format!(
-                    "cannot limit `{pattern}`: the folders in version {version} of `{id}` must have the readers of their package. To remove readers, limit `{id}` first. To add some, first add them to any limit for `{id}/*`"
+                    "cannot limit `{pattern}`: the folders in version {version} of `{id}` must have the readers of their package. Limit `{id}` itself. If `{id}/*` has a limit, too, add new readers there before, and remove old ones there afterward"
                 ));
             }
         }
