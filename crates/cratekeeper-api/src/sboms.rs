@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 pub struct SbomUpload {
     /// Number of its packages.
     pub packages: u32,
-    /// How many of them have no package URL, no version, or no ecosystem with advisories.
+    /// How many of them cannot be checked. An audit names them.
     pub unchecked: u32,
     /// The version, or the platforms of an image.
     pub releases: Vec<SbomRelease>,

@@ -113,6 +113,6 @@ fn report(name: &ReleaseName, upload: SbomUpload) {
         line("the list is empty, so `cratekeeper audit` reports it as not checked");
     } else if upload.unchecked > 0 {
         let unchecked = counted(upload.unchecked as usize, "package");
-        line(format!("{unchecked} cannot be checked: no package URL, version or known ecosystem"));
+        line(format!("{unchecked} cannot be checked. `cratekeeper audit {name}` has the reasons"));
     }
 }

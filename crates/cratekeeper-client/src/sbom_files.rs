@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use cratekeeper_domain::{Format, is_crates_io, mirror_at};
 use cratekeeper_formats::lock_file;
-use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
+use cratekeeper_formats::sbom::{self, Component, Doubt, SBOM_BYTES_MAX, Sbom};
 
 use crate::lock_file::{read_lock_file, read_with_includes};
 
@@ -27,15 +27,24 @@ const MANIFESTS: [&str; 8] = [
 pub(crate) fn read_files(paths: &[PathBuf]) -> anyhow::Result<Sbom> {
     let mut all = Sbom::default();
     for path in paths {
-        add_file(&mut all, path)?;
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let list = read_file(path, &name)?;
+        // After the merge, the packages of other files would hide this.
+        if paths.len() > 1 && !(list.has_comparable() && list.unchecked_kinds().is_empty()) {
+            let is_written_lock =
+                name.contains("lock") && path.metadata().is_ok_and(|it| it.len() > 0);
+            let needs_nothing = is_written_lock && list.packages() == 0;
+            let doubt = if needs_nothing { Doubt::EmptyFile } else { Doubt::UncheckedFile };
+            all.add(Component::of_file(&name, doubt), []);
+        }
+        all.merge(list);
     }
     all.check_limits()?;
     Ok(all)
 }
 
 /// The name shows the kind of a lock file. Every other file must be an SBOM.
-fn add_file(all: &mut Sbom, path: &Path) -> anyhow::Result<()> {
-    let file_name = path.file_name().unwrap_or_default().to_string_lossy();
+fn read_file(path: &Path, file_name: &str) -> anyhow::Result<Sbom> {
     let name = file_name.to_ascii_lowercase();
     let is_sbom = [".cdx.", ".spdx"].iter().any(|part| name.contains(part));
 
@@ -45,11 +54,16 @@ fn add_file(all: &mut Sbom, path: &Path) -> anyhow::Result<()> {
         !MANIFESTS.contains(&name.as_str()),
         "cannot read {shown}: it does not name all installed versions. {LOCK_FILES}"
     );
+    ensure!(
+        !name.ends_with(".lockfile"),
+        "cannot read {shown}: Gradle's lock files are not supported. Run `gradle --write-verification-metadata sha256 build`, and pass `gradle/verification-metadata.xml`"
+    );
 
+    let mut list = Sbom::default();
     if name.ends_with("cargo.lock") {
-        add_crates(all, path)?;
+        add_crates(&mut list, path)?;
     } else if let Some(reader) = lock_file::reader(&name).filter(|_| !is_sbom) {
-        all.add_lock_file(&read_with_includes(path, reader)?);
+        list.add_lock_file(file_name, &read_with_includes(path, reader)?);
     } else {
         let cannot = || format!("cannot read {shown}");
         let mut bytes = Vec::new();
@@ -57,21 +71,24 @@ fn add_file(all: &mut Sbom, path: &Path) -> anyhow::Result<()> {
         let mut beginning = file.take(SBOM_BYTES_MAX as u64 + 1);
         beginning.read_to_end(&mut bytes).with_context(cannot)?;
 
-        let context = || format!("{}, which does not have the name of a lock file", cannot());
-        all.merge(sbom::read(&bytes).with_context(context)?);
+        let context =
+            || format!("{}, which does not have the name of a supported lock file", cannot());
+        list = sbom::read(&bytes).with_context(context)?;
     }
-    Ok(())
+    Ok(list)
 }
 
-fn add_crates(all: &mut Sbom, path: &Path) -> anyhow::Result<()> {
-    for package in read_lock_file(path)? {
-        if let Some(index) = package.index() {
-            let is_public = is_crates_io(index) || mirror_at(index).is_some();
-            all.add_locked(Format::Crate, &package.name, &package.version, is_public);
-        } else if package.source.is_some() {
-            // It is from Git. Those without a source are the project itself.
-            all.add_without_url(1);
+fn add_crates(list: &mut Sbom, path: &Path) -> anyhow::Result<()> {
+    // Those without a source are the project itself.
+    for package in read_lock_file(path)?.iter().filter(|it| it.source.is_some()) {
+        let mut krate = Component::of(Format::Crate, &package.name, &package.version);
+        match package.index() {
+            Some(index) => krate.is_public = is_crates_io(index) || mirror_at(index).is_some(),
+            None => {
+                krate = Component::without_url(&package.name, &package.version, Doubt::NoRegistry)
+            }
         }
+        list.add(krate, []);
     }
     Ok(())
 }

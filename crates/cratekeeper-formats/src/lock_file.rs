@@ -29,15 +29,24 @@ pub struct LockedVersion {
     pub files: Vec<String>,
 }
 
+/// An entry that no mirror can fetch. Its texts are not validated, and its version can be empty.
+#[derive(Debug, PartialEq, Eq)]
+pub struct OtherEntry {
+    pub name: String,
+    pub version: String,
+    /// Whether it is a release of npm anyway: in the tarball of another package, or at an unusual URL.
+    pub is_release: bool,
+}
+
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct LockFile {
     pub packages: BTreeSet<LockedVersion>,
     /// Names of the packages that come from Git or from a URL.
     pub from_elsewhere: BTreeSet<String>,
-    /// Names and versions of npm packages that are installed from the tarball of another one.
-    pub bundled: BTreeSet<(String, String)>,
-    /// Names of the packages that are installed from an archive in the project.
-    pub vendored: BTreeSet<String>,
+    /// All entries that are neither in `packages` nor directories of the project.
+    pub others: Vec<OtherEntry>,
+    /// Whether a person may have written it, and left out indirect dependencies.
+    pub is_partial: bool,
     /// The downloads of npm, Python, Go and Ruby, also those from a URL.
     pub pins: Vec<Pin>,
     /// Paths of further files of the same kind, relative to this one.
@@ -115,15 +124,21 @@ impl LockFile {
         Ok(())
     }
 
-    fn skip(&mut self, name: &str) {
-        self.from_elsewhere.insert(shown(name));
+    fn add_other(&mut self, name: &str, version: &str, is_release: bool) {
+        let (name, version) = (name.to_owned(), version.to_owned());
+        self.others.push(OtherEntry { name, version, is_release });
+    }
+
+    fn skip(&mut self, name: &str, version: &str) {
+        self.from_elsewhere.insert(shown(if name.is_empty() { "a URL" } else { name }));
+        self.add_other(name, version, false);
     }
 
     /// A directory is a part of the project, but an archive is usually the work of others.
-    fn add_local(&mut self, name: &str, path: &str) {
+    fn add_local(&mut self, name: &str, version: &str, path: &str) {
         let endings = [".tgz", ".tar", ".whl", ".zip"];
         if endings.iter().any(|ending| path.contains(ending)) {
-            self.vendored.insert(name.to_owned());
+            self.add_other(name, version, false);
         }
     }
 

@@ -3,6 +3,7 @@
 mod component;
 mod cyclonedx;
 mod document;
+mod doubt;
 mod entry;
 mod fields;
 mod stored;
@@ -14,8 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use cratekeeper_domain::{Ecosystem, Format, Rejection, RejectionKind};
 
 pub use self::component::{Component, OperatingSystem};
-pub use self::document::read;
-use crate::lock_file::LockFile;
+pub use self::document::{read, read_scan};
+pub use self::doubt::{Doubt, open_guesses};
+use crate::lock_file::{LockFile, OtherEntry};
 
 /// Maximum size of a file with a list.
 pub const SBOM_BYTES_MAX: usize = 32 << 20;
@@ -30,21 +32,13 @@ pub struct Sbom {
     /// Each with its licenses.
     components: BTreeMap<Component, BTreeSet<String>>,
     systems: BTreeSet<OperatingSystem>,
-    without_url: u32,
-}
-
-/// Numbers of the entries of a list that cannot be compared with advisories. Each entry counts once.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct UncheckedEntries {
-    /// Includes those with an invalid URL, and those of lock files that come from Git, a URL or a local archive.
-    pub without_url: u32,
-    pub without_ecosystem: u32,
-    pub without_version: u32,
+    /// Number of the entries whose names are missing, or could contain a password.
+    nameless: u32,
 }
 
 impl Sbom {
     /// Returns the components in order, also those without a version or an ecosystem of ours.
-    pub fn components(&self) -> impl ExactSizeIterator<Item = &Component> {
+    pub fn components(&self) -> impl ExactSizeIterator<Item = &Component> + Clone {
         self.components.keys()
     }
 
@@ -55,66 +49,56 @@ impl Sbom {
 
     /// Returns the number of all entries, checked or not.
     pub fn packages(&self) -> u32 {
-        let components = u32::try_from(self.components.len()).unwrap_or(u32::MAX);
-        components.saturating_add(self.without_url)
+        let named = self.components().filter(|it| !it.is_file()).count();
+        u32::try_from(named).unwrap_or(u32::MAX).saturating_add(self.nameless)
     }
 
-    pub fn unchecked(&self) -> UncheckedEntries {
-        let mut counts =
-            UncheckedEntries { without_url: self.without_url, ..UncheckedEntries::default() };
-        for component in self.components() {
-            if component.ecosystem().is_none() {
-                counts.without_ecosystem += 1;
-            } else if component.version.is_empty() {
-                counts.without_version += 1;
-            }
-        }
-        counts
+    pub fn nameless(&self) -> u32 {
+        self.nameless
     }
 
     pub fn ecosystems(&self) -> BTreeSet<Ecosystem> {
         self.components().filter_map(Component::ecosystem).collect()
     }
 
+    /// Only counts a component whose name is not safe to store.
     pub fn add(&mut self, component: Component, licenses: impl IntoIterator<Item = String>) {
+        if !component.is_valid() {
+            self.nameless = self.nameless.saturating_add(1);
+            return;
+        }
+
         self.systems.extend(component.system.clone());
         let known = self.components.entry(component).or_default();
         known.extend(licenses);
     }
 
-    /// Counts entries that have no package URL.
-    pub fn add_without_url(&mut self, entries: usize) {
-        let added = u32::try_from(entries).unwrap_or(u32::MAX);
-        self.without_url = self.without_url.saturating_add(added);
-    }
-
-    /// Adds a version that a lock file names. `is_public` means that the file names a public registry as its source.
-    pub fn add_locked(&mut self, format: Format, name: &str, version: &str, is_public: bool) {
-        let component =
-            Component { is_public, ..Component::new(component::kind_of(format), name, version) };
-        if component.is_valid() {
-            self.add(component, []);
-        } else {
-            self.add_without_url(1);
-        }
-    }
-
-    pub fn add_lock_file(&mut self, file: &LockFile) {
+    pub fn add_lock_file(&mut self, file_name: &str, file: &LockFile) {
         for locked in &file.packages {
             // No code of a Go module is built if `go.sum` only has the hash of its `go.mod`.
             if !matches!(&locked.files[..], [only] if only.ends_with(".mod")) {
-                self.add_locked(locked.format, &locked.name, &locked.version, false);
+                self.add(Component::of(locked.format, &locked.name, &locked.version), []);
             }
         }
-        for (name, version) in &file.bundled {
-            self.add_locked(Format::Npm, name, version, false);
+        for OtherEntry { name, version, is_release } in &file.others {
+            if *is_release {
+                self.add(Component::of(Format::Npm, name, version), []);
+            } else {
+                self.add(Component::without_url(name, version, Doubt::NoRegistry), []);
+            }
         }
-        self.add_without_url(file.from_elsewhere.len() + file.vendored.len());
+
+        let omission = match file.packages.first() {
+            Some(first) if first.format == Format::Go => Doubt::NoStandardLibrary,
+            _ if file.is_partial => Doubt::NoIndirectDependencies,
+            _ => return,
+        };
+        self.add(Component::of_file(file_name, omission), []);
     }
 
     pub fn merge(&mut self, other: Sbom) {
         self.systems.extend(other.systems);
-        self.without_url = self.without_url.saturating_add(other.without_url);
+        self.nameless = self.nameless.saturating_add(other.nameless);
         for (component, licenses) in other.components {
             self.add(component, licenses);
         }
@@ -126,7 +110,7 @@ impl Sbom {
 
     /// Rejects a list that is beyond a limit. [`read`] does this, too.
     pub fn check_limits(&self) -> Result<(), Rejection> {
-        if self.packages() as usize > SBOM_PACKAGES_MAX {
+        if self.components.len().max(self.packages() as usize) > SBOM_PACKAGES_MAX {
             return Err(too_many(SBOM_PACKAGES_MAX, "packages"));
         }
         if self.systems.len() > SYSTEMS_MAX {

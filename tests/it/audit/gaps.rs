@@ -109,11 +109,20 @@ async fn files_name_their_gaps(registry: &Registry) {
         assert_gaps(&audit(&[HARMLESS, url]).await, gaps);
     }
 
+    for form in ["composer/laravel/#@10.0.0", "gem/#", "generic/#@1"] {
+        let [a, b, c, d] = ["a", "b", "c", "d"].map(|it| format!("pkg:{}", form.replace('#', it)));
+        assert_gaps(&audit(&[HARMLESS, &a, &b, &c]).await, &[]);
+        assert_gaps(&audit(&[HARMLESS, &a, &b, &c, &d]).await, &["unchecked_entries"]);
+    }
+
     let others = ["pkg:generic/node@22.0.0", "pkg:npm/unversioned", HARMLESS];
     assert_gaps(&audit(&others[..2]).await, &["empty_list"]);
     let report = audit(&others).await;
-    let note = "2 entries were not checked, for lack of a package URL, a valid version or a supported ecosystem.";
-    assert_eq!(report["notes"], json!([note]));
+    let notes = [
+        "Not checked, for lack of a supported ecosystem: generic node 22.0.0.",
+        "Not checked, for lack of an exact version: npm unversioned.",
+    ];
+    assert_eq!(report["notes"], json!(notes));
     let summary = "3 packages; no known vulnerabilities in those that were checked";
     assert_eq!(report["summary"], summary);
 }

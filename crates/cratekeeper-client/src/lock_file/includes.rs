@@ -32,8 +32,8 @@ pub(crate) fn read_with_includes(first: &Path, read: Reader) -> anyhow::Result<L
         }
         all.packages.extend(file.packages);
         all.from_elsewhere.extend(file.from_elsewhere);
-        all.bundled.extend(file.bundled);
-        all.vendored.extend(file.vendored);
+        all.others.extend(file.others);
+        all.is_partial |= file.is_partial;
         all.pins.extend(file.pins);
         all.indexes.extend(file.indexes);
     }

@@ -38,7 +38,7 @@ pub(super) fn gradle(text: &str) -> Result<LockFile, Rejection> {
     for ([group, name, version], mut files) in artifacts {
         // Toolchains without a group come from Ivy repositories.
         if group.is_empty() {
-            file.skip(name);
+            file.skip(name, version);
             continue;
         }
         // Gradle finds a `.module` through its POM, but does not record that POM.

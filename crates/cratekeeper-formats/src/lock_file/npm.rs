@@ -1,11 +1,12 @@
 //! Reads the lock files of npm, pnpm, Yarn, Bun and Deno. Those in YAML are read line by line, because programs write them, and Yarn 1 writes no valid YAML.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_domain::{Format, Rejection};
+use cratekeeper_domain::{Format, Rejection, shown};
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde_json::Value;
+use url::Url;
 
 use super::{LockFile, Origin, Pin, from_json, invalid};
 
@@ -70,9 +71,8 @@ fn add_installed(file: &mut LockFile, folder: &str, it: &Installed) -> Result<()
     let resolved = it.resolved.as_str();
     let source = match resolved {
         _ if it.link => return Ok(()),
-        None if version.is_empty() => return Ok(()),
-        None if is_in_another => {
-            file.bundled.insert((name.to_owned(), version.to_owned()));
+        None if version.is_empty() || is_in_another => {
+            file.add_other(name, version, true);
             return Ok(());
         }
         Some(url) if !is_of_a_registry(url, version) => url,
@@ -81,7 +81,7 @@ fn add_installed(file: &mut LockFile, folder: &str, it: &Installed) -> Result<()
     let integrity = it.integrity.as_ref().and_then(Value::as_str);
     let (url, hashes) = (resolved.unwrap_or_default(), integrity.unwrap_or_default());
     add_pin(file, name, source, url, hashes);
-    add(file, name, source)
+    add(file, name, version, source)
 }
 
 pub(super) fn pnpm(text: &str) -> Result<LockFile, Rejection> {
@@ -90,7 +90,8 @@ pub(super) fn pnpm(text: &str) -> Result<LockFile, Rejection> {
     let has_slashes = version_text.trim_start_matches([' ', '\'', '"']).starts_with("5.");
     // Formatters change the indentation.
     let (mut is_in_packages, mut key_depth) = (false, None);
-    LockFile::of_lines(text, ENTRY, |file, line| {
+    let mut entries = Vec::<YamlEntry>::new();
+    let mut file = LockFile::of_lines(text, ENTRY, |file, line| {
         let entry = line.trim_start();
         match line.len() - entry.len() {
             0 => is_in_packages = entry == "packages:",
@@ -98,16 +99,28 @@ pub(super) fn pnpm(text: &str) -> Result<LockFile, Rejection> {
             depth if depth == *key_depth.get_or_insert(depth) => {
                 // YAML has another form for long keys.
                 let key = entry.trim_start_matches("? ").trim_end_matches(':');
-                add_pnpm_key(file, key.trim_matches(QUOTES), has_slashes)?;
+                let new = YamlEntry::of_pnpm_key(key.trim_matches(QUOTES), has_slashes)?;
+                // Only the next lines show whether it is a download.
+                file.pins.push(new_pin(&new.name, &new.source));
+                entries.push(new);
             }
-            _ => read_pnpm_resolution(file.pins.last_mut()?, entry),
+            // An entry has these fields if its key is a place. Deeper ones are dependencies.
+            depth => match entry.split_once(": ").filter(|_| Some(depth / 2) == key_depth) {
+                Some(("name", name)) => entries.last_mut()?.name = name.trim_matches(QUOTES).into(),
+                Some(("version", it)) => {
+                    entries.last_mut()?.version = it.trim_matches(QUOTES).into()
+                }
+                _ => read_pnpm_resolution(file.pins.last_mut()?, entry),
+            },
         }
         Some(())
-    })
-    .map(|mut file| {
-        file.pins.retain(is_download);
-        file
-    })
+    })?;
+
+    file.pins.retain(is_download);
+    for entry in entries {
+        add(&mut file, &entry.name, &entry.version, &entry.source)?;
+    }
+    Ok(file)
 }
 
 /// Reads `resolution: {integrity: …, tarball: …}`, which formatters can spread over several lines.
@@ -123,24 +136,11 @@ fn read_pnpm_resolution(pin: &mut Pin, line: &str) {
     }
 }
 
-/// Up to version 5, a key is `/name/1.0.0_peers`, then `/name@1.0.0(peers)`, and from version 9 on `name@1.0.0`.
-fn add_pnpm_key(file: &mut LockFile, key: &str, has_slashes: bool) -> Option<()> {
-    let parts = match key.strip_prefix('/') {
-        Some(path) if has_slashes => path.rsplit_once('/'),
-        Some(id) => split(id),
-        None => split(key).filter(|_| !has_slashes),
-    };
-    let (name, version) = parts.unwrap_or((key, key));
-    let source = version.split(['(', '_']).next()?;
-    // Only the next lines show whether it is a download.
-    file.pins.push(new_pin(name, source));
-    add(file, name, source).ok()
-}
-
-/// What the lines of an entry in `yarn.lock` have revealed so far.
+/// What the lines of an entry of Yarn or pnpm have revealed so far.
 #[derive(Default)]
-struct YarnEntry {
+struct YamlEntry {
     name: String,
+    version: String,
     /// Its version, or where else it comes from. Empty until that is known.
     source: String,
     url: String,
@@ -148,7 +148,7 @@ struct YarnEntry {
 }
 
 pub(super) fn yarn(text: &str) -> Result<LockFile, Rejection> {
-    let mut entries = Vec::<YarnEntry>::new();
+    let mut entries = Vec::<YamlEntry>::new();
     let mut file = LockFile::of_lines(text, ENTRY, |_, line| {
         match line.strip_prefix("  ") {
             Some(field) => entries.last_mut()?.read(field)?,
@@ -156,7 +156,7 @@ pub(super) fn yarn(text: &str) -> Result<LockFile, Rejection> {
             None if line == ":" => {}
             None => {
                 let key = line.strip_prefix("? ").or(line.strip_suffix(':'))?;
-                entries.push(YarnEntry::of_key(key)?);
+                entries.push(YamlEntry::of_yarn_key(key)?);
             }
         }
         Some(())
@@ -164,21 +164,34 @@ pub(super) fn yarn(text: &str) -> Result<LockFile, Rejection> {
     for entry in entries.iter().filter(|it| it.name != "__metadata") {
         let (name, source) = (&entry.name, &entry.source);
         add_pin(&mut file, name, source, &entry.url, &entry.integrity);
-        add(&mut file, name, source)?;
+        add(&mut file, name, &entry.version, source)?;
     }
     Ok(file)
 }
 
-impl YarnEntry {
-    fn of_key(key: &str) -> Option<YarnEntry> {
+impl YamlEntry {
+    /// Up to version 5, a key is `/name/1.0.0_peers`, then `/name@1.0.0(peers)`, and from version 9 on `name@1.0.0`.
+    fn of_pnpm_key(key: &str, has_slashes: bool) -> Option<YamlEntry> {
+        let parts = match key.strip_prefix('/') {
+            Some(path) if has_slashes => path.rsplit_once('/'),
+            Some(id) => split(id),
+            None => split(key).filter(|(name, _)| !has_slashes && !name.contains(':')),
+        };
+        let (name, rest) = parts.unwrap_or((key, key));
+        let place = rest.split('(').next()?;
+        let source = place.split('_').next().filter(|it| is_version(it)).unwrap_or(place);
+        Some(YamlEntry { name: name.to_owned(), source: source.to_owned(), ..YamlEntry::default() })
+    }
+
+    fn of_yarn_key(key: &str) -> Option<YamlEntry> {
         let first = key.split(", ").next()?.trim_matches(QUOTES);
         let (written, range) = split(first).unwrap_or((first, ""));
         let alias = range.strip_prefix("npm:").and_then(split);
         let is_a_place = !range.starts_with("npm:") && range.contains([':', '/']);
-        Some(YarnEntry {
+        Some(YamlEntry {
             name: alias.map_or(written, |it| it.0).to_owned(),
             source: if is_a_place { range } else { "" }.to_owned(),
-            ..YarnEntry::default()
+            ..YamlEntry::default()
         })
     }
 
@@ -207,6 +220,7 @@ impl YarnEntry {
     /// The `checksum` of Yarn 2 is that of an archive which it has made, so it says nothing about the tarball.
     fn read_download(&mut self, key: &str, value: &str) {
         match key {
+            "version" => value.clone_into(&mut self.version),
             "integrity" => value.clone_into(&mut self.integrity),
             "resolved" => {
                 value.clone_into(&mut self.url);
@@ -244,7 +258,7 @@ pub(super) fn bun(text: &str) -> Result<LockFile, Rejection> {
         let (name, source) = id.unwrap_or((path, ""));
         let text_at = |place: usize| fields.get(place).and_then(Value::as_str).unwrap_or_default();
         add_pin(&mut file, name, source, text_at(1), text_at(3));
-        add(&mut file, name, source)?;
+        add(&mut file, name, "", source)?;
     }
     Ok(file)
 }
@@ -276,14 +290,18 @@ pub(super) fn deno(text: &str) -> Result<LockFile, Rejection> {
         let version = with_peers.split('_').next().unwrap_or_default();
         let text_of = |key: &str| fields[key].as_str().unwrap_or_default();
         add_pin(&mut file, name, version, text_of("tarball"), text_of("integrity"));
-        add(&mut file, name, version)?;
+        add(&mut file, name, version, version)?;
     }
 
     for (id, _) in jsr.as_object().into_iter().flatten() {
-        file.skip(&format!("jsr:{id}"));
+        let (name, version) = split(id).unwrap_or((id, ""));
+        file.skip(&format!("jsr:{}", name.trim_start_matches('@')), version);
     }
-    if lock["remote"].as_object().is_some_and(|it| !it.is_empty()) {
-        file.skip("modules from URLs");
+    let urls =
+        lock["remote"].as_object().into_iter().flatten().map(|(url, _)| Url::parse(url).ok());
+    for host in BTreeSet::from_iter(urls.map(|url| Some(url?.host_str()?.to_owned()))) {
+        file.from_elsewhere.insert("modules from URLs".to_owned());
+        file.add_other(&format!("{}/*", host.unwrap_or_default()), "", false);
     }
     Ok(file)
 }
@@ -326,17 +344,23 @@ fn add_pin(file: &mut LockFile, name: &str, source: &str, url: &str, integrity: 
 }
 
 /// `source` is a version, or says where else the package comes from.
-fn add(file: &mut LockFile, name: &str, source: &str) -> Result<(), Rejection> {
+fn add(file: &mut LockFile, name: &str, version: &str, source: &str) -> Result<(), Rejection> {
     const LOCAL: [&str; 6] = ["file:", "link:", "portal:", "workspace:", "patch:", "root:"];
     if is_version(source) {
         let short = name.rsplit('/').next().unwrap_or(name);
         let tarball = format!("{short}-{source}.tgz");
         return file.add(Format::Npm, name, source, vec![tarball]);
     }
+
+    let known = if is_version(version) { version } else { "" };
     if LOCAL.iter().any(|local| source.starts_with(local)) {
-        file.add_local(name, source);
+        file.add_local(name, known, source);
     } else {
-        file.skip(name);
+        // Registries differ in their URLs, but they name the version or a tarball. Git names a commit.
+        let address = source.split('#').next().unwrap_or(source);
+        let is_release = address.contains(known) || address.ends_with(".tgz");
+        file.add_other(name, known, is_release && !known.is_empty());
+        file.from_elsewhere.insert(shown(name));
     }
     Ok(())
 }

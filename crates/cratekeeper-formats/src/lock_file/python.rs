@@ -7,6 +7,7 @@ use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use toml::{Table, Value};
+use url::Url;
 
 use super::{LockFile, Origin, Pin, from_json, invalid};
 
@@ -35,7 +36,7 @@ pub(super) fn toml_lock(text: &str) -> Result<LockFile, Rejection> {
         };
         let (name, version) = (text_of("name"), text_of("version"));
         if ELSEWHERE.iter().any(is) {
-            file.skip(name);
+            file.skip(name, version);
             let archive = package.get("archive").or(source.filter(|_| is(&"url")));
             let mut pin = Pin::new(Format::Pypi, name, version);
             let url = archive.and_then(|it| text_in(it, "url"));
@@ -46,7 +47,7 @@ pub(super) fn toml_lock(text: &str) -> Result<LockFile, Rejection> {
         } else if LOCAL.iter().any(is) {
             let place = source.unwrap_or(package);
             let path = text_in(place, "path").or(text_in(place, "url"));
-            file.add_local(name, path.unwrap_or_default());
+            file.add_local(name, version, path.unwrap_or_default());
         } else {
             let names = files(package).filter_map(name_of).collect();
             let mut pin = add(&mut file, name, version, names)?;
@@ -121,13 +122,13 @@ pub(super) fn pipfile(text: &str) -> Result<LockFile, Rejection> {
     let (lock, mut file) = (from_json::<Pipfile>(text)?, LockFile::default());
     for (name, pinned) in lock.groups.values().flatten() {
         match (&pinned.version, &pinned.path) {
-            (_, Some(path)) => file.add_local(name, path),
+            (_, Some(path)) => file.add_local(name, "", path),
             (Some(version), _) => {
                 let mut pin = add(&mut file, name, version.trim_matches('='), Vec::new())?;
                 pinned.hashes.iter().for_each(|hash| pin.add_hash(hash));
                 file.pins.push(pin);
             }
-            (None, None) => file.skip(name),
+            (None, None) => file.skip(name, ""),
         }
     }
     Ok(file)
@@ -160,6 +161,9 @@ pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
         }
         Some(())
     })?;
+    // Resolvers explain indirect dependencies, and with hashes, pip installs nothing else.
+    let is_resolved = text.contains("# via") || text.contains("--hash");
+    lock.is_partial = !is_resolved && (!lock.packages.is_empty() || !lock.others.is_empty());
     lock.pins.retain(|pin| has_url(pin) || !pin.version.is_empty());
     // The option counts for all lines, also for those before it. With several indexes, a package can come from any of them.
     for pin in lock.pins.iter_mut().filter(|pin| !has_url(pin)) {
@@ -188,24 +192,49 @@ fn is_local(requirement: &str) -> bool {
     is_path && !requirement.contains("://") && !requirement.contains("==")
 }
 
+/// Adds a path or a URL under the name before its `@`, that of its egg, or else that of its file.
+fn add_place(file: &mut LockFile, place: &str) {
+    let before = place.split_once('@').map(|it| it.0).filter(|it| !it.contains([':', '/', '+']));
+    let egg = place.split_once("egg=").map(|it| it.1);
+    // The parser keeps passwords and queries out of the path.
+    let url = Url::parse(place).ok();
+    let path = url.as_ref().map(Url::path).or((!place.contains("://")).then_some(place));
+    let last = path.and_then(|it| it.split('@').next()?.rsplit(['/', '\\']).next());
+    let text = before.or(egg).or(last.and_then(name_in_file)).unwrap_or_default();
+    let name = text.split(['[', '&', ' ']).next().unwrap_or_default();
+
+    if place.contains("file:") || !(place.contains("://") || place.contains("git+")) {
+        file.add_local(name, "", place);
+    } else {
+        file.skip(name, "");
+    }
+}
+
+/// Returns the package in `a.git` or `a-1.0.whl`. Other texts could be a part of a secret.
+fn name_in_file(file: &str) -> Option<&str> {
+    let stem = ARCHIVE_ENDINGS.iter().chain(&[".git"]).find_map(|it| file.rsplit_once(it))?.0;
+    let version =
+        stem.match_indices('-').find(|(at, _)| stem[at + 1..].starts_with(char::is_numeric));
+    Some(version.map_or(stem, |(at, _)| &stem[..at]))
+}
+
 /// Adds a pin without a version for what is no download, because the hashes of the next lines belong to it.
 fn add_requirement(file: &mut LockFile, content: &str) -> Option<()> {
     let requirement = content.split(';').next()?.trim_matches([' ', '\\']);
     let is_option = requirement.starts_with('-');
-    if let Some(("-e" | "--editable", place)) = requirement.split_once(' ')
-        && let Some((scheme, _)) = place.split_once("://")
-    {
-        file.skip(place.split_once("#egg=").map_or(scheme, |it| it.1));
+    let editable = requirement.strip_prefix("--editable").or(requirement.strip_prefix("-e"));
+    if let Some(place) = editable.filter(|it| it.contains("://") || it.contains("git+")) {
+        add_place(file, place.trim_start_matches([' ', '=']));
     }
     if requirement.is_empty() || is_option {
         return Some(());
     }
     let pin = if is_local(requirement) {
-        file.add_local(requirement, requirement);
+        add_place(file, requirement);
         Pin::new(Format::Pypi, requirement, "")
     } else if let Some((before, _)) = requirement.split_once("://") {
         let name = requirement.split(['@', ':', ' ']).next()?;
-        file.skip(name);
+        add_place(file, requirement);
         let url = &requirement[before.rfind('@').map_or(0, |at| at + 1)..];
         let mut pin = Pin::new(Format::Pypi, name, "");
         pin.set_origin(Origin::File, url);

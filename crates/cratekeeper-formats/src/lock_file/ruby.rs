@@ -26,7 +26,10 @@ pub(super) fn gemfile(text: &str) -> Result<LockFile, Rejection> {
                     checksums.insert(gem.replace(" (", "-") + ".gem", hashes.to_owned());
                 }
             }
-            (4, "GIT" | "PLUGIN SOURCE") => file.skip(entry.split(' ').next()?),
+            (4, "GIT" | "PLUGIN SOURCE") => {
+                let (name, version) = entry.split_once(" (").unwrap_or((entry, ""));
+                file.skip(name, version.split(['-', ')']).next()?);
+            }
             (4, "GEM") => {
                 let (name, build) = entry.strip_suffix(')')?.split_once(" (")?;
                 let version = build.split('-').next()?;

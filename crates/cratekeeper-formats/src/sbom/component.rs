@@ -5,16 +5,18 @@ use std::fmt;
 use cratekeeper_domain::{Distribution, Ecosystem, Format, PackageId};
 use serde::{Deserialize, Serialize};
 
+use super::Doubt;
+
 /// Maximum length of a name, a version or a license.
 pub(super) const TEXT_BYTES_MAX: usize = 300;
 /// What advisories call the standard library of Go. cyclonedx-gomod calls it `std`.
-const GO_LIBRARY: &str = "stdlib";
+pub(super) const GO_LIBRARY: &str = "stdlib";
 
 /// The parts of a package URL that identify a package. Texts are printable ASCII. The names of the fields belong to the stored form.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Component {
-    /// Type of its package URL, such as `npm`, `cargo` or `deb`.
+    /// Type of its package URL, such as `npm`, `cargo` or `deb`. Empty if it has none.
     pub kind: String,
     /// As its registry writes it: `@types/node`, `org.slf4j:slf4j-api`, `libc6`.
     pub name: String,
@@ -32,6 +34,15 @@ pub struct Component {
     /// Whether the list states that it is from crates.io or a mirror, so that it is not the company's own.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_public: bool,
+    /// What only its input shows. [`Component::unchecked`] adds what follows from the other fields.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<Doubt>,
+    /// The package of a distribution or a vendor that has installed it, such as `gosu`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub part_of: Option<String>,
+    /// Whether the distribution itself maintains that package, and so reports its flaws.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_maintained: bool,
 }
 
 /// A distribution as a list names it, which need not be one that we know.
@@ -64,6 +75,24 @@ impl Component {
             component.version = format!("v{number}");
         }
         component
+    }
+
+    pub fn of(format: Format, name: &str, version: &str) -> Component {
+        Component::new(kind_of(format), name, version)
+    }
+
+    pub fn without_url(name: &str, version: &str, doubt: Doubt) -> Component {
+        Component { doubt: Some(doubt), ..Component::new("", &name.replace(' ', "_"), version) }
+    }
+
+    /// Returns an entry for what a file lacks. Every name of a file gives a valid one.
+    pub fn of_file(name: &str, doubt: Doubt) -> Component {
+        let plain = name.replace(|c: char| !c.is_ascii_alphanumeric() && !".-".contains(c), "_");
+        Component::without_url(&plain, "", doubt)
+    }
+
+    pub fn is_file(&self) -> bool {
+        self.doubt >= Some(Doubt::NoIndirectDependencies)
     }
 
     /// `written` can name experiments, as in `go1.22.2 X:boringcrypto`.
@@ -120,8 +149,9 @@ impl Component {
     }
 
     pub(super) fn is_valid(&self) -> bool {
-        let texts = [self.kind.as_str(), &self.name, self.advisory_name()];
-        texts.into_iter().all(is_name)
+        let texts = [&self.name, self.advisory_name()].into_iter();
+        (self.kind.is_empty() || is_name(&self.kind))
+            && texts.chain(self.part_of.as_deref()).all(is_name)
     }
 }
 
@@ -155,7 +185,7 @@ impl fmt::Display for OperatingSystem {
 }
 
 /// Returns the type of the package URLs of a format.
-pub(super) fn kind_of(format: Format) -> &'static str {
+fn kind_of(format: Format) -> &'static str {
     match format.word() {
         "crate" => "cargo",
         "go" => "golang",
@@ -168,7 +198,9 @@ pub(super) fn kind_of(format: Format) -> &'static str {
 fn is_name(text: &str) -> bool {
     let is_printable = text.bytes().all(|byte| byte.is_ascii_graphic());
     // Inside of a package URL, `://` loses a slash.
-    let is_address = text.contains(":/") || text.rfind('@').is_some_and(|at| at > 0);
+    let is_address = text.contains(":/")
+        || text.contains(['?', '='])
+        || text.rfind('@').is_some_and(|at| at > 0);
     (1..=TEXT_BYTES_MAX).contains(&text.len()) && is_printable && !is_address
 }
 

@@ -1,14 +1,19 @@
-//! Writes a list as CycloneDX 1.6 in JSON. Reading the result gives the same list.
+//! Writes a list as CycloneDX 1.6 in JSON. Reading the result gives the same entries.
 
 use std::collections::BTreeSet;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use super::{Component, Sbom};
+use super::{Component, Doubt, Sbom};
 
 /// Property of a crate that is from crates.io.
 pub(super) const SOURCE_PROPERTY: &str = "cratekeeper:source";
+pub(super) const DOUBT_PROPERTY: &str = "cratekeeper:unchecked";
+pub(super) const PART_OF_PROPERTY: &str = "cratekeeper:part-of";
+pub(super) const MAINTAINED_PROPERTY: &str = "cratekeeper:maintained-by-distribution";
+/// Property of the document, which those of 0.5.0 lack.
+pub(super) const HAS_DOUBTS_PROPERTY: &str = "cratekeeper:marks-unchecked";
 /// Property of the document. The names of these entries are not kept, because they can contain passwords.
 pub(super) const WITHOUT_URL_PROPERTY: &str = "cratekeeper:entries-without-url";
 
@@ -16,11 +21,14 @@ const ENCODED: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_').remove(b'~').remove(b':');
 
 impl Sbom {
-    /// `subject` is the name and version of the release.
-    pub fn to_cyclonedx(&self, subject: Option<(&str, &str)>) -> Vec<u8> {
-        let count = self.without_url.to_string();
-        let mut metadata = json!({"properties": [{"name": WITHOUT_URL_PROPERTY, "value": count}]});
-        if let Some((name, version)) = subject {
+    /// `subject` is the name and version of the release, and the time of its list.
+    pub fn to_cyclonedx(&self, subject: Option<[&str; 3]>) -> Vec<u8> {
+        let mut metadata = json!({"properties": [
+            {"name": WITHOUT_URL_PROPERTY, "value": self.nameless.to_string()},
+            {"name": HAS_DOUBTS_PROPERTY, "value": "true"},
+        ]});
+        if let Some([name, version, time]) = subject {
+            metadata["timestamp"] = time.into();
             metadata["component"] =
                 json!({"type": "application", "name": name, "version": version});
         }
@@ -37,19 +45,45 @@ impl Sbom {
 }
 
 fn entry(component: &Component, licenses: &BTreeSet<String>) -> Value {
-    let mut entry = json!({"type": "library", "name": component.name, "purl": url(component)});
+    let purpose = if component.is_file() { "file" } else { "library" };
+    let mut entry = json!({"type": purpose, "name": component.name});
+    if !component.kind.is_empty() {
+        entry["purl"] = url(component).into();
+    }
     if !component.version.is_empty() {
         entry["version"] = component.version.as_str().into();
     }
-    if !licenses.is_empty() {
+
+    let names = BTreeSet::from_iter(licenses.iter().filter_map(|it| without_references(it)));
+    if !names.is_empty() {
         // The schema accepts an `id` only from its own list.
-        let names = licenses.iter().map(|name| json!({"license": {"name": name}}));
-        entry["licenses"] = names.collect();
+        entry["licenses"] = names.iter().map(|name| json!({"license": {"name": name}})).collect();
     }
-    if component.is_public {
-        entry["properties"] = json!([{"name": SOURCE_PROPERTY, "value": "crates.io"}]);
+
+    let properties = [
+        (SOURCE_PROPERTY, component.is_public.then(|| "crates.io".to_owned())),
+        (DOUBT_PROPERTY, component.doubt.map(Doubt::word)),
+        (PART_OF_PROPERTY, component.part_of.clone()),
+        (MAINTAINED_PROPERTY, component.is_maintained.then(|| "true".to_owned())),
+    ];
+    if properties.iter().any(|(_, value)| value.is_some()) {
+        let given = properties.into_iter().filter(|(_, value)| value.is_some());
+        entry["properties"] =
+            given.map(|(name, value)| json!({"name": name, "value": value})).collect();
     }
     entry
+}
+
+/// A `LicenseRef-` points into its own SPDX document. syft derives it from a name, a URL or a hash, and only a name helps a reader.
+fn without_references(license: &str) -> Option<String> {
+    let mut parts = license.split("LicenseRef-");
+    let mut text = parts.next()?.to_owned();
+    for part in parts {
+        let (name, rest) = part.split_at(part.find([' ', ')']).unwrap_or(part.len()));
+        let is_hash = name.len() >= 32 && name.chars().all(|c| c.is_ascii_hexdigit());
+        text.extend([if is_hash || name.contains("---") { "unknown" } else { name }, rest]);
+    }
+    text.split(" AND ").any(|name| name != "unknown").then_some(text)
 }
 
 /// Writes the package URL like syft. The library would change the case of names.

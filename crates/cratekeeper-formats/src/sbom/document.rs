@@ -5,10 +5,10 @@ use std::mem::take;
 
 use cratekeeper_domain::{Rejection, decode_text};
 
-use super::cyclonedx::WITHOUT_URL_PROPERTY;
+use super::cyclonedx::{HAS_DOUBTS_PROPERTY, WITHOUT_URL_PROPERTY};
 use super::entry::Entry;
 use super::fields::{read_json, read_xml};
-use super::{Component, OperatingSystem, SBOM_BYTES_MAX, SBOM_PACKAGES_MAX, Sbom};
+use super::{OperatingSystem, SBOM_BYTES_MAX, SBOM_PACKAGES_MAX, Sbom};
 use super::{invalid, too_large, too_many};
 
 /// Maximum number of entries before duplicates are joined. syft lists a package once for each place.
@@ -19,6 +19,11 @@ const EXPECTED: &str = "expected CycloneDX as JSON or XML, or SPDX 2 as JSON";
 
 /// Reads an SBOM in UTF-8, UTF-16 or Windows-1252.
 pub fn read(bytes: &[u8]) -> Result<Sbom, Rejection> {
+    read_scan(bytes, &BTreeMap::new())
+}
+
+/// Like [`read`], with what syft's SPDX lacks. `maintainers` has the package URLs of a distribution, and those of all JARs with a POM.
+pub fn read_scan(bytes: &[u8], maintainers: &BTreeMap<String, String>) -> Result<Sbom, Rejection> {
     if bytes.len() > SBOM_BYTES_MAX {
         return Err(too_large());
     }
@@ -41,8 +46,18 @@ pub fn read(bytes: &[u8]) -> Result<Sbom, Rejection> {
     }
 
     if !document.is_sbom {
+        if let Some(filter) = document.inner {
+            let cause = "it is an attestation or an answer that contains the SBOM";
+            return Err(invalid(format!("{cause}. Extract that with `jq '{filter}'`")));
+        }
         let unknown = "a document without `bomFormat` or `spdxVersion`";
         return Err(other(document.other_kind.unwrap_or(unknown)));
+    }
+
+    for entry in &mut document.entries {
+        if let Some(maintainer) = maintainers.get(&entry.url) {
+            (entry.supplier, entry.has_pom) = (maintainer.clone(), true);
+        }
     }
     let sbom = document.into_sbom();
     sbom.check_limits()?;
@@ -54,11 +69,15 @@ struct Document {
     is_sbom: bool,
     /// What the file seems to be instead.
     other_kind: Option<&'static str>,
+    /// The filter of jq that extracts an SBOM from it.
+    inner: Option<&'static str>,
     /// Entries whose end has not been read. CycloneDX can nest them.
     open: Vec<Entry>,
     entries: Vec<Entry>,
     systems: BTreeSet<OperatingSystem>,
-    without_url: usize,
+    /// Only our own documents have it.
+    nameless: Option<u32>,
+    has_doubts: bool,
     /// Number of the licenses in `entries`.
     licenses: usize,
     /// Texts of the property, reference or relationship that is being read. Its keys can have any order.
@@ -114,10 +133,11 @@ impl Document {
             "/@context" => self.other_kind = Some("SPDX 3"),
             "/descriptor/name" => self.other_kind = Some("in the format of syft or grype"),
             "/ArtifactName" => self.other_kind = Some("a report of trivy"),
-            "/predicateType" | "/payloadType" => self.other_kind = Some("an attestation"),
-            "/sbom/spdxVersion" | "/SPDX/spdxVersion" => {
-                self.other_kind = Some("an SBOM inside of another object");
-            }
+            "/predicateType" => self.inner = Some(".predicate"),
+            "/payloadType" => self.inner = Some(".payload | @base64d | fromjson | .predicate"),
+            "/sbom/spdxVersion" => self.inner = Some(".sbom"),
+            "/SPDX/spdxVersion" => self.inner = Some(".SPDX"),
+            "/?/SPDX/spdxVersion" => self.inner = Some(r#".["linux/amd64"].SPDX"#),
             _ => {}
         }
     }
@@ -130,7 +150,8 @@ impl Document {
         match kind.as_str() {
             "DESCRIBES" => self.add_subject(second),
             "OWNS" => self.owners.push((first, second)),
-            _ if first == WITHOUT_URL_PROPERTY => self.without_url = second.parse().unwrap_or(0),
+            _ if first == WITHOUT_URL_PROPERTY => self.nameless = second.parse().ok(),
+            _ if first == HAS_DOUBTS_PROPERTY => self.has_doubts = true,
             _ => {}
         }
     }
@@ -157,6 +178,7 @@ impl Document {
                 entry.add_license(text);
             }
             "/licenseDeclared" | "/licenseConcluded" => entry.add_license(text),
+            "/supplier" => text.clone_into(&mut entry.supplier),
             "/sourceInfo" => entry.set_source_info(text),
             "/annotations/comment" | "/attributionTexts" => {
                 let (name, content) = text.split_once(": ").unwrap_or_default();
@@ -182,7 +204,10 @@ impl Document {
         if entry.purpose == "operating-system" {
             let system = OperatingSystem::new(&entry.name, &entry.version);
             self.systems.insert(system);
-        } else if !entry.url.is_empty() || !(entry.is_group || entry.purpose == "file") {
+        } else if !entry.url.is_empty()
+            || entry.doubt.is_some()
+            || !(entry.is_group || entry.purpose == "file")
+        {
             self.licenses += entry.licenses.len();
             self.entries.push(entry);
         }
@@ -204,43 +229,35 @@ impl Document {
         // The release is not a part of itself. Some tools name every package as a subject.
         let subject = self.subjects.first().filter(|_| self.subjects.len() == 1);
         let contents = self.entries.iter().filter(|it| Some(&it.id) != subject);
-        let entries = Vec::from_iter(contents.map(|it| (it, it.component(system))));
 
-        let covered = covered_ids(&entries, &self.owners);
+        let is_packaged = |it: &&Entry| it.component(system).distribution().is_some();
+        let packages = self.entries.iter().filter(|it| !it.id.is_empty()).filter(is_packaged);
+        let by_id = BTreeMap::from_iter(packages.map(|it| (&it.id, it)));
+        let pairs = self.owners.iter().filter_map(|(owner, id)| Some((id, *by_id.get(owner)?)));
+        let owners = BTreeMap::from_iter(pairs);
 
-        let mut sbom = Sbom::default();
-        sbom.add_without_url(self.without_url);
-        for (entry, component) in entries {
-            let is_packaged = covered.contains(&entry.id);
-            match component {
-                Some(known) if known.system.is_some() || !is_packaged => {
-                    sbom.add(known, entry.licenses.iter().cloned());
+        let mut sbom = Sbom { nameless: self.nameless.unwrap_or(0), ..Sbom::default() };
+        for entry in contents {
+            let mut component = entry.component(system);
+            if let Some(owner) = owners.get(&entry.id).filter(|_| component.system.is_none()) {
+                // Only the advisories of the distribution apply, because it patches its `python3-urllib3`.
+                if entry.is_covered_by(owner) {
+                    continue;
                 }
-                None if !is_packaged => sbom.add_without_url(1),
-                _ => {}
+                component.part_of = Some(owner.component(system).name);
+                component.is_maintained = owner.is_of_distribution();
             }
+            sbom.add(component, entry.licenses.iter().cloned());
         }
         sbom.systems.extend(self.systems);
+
+        match self.nameless {
+            Some(_) if !self.has_doubts => sbom.infer_doubts(),
+            None if !self.entries.iter().any(Entry::knows_sources) => {
+                sbom.mark_guesses(|it| it.distribution().is_some());
+            }
+            _ => {}
+        }
         sbom
     }
-}
-
-/// Returns the IDs of the entries for which only the advisories of a distribution apply, because it patches its `python3-urllib3`.
-fn covered_ids(
-    entries: &[(&Entry, Option<Component>)],
-    owners: &[(String, String)],
-) -> BTreeSet<String> {
-    let by_id = BTreeMap::from_iter(entries.iter().map(|it| (it.0.id.as_str(), it)));
-
-    let mut covered = BTreeSet::new();
-    for (owner_id, id) in owners {
-        if let Some((_, Some(owner))) = by_id.get(owner_id.as_str())
-            && let Some((entry, _)) = by_id.get(id.as_str())
-            && owner.distribution().is_some()
-            && entry.is_covered_by(owner)
-        {
-            covered.insert(id.clone());
-        }
-    }
-    covered
 }

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use packageurl::PackageUrl;
 use percent_encoding::percent_decode_str;
 
+use super::Doubt;
 use super::component::{Component, OperatingSystem, TEXT_BYTES_MAX, plain_version};
-use super::cyclonedx::SOURCE_PROPERTY;
+use super::cyclonedx::{DOUBT_PROPERTY, MAINTAINED_PROPERTY, PART_OF_PROPERTY, SOURCE_PROPERTY};
 
 /// Maximum number of licenses that an entry keeps. Some packages of Debian name dozens.
 const LICENSES_MAX: usize = 16;
@@ -14,6 +15,9 @@ const LICENSES_MAX: usize = 16;
 const URL_BYTES_MAX: usize = 8 << 10;
 /// Directories in which distributions bundle libraries under the version of another package, and still patch them.
 const PATCHED_DIRECTORIES: [&str; 3] = ["/usr/lib/python", "/usr/lib/ruby/", "/usr/share/nodejs/"];
+/// Domains in the addresses of the maintainers of distributions.
+const MAINTAINER_DOMAINS: [&str; 4] =
+    [".debian.org", ".debian.net", ".ubuntu.com", ".alpinelinux.org"];
 /// Types of the package URLs of distributions.
 const SYSTEM_KINDS: [&str; 4] = ["deb", "apk", "rpm", "alpm"];
 
@@ -29,6 +33,12 @@ pub(super) struct Entry {
     pub(super) licenses: BTreeSet<String>,
     /// Whether trivy has added it to group the packages of a file.
     pub(super) is_group: bool,
+    /// Its maintainer, with an address.
+    pub(super) supplier: String,
+    /// Whether syft has found it as a JAR.
+    is_jar: bool,
+    /// Whether that JAR is known to state its group.
+    pub(super) has_pom: bool,
     /// The file in which syft has found it.
     place: String,
     /// What syft calls its type. It is known even without a URL.
@@ -39,6 +49,9 @@ pub(super) struct Entry {
     /// Epoch, version and revision.
     source_version: [String; 3],
     is_public: bool,
+    pub(super) doubt: Option<Doubt>,
+    part_of: Option<String>,
+    is_maintained: bool,
 }
 
 impl Entry {
@@ -61,6 +74,11 @@ impl Entry {
             "SrcRelease" => self.source_version[2] = format!("-{value}"),
             "syft:package:type" => value.clone_into(&mut self.syft_kind),
             "syft:metadata:source" | SOURCE_PROPERTY => self.is_public = value == "crates.io",
+            "syft:package:foundBy" => self.is_jar = value == "java-archive-cataloger",
+            "syft:metadata:-:groupID" => self.has_pom = true,
+            DOUBT_PROPERTY => self.doubt = serde_json::from_value(value.into()).ok(),
+            PART_OF_PROPERTY => self.part_of = Some(value.to_owned()),
+            MAINTAINED_PROPERTY => self.is_maintained = value == "true",
             _ => {}
         }
     }
@@ -74,34 +92,50 @@ impl Entry {
             self.set_property("SrcVersion", version);
         } else {
             value.clone_into(&mut self.place);
+            let is_declared = value.ends_with("pom.xml") || value.ends_with(".lockfile");
+            self.is_jar = label.ends_with("java archive") && !is_declared;
         }
     }
 
-    /// Returns whether the advisories of `owner`, which has installed it, also cover it. Packages of other vendors look like those of the
-    /// distribution, but no one reports what they bundle.
-    pub(super) fn is_covered_by(&self, owner: &Component) -> bool {
-        let is_below = |directory: &str| self.place.starts_with(directory);
-        let is_of_system = ["/usr/", "/lib/", "/bin/", "/sbin/"].into_iter().any(is_below);
+    /// Packages of other vendors look like those of the distribution, but no one reports what they bundle.
+    pub(super) fn is_of_distribution(&self) -> bool {
+        let address = self.supplier.trim_end_matches([')', '>']).replace('@', ".");
+        MAINTAINER_DOMAINS.iter().any(|domain| address.ends_with(domain))
+    }
 
+    /// Returns whether it is `owner`, which has installed it, under another name. Its version then says nothing about its patches.
+    pub(super) fn is_covered_by(&self, owner: &Entry) -> bool {
         let number = plain_version(&self.version).trim_start_matches(['g', 'o', 'v']);
         let packaged = owner.version.rsplit(':').next().unwrap_or_default();
         let is_same = !number.is_empty() && packaged.starts_with(number);
 
-        PATCHED_DIRECTORIES.into_iter().any(is_below)
-            || (is_same && is_of_system && !is_below("/usr/local/"))
+        PATCHED_DIRECTORIES.iter().any(|directory| self.place.starts_with(directory))
+            || (is_same && owner.is_of_distribution())
     }
 
-    /// Returns `None` if it has no valid package URL. `system` is the only distribution that the document names.
-    pub(super) fn component(&self, system: Option<&OperatingSystem>) -> Option<Component> {
-        if self.url.len() > URL_BYTES_MAX {
-            return None;
-        }
-        let component = match self.url.parse::<PackageUrl<'static>>() {
-            Ok(url) if SYSTEM_KINDS.contains(&url.ty()) => self.of_system(&url, system),
-            Ok(url) => self.of_registry(&url),
-            Err(_) => self.of_unknown_system()?,
+    /// Returns whether its tool knows source packages. syft names only those with another name.
+    pub(super) fn knows_sources(&self) -> bool {
+        self.url.contains("upstream=")
+            || !self.source_name.is_empty()
+            || self.system_kind().is_some()
+    }
+
+    /// `system` is the only distribution that the document names.
+    pub(super) fn component(&self, system: Option<&OperatingSystem>) -> Component {
+        let text = if self.url.len() > URL_BYTES_MAX { "" } else { &self.url };
+        let identified = match text.parse::<PackageUrl<'static>>() {
+            Ok(url) if SYSTEM_KINDS.contains(&url.ty()) => Some(self.of_system(&url, system)),
+            Ok(url) => Some(self.of_registry(&url)),
+            Err(_) => self.of_unknown_system(),
         };
-        Some(component).filter(Component::is_valid)
+        let component = (identified.filter(Component::is_valid))
+            .unwrap_or_else(|| Component::without_url(&self.name, &self.version, Doubt::NoUrl));
+        Component {
+            doubt: self.doubt.or(component.doubt),
+            part_of: self.part_of.clone(),
+            is_maintained: self.is_maintained,
+            ..component
+        }
     }
 
     fn of_registry(&self, url: &PackageUrl<'_>) -> Component {
@@ -112,8 +146,15 @@ impl Entry {
         let name = Vec::from_iter(parts.into_iter().flatten()).join(separator);
 
         let version = url.version().unwrap_or(&self.version);
+        let doubt = match (url.ty(), url.name()) {
+            // It is a part of every Java runtime, so no build can name it.
+            ("maven", "jrt-fs") => return Component::new("generic", url.name(), version),
+            ("maven", _) if self.is_jar && !self.has_pom => Some(Doubt::GuessedName),
+            _ => None,
+        };
         Component {
             is_public: self.is_public,
+            doubt,
             ..Component::new(url.ty(), &self.with_original_case(name), version)
         }
     }
@@ -168,13 +209,17 @@ impl Entry {
 
     /// Without `os-release`, syft gives the packages of a distribution no URL. They must not look like a few harmless entries.
     fn of_unknown_system(&self) -> Option<Component> {
+        Some(Component {
+            system: Some(OperatingSystem::new("", "")),
+            ..Component::new(self.system_kind()?, &self.name, &self.version)
+        })
+    }
+
+    /// Returns its type, if syft has found it in the database of a distribution.
+    fn system_kind(&self) -> Option<&'static str> {
         let of_id = self.id.strip_prefix("SPDXRef-Package-").unwrap_or_default();
         let is_its =
             |kind: &&str| self.syft_kind == *kind || of_id.split('-').next() == Some(*kind);
-        let kind = SYSTEM_KINDS.into_iter().find(is_its)?;
-        Some(Component {
-            system: Some(OperatingSystem::new("", "")),
-            ..Component::new(kind, &self.name, &self.version)
-        })
+        SYSTEM_KINDS.into_iter().find(is_its)
     }
 }

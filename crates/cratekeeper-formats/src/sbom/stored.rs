@@ -21,15 +21,20 @@ struct StoredList {
     systems: BTreeSet<OperatingSystem>,
     without_url: u32,
     components: Vec<(Component, BTreeSet<String>)>,
+    /// Entries with a name, but no package URL. 0.5.0 lacks this field and could not hide them, so `without_url` counts them, too.
+    others: Option<Vec<(Component, BTreeSet<String>)>>,
 }
 
 impl Sbom {
     pub fn into_stored(self) -> io::Result<Vec<u8>> {
+        let (others, components): (Vec<_>, _) =
+            self.components.into_iter().partition(|(it, _)| it.kind.is_empty());
         let list = StoredList {
             version: VERSION,
             systems: self.systems,
-            without_url: self.without_url,
-            components: self.components.into_iter().collect(),
+            without_url: others.iter().fold(self.nameless, |count, _| count.saturating_add(1)),
+            components,
+            others: Some(others),
         };
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
         encoder.write_all(&serde_json::to_vec(&list)?)?;
@@ -45,10 +50,18 @@ impl Sbom {
         if list.version != VERSION {
             return Err(io::Error::other("a newer release has stored this list"));
         }
-        Ok(Sbom {
+        let mut sbom = Sbom {
             components: list.components.into_iter().collect(),
             systems: list.systems,
-            without_url: list.without_url,
-        })
+            nameless: list.without_url,
+        };
+        if list.others.is_none() {
+            sbom.infer_doubts();
+        }
+        for (component, licenses) in list.others.into_iter().flatten() {
+            sbom.nameless = sbom.nameless.saturating_sub(1);
+            sbom.add(component, licenses);
+        }
+        Ok(sbom)
     }
 }

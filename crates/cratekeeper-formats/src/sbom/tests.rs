@@ -55,7 +55,7 @@ fn components_have_the_names_that_advisories_use() {
 }
 
 #[test]
-fn what_cannot_be_checked_is_counted_and_keeps_no_password() {
+fn what_cannot_be_checked_is_named_and_keeps_no_password() {
     let mixed = list(json!([
         {"name": "https://me:secret@example.net/a.tgz"},
         {"name": "a", "purl": "pkg:npm/a?download_url=https://me:secret@example.net"},
@@ -65,8 +65,12 @@ fn what_cannot_be_checked_is_counted_and_keeps_no_password() {
         {"name": "/etc/hosts", "type": "file"},
         {"name": "libc6", "properties": [{"value": "deb", "name": "syft:package:type"}]},
     ]));
-    let expected = UncheckedEntries { without_url: 2, without_ecosystem: 2, without_version: 2 };
-    assert_eq!(mixed.unchecked(), expected);
+    let reasons =
+        mixed.components().map(|it| format!("{} {}", it.name, it.unchecked().unwrap().word()));
+    let expected =
+        ["c no_url", "libc6 no_ecosystem", "node no_ecosystem", "a no_version", "b no_version"];
+    assert_eq!(Vec::from_iter(reasons), expected);
+    assert_eq!(mixed.nameless(), 1);
     assert_eq!(mixed.systems().first().unwrap().to_string(), "unknown");
 
     let written = mixed.to_cyclonedx(None);
@@ -100,22 +104,26 @@ fn xml_and_json_give_the_same_list_in_every_encoding() {
 fn only_the_distributions_own_copy_of_a_package_is_left_out() {
     let package = |id: &str, url: &str, path: &str| json!({"SPDXID": id, "versionInfo": url.rsplit('@').next(), "sourceInfo": format!("found: {path}"), "externalRefs": [{"referenceLocator": url}]});
     let owns = |id: &str| json!({"spdxElementId": "deb", "relatedSpdxElement": id, "comment": "ownership-by-file-overlap: …"});
-    let spdx = json!({
+    let mut spdx = json!({
         "spdxVersion": "SPDX-2.3",
         "documentDescribes": ["root"],
         "packages": [
             package("root", "pkg:oci/api", ""),
             package("deb", "pkg:deb/debian/a@1?distro=debian-12", "/var/lib/dpkg/status"),
             package("patched", "pkg:pypi/patched@1", "/usr/lib/python3/PKG-INFO"),
-            package("bundled", "pkg:pypi/bundled@1", "/opt/app/PKG-INFO"),
+            package("bundled", "pkg:pypi/bundled@2", "/opt/app/PKG-INFO"),
             package("other", "pkg:pypi/other@1", "/usr/lib/python3/METADATA"),
             package("same", "pkg:maven/a/same@1", "/usr/share/java/same.jar"),
             package("inner", "pkg:npm/inner@2", "/usr/lib/node_modules/inner/package.json"),
         ],
         "relationships": [owns("patched"), owns("bundled"), owns("same"), owns("inner")],
     });
+    let of_vendor = read(spdx.to_string().as_bytes()).unwrap();
+    assert!(compared(&of_vendor).contains(&"maven a:same 1".to_owned()));
+
+    spdx["packages"][1]["supplier"] = json!("Person: A (a@debian.org)");
     let found = compared(&read(spdx.to_string().as_bytes()).unwrap());
-    assert_eq!(found, ["debian 12 a 1", "npm inner 2", "pypi bundled 1", "pypi other 1"]);
+    assert_eq!(found, ["debian 12 a 1", "npm inner 2", "pypi bundled 2", "pypi other 1"]);
 }
 
 #[test]
@@ -124,7 +132,9 @@ fn other_files_are_refused_with_the_cause() {
         ("", "it is empty"),
         ("SPDXVersion: SPDX-2.3", "tags and values"),
         (r#"{"@context": "a"}"#, "SPDX 3"),
-        (r#"{"predicateType": "a"}"#, "an attestation"),
+        (r#"{"predicateType": "a"}"#, "jq '.predicate'"),
+        (r#"{"sbom": {"spdxVersion": "SPDX-2.3"}}"#, "jq '.sbom'"),
+        (r#"{"linux/amd64": {"SPDX": {"spdxVersion": "SPDX-2.3"}}}"#, "].SPDX'"),
         (r#"{"packages": {"": {}}}"#, "without `bomFormat`"),
         ("<project/>", "without `bomFormat`"),
         (r#"{"bomFormat": "CycloneDX", "components": ["#, "EOF"),
@@ -143,37 +153,58 @@ fn other_files_are_refused_with_the_cause() {
 fn modules_of_which_go_only_reads_the_requirements_are_left_out() {
     let sums = "a.io/b v1.0.0/go.mod h1:a=\na.io/b v1.1.0 h1:a=\na.io/b v1.1.0/go.mod h1:a=\n";
     let mut locked = Sbom::default();
-    locked.add_lock_file(&reader("go.sum").unwrap()(sums).unwrap());
-    assert_eq!(compared(&locked), ["golang a.io/b v1.1.0"]);
+    locked.add_lock_file("go.sum", &reader("go.sum").unwrap()(sums).unwrap());
+    assert_eq!(compared(&locked), [" go.sum -", "golang a.io/b v1.1.0"]);
 }
 
 #[test]
-fn packages_that_another_one_bundles_are_listed() {
-    let lock = r#"{"lockfileVersion": 3, "packages": {"node_modules/a/node_modules/b": {"version": "1.0.0", "inBundle": true}}}"#;
-    let mut locked = Sbom::default();
-    locked.add_lock_file(&reader("package-lock.json").unwrap()(lock).unwrap());
-    assert_eq!(compared(&locked), ["npm b 1.0.0"]);
+fn licenses_have_no_references_into_other_documents() {
+    let texts = [
+        "LicenseRef-http---www.example.org-a.txt",
+        "MIT AND (LicenseRef-Expat OR LicenseRef-https---a)",
+    ];
+    let licenses = texts.map(|text| json!({"expression": text}));
+    let written =
+        list(json!([{"purl": "pkg:npm/a@1.0.0", "licenses": licenses}])).to_cyclonedx(None);
+    let parsed: Value = serde_json::from_slice(&written).unwrap();
+    let expected = json!([{"license": {"name": "MIT AND (Expat OR unknown)"}}]);
+    assert_eq!(parsed["components"][0]["licenses"], expected);
 }
 
 #[test]
-fn archives_in_the_project_are_counted() {
-    let npm = r#"{"lockfileVersion": 3, "packages": {"node_modules/a": {"version": "1.0.0", "resolved": "file:a.tgz"}}}"#;
-    let uv = "[[package]]\nname = 'a'\nsource = { path = 'a.whl' }\n[[package]]\nname = 'app'\nsource = { editable = '.' }\n";
-    for (name, text) in
-        [("package-lock.json", npm), ("uv.lock", uv), ("requirements.txt", "./a.whl\n./app\n")]
-    {
-        let mut locked = Sbom::default();
-        locked.add_lock_file(&reader(name).unwrap()(text).unwrap());
-        assert_eq!(locked.unchecked().without_url, 1, "{name}");
+fn lists_of_release_0_5_get_their_guesses_back() {
+    let guesses = |systems: Value, component: &Value| {
+        let old = json!({"version": 1, "systems": systems, "without_url": 0, "components": [[component, []]]});
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        serde_json::to_writer(&mut encoder, &old).unwrap();
+        open_guesses(Sbom::from_stored(&encoder.finish().unwrap()).unwrap().components()).len()
+    };
+    let debian = json!({"name": "debian", "version": "12"});
+    let jar = json!({"kind": "maven", "name": "derby:derby", "version": "1"});
+    assert_eq!((guesses(json!([debian]), &jar), guesses(json!([]), &jar)), (1, 0));
+
+    for (name, expected) in [("libssl3", 1), ("tzdata", 0)] {
+        let package = json!({"kind": "deb", "name": name, "version": "1", "system": debian});
+        assert_eq!(guesses(json!([debian]), &package), expected, "{name}");
+    }
+}
+
+#[test]
+fn many_nameless_entries_of_an_old_client_are_a_doubt() {
+    for (count, expected) in [("3", None), ("4", Some(Doubt::OldList))] {
+        let properties = json!([{"name": cyclonedx::WITHOUT_URL_PROPERTY, "value": count}]);
+        let old = json!({"bomFormat": "CycloneDX", "metadata": {"properties": properties}});
+        let sent = read(old.to_string().as_bytes()).unwrap();
+        assert_eq!(sent.components().find_map(Component::unchecked), expected);
     }
 }
 
 #[test]
 fn the_stored_form_never_changes() {
-    let json = r#"{"version":1,"systems":[{"name":"debian","version":"12"}],"without_url":1,"components":[[{"kind":"cargo","name":"a","version":"1.0.0","is_public":true},[]],[{"kind":"deb","name":"a","version":"1:2","system":{"name":"debian","version":"12"},"source_name":"b","source_version":"2"},["MIT"]]]}"#;
+    let json = r#"{"version":1,"systems":[{"name":"debian","version":"12"}],"without_url":1,"components":[[{"kind":"cargo","name":"a","version":"1.0.0","is_public":true},[]],[{"kind":"deb","name":"a","version":"1:2","system":{"name":"debian","version":"12"},"source_name":"b","source_version":"2"},["MIT"]]],"others":[]}"#;
     let url = "pkg:deb/debian/a@1:2?distro=debian-12&upstream=b%402";
     let mut both = list(json!([{}, {"purl": url, "licenses": [{"expression": "MIT"}]}]));
-    both.add_locked(Format::Crate, "a", "1.0.0", true);
+    both.add(Component { is_public: true, ..Component::of(Format::Crate, "a", "1.0.0") }, []);
     assert_eq!(read(&both.to_cyclonedx(None)).unwrap(), both);
 
     let stored = both.clone().into_stored().unwrap();

@@ -16,6 +16,7 @@ use cratekeeper_domain::{
 use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::own::is_hidden;
+use cratekeeper_services::platforms::ResolvedRelease;
 use cratekeeper_services::sbom_objects::load;
 use cratekeeper_store::new_object_id;
 use cratekeeper_store::spool::SpooledFile;
@@ -31,7 +32,7 @@ use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::as_published;
-use crate::request::lookup::releases::{ResolvedRelease, resolve};
+use crate::request::lookup::releases::resolve;
 use crate::request::query::parameter;
 use crate::request::read_blocking::compute_answer;
 use crate::uploads::{Publication, UploadSpace, Uploads, receive_file, validate_file};
@@ -93,18 +94,15 @@ pub(crate) async fn upload(
 
     let list = receive(&app, &caller, request).await?;
     let packages = list.packages();
-    let counts = list.unchecked();
+    let doubtful = list.components().filter(|it| !it.is_file() && it.unchecked().is_some());
+    let unchecked = doubtful.fold(list.nameless(), |count, _| count + 1);
     let earlier = found.iter().map(|it| app.cluster.sboms(&id, &it.release));
     let before = earlier.collect::<Result<Vec<_>, _>>()?;
     let checksum = store(&app, &uploads, &caller, target, list).await?;
 
     let changes = found.into_iter().zip(before);
     let outcomes = changes.map(|(release, lists)| outcome(release, lists.publisher, checksum));
-    Ok(Json(SbomUpload {
-        packages,
-        unchecked: counts.without_url + counts.without_ecosystem + counts.without_version,
-        releases: outcomes.collect(),
-    }))
+    Ok(Json(SbomUpload { packages, unchecked, releases: outcomes.collect() }))
 }
 
 /// Get the list of contents of a release.
@@ -147,7 +145,7 @@ pub fn cyclonedx_of<'a>(
 
         let mut all = Sbom::default();
         let mut seen = BTreeSet::new();
-        let mut packages = 0;
+        let (mut packages, mut stored_at_ms) = (0, 0);
         for release in releases {
             let lists = app.cluster.sboms(id, &release.release)?;
             // Without this platform, the document would still look complete.
@@ -159,6 +157,7 @@ pub fn cyclonedx_of<'a>(
                 )));
             }
             for stored in [lists.worker, lists.publisher].into_iter().flatten() {
+                stored_at_ms = stored_at_ms.max(stored.stored_at_ms);
                 if seen.insert(stored.list.checksum.0) {
                     packages += stored.list.packages;
                     all.merge(load(&app.store, stored.list).await?);
@@ -172,7 +171,7 @@ pub fn cyclonedx_of<'a>(
         }
 
         let (app, visibility) = (Arc::clone(app), visibility.clone());
-        let subject = (id.to_string(), version.to_owned());
+        let subject = [id.to_string(), version.to_owned(), rfc3339(stored_at_ms)];
         let writing = compute_answer(move || {
             let mut hidden = BTreeSet::new();
             for component in all.components() {
@@ -181,7 +180,7 @@ pub fn cyclonedx_of<'a>(
                 }
             }
             all.retain(|component| !hidden.contains(component));
-            Ok(all.to_cyclonedx(Some((&subject.0, &subject.1))))
+            Ok(all.to_cyclonedx(Some(subject.each_ref().map(String::as_str))))
         });
         writing.await
     })

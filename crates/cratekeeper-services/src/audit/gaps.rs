@@ -1,15 +1,17 @@
 //! What was not checked. Every answer about findings gets its gaps from here, so that none of them looks clean by mistake.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use cratekeeper_api::AuditGap;
 use cratekeeper_domain::{Distribution, Ecosystem, ReleaseSboms, SbomOrigin};
-use cratekeeper_formats::sbom::{OperatingSystem, Sbom};
+use cratekeeper_formats::sbom::{Component, Doubt, OperatingSystem, Sbom, open_guesses};
 use cratekeeper_mirror::{Coverage, Osv};
 
-use super::findings::comparable_in;
+/// Maximum number of guesses that the list of a build can leave open, such as the JAR of the application itself.
+const OPEN_GUESSES_MAX: usize = 3;
 
-/// Something that was not checked. It displays as sentences. The origin of a list is `None` for a file.
+/// Something that was not checked. It displays as sentences, which name no package that could be hidden. The origin of a list is `None` for a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Gap {
     NoList,
@@ -20,8 +22,16 @@ pub enum Gap {
     WorkerFailed(String),
     Unreadable(SbomOrigin),
     TooManyPackages,
+    /// The store has not returned the versions of a direct dependency.
+    Dependencies,
     Empty(Option<SbomOrigin>),
     NothingComparable(Option<SbomOrigin>),
+    /// Most entries of this type are unchecked.
+    UncheckedKind(String),
+    UncheckedFile(String),
+    OldList,
+    GuessedGroups,
+    GuessedSources,
     UnknownDistribution(OperatingSystem),
     /// A list names a distribution, but none of its packages.
     NoSystemPackages(Distribution),
@@ -55,7 +65,7 @@ impl Gap {
         let mut gaps = Vec::new();
         if list.packages() == 0 {
             gaps.push(Gap::Empty(origin));
-        } else if !list.components().any(|it| comparable_in(it).is_some()) {
+        } else if !list.has_comparable() {
             gaps.push(Gap::NothingComparable(origin));
         }
 
@@ -63,11 +73,31 @@ impl Gap {
             let mut packages = (list.components()).filter(|it| it.system.as_ref() == Some(system));
             match system.distribution() {
                 None => gaps.push(Gap::UnknownDistribution(system.clone())),
-                Some(_) if packages.any(|it| comparable_in(it).is_some()) => {}
+                Some(_) if packages.any(|it| it.comparable_in().is_some()) => {}
                 Some(distribution) => gaps.push(Gap::NoSystemPackages(distribution)),
             }
         }
+
+        gaps.extend(
+            list.components().any(|it| it.doubt == Some(Doubt::OldList)).then_some(Gap::OldList),
+        );
+        // One such gap is enough, because the notes of an audit name all entries.
+        if gaps.is_empty() {
+            let file = list.components().find(|it| it.doubt == Some(Doubt::UncheckedFile));
+            let kind = list.unchecked_kinds().pop().map(|it| Gap::UncheckedKind(it.to_owned()));
+            gaps.extend(kind.or(file.map(|it| Gap::UncheckedFile(it.name.clone()))));
+        }
         gaps
+    }
+
+    /// Returns the gap that guessed names leave. It needs all lists of a release, because one can state what another guesses.
+    pub fn of_guesses<'a>(components: impl Iterator<Item = &'a Component> + Clone) -> Option<Gap> {
+        let open = open_guesses(components.clone());
+        if open.first()?.system.is_some() {
+            return Some(Gap::GuessedSources);
+        }
+        let settled = BTreeSet::from_iter(components.filter(|it| it.is_guess())).len() - open.len();
+        (open.len() > settled.min(OPEN_GUESSES_MAX)).then_some(Gap::GuessedGroups)
     }
 
     /// Returns what is wrong with the advisories for the components of an ecosystem, or of one release of a distribution.
@@ -105,14 +135,21 @@ impl Gap {
         match self {
             Gap::NoList => ("no_list", "There is no list of contents. Upload one with `cratekeeper sbom upload`.".to_owned()),
             Gap::NoManifest => ("no_list", "The index names this platform, but the registry does not have it.".to_owned()),
-            Gap::NoWorker => ("no_list", "No worker has listed the contents of the image. Run `cratekeeper sbom worker`, or upload an SBOM of the entire image.".to_owned()),
+            Gap::NoWorker => ("no_list", "No worker has listed the contents of the image yet. If none runs, start `cratekeeper sbom worker`, or upload an SBOM of the entire image.".to_owned()),
             Gap::AwaitsWorker => ("no_list", "The worker has not listed the contents of the image yet.".to_owned()),
             Gap::WorkerFailed(reason) => ("worker_failed", format!("The worker cannot list the contents of the image: {reason}")),
             Gap::Unreadable(origin) => ("unreadable_list", format!("{} cannot be read from blob storage. The log of the node has the cause.", list(Some(*origin)))),
+            Gap::Dependencies => ("unreadable_list", "The versions of direct dependencies cannot be read from blob storage. Ask again in a moment.".to_owned()),
             Gap::TooManyPackages => ("unreadable_list", "The lists of all platforms together are too large. Audit this platform by its digest.".to_owned()),
             Gap::Empty(Some(SbomOrigin::Worker)) => ("empty_list", "The worker's list of contents is empty. Keep the package database in the image, or build Rust programs with `cargo auditable`.".to_owned()),
             Gap::Empty(origin) => ("empty_list", format!("{} is empty.", list(*origin))),
             Gap::NothingComparable(origin) => ("empty_list", format!("{} has no package that can be compared with advisories.", list(*origin))),
+            Gap::UncheckedKind(kind) if kind.is_empty() => ("unchecked_entries", "Most entries of a list have no package URL, or come from no registry.".to_owned()),
+            Gap::UncheckedKind(kind) => ("unchecked_entries", format!("Most `{kind}` packages of a list lack an exact version or a supported ecosystem.")),
+            Gap::UncheckedFile(name) => ("unchecked_entries", format!("`{name}` is empty, or most of its packages of one type cannot be checked.")),
+            Gap::OldList => ("unchecked_entries", "Cratekeeper 0.5.0 has left entries out of a list. Send its files again with a newer CLI.".to_owned()),
+            Gap::GuessedGroups => ("unchecked_entries", "The groups of some JARs are guessed, or were listed by Cratekeeper 0.5.0. Add the SBOM that Maven or Gradle writes, with `cratekeeper sbom upload` or as another file. JARs that no build names need a dismissal of `unchecked`.".to_owned()),
+            Gap::GuessedSources => ("unchecked_entries", "A list names no source packages, which the advisories of distributions are about. Create it with syft or trivy.".to_owned()),
             Gap::NoSystemPackages(distribution) => ("empty_list", format!("A list of contents names {distribution}, but none of its packages.")),
             Gap::UnknownDistribution(system) => ("unknown_distribution", format!("The packages of the distribution `{system}` were not checked. The registry has advisories only for numbered releases of Debian, Ubuntu and Alpine.")),
             Gap::Advisories(ecosystem, distribution, coverage) => {
@@ -128,6 +165,13 @@ impl Gap {
             }
         }
     }
+}
+
+/// Returns the advisories that a component needs, or `None` if none can name it.
+pub(crate) fn section_of(component: &Component) -> Option<(Ecosystem, Option<Distribution>)> {
+    let distribution = component.distribution();
+    let is_known = component.system.is_none() || distribution.is_some();
+    Some((component.ecosystem().filter(|_| is_known)?, distribution))
 }
 
 impl fmt::Display for Gap {

@@ -11,29 +11,30 @@ const NAMED_MAX: usize = 10;
 #[derive(Default)]
 pub(super) struct Counts {
     pub(super) own: u64,
-    pub(super) unchecked: u64,
+    pub(super) has_unchecked: bool,
     /// Own packages that would have findings if they were public.
     pub(super) namesakes: BTreeSet<String>,
 }
 
 pub(super) fn notes(counts: &Counts) -> impl Iterator<Item = String> {
-    let unchecked = counted(counts.unchecked, "entry was", "entries were")
-        + " not checked, for lack of a package URL, a valid version or a supported ecosystem.";
     let own = counted(counts.own, "package is", "packages are")
         + " from this registry, so advisories about public packages do not apply.";
-    let notes = [(counts.unchecked, unchecked), (counts.own, own)].into_iter();
-    let wanted = notes.filter_map(|(count, note)| (count > 0).then_some(note));
-    wanted.chain(about_namesakes(&counts.namesakes))
+    (counts.own > 0).then_some(own).into_iter().chain(about_namesakes(&counts.namesakes))
+}
+
+/// `hint` says where to find the names that do not fit.
+pub(super) fn first_of(names: &BTreeSet<String>, hint: &str) -> String {
+    let named = Vec::from_iter(names.iter().take(NAMED_MAX).map(String::as_str)).join(", ");
+    match names.len().saturating_sub(NAMED_MAX) {
+        0 => named,
+        others => format!("{named} and {others} more{hint}"),
+    }
 }
 
 fn about_namesakes(namesakes: &BTreeSet<String>) -> Option<String> {
-    let named = Vec::from_iter(namesakes.iter().take(NAMED_MAX).map(String::as_str)).join(", ");
-    let rest = match namesakes.len().saturating_sub(NAMED_MAX) {
-        0 => String::new(),
-        others => format!(" and {others} more"),
-    };
+    let named = first_of(namesakes, "");
     let note = format!(
-        "Public packages with the same name and version as your own have advisories: {named}{rest}. Check that yours are not copies, and that the build got them from this registry."
+        "Public packages with the same name and version as your own have advisories: {named}. Check that yours are not copies, and that the build got them from this registry."
     );
     (!namesakes.is_empty()).then_some(note)
 }
@@ -45,7 +46,9 @@ pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
     let mut parts = vec![counted(report.packages, "package", "packages")];
 
     let is_malware = |upgrade: &&Upgrade| upgrade.findings.iter().any(|it| it.malware);
-    let (malware, upgrades): (Vec<_>, Vec<_>) = report.upgrades.iter().partition(is_malware);
+    let (malware, others): (Vec<_>, Vec<_>) = report.upgrades.iter().partition(is_malware);
+    let (upgrades, unfixed): (Vec<_>, Vec<_>) =
+        others.into_iter().partition(|it| it.fixed_in.is_some());
     if !malware.is_empty() {
         parts.push(counted(malware.len() as u64, "is malware", "are malware"));
     }
@@ -58,13 +61,16 @@ pub(super) fn summary(report: &AuditReport, counts: &Counts) -> String {
             counted(fixed as u64, "vulnerability", "vulnerabilities"),
         ));
     }
+    if !unfixed.is_empty() {
+        parts.push(counted(unfixed.len() as u64, "has", "have") + " a vulnerability without a fix");
+    }
 
     let has_others = report.folded_count > 0 || !report.dismissed.is_empty();
-    let verdict = match counts.unchecked {
+    let verdict = match counts.has_unchecked {
         _ if !report.gaps.is_empty() => Some("not completely checked"),
         _ if !report.upgrades.is_empty() => None,
         _ if has_others => Some("nothing to upgrade"),
-        0 if counts.namesakes.is_empty() => Some("no known vulnerabilities"),
+        false if counts.namesakes.is_empty() => Some("no known vulnerabilities"),
         _ => Some("no known vulnerabilities in those that were checked"),
     };
     parts.extend(verdict.map(str::to_owned));
@@ -82,12 +88,12 @@ pub(super) fn folded(report: &AuditReport, all_lack_a_fix: bool) -> Option<Strin
     let reason = match (count, all_lack_a_fix) {
         (1, true) => "has no fix",
         (_, true) => "have no fix",
-        (1, false) => "is unimportant or concerns only the kernel",
-        (_, false) => "have no fix, are unimportant or concern only the kernel",
+        (1, false) => "is unimportant, or is left to the distribution or the host",
+        (_, false) => "are unimportant, or are left to the distribution or the host",
     };
     Some(format!("{subject} {reason}"))
 }
 
-fn counted(count: u64, one: &str, several: &str) -> String {
+pub(super) fn counted(count: u64, one: &str, several: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { several })
 }

@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
-use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
+use cratekeeper_formats::sbom::{self, Component, Doubt, SBOM_BYTES_MAX, Sbom};
 use tokio::process::Command;
 
 use super::layers::GIB_MAX;
@@ -36,15 +36,18 @@ const VARIABLES: [(&str, &str); 7] = [
     // The end of the log must contain the cause of a crash.
     ("GOTRACEBACK", "none"),
 ];
-/// A template for what syft's SPDX lacks. The first line is the distribution as CycloneDX. Each other line is an error about a file.
+/// A template for what syft's SPDX lacks. The first line is the distribution as CycloneDX. The second one has the maintainers of its packages,
+/// and the JARs whose group is not a guess. Each other line is a file with an error.
 const DETAILS: &str = r#"{"bomFormat": "CycloneDX", "components": [{{with .distro.id -}}
 {"type": "operating-system", "name": {{toJson .}}, "version": {{toJson (default "" $.distro.versionID)}}}
 {{- end}}]}
-{{range .files}}{{range .unknowns}}{{toJson .}}
+{ {{- range .artifacts}}{{$url := .purl}}{{with .metadata}}{{if or .maintainer .pomProperties .pomProject -}}
+{{toJson $url}}: {{toJson (toString .maintainer)}}, {{end}}{{end}}{{end}}"-": ""}
+{{range .files}}{{$path := .location.path}}{{range .unknowns}}{{toJson (list $path .)}}
 {{end}}{{end}}"#;
 /// How errors begin that mean a package of which syft knows nothing.
 const UNREADABLE: [&str; 2] =
-    ["\"java-archive-cataloger: unable to", "\"javascript-package-cataloger: failed to"];
+    ["java-archive-cataloger: unable to", "javascript-package-cataloger: failed to"];
 
 pub(super) struct Syft {
     /// Its folder is new for each image, and its toolchain is the program.
@@ -114,23 +117,36 @@ impl Syft {
         let output = unattended::run(command, folder, confinement, &LIMITS).await?;
 
         let details = io::read_to_string(file.take(LIMITS.output_bytes_max))?;
-        complete(sbom::read(&output)?, &details)
+        complete(&output, &details)
     }
 }
 
 /// Adds what syft has not checked, although it has succeeded.
-fn complete(mut list: Sbom, details: &str) -> anyhow::Result<Sbom> {
-    let (system, errors) = details.split_once('\n').unwrap_or_default();
+fn complete(spdx: &[u8], details: &str) -> anyhow::Result<Sbom> {
+    let (system, rest) = details.split_once('\n').unwrap_or_default();
+    let (maintainers, errors) = rest.split_once('\n').unwrap_or_default();
     // syft copies each JAR, and skips it if that fails.
     let causes = ["no space left on device", "disk quota exceeded"];
     let is_full = causes.iter().any(|cause| errors.contains(cause));
     ensure!(!is_full, "the disk of the worker is full");
 
+    let mut list = sbom::read_scan(spdx, &serde_json::from_str(maintainers)?)?;
     // Audits report a distribution without packages, as in Ubuntu's chiseled images.
     if list.systems().is_empty() {
         list.merge(sbom::read(system.as_bytes())?);
     }
-    let is_unreadable = |error: &&str| UNREADABLE.iter().any(|start| error.starts_with(start));
-    list.add_without_url(errors.lines().filter(is_unreadable).count());
+
+    for line in errors.lines() {
+        let (path, error): (String, String) = serde_json::from_str(line)?;
+        if UNREADABLE.iter().any(|start| error.starts_with(start)) {
+            // Read permissions can hide the name of a package, but not a path that contains it.
+            let place = path.trim_end_matches("/package.json");
+            let parts = place.rsplit_once("node_modules/").or(place.rsplit_once('/'));
+            list.add(
+                Component::without_url(parts.map_or(place, |it| it.1), "", Doubt::Unreadable),
+                [],
+            );
+        }
+    }
     Ok(list)
 }

@@ -1,0 +1,75 @@
+//! Names the entries that an audit has not checked, each with its reason.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cratekeeper_api::{AuditReport, AuditedPackage, UncheckedEntry};
+use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::Visibility;
+use cratekeeper_formats::sbom::{Doubt, Sbom, open_guesses};
+
+use super::own::is_hidden;
+use super::sentences::{counted, first_of};
+
+/// Adds them to the report, with one note for each reason. Returns whether there are any. Without a `reader`, no name is hidden.
+pub(super) fn name_unchecked(
+    cluster: &Cluster,
+    reader: Option<&Visibility>,
+    list: &Sbom,
+    report: &mut AuditReport,
+) -> Result<bool, ReadError> {
+    let open = open_guesses(list.components());
+    let entries = list.components().filter(|it| !it.is_guess() || open.contains(it));
+
+    let mut nameless = u64::from(list.nameless());
+    let mut names = BTreeMap::<Doubt, BTreeSet<String>>::new();
+    for (doubt, entry) in entries.filter_map(|it| Some((it.unchecked()?, it.clone()))) {
+        if let Some(visibility) = reader
+            && is_hidden(cluster, visibility, &entry)?
+        {
+            nameless += 1;
+            continue;
+        }
+        let package = AuditedPackage {
+            kind: entry.kind,
+            name: entry.name,
+            version: entry.version,
+            part_of: entry.part_of,
+        };
+        let name = format!("{} {}", package.label(), package.version);
+        if names.entry(doubt).or_default().insert(name.trim().to_owned()) {
+            report.unchecked.push(UncheckedEntry { package, reason: doubt.word() });
+        }
+    }
+
+    for (doubt, all) in &names {
+        let named = first_of(all, " (see `--output json`)");
+        report.notes.push(format!("{}: {named}.", explain(*doubt)));
+    }
+    if nameless > 0 {
+        let subject = counted(nameless, "entry was", "entries were");
+        report
+            .notes
+            .push(format!("{subject} not checked, and the list has no name that can be shown."));
+    }
+    Ok(nameless > 0 || !names.is_empty())
+}
+
+fn explain(doubt: Doubt) -> &'static str {
+    match doubt {
+        Doubt::NoUrl => "Not checked, for lack of a package URL",
+        Doubt::NoEcosystem => "Not checked, for lack of a supported ecosystem",
+        Doubt::NoVersion => "Not checked, for lack of an exact version",
+        Doubt::NoRegistry => "Not checked, because the source is Git, a URL or a local archive",
+        Doubt::GuessedName => "Advisories can miss a guessed group or source package",
+        Doubt::Unreadable => "Not checked, because syft cannot read the file",
+        Doubt::NoIndirectDependencies => {
+            "Indirect dependencies can be missing unless a resolver such as `uv pip compile` writes the file"
+        }
+        Doubt::NoStandardLibrary => {
+            "Only a scan of the program shows Go's standard library, which this file omits"
+        }
+        Doubt::EmptyFile => "Lock files without dependencies",
+        Doubt::OldList => "Names are missing in lists from this release of the CLI",
+        Doubt::UncheckedFile => "Files that are empty, or largely unchecked",
+    }
+}
