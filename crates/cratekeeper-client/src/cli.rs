@@ -77,7 +77,7 @@ pub(crate) enum Command {
     /// Show, yank and remove crates, other packages and container images, and see who changed them.
     #[command(subcommand)]
     Package(package::PackageCommand),
-    /// Show who uses the space, how fast it grows, and what the retention rules would free.
+    /// Show who uses the storage, how fast it grows, and what the retention rules would free.
     ///
     /// Only counts what you may read. A package counts for the team of its namespace, or else for the first owning team that a member or an
     /// administrator has added. A layer counts once for each image name. Removed versions do not count.
@@ -130,7 +130,7 @@ pub(crate) enum Command {
     Rebuild(OfNode),
     /// Test the registry: publish a tiny crate, download it, and yank it.
     Smoke(smoke::SmokeArguments),
-    /// Show the history of the registry.
+    /// Show the history of the registry (its audit log).
     #[command(subcommand)]
     Events(events::EventsCommand),
     /// Test webhooks, see how far their receivers are, and send events again.

@@ -71,7 +71,9 @@ fn subcommands(help: &str) -> Vec<&str> {
         let is_plain = |letter: char| letter.is_ascii_lowercase() || letter == '-';
         name.starts_with(char::is_alphabetic) && name.chars().all(is_plain) && *name != "help"
     };
-    entries.map(|(name, _)| name).filter(is_name).collect()
+    let others = help.lines().filter_map(|line| line.strip_prefix("Other commands: "));
+    let names = entries.map(|(name, _)| name).chain(others.flat_map(|line| line.split(", ")));
+    names.filter(is_name).collect()
 }
 
 fn without_global_options(help: &str) -> String {

@@ -6,8 +6,8 @@ use super::Arguments;
 use crate::node::{NO_NODE, Node, is_placeholder};
 use crate::release::{VERSION, VERSION_WITHOUT_NODE};
 
-/// Every command is in one group.
-const GROUPS: [(&str, &[&str]); 8] = [
+/// Every command is in one group, or in [`OTHERS`].
+const GROUPS: [(&str, &[&str]); 7] = [
     ("Set up a registry", &["dev", "serve", "config", "certs", "import"]),
     ("Connect a computer or a CI job", &["login", "setup", "logout", "env"]),
     (
@@ -20,22 +20,17 @@ const GROUPS: [(&str, &[&str]); 8] = [
         &["package", "file", "usage", "retention", "audit", "recall", "sbom", "docs"],
     ),
     ("Mirror other registries", &["upstream", "policy"]),
-    (
-        "Operate a registry",
-        &[
-            "cluster",
-            "events",
-            "webhook",
-            "smoke",
-            "healthcheck",
-            "drain",
-            "backup",
-            "restore",
-            "rebuild",
-        ],
-    ),
-    ("Documentation and completions", &["metrics", "openapi", "completions", "man"]),
+    ("Operate a registry", &["cluster", "events", "webhook", "backup", "restore"]),
 ];
+/// Commands that people rarely type. They share one line.
+const OTHERS: [&str; 8] =
+    ["smoke", "healthcheck", "drain", "rebuild", "metrics", "openapi", "completions", "man"];
+
+const EXAMPLES: &str = "  cratekeeper login https://crates.example.com && cratekeeper setup
+  cratekeeper audit package-lock.json --fail-on high
+  cratekeeper recall npm/debug@4.4.2
+
+`cratekeeper COMMAND --help` explains a command. The manual begins at docs/README.md in the source code.";
 
 /// Commands for which the caller chooses no registry, and the options that they do not need.
 const LOCAL: [&str; 13] = [
@@ -77,6 +72,9 @@ pub fn command(node: Option<Node>) -> Command {
 fn overview(command: &Command) -> String {
     let styles = command.get_styles();
     let (heading, name) = (styles.get_header(), styles.get_literal());
+    let is_missing = |listed| command.find_subcommand(listed).is_some_and(is_placeholder);
+    let mark = |listed| if is_missing(listed) { "*" } else { "" };
+
     let mut text = String::new();
     for (group, commands) in GROUPS {
         text.push_str(&format!("{heading}{group}:{heading:#}\n"));
@@ -86,15 +84,17 @@ fn overview(command: &Command) -> String {
                 found.and_then(Command::get_about).map(ToString::to_string).unwrap_or_default();
             let end = about.find(": ").or_else(|| about.find(". "));
             let about = &about[..end.unwrap_or(about.len())];
-            let is_missing = found.is_some_and(is_placeholder);
-            let mark = if is_missing { "*" } else { " " };
-            text.push_str(&format!("  {name}{listed:<11}{name:#}{mark} {about}\n"));
+            text.push_str(&format!("  {name}{listed:<11}{name:#}{:1} {about}\n", mark(*listed)));
         }
         text.push('\n');
     }
+
+    let others = OTHERS.map(|listed| format!("{listed}{}", mark(listed))).join(", ");
+    text.push_str(&format!("{heading}Other commands:{heading:#} {others}\n\n"));
     if command.get_subcommands().any(is_placeholder) {
         text.push_str(&format!("* Not available: {NO_NODE}.\n\n"));
     }
+    text.push_str(&format!("{heading}Examples:{heading:#}\n{EXAMPLES}\n\n"));
     text.push_str(&format!("{heading}Options:{heading:#}\n"));
     text
 }
@@ -107,7 +107,7 @@ mod tests {
     fn the_overview_shows_every_command_once() {
         let mut command = command(None);
         let help = command.render_help().to_string();
-        let (overview, _) = help.split_once("Options:").expect("options");
+        let (overview, _) = help.split_once("Examples:").expect("examples");
         insta::assert_snapshot!(overview, @"
         A private registry, and mirrors of public ones, for Rust, JavaScript, Python, Java, Go, Ruby, container images and plain files
 
@@ -142,7 +142,7 @@ mod tests {
         Manage packages and container images:
           package      Show, yank and remove crates, other packages and container images, and see who changed them
           file         Upload plain files, such as firmware and installers
-          usage        Show who uses the space, how fast it grows, and what the retention rules would free
+          usage        Show who uses the storage, how fast it grows, and what the retention rules would free
           retention    Show and change the rules that remove old versions and images
           audit        Show the vulnerabilities of a release, a lock file or a team
           recall       Find who has a bad version and which releases contain it, and withdraw them
@@ -155,24 +155,17 @@ mod tests {
 
         Operate a registry:
           cluster      Show and manage the nodes of the cluster
-          events       Show the history of the registry
+          events       Show the history of the registry (its audit log)
           webhook      Test webhooks, see how far their receivers are, and send events again
-          smoke        Test the registry
-          healthcheck  Check whether the local node is ready
-          drain        Drain the local node before you stop it
           backup     * Create, verify and show backups of the history
           restore    * Restore a backup to an empty data directory, as the first node of a new cluster
-          rebuild    * Rebuild the index and other derived data of a stopped node, or verify them
 
-        Documentation and completions:
-          metrics    * Print the reference of the metrics that a node exports
-          openapi    * Print the OpenAPI 3.1 description of the HTTP API
-          completions  Print the completion script for a shell
-          man          Print the manual page, or write one for each command to a directory
+        Other commands: smoke, healthcheck, drain, rebuild*, metrics*, openapi*, completions, man
 
         * Not available: this program has no node; for the full one, install `cratekeeper-server` without `--no-default-features`, or use the container image.
         ");
         let mut listed: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
+        listed.extend(OTHERS);
         listed.sort_unstable();
         let mut names: Vec<&str> = command.get_subcommands().map(Command::get_name).collect();
         names.retain(|name| *name != "help");
