@@ -131,7 +131,7 @@ fn a_failure_needs_attention_until_it_is_old_and_answers_have_followed() {
             failure: Some(MirrorFailure {
                 time_ms: NOW_MS - failed * MINUTE_MS,
                 subject: Some("<six>".to_owned()),
-                reason: "its files are on another host".to_owned(),
+                reason: "its files are on another host: a cause".to_owned(),
                 remedy: "Add it to `hosts`.".to_owned(),
             }),
             ..upstream()
@@ -140,11 +140,20 @@ fn a_failure_needs_attention_until_it_is_old_and_answers_have_followed() {
         page.upstreams = vec![failing.clone()];
         let all = assert_shows(&page, &["No download was refused"]);
         assert_eq!(all.contains("Needs attention"), needs_attention);
+        assert!(!all.contains("a cause"), "{all}");
 
         page.chosen = Some(failing);
-        let parts = ["&lt;six&gt;", "Its files are on", "<code>hosts</code>", "2.4 MiB of 1 TiB"];
+        let parts =
+            ["&lt;six&gt;", "another host: a cause", "<code>hosts</code>", "2.4 MiB of 1 TiB"];
         assert_shows(&page, &parts);
     }
+}
+
+#[test]
+fn idle_upstreams_share_one_line() {
+    let idle = UpstreamRow { answered_ms: None, stored_bytes: 0, ..upstream() };
+    let page = MirrorsPage { upstreams: vec![idle.clone(), idle, upstream()], ..page(Vec::new()) };
+    assert_shows(&page, &["Works", "No request yet: <a", "</a>, <a"]);
 }
 
 #[test]

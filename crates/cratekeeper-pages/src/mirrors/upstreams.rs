@@ -61,9 +61,7 @@ pub(super) fn warning(page: &MirrorsPage, now_ms: u64) -> Markup {
         return upstream.warnings(now_ms);
     }
     let troubled = page.upstreams.iter().filter(|it| it.trouble(now_ms).is_some());
-    let links: Vec<Markup> = troubled
-        .map(|it| html! { a href=(mirrors_address(Some(&it.name))) { (it.name) } })
-        .collect();
+    let links: Vec<Markup> = troubled.map(UpstreamRow::link).collect();
     html! {
         @if !links.is_empty() {
             p.notice.warn { strong { "Needs attention: " } (with_commas(links)) "." }
@@ -72,15 +70,29 @@ pub(super) fn warning(page: &MirrorsPage, now_ms: u64) -> Markup {
 }
 
 pub(super) fn card(upstreams: &[UpstreamRow], now_ms: u64) -> Markup {
+    let (idle, active): (Vec<_>, Vec<_>) = upstreams.iter().partition(|it| it.is_idle(now_ms));
+    let links = idle.iter().map(|it| it.link());
     html! {
         section.card #upstreams {
             h2 { "Upstreams " small { "As this node sees them" } }
-            ul.rows { @for upstream in upstreams { (upstream.row(now_ms)) } }
+            ul.rows { @for upstream in active { (upstream.row(now_ms)) } }
+            @if !idle.is_empty() { p.footnote { "No request yet: " (with_commas(links)) "." } }
         }
     }
 }
 
 impl UpstreamRow {
+    fn link(&self) -> Markup {
+        html! { a href=(mirrors_address(Some(&self.name))) { (self.name) } }
+    }
+
+    /// Returns whether its row would have nothing to report.
+    fn is_idle(&self, now_ms: u64) -> bool {
+        let is_unused = self.answered_ms.is_none() && self.stored_bytes == 0;
+        let is_off = self.is_offline || matches!(self.advisories, AdvisoryState::Off(_));
+        is_unused && !is_off && self.trouble(now_ms).is_none()
+    }
+
     /// Returns the last failure, unless answers have followed and it is old.
     fn current_failure(&self, now_ms: u64) -> Option<&MirrorFailure> {
         self.failure.as_ref().filter(|failure| {
@@ -118,7 +130,7 @@ impl UpstreamRow {
             name: html! { (self.name) },
             after: html! { @if self.stored_bytes > 0 { span.version { (format_size(self.stored_bytes)) } } },
             text: match failure {
-                Some(failure) => sentence(&cut(&failure.reason, ROW_BYTES_MAX)),
+                Some(failure) => sentence(&cut(failure.headline(), ROW_BYTES_MAX)),
                 None if self.format.facts().mirrors_paths => {
                     html! { "No rules about age or malware" }
                 }
@@ -191,6 +203,11 @@ impl UpstreamRow {
 }
 
 impl MirrorFailure {
+    /// Returns what has failed, without the chain of causes. The page of the upstream has those.
+    fn headline(&self) -> &str {
+        self.reason.split(": ").next().unwrap_or_default()
+    }
+
     fn explanation(&self) -> Markup {
         html! {
             p {
