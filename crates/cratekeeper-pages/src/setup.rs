@@ -120,6 +120,12 @@ pub(crate) fn copyable(name: &str, text: &str) -> Markup {
     }
 }
 
+/// The commands that connect all clients.
+fn setup_commands(frame: &Frame<'_>) -> Markup {
+    let url = word(frame.public_url);
+    copyable("On your computer", &format!("cratekeeper login {url} &&\ncratekeeper setup"))
+}
+
 /// URL of this registry's index, as cargo writes it.
 pub(crate) fn index_url(frame: &Frame<'_>) -> String {
     format!("sparse+{}/index/", frame.public_url)

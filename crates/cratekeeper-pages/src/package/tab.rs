@@ -7,20 +7,21 @@ use super::PackageHead;
 use crate::addresses::{encode_value, package_page};
 use crate::changes_page;
 
-/// Number of tabs that fit next to the menu with the others, even on the narrowest phone.
+/// Number of tabs that fit next to the menu with the others, even on the narrowest phone. Every package has them.
 const TABS_ON_PHONES: usize = 2;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum PackageTab {
     Overview,
     /// Images have tags instead.
     Versions,
-    Changes,
     Dependencies,
     Dependents,
     /// What a version consists of.
     Files,
     Vulnerabilities,
+    /// This tab and the following ones are in a menu.
+    Changes,
     Downloads,
     History,
     Storage,
@@ -32,11 +33,11 @@ impl PackageTab {
     const ALL: [PackageTab; 12] = [
         PackageTab::Overview,
         PackageTab::Versions,
-        PackageTab::Changes,
         PackageTab::Dependencies,
         PackageTab::Dependents,
         PackageTab::Files,
         PackageTab::Vulnerabilities,
+        PackageTab::Changes,
         PackageTab::Downloads,
         PackageTab::History,
         PackageTab::Storage,
@@ -120,18 +121,17 @@ impl PackageHead {
         self.address(tab, self.version().filter(|_| self.is_chosen))
     }
 
-    /// Returns the row of tabs. Phones show only the first ones, and a menu with the others.
+    /// Returns a row with the main tabs and the open one, and a menu with the others. On phones, the row is shorter.
     pub(super) fn tabs(&self, current: PackageTab) -> Markup {
-        let all = PackageTab::ALL.into_iter();
-        let tabs: Vec<_> = all.filter(|tab| *tab == current || self.has(*tab)).collect();
-        let others = tabs.get(TABS_ON_PHONES..).unwrap_or_default();
-        let is_in_menu = others.contains(&current);
+        let all = PackageTab::ALL.into_iter().filter(|tab| *tab == current || self.has(*tab));
+        let (row, menu): (Vec<_>, Vec<_>) = all.partition(|tab| *tab < PackageTab::Changes);
+        let links = |tabs: &[PackageTab]| html! { @for tab in tabs { (self.link(*tab, current)) } };
         html! {
             div.tab-row {
-                nav.tabs aria-label="Package" { @for tab in &tabs { (self.link(*tab, current)) } }
-                details.menu.current[is_in_menu] {
-                    summary { @if is_in_menu { (current.names(self.id.format()).0) } @else { "More" } }
-                    nav aria-label="More tabs" { @for tab in others { (self.link(*tab, current)) } }
+                nav.tabs aria-label="Package" { (links(&row)) @if menu.contains(&current) { (links(&[current])) } }
+                details.menu {
+                    summary { "More" }
+                    nav aria-label="More tabs" { div { (links(&row[TABS_ON_PHONES..])) } (links(&menu)) }
                 }
             }
         }
@@ -196,11 +196,11 @@ mod tests {
     fn each_format_has_its_tabs_and_only_owners_see_settings() {
         assert_eq!(
             names("anvils", true),
-            "Overview, Versions, Changes, Dependencies, Dependents, Code, Vulnerabilities, Downloads, History, Settings"
+            "Overview, Versions, Dependencies, Dependents, Code, Vulnerabilities, Changes, Downloads, History, Settings"
         );
         assert_eq!(
             names("maven:com.acme:kit", false),
-            "Overview, Versions, Changes, Dependencies, Dependents, Files, Vulnerabilities, History, Storage"
+            "Overview, Versions, Dependencies, Dependents, Files, Vulnerabilities, Changes, History, Storage"
         );
         assert_eq!(
             names("file:firmware/pump", false),
@@ -216,11 +216,11 @@ mod tests {
     fn tabs_about_a_version_keep_it() {
         assert_eq!(
             addresses("anvils").join(" "),
-            "/1.0.0+a /versions /diff/1.0.0+a /1.0.0+a/dependencies /reverse_dependencies /1.0.0+a/code /1.0.0+a/vulnerabilities /downloads /history"
+            "/1.0.0+a /versions /1.0.0+a/dependencies /reverse_dependencies /1.0.0+a/code /1.0.0+a/vulnerabilities /diff/1.0.0+a /downloads /history"
         );
         assert_eq!(
             addresses("pypi:kit")[..3].join(" "),
-            "?version=1.0.0%2Ba ?tab=versions ?tab=changes&version=1.0.0%2Ba"
+            "?version=1.0.0%2Ba ?tab=versions ?tab=dependencies&version=1.0.0%2Ba"
         );
         assert_eq!(
             addresses("image:platform/api").join(" "),
@@ -229,9 +229,11 @@ mod tests {
     }
 
     #[test]
-    fn the_menu_for_phones_names_the_open_tab() {
-        let text = |tab| PackageHead::example("anvils").tabs(tab).into_string();
-        assert!(text(PackageTab::Versions).contains("<summary>More</summary>"));
-        assert!(text(PackageTab::History).contains("<summary>History</summary>"));
+    fn the_row_has_six_tabs_and_the_open_one() {
+        for (open, links) in [(PackageTab::Versions, 6), (PackageTab::History, 7)] {
+            let tabs = PackageHead::example("anvils").tabs(open).into_string();
+            let (row, _) = tabs.split_once("<details").expect("a menu");
+            assert!(row.contains("aria-current") && row.matches("<a ").count() == links, "{row}");
+        }
     }
 }

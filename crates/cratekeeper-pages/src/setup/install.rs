@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::chooser::first_title;
 use super::clients::{PackageCoordinates, Registry, cargo, go, images};
 use super::step::Step;
-use super::{Setup, is_runnable, setup_address};
+use super::{Setup, is_runnable, setup_address, setup_commands};
 use crate::Frame;
 
 /// What someone wants to install.
@@ -67,7 +67,10 @@ impl Setup {
                             details open[!self.has_connected(frame, wanted)] {
                                 summary.step { (first_title(frame)) }
                                 @if let Some(client) = self.client(format) { (self.about_token(frame, client, false)) }
-                                (connect.render())
+                                @if wanted.needs_only_setup(frame) {
+                                    (setup_commands(frame))
+                                    details { summary { "Or by hand, without the CLI" } (connect.render()) }
+                                } @else { (connect.render()) }
                             }
                         }
                         li { strong.step { "Get it" } (install.render()) }
@@ -113,6 +116,20 @@ impl Install<'_> {
                 (install.first())
                 @if !connect.is_empty() { p { "On a new computer, " a href=(address) { "set up " (format.facts().clients) } " first." } }
             }
+        }
+    }
+
+    /// Returns whether `cratekeeper setup` replaces the first step. It knows neither Helm nor unclaimed scopes and Go paths.
+    fn needs_only_setup(&self, frame: &Frame<'_>) -> bool {
+        match (self, self.format()) {
+            (Install::Crate { .. }, _) => true,
+            (Install::Image { artifact_type, .. }, _) => is_runnable(*artifact_type),
+            // A Maven snapshot also needs a repository in the project.
+            (Install::Package { version, .. }, _) if version.ends_with("SNAPSHOT") => false,
+            (_, format @ (Format::Npm | Format::Pypi | Format::Maven)) => {
+                frame.serves_public(format)
+            }
+            _ => false,
         }
     }
 

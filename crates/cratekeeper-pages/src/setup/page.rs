@@ -3,7 +3,7 @@
 use cratekeeper_domain::TokenText;
 use maud::{Markup, html};
 
-use super::{Setup, copyable, word};
+use super::{Setup, copyable, setup_commands, word};
 use crate::Frame;
 
 #[derive(Debug)]
@@ -49,13 +49,12 @@ impl SetupPage<'_> {
     /// Returns the card with the commands that set up all clients.
     fn commands(&self, frame: &Frame<'_>) -> Markup {
         let url = word(frame.public_url);
-        let on_computer = format!("cratekeeper login {url} &&\ncratekeeper setup");
         let in_job = format!("export CRATEKEEPER_SERVER={url}\neval \"$(cratekeeper env)\"");
         html! {
             section.card.install {
                 h2 { "Set up all clients" }
                 @if self.new_token.is_none() { (self.setup.token_offer(frame)) }
-                (copyable("On your computer", &on_computer))
+                (setup_commands(frame))
                 p {
                     "Paste your token when the first command asks for it. "
                     code { "setup" } " finds your clients, shows what it would change, and asks. "

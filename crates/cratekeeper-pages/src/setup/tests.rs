@@ -54,7 +54,9 @@ fn card(setup: &Setup, frame: &Frame<'_>, id: &str, version: &str) -> Markup {
 }
 
 fn commands(frame: &Frame<'_>, id: &str, version: &str) -> String {
-    texts(card(&all_formats(), frame, id, version)).join("\n")
+    let mut by_hand = texts(card(&all_formats(), frame, id, version));
+    by_hand.retain(|text| !text.ends_with("cratekeeper setup"));
+    by_hand.join("\n")
 }
 
 #[test]
@@ -194,6 +196,7 @@ fn maven_gets_everything_from_here_if_it_can() {
         elements: &[("classifier", "linux".to_owned())],
     };
     let all = texts(all_formats().install(&frame, &wanted)).join("\n");
+    assert!(all.starts_with("cratekeeper login https://crates.example.com &&\ncratekeeper setup"));
     assert!(all.contains("<mirrorOf>*</mirrorOf>") && !all.contains("<repository>"));
     assert!(all.contains("<version>1.0</version>\n  <classifier>linux</classifier>\n"));
     let snapshot = commands(&frame, "maven:com.acme:kit", "1.0-SNAPSHOT");
