@@ -1,12 +1,18 @@
-//! Vulnerabilities: the tab of a release, and the overview of all releases in use. What was not checked is amber, and comes first.
+//! Vulnerabilities: the verdict of a release, its tab, and the page Problems.
 
+mod filter;
+mod gaps;
 mod overview;
 mod release;
 #[cfg(test)]
 mod tests;
 
+use cratekeeper_api::ReleaseVerdict;
+use cratekeeper_domain::PackageId;
+pub use filter::ProblemFilter;
+pub use gaps::Gaps;
 use maud::{Markup, html};
-pub use overview::AuditOverviewPage;
+pub use overview::{ProblemRow, ProblemsPage};
 pub use release::AuditPage;
 
 use crate::package_list::cut;
@@ -22,9 +28,20 @@ fn foreign(text: &str) -> Markup {
     html! { bdi { (cut(text, CELL_BYTES_MAX)) } }
 }
 
+/// Shows the verdict of a release. All pages use this, so that they have the same words and colors.
+pub(crate) fn verdict_badge(id: &PackageId, release: &str, verdict: ReleaseVerdict) -> Markup {
+    let words = match verdict {
+        ReleaseVerdict::Malware | ReleaseVerdict::Vulnerable => verdict.as_str(),
+        ReleaseVerdict::Unchecked => "not completely checked",
+        // It can have findings that are dismissed or folded.
+        ReleaseVerdict::Clean => "no open findings",
+    };
+    html! { span.badge data-verdict=(verdict.as_str()) data-release={ (id) " " (release) } { (words) } }
+}
+
 fn severity_badge(severity: &str) -> Markup {
     let is_worst = matches!(severity, "malware" | "critical");
-    html! { span.badge.worst[is_worst].bad[severity == "high"].warn[severity == "moderate"] { (severity) } }
+    html! { span.badge.worst[is_worst].bad[matches!(severity, "high" | "unrated")].warn[severity == "moderate"] { (severity) } }
 }
 
 /// Empty without gaps.

@@ -37,7 +37,7 @@ pub struct HomePage<'a> {
 }
 
 /// What the registry contains, as far as the visitor can see it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Catalog {
     pub matches: Matches,
     /// The most used first.
@@ -63,7 +63,8 @@ impl HomePage<'_> {
         let content = html! {
             h1.hidden { (frame.registry) }
             @if let Some(catalog) = self.catalog { div.start-formats { (catalog.matches.links("")) } }
-            (alarm(self.malware, frame))
+            (alarm(self.malware))
+            @if let Some(own) = self.own { (own.alarm()) }
             (self.gaps())
             div.pile.start {
                 @if self.begins_with_setup() { (self.setup.chooser(frame, &welcome(frame))) }

@@ -12,9 +12,7 @@ use cratekeeper_domain::{Job, Login};
 pub use downloads::{CrateDownloadsPage, DownloadedVersion, KnownAccounts};
 pub use logged::LoggedVersion;
 use maud::{Markup, html};
-pub use problems::Problems;
-pub(crate) use problems::advisory;
-pub(crate) use problems::{explanation, in_words, marks, version_marks};
+pub(crate) use problems::{advisory, explanation, in_words, marks, problems_notice, version_marks};
 
 use crate::addresses::account;
 use crate::pipelines::run;

@@ -32,7 +32,6 @@ mod package;
 mod package_list;
 mod pipelines;
 mod problem;
-mod problem_list;
 mod public_package;
 #[cfg(test)]
 mod random_texts;
@@ -61,7 +60,7 @@ pub use admin::{
     HistoryFilter, HistoryPage, LastBackup, LimitsPage, ListedEvent, NewInvitation, NodeRole,
     NodeRow, PackageOwnership, Period, TrustsPage, WebhookRow, WebhooksPage,
 };
-pub use audit::{AuditOverviewPage, AuditPage};
+pub use audit::{AuditPage, Gaps, ProblemFilter, ProblemRow, ProblemsPage};
 pub use badge::Badge;
 pub use code::{CodePage, FileRow};
 pub use diff::{ComparedArchives, ComparedVersion, DiffContent, DiffHead, DiffPage};
@@ -73,9 +72,7 @@ pub use file_content::image_type;
 pub use frame::{Frame, Visitor};
 pub use home::{Catalog, EntrancePage, HomePage, OwnPackage, OwnPackages};
 pub use invitation::InvitationPage;
-pub use krate::{
-    CrateAbout, CrateDownloadsPage, DownloadedVersion, KnownAccounts, LoggedVersion, Problems,
-};
+pub use krate::{CrateAbout, CrateDownloadsPage, DownloadedVersion, KnownAccounts, LoggedVersion};
 pub use malware::Malware;
 pub use mirrors::{
     AdvisoryState, CachedPackages, CachedRow, MirrorFailure, MirrorUse, MirrorsOverview,
@@ -95,7 +92,6 @@ pub use package::{
 pub use package_list::{CrateTargets, ListedPackage, Matches, PackageList, PackageOrigin};
 pub use pipelines::{CiKind, PipelineFields};
 pub use problem::ProblemPage;
-pub use problem_list::{FaultyPackage, Gaps, ProblemListPage};
 pub use public_package::{
     KnownProblem, MirroredAnswer, MirroredFile, MirroredHead, MirroredId, MirroredOverview,
     MirroredPackage, MirroredPage, MirroredRow, MirroredTab, MirroredUser, MirroredUsers, Obstacle,

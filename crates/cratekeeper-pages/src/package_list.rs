@@ -3,16 +3,18 @@
 mod excerpt;
 mod matches;
 
+use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_domain::{Format, Owner, PackageId, PublicId, UpstreamCrateId};
 pub(crate) use excerpt::{Marks, beginning, cut};
 pub use matches::Matches;
 use maud::{Markup, html};
 
 use crate::addresses::package_page;
+use crate::audit::verdict_badge;
 use crate::formats::tile;
 use crate::moment::ago;
 use crate::rows::Row;
-use crate::words::number;
+use crate::words::{number, short_release};
 use crate::{DownloadCount, Neighbors, Usability};
 
 pub(crate) const NAME_BYTES_MAX: usize = 80;
@@ -46,6 +48,8 @@ pub struct ListedPackage {
     pub dependents: usize,
     /// Downloads in the last 90 days.
     pub downloads: DownloadCount,
+    /// That of `version`. Only own packages have one.
+    pub verdict: Option<ReleaseVerdict>,
     /// What the policy says about a package of an upstream.
     pub usability: Usability,
     /// What the tag of an image names, such as a chart.
@@ -118,6 +122,7 @@ impl ListedPackage {
             owners: Vec::new(),
             dependents: 0,
             downloads: DownloadCount::default(),
+            verdict: None,
             usability: Usability::Usable,
             artifact_type: None,
             elements: Vec::new(),
@@ -157,7 +162,7 @@ impl ListedPackage {
     pub(crate) fn marked_row(&self, marks: &Marks) -> Row {
         let (address, name) = (self.address(), cut(&self.name, NAME_BYTES_MAX));
         let version = self.version.as_deref().unwrap_or_default();
-        let version = cut(version, VERSION_BYTES_MAX);
+        let version = cut(short_release(version), VERSION_BYTES_MAX);
         let room = ROW_TEXT_BYTES_MAX.saturating_sub(address.len() + name.len() + version.len());
         let text = match &self.id {
             PackageOrigin::Own(_) => marks.in_text(&cut(&self.description, room)),
@@ -168,7 +173,11 @@ impl ListedPackage {
             picture: tile(self.format()),
             address,
             name: marks.in_name(&name),
-            after: html! { @if !version.is_empty() { span.version { (version) } " " } (self.usability) },
+            after: html! {
+                @if !version.is_empty() { span.version { (version) } " " }
+                @if let (Some(id), Some(release), Some(verdict)) = (self.own(), &self.version, self.verdict) { (verdict_badge(id, release, verdict)) }
+                (self.usability)
+            },
             text,
             end: Markup::default(),
         }

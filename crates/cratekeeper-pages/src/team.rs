@@ -75,7 +75,7 @@ impl TeamPage<'_> {
 
     fn vulnerabilities(&self) -> Markup {
         let address = format!("/vulnerabilities?team={}", self.name);
-        html! { section.card { h2 { "Vulnerabilities" } (onward(&address, "Audit the releases that are in use")) } }
+        html! { section.card { h2 { "Problems" } (onward(&address, "Audit the releases that are in use")) } }
     }
 
     fn members(&self, administers: bool) -> Markup {

@@ -1,21 +1,23 @@
-//! The tab "Vulnerabilities" of all packages with its forms, and the overview at `/vulnerabilities`.
+//! The verdicts that pages show, and the tab "Vulnerabilities" of all packages with its forms.
+
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use cratekeeper_api::NewDismissal;
+use cratekeeper_api::{NewDismissal, ReleaseVerdict};
 use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{AuditCommand, Owner, PackageId, Pattern, Scope, TeamName};
+use cratekeeper_domain::{AuditCommand, PackageId, Pattern, Problem, Scope};
 use cratekeeper_http::api::audit::of_release;
 use cratekeeper_http::api::dismissals::dismiss;
 use cratekeeper_http::api::sbom::cyclonedx_of;
-use cratekeeper_http::api::usage::team_named;
 use cratekeeper_http::error::ApiError;
-use cratekeeper_pages::{AuditOverviewPage, AuditPage, Neighbors, PackageHead, RefusedForm};
-use cratekeeper_services::sboms::{self, OverviewQuery};
+use cratekeeper_pages::{AuditPage, ListedPackage, Neighbors, PackageHead, RefusedForm};
+use cratekeeper_services::sboms::Verdicts;
 use futures::future::BoxFuture;
 use http::Method;
 use http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE};
+use tokio::time::timeout;
 
 use super::form::{Form, report_change, same_page, unknown_change};
 use super::krate::{CratePath, OpenCrate};
@@ -25,6 +27,40 @@ use super::visit::Visit;
 
 const ROWS_MAX: usize = 50;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+/// Time for which the head of a page waits for an audit.
+const AUDIT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Returns the verdict of the release that a page shows. `None` if the survey is outdated, or the release is not in use.
+pub(crate) async fn verdict_of(visit: &Visit, head: &PackageHead) -> Option<ReleaseVerdict> {
+    let release = head.version().filter(|_| head.is_available())?;
+    Verdicts::recent(&visit.app, visit.visibility()).await.current(&head.id, release).ok()?
+}
+
+/// Audits a release that has no verdict yet. Only pages with an install command are worth that work.
+pub(crate) async fn complete_verdict(visit: &Visit, head: &mut PackageHead) {
+    let (None, true, Some(release)) = (head.verdict, head.is_available(), head.version()) else {
+        return;
+    };
+    let (app, id, visibility) = (&visit.app, &head.id, visit.visibility());
+    let audit = timeout(AUDIT_TIMEOUT, of_release(app, &visibility, id, release, false)).await;
+    head.verdict = Some(match audit {
+        Ok(Ok(audit)) => audit.verdict,
+        // A slow store must not end a warning.
+        _ if head.problems.iter().any(Problem::is_malware) => ReleaseVerdict::Malware,
+        _ => Verdicts::recent(app, visibility).await.of(id, release).unwrap_or_default(),
+    });
+}
+
+/// Gives the own packages of a list their verdicts. Do not cache the result.
+pub(crate) fn add_verdicts<'a>(
+    verdicts: &Verdicts,
+    packages: impl IntoIterator<Item = &'a mut ListedPackage>,
+) {
+    for package in packages {
+        let release = package.own().zip(package.version.as_deref());
+        package.verdict = release.map(|(id, it)| verdicts.of(id, it).unwrap_or_default());
+    }
+}
 
 pub(crate) async fn of_crate(
     visit: Visit,
@@ -108,8 +144,7 @@ async fn page(
     if head.version() != Some(release.as_str()) {
         (head.shown, head.block) = (None, None);
     }
-    // The head knows only direct dependencies, so it must not contradict the tab.
-    head.problems.checked_ms = None;
+    head.verdict = Some(audit.verdict);
 
     let tab = head.audit_address(Some(&release));
     let address = format!("{tab}{}", if tab.contains('?') { '&' } else { '?' });
@@ -137,7 +172,7 @@ async fn page(
 }
 
 /// Renders the page with as many rows as fit. `address` ends with `?` or `&`.
-fn in_parts<T>(
+pub(super) fn in_parts<T>(
     visit: &Visit,
     all: &[T],
     address: &str,
@@ -159,29 +194,4 @@ async fn download(visit: &Visit, head: &PackageHead) -> Result<Response, ApiErro
         (CACHE_CONTROL, "private, no-store"),
     ];
     Ok((headers, list).into_response())
-}
-
-pub(crate) async fn overview(visit: Visit) -> Response {
-    visit.answer(overview_page(&visit).await)
-}
-
-async fn overview_page(visit: &Visit) -> Result<String, ApiError> {
-    visit.caller()?.may_read()?;
-    let asked = visit.parameter("team");
-    let team = asked.map(|name| team_named(&visit.app, name)).transpose()?;
-    let query = OverviewQuery {
-        visibility: visit.visibility(),
-        owner: (team.as_deref().map(TeamName::parse).transpose()?).map(Owner::Team),
-        all: false,
-    };
-    let overview = sboms::overview(&visit.app, query).await?;
-
-    let of_team = team.as_ref().map(|name| format!("team={name}&"));
-    let address = format!("/vulnerabilities?{}", of_team.unwrap_or_default());
-    let render = |packages: &[_], neighbors| {
-        let page =
-            AuditOverviewPage { team: team.as_deref(), overview: &overview, packages, neighbors };
-        page.render(&visit.frame())
-    };
-    Ok(in_parts(visit, &overview.packages, &address, render))
 }

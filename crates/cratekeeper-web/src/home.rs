@@ -9,17 +9,19 @@ use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_base::SizedCache;
 use cratekeeper_domain::{Access, Format, PackageId, Visibility};
+use cratekeeper_http::api::upstreams::sees_logins;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::read_blocking::read_blocking;
-use cratekeeper_pages::{CachedPackages, Catalog, EntrancePage, HomePage, Usability};
-use own::Own;
+use cratekeeper_pages::{CachedPackages, Catalog, EntrancePage, HomePage, OwnPackages, Usability};
+use cratekeeper_services::sboms::{OverviewQuery, Verdicts};
 use parking_lot::Mutex;
 
+use super::audit::add_verdicts;
 use super::contents_cache::Inspector;
 use super::feed::{Audience, audience};
 use super::latest::{Latest, Recent};
 use super::mirrors::used_last_in;
-use super::problems::{KnownFindings, Reader};
+use super::problems::{KnownMalware, with_teams};
 use super::search::list_cached;
 use super::setup;
 use super::visit::{AnyVisit, Visit};
@@ -47,7 +49,9 @@ struct KeptLists {
 #[derive(Default)]
 struct Lists {
     catalog: Latest<Catalog>,
-    own: Latest<Own>,
+    own: Latest<OwnPackages>,
+    /// Counting is much faster than reading `own`, so the warning is rarely old.
+    with_malware: Latest<usize>,
 }
 
 /// Get the start page.
@@ -59,39 +63,46 @@ struct Lists {
 pub(crate) async fn home(
     AnyVisit(visit): AnyVisit,
     Extension(lists): Extension<StartLists>,
-    Extension(findings): Extension<Arc<KnownFindings>>,
+    Extension(known): Extension<Arc<KnownMalware>>,
     Extension(inspector): Extension<Arc<Inspector>>,
 ) -> Response {
-    visit.answer(Box::pin(page(&visit, &lists, &findings, &inspector)).await)
+    visit.answer(Box::pin(page(&visit, &lists, &known, &inspector)).await)
 }
 
 async fn page(
     visit: &Visit,
     lists: &StartLists,
-    findings: &Arc<KnownFindings>,
+    known: &Arc<KnownMalware>,
     inspector: &Arc<Inspector>,
 ) -> Result<String, ApiError> {
     if visit.must_sign_in() {
         return Ok(EntrancePage.render(&visit.frame()));
     }
     visit.check_reading()?;
-    let (catalog, own, public) = tokio::join!(
+
+    let verdicts = Arc::new(Verdicts::recent(&visit.app, visit.visibility()).await);
+    let (catalog, own, downloaded, public) = tokio::join!(
         async {
             let (catalog, visibility) = lists.catalog(visit).await?;
             let versions = new_versions(&catalog);
             let headlines = inspector.headlines(&visit.app, &visibility, &versions);
-            Some((headlines.await, catalog))
+            let mut shown = Catalog::clone(&catalog);
+            add_verdicts(&verdicts, shown.used.iter_mut().chain(&mut shown.new));
+            Some((headlines.await, shown))
         },
-        lists.own(visit, findings, inspector),
+        lists.own(visit, &verdicts, inspector),
+        async { Some(known.seen_by(&visit.app, visit.signed_in()?, false).await) },
         // Without them, the page is still useful.
         async { public_in_use(visit).await.unwrap_or_default() },
     );
-    let is_complete = own.as_ref().is_some_and(|own| own.value.is_complete && !own.is_outdated);
+    let (malware, has_all_malware) = downloaded.unwrap_or_default();
+    let is_complete = has_all_malware && own.as_ref().is_some_and(|own| !own.is_outdated);
+
     let mut page = HomePage {
-        catalog: catalog.as_ref().map(|(_, catalog)| &**catalog),
+        catalog: catalog.as_ref().map(|(_, catalog)| catalog),
         headlines: catalog.as_ref().map_or(&[], |(headlines, _)| headlines),
-        own: own.as_ref().map(|own| &own.value.packages),
-        malware: own.as_ref().map_or(&[], |own| &own.value.malware),
+        own: own.as_ref().map(|own| &*own.value),
+        malware: &malware,
         is_incomplete: visit.signed_in().is_some() && !is_complete,
         public: &public,
         setup: setup::of(visit),
@@ -147,22 +158,30 @@ impl StartLists {
     async fn own(
         &self,
         visit: &Visit,
-        findings: &Arc<KnownFindings>,
+        verdicts: &Arc<Verdicts>,
         inspector: &Arc<Inspector>,
-    ) -> Option<Recent<Own>> {
+    ) -> Option<Recent<OwnPackages>> {
         let caller = visit.signed_in()?;
         let (app, inspector) = (Arc::clone(&visit.app), Arc::clone(inspector));
         let (writes, access) = (app.cluster.package_writes(), app.cluster.access());
-        let reader = Reader::new(&app, caller);
-        let audience = audience(&reader.account, &reader.visibility);
-        let lists = self.of(access, (audience, reader.sees_logins));
-        let recent = findings.recent(&app).await;
-        let is_outdated = recent.as_ref().is_none_or(|it| it.is_outdated);
-        let findings = recent.map(|it| it.value);
-        let changes = writes + findings.as_ref().map_or(0, |it| it.changes);
-        let read = move || own::read(&app, &inspector, &reader, findings.as_deref());
+        let (visibility, sees_all) = (visit.visibility(), sees_logins(caller));
+        let lists = self.of(access, (audience(&caller.account, &visibility), sees_all));
+        let (owners, seen) = (with_teams(&app, &caller.account), Arc::clone(verdicts));
+        let query = OverviewQuery {
+            owners: if sees_all { Vec::new() } else { owners.clone() },
+            kind: Some("malware".to_owned()),
+            ..OverviewQuery::default()
+        };
+        let read = move || own::read(&app, &inspector, &visibility, &seen, &owners);
+        let (changes, counted) = (writes + verdicts.changes(), Arc::clone(verdicts));
+        let counting = read_blocking(move || Ok(counted.overview(&query)?.total));
+        let count = lists.with_malware.recent(changes, counting).await?;
+
         let mut own = lists.own.recent(changes, read_blocking(read)).await?;
-        own.is_outdated |= is_outdated;
+        let shown = Arc::make_mut(&mut own.value);
+        shown.with_malware = *count.value;
+        add_verdicts(verdicts, shown.packages.iter_mut().map(|it| &mut it.listed));
+        own.is_outdated |= count.is_outdated || !verdicts.is_current();
         Some(own)
     }
 

@@ -24,13 +24,14 @@ use cratekeeper_http::request::lookup::crates::{no_version, summary};
 use cratekeeper_http::request::owners::manages;
 use cratekeeper_pages::{PackageHead, ShownVersion};
 use cratekeeper_services::app::App;
+use cratekeeper_services::problems::Examiner;
 use serde::Deserialize;
 
 use super::diff::{choose, previous};
 use super::package::bare_head;
 use super::search::suggest_similar;
 use super::visit::Visit;
-use super::{audit, badge, problems, settings};
+use super::{audit, badge, settings};
 
 pub(crate) fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -90,6 +91,7 @@ impl OpenCrate {
             suggest_similar(visit, name).await;
         }
         let mut open = loaded?;
+        open.head.verdict = Box::pin(audit::verdict_of(visit, &open.head)).await;
         let visitor = visit.signed_in();
         open.head.manages =
             visitor.is_some_and(|visitor| manages(&visit.app, visitor, &open.krate));
@@ -140,10 +142,11 @@ fn head(
         }
         None => (None, short_link(facts.documentation.as_ref())),
     };
-    let mut found = problems::of_version(app, visibility, version, facts)?;
-    // These are only about direct dependencies, and a list of contents can reveal more.
-    let sboms = app.cluster.sboms(&krate.name.id(), &version.version.to_string())?;
-    found.checked_ms.take_if(|_| sboms.publisher.is_some());
+    let problems = if version.removed {
+        Vec::new()
+    } else {
+        Examiner::new(app, Some(visibility))?.problems(facts)?
+    };
     Ok(PackageHead {
         description: facts.description.clone().unwrap_or_default(),
         shown: Some(describe(app, krate, version)?),
@@ -156,7 +159,7 @@ fn head(
         choice: choice(&krate.versions),
         documentation,
         documented: documented.map(ToString::to_string),
-        problems: found,
+        problems,
         versions: Some(krate.versions.len()),
         dependencies: Some(facts.dependencies.len()),
         dependents: app.cluster.count_dependents(&krate.name.canonical(), visibility)?,

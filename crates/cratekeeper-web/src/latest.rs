@@ -55,7 +55,7 @@ impl<T> Default for Latest<T> {
 
 impl<T: Send + Sync + 'static> Latest<T> {
     /// Returns a value that includes so many changes. The number must only grow. `read` continues even if the caller gives up.
-    pub(super) async fn current(
+    async fn current(
         &self,
         changes: u64,
         read: impl Future<Output = Result<T, ApiError>> + Send + 'static,
@@ -110,6 +110,23 @@ impl<T: Send + Sync + 'static> Latest<T> {
             Err(_) => {}
         }
         Some(recent(self.known_if(Known::is_usable)?, stand_in.is_none()))
+    }
+
+    /// Like [`Latest::recent`], but always waits for a moment, and marks every older value as outdated.
+    pub(super) async fn exact(
+        &self,
+        changes: u64,
+        read: impl Future<Output = Result<T, ApiError>> + Send + 'static,
+    ) -> Option<Recent<T>> {
+        match timeout(PATIENCE, self.current(changes, read)).await {
+            Ok(Ok(value)) => Some(Recent { value, is_outdated: false }),
+            _ => Some(Recent { value: self.last()?, is_outdated: true }),
+        }
+    }
+
+    /// Returns the value that was read last, however old.
+    pub(super) fn last(&self) -> Option<Arc<T>> {
+        self.known_if(|_| true)
     }
 
     fn known_if(&self, fits: impl Fn(&Known<T>) -> bool) -> Option<Arc<T>> {

@@ -61,7 +61,7 @@ pub use feed::Feeds;
 pub use home::StartLists;
 use http::header::{ACCEPT, ALLOW, COOKIE};
 use http::{HeaderMap, StatusCode};
-pub use problems::KnownFindings;
+pub use problems::KnownMalware;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use visit::Visit;
@@ -88,11 +88,11 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/me/tokens", get(me::back_to_account).post(tokens::create))
         .route("/me/tokens/revoke", get(me::back_to_account).post(tokens::revoke))
         .route("/me/sessions", get(me::back_to_account).post(sessions::end))
-        .route("/me/problems", get(problems::own))
+        .route("/me/problems", get(problems::show))
         .route("/invitation", get(invitation::show).post(invitation::accept))
         .route("/setup", get(setup::show).post(tokens::create_for_computer))
         .route("/recall", get(recall::show).post(recall::withdrawal::change))
-        .route("/vulnerabilities", get(audit::overview))
+        .route("/vulnerabilities", get(problems::show))
         .route("/search", get(search::search))
         .route("/storage", get(storage::show))
         .route("/users/{login}", get(users::user))
@@ -113,7 +113,7 @@ pub fn routes() -> Router<Arc<App>> {
 fn admin_routes() -> Router<Arc<App>> {
     Router::new()
         .route("/admin/cluster", get(admin::cluster::cluster))
-        .route("/admin/problems", get(problems::all).post(storage::problems::restore))
+        .route("/admin/problems", get(problems::show).post(storage::problems::restore))
         .route("/admin/history", get(admin::history::history))
         .route("/admin/history.jsonl", get(admin::history::download))
         .route("/admin/accounts", get(admin::accounts::list).post(admin::accounts::invite))

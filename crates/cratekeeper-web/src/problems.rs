@@ -1,144 +1,139 @@
-//! Problems of the version that a page shows, and lists of all malware and all packages that have some.
+//! The page Problems, at `/vulnerabilities`, `/me/problems` and `/admin/problems`.
 
-mod audits;
-mod findings;
 mod gaps;
 mod malware;
-mod owned;
-mod public;
 
 use std::sync::Arc;
 
 use axum::extract::Extension;
 use axum::response::Response;
-use cratekeeper_cluster::VersionSummary;
-use cratekeeper_domain::{Fault, Owner, VersionFacts, Visibility};
+use cratekeeper_api::audit_overview::{AuditOverview, PackageOverview};
+use cratekeeper_domain::{Account, Owner, PackageId, Severity, TeamName};
+use cratekeeper_http::api::usage::{format_named, team_named};
 use cratekeeper_http::error::ApiError;
-use cratekeeper_http::request::read_blocking::read_blocking;
-use cratekeeper_pages::{FaultyPackage, Gaps, Malware, ProblemListPage, Problems, StorageProblems};
+use cratekeeper_pages::{ProblemFilter, ProblemRow, ProblemsPage};
 use cratekeeper_services::app::App;
-use cratekeeper_services::problems::Examiner;
-pub(super) use findings::Findings;
-pub use findings::KnownFindings;
-pub(super) use owned::{OwnedPackages, Reader};
-pub(super) use public::of_needs;
+use cratekeeper_services::sboms::{OverviewQuery, Verdicts};
+pub use malware::KnownMalware;
 
 use super::admin::administrator;
+use super::audit::in_parts;
 use super::list_parts::part_at;
+use super::search::served;
 use super::storage;
 use super::visit::Visit;
 
-/// Number of packages on a page. Some have several problems.
-const ROWS_MAX: usize = 12;
-/// Number of packages with malware above them.
-const MALWARE_MAX: usize = 5;
+/// Number of downloaded packages with malware on a page.
+const MALWARE_MAX: usize = 6;
+/// Number of teams in the filter. The page of each team links to its problems, too.
+const TEAMS_MAX: usize = 100;
+const MALWARE_UNKNOWN: &str = "Some records were not read in time, so downloaded malware may be missing. Load this page again in a minute.";
 
-/// A package and its owners.
-type WithOwners = (Arc<FaultyPackage>, Vec<Owner>);
+pub(super) async fn show(visit: Visit, Extension(known): Extension<Arc<KnownMalware>>) -> Response {
+    visit.answer(Box::pin(page(&visit, &known)).await)
+}
 
-/// Returns the problems of a version. Blocks for a moment if it has many dependencies.
-pub(super) fn of_version(
-    app: &App,
-    visibility: &Visibility,
-    version: &VersionSummary,
-    facts: &VersionFacts,
-) -> Result<Problems, ApiError> {
-    if version.removed {
-        return Ok(Problems::default());
+async fn page(visit: &Visit, known: &Arc<KnownMalware>) -> Result<String, ApiError> {
+    if visit.uri.path().starts_with("/admin/") {
+        administrator(visit)?;
+    } else {
+        visit.caller()?.may_read()?;
     }
-    let mut examiner = Examiner::new(app, Some(visibility))?;
-    Ok(Problems {
-        found: examiner.problems(facts)?,
-        // A yank nearly always has a reason, so the page must not recommend the version.
-        checked_ms: examiner.checked_ms(facts)?.filter(|_| !version.yanked),
+    let (app, caller) = (&visit.app, visit.caller()?);
+    let filter = filter(visit)?;
+    let address = filter.address();
+
+    let (listed, (mut cases, is_complete)) =
+        tokio::join!(packages(visit, &filter), known.seen_by(app, caller, true));
+    let (mut overview, rows) = listed?;
+    overview.gaps.extend((!is_complete).then(|| MALWARE_UNKNOWN.to_owned()));
+    // Downloads belong to no team, and malware has every severity.
+    let has_cases =
+        matches!((&*filter.team, filter.kind), ("" | ProblemFilter::OWN, "" | "malware"));
+    cases.retain(|case| has_cases && filter.format.is_none_or(|it| it == case.format));
+    let number = visit.parameter("cases").unwrap_or_default();
+    let malware = part_at(cases, &format!("{address}cases="), &number, MALWARE_MAX);
+
+    let (gaps, storage) = if administrator(visit).is_ok() && filter == ProblemFilter::default() {
+        (gaps::find(visit).await?, storage::problems::find(visit).await?)
+    } else {
+        Default::default()
+    };
+
+    let access = app.cluster.access();
+    let mut teams: Vec<&str> = access.teams.keys().map(TeamName::as_str).collect();
+    teams.sort_by_key(|team| *team != filter.team);
+    teams.truncate(TEAMS_MAX);
+
+    Ok(in_parts(visit, &rows, &address, |rows, neighbors| {
+        let page = ProblemsPage {
+            filter: &filter,
+            teams: &teams,
+            formats: &served(app),
+            overview: &overview,
+            rows,
+            neighbors,
+            malware: &malware,
+            gaps: &gaps,
+            storage: &storage,
+        };
+        page.render(&visit.frame())
+    }))
+}
+
+fn filter(visit: &Visit) -> Result<ProblemFilter, ApiError> {
+    let asked = |key| visit.parameter(key).filter(|value| !value.is_empty());
+    let team = match asked("team") {
+        Some(name) if name != ProblemFilter::OWN => team_named(&visit.app, name)?,
+        None if !visit.uri.path().starts_with("/me/") => String::new(),
+        _ => ProblemFilter::OWN.to_owned(),
+    };
+    let mut kinds = ProblemFilter::KINDS.into_iter().map(|(kind, _)| kind);
+    Ok(ProblemFilter {
+        team,
+        severity: asked("severity").as_deref().map(Severity::parse).transpose()?,
+        format: asked("format").as_deref().map(format_named).transpose()?,
+        kind: asked("kind").and_then(|kind| kinds.find(|it| *it == kind)).unwrap_or_default(),
     })
 }
 
-/// Returns the malware that concerns the visitor, and whether that is certainly all.
-pub(super) async fn known_malware(
+async fn packages(
     visit: &Visit,
-    known: &Arc<KnownFindings>,
-) -> Result<(Vec<Malware>, bool), ApiError> {
-    let (app, reader) = (Arc::clone(&visit.app), Reader::new(&visit.app, visit.caller()?));
-    let findings = known.current(&app).await?;
-    let reading = read_blocking(move || {
-        let owned = OwnedPackages::read(&app, &reader)?;
-        Ok((findings.malware_for(&app, &reader, Some(&owned))?, findings.is_complete))
+    filter: &ProblemFilter,
+) -> Result<(AuditOverview, Vec<ProblemRow>), ApiError> {
+    let query = OverviewQuery {
+        owners: match filter.team.as_str() {
+            "" => Vec::new(),
+            ProblemFilter::OWN => with_teams(&visit.app, &visit.caller()?.account),
+            team => vec![Owner::Team(TeamName::parse(team)?)],
+        },
+        format: filter.format,
+        severity: filter.severity,
+        kind: (!filter.kind.is_empty()).then(|| filter.kind.to_owned()),
+        all: false,
+    };
+    let (kind, sees_people) = (filter.kind, administrator(visit).is_ok());
+    let verdicts = Verdicts::fresh(&visit.app, visit.visibility()).await;
+
+    let reading = visit.read(move |app, _| {
+        let row = |package: &PackageOverview| {
+            let id = PackageId::parse(&package.package)?;
+            let mut owners = Vec::from_iter(app.cluster.owners(&id)?);
+            owners.retain(|owner| sees_people || matches!(owner, Owner::Team(_)));
+            let mut problems = verdicts.problems(&id)?;
+            problems.sort_by_key(|problem| problem.fault.kind() != kind);
+            Ok(ProblemRow { id, package: package.clone(), owners, problems })
+        };
+        let overview = verdicts.overview(&query)?;
+        let rows = overview.packages.iter().map(row).collect::<Result<_, ApiError>>()?;
+        Ok((overview, rows))
     });
     reading.await
 }
 
-/// `/admin/problems`.
-pub(super) async fn all(visit: Visit, Extension(known): Extension<Arc<KnownFindings>>) -> Response {
-    let page = async {
-        administrator(&visit)?;
-        page(&visit, &known, false).await
-    };
-    visit.answer(page.await)
-}
-
-/// `/me/problems`: the same for packages of the visitor.
-pub(super) async fn own(visit: Visit, Extension(known): Extension<Arc<KnownFindings>>) -> Response {
-    visit.answer(page(&visit, &known, true).await)
-}
-
-async fn page(visit: &Visit, known: &Arc<KnownFindings>, is_own: bool) -> Result<String, ApiError> {
-    let (app, reader) = (Arc::clone(&visit.app), Reader::new(&visit.app, visit.caller()?));
-    let findings = known.current(&app).await?;
-    let is_incomplete = !findings.is_complete;
-    let reading = read_blocking(move || {
-        let owned = is_own.then(|| OwnedPackages::read(&app, &reader)).transpose()?;
-        let faulty = match &owned {
-            Some(owned) => findings.faulty_of(&app, &reader.visibility, owned)?,
-            None => findings.faulty.clone(),
-        };
-        Ok((findings.malware_for(&app, &reader, owned.as_ref())?, faulty))
-    });
-    let (mut malware, mut faulty) = reading.await?;
-    let counts = Fault::KINDS.map(|kind| faulty.iter().filter(|it| it.has(kind)).count());
-    let (malware_total, total) = (malware.len(), faulty.len());
-    let asked = visit.parameter("kind").unwrap_or_default();
-    let mut kinds = Fault::KINDS.into_iter().chain(["malware"]);
-    let kind = kinds.find(|known| *known == asked).unwrap_or_default();
-    let number = visit.parameter("page").unwrap_or_default();
-    let address = format!("{}?kind={kind}&page=", visit.uri.path());
-    faulty.retain(|package| kind.is_empty() || package.has(kind));
-    let (shown, mut neighbors) = part_at(faulty, &address, &number, ROWS_MAX);
-    match kind {
-        "malware" => (malware, neighbors) = part_at(malware, &address, &number, ROWS_MAX),
-        "" if neighbors.before.is_none() => malware.truncate(MALWARE_MAX),
-        _ => malware.clear(),
-    }
-    let app = Arc::clone(&visit.app);
-    let packages = read_blocking(move || with_owners(&app, shown)).await?;
-    let page = ProblemListPage {
-        address: visit.uri.path(),
-        is_own,
-        kind,
-        counts,
-        total,
-        malware_total,
-        malware: &malware,
-        packages: &packages,
-        neighbors,
-        is_incomplete,
-        advisories_ms: Examiner::new(&visit.app, None)?.advisories_ms(),
-        checked: public::checked_formats(&visit.app).collect(),
-        gaps: if is_own { Gaps::default() } else { gaps::find(visit).await? },
-        storage: if is_own || !kind.is_empty() {
-            StorageProblems::default()
-        } else {
-            storage::problems::find(visit).await?
-        },
-    };
-    Ok(page.render(&visit.frame()))
-}
-
-fn with_owners(app: &App, faulty: Vec<Arc<FaultyPackage>>) -> Result<Vec<WithOwners>, ApiError> {
-    let with_owners = faulty.into_iter().map(|faulty| {
-        let package = app.cluster.package_parts(&faulty.id, &[])?;
-        let owners = package.iter().flat_map(|it| &it.ownership.owners);
-        Ok((faulty, owners.cloned().collect()))
-    });
-    with_owners.collect()
+/// Returns an account and its teams.
+pub(super) fn with_teams(app: &App, account: &Account) -> Vec<Owner> {
+    let mut owners = vec![Owner::Account(account.login.clone())];
+    owners.extend(app.cluster.access().teams_of(account).cloned().map(Owner::Team));
+    owners
 }

@@ -24,7 +24,7 @@ use tokio::time::timeout;
 
 use super::form::words;
 use super::list_parts::{first_and_next, page_that_fits, skipped_rows};
-use super::problems::{KnownFindings, known_malware};
+use super::problems::KnownMalware;
 use super::visit::Visit;
 
 /// Number of rows of each list in the whole answer.
@@ -43,10 +43,7 @@ struct Question {
     is_about_malware: bool,
 }
 
-pub(super) async fn show(
-    visit: Visit,
-    Extension(known): Extension<Arc<KnownFindings>>,
-) -> Response {
+pub(super) async fn show(visit: Visit, Extension(known): Extension<Arc<KnownMalware>>) -> Response {
     let question = Question::of(&visit.uri);
     if question.versions.is_empty() && !question.is_about_malware {
         return visit.answer(Box::pin(start(&visit, &known)).await);
@@ -141,13 +138,12 @@ async fn page(visit: &Visit, question: &Question) -> Result<String, ApiError> {
 }
 
 /// The form must appear even if the lists below it cannot be read.
-async fn start(visit: &Visit, known: &Arc<KnownFindings>) -> Result<String, ApiError> {
+async fn start(visit: &Visit, known: &Arc<KnownMalware>) -> Result<String, ApiError> {
     let caller = visit.caller()?;
-    let (malware, spots) = tokio::join!(
-        in_time(known_malware(visit, known)),
+    let ((malware, is_complete), spots) = tokio::join!(
+        known.seen_by(&visit.app, caller, true),
         in_time(blind_spots(&visit.app, caller))
     );
-    let (malware, is_complete) = malware.unwrap_or_default();
     let mirrors = &visit.app.mirrors;
     let lacks_advisories =
         (mirrors.all_public()).any(|it| mirrors.osv.lacks_list(it.upstream.format()));

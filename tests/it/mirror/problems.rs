@@ -99,7 +99,7 @@ async fn hidden_crates_have_no_problems(cluster: &Cluster, alice: &Client) {
         for page in ["/crates/anvils", "/crates/anvils/versions", "/crates/anvils/dependencies"] {
             let shown = visitor.get(page).await.expect_ok(page).text();
             assert_eq!(shown.contains("yanked"), sees, "{page}: {shown}");
-            assert!(!shown.contains("No known problems"), "{page}: {shown}");
+            assert!(!shown.contains("no open findings"), "{page}: {shown}");
         }
         let own = visitor.get("/me/problems").await.expect_ok("own problems");
         assert_eq!(own.text().contains("old-car"), sees);

@@ -7,6 +7,8 @@ use cratekeeper_tests::{
 use reqwest::Method;
 use serde_json::json;
 
+use super::start::page_with;
+use crate::audit::cyclonedx;
 use crate::images::small_image;
 use crate::packages::all_formats::{FORMATS, publish};
 use crate::packages::serving_everything;
@@ -56,7 +58,7 @@ async fn all_formats_have_one_head_and_overview_on_one_node() {
 async fn each_tab_marks_itself(owner: &Visitor, path: &str) {
     let page = owner.get(path).await.expect_ok(path).text();
     let tabs = page.split("aria-label=\"Package\">").nth(1).expect("tabs");
-    let tabs = tabs.split("</nav>").next().expect("their end");
+    let tabs = tabs.split("</details>").next().expect("their end");
     let links = tabs.split("href=\"").skip(1);
     let addresses: Vec<&str> = links.filter_map(|it| it.split('"').next()).collect();
     assert!(addresses.len() >= 6, "{tabs}");
@@ -107,17 +109,20 @@ async fn an_npm_page_shows_latest_and_its_malware_on_one_node() {
     })
     .await;
     assert!(page.contains("<title>@acme/ui 2.0.0 "), "{page}");
-    assert!(page.contains("Depends on malware"), "{page}");
+    let (above, _) = page.split_once("npm install").expect("a command");
+    assert!(above.contains("Do not install it."), "{page}");
     assert!(open("?tab=dependencies").await.contains("MAL-2026-1"));
     assert!(open("?tab=badge").await.contains("2.0.0"));
     let old = open("?version=1.0.1").await;
     assert!(old.contains("Current version: 2.0.0"), "{old}");
-    assert!(!old.contains("malware") && !old.contains("known problem"));
+    assert!(!old.contains("malware") && old.contains(">not completely checked<"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_opens_with_the_highest_release_on_one_node() {
-    let cluster = serving_everything().start().await;
+    let osv = OsvDatabase::start().await;
+    osv.add(OsvReport::malware("MAL-2026-1", "colors", &["1.0.1"]));
+    let cluster = serving_everything().set("policy.osv", osv.url()).start().await;
     for version in ["2.0", "3.0rc1", "1.1"] {
         let wheel = Wheel::new("acme-kit", version);
         let published = cluster.admin().publish_wheel(&wheel).await;
@@ -130,4 +135,13 @@ async fn a_page_opens_with_the_highest_release_on_one_node() {
     assert!(places[0].is_some() && places.is_sorted(), "{page}");
     let found = anyone.get("/search?q=acme-kit").await.text();
     assert!(found.contains("acme-kit==2.0<"), "{found}");
+
+    // The last upload has another verdict.
+    let path = "/api/v1/package/sbom?id=pypi:acme-kit&version=2.0";
+    let admin = cluster.admin();
+    admin.put_json(path, &cyclonedx(&["pkg:npm/colors@1.0.1"])).await.expect_ok("a list");
+    let verdict = r#""malware" data-release="pypi:acme-kit 2.0""#;
+    for path in ["/search?q=acme-kit", "/"] {
+        page_with(&cluster, admin.token(), path, &[verdict]).await;
+    }
 }

@@ -175,7 +175,7 @@ async fn the_header_follows_the_state_of_the_cluster() {
     let mut cluster = setup.set("backup.every", "1s").quick_elections().start_in(scratch).await;
     let admin = Visitor::new(&cluster.public_url).with_token(&cluster.admin_token);
     let wait_for = async |words: &str| {
-        let state = format!("Cluster: </span>{words}<");
+        let state = format!("Cluster: {words}<");
         let is_shown = async || admin.get("/").await.text().contains(&state);
         wait_until(words, is_shown).await;
     };

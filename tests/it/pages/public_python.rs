@@ -85,7 +85,8 @@ async fn malware_and_requirements_are_reported(cluster: &Cluster) {
     page_with(cluster, admin.token(), recall, &["/users/admin", "MAL-1"]).await;
     let users = format!("{PAGE}?tab=users&version=1.1.0");
     page_with(cluster, admin.token(), &users, &["/users/admin", recall]).await;
-    let problems = ["acme-kit depends on it", "acme-old", "GHSA-1", "Fixed in 2.1.0"];
-    let page = page_with(cluster, admin.token(), "/admin/problems", &problems).await;
+    let problems =
+        [r#""malware" data-release="pypi:acme-kit "#, "acme-old", "GHSA-1", "Fixed in <bdi>2.1.0"];
+    let page = page_with(cluster, admin.token(), "/admin/problems?severity=low", &problems).await;
     assert!(!page.contains("acme-fine"), "{page}");
 }

@@ -61,6 +61,7 @@ async fn the_start_page_knows_its_visitor_on_one_node() {
 
     lists_have_all_formats(&cluster, &alice, &bob).await;
     malware_reaches_those_it_concerns(&cluster, &alice, &bob, &worm).await;
+    problems_have_filters(&cluster, &bob).await;
     reading_limits_apply_immediately(&cluster, &alice, &bob).await;
     malware_remains_after_its_name_is_claimed(&cluster, &bob).await;
 }
@@ -71,13 +72,14 @@ async fn lists_have_all_formats(cluster: &Cluster, alice: &Client, bob: &Client)
         alice.publish(&package).await.expect_ok(&package.name);
     }
     publish_npm(alice, "@acme/ui", "pad", "1.0.0").await;
-    let texts = ["1 vulnerable dependency", "on 1.x", "Search 3 packages"];
+    let texts =
+        [r#""vulnerable" data-release="npm:@acme/ui 1.0.0""#, "on 1.x", "Search 3 packages"];
     let page = page_with(cluster, alice.token(), "/", &texts).await;
     assert_eq!(names_in(&page, "new"), ["@acme/ui", "coal", "forge"]);
     assert_eq!(names_in(&page, "yours"), ["@acme/ui", "coal", "forge"]);
     // This registry has no advisories about crates.
-    assert!(!page.contains("No known problems"), "{page}");
-    let texts = ["GHSA-1", "Fixed in 2.0.0"];
+    assert!(!page.contains("no open findings"), "{page}");
+    let texts = ["GHSA-1", "Fixed in <bdi>2.0.0"];
     page_with(cluster, alice.token(), "/me/problems", &texts).await;
     let page = page_with(cluster, bob.token(), "/", &["Most used"]).await;
     assert_eq!(names_in(&page, "used"), ["coal"]);
@@ -109,10 +111,34 @@ async fn malware_reaches_those_it_concerns(
     }
 
     publish_npm(alice, "@acme/secret", "colors", "latest").await;
-    let texts = ["someone has downloaded it. The package @acme/secret depends on it."];
+    let texts = ["1 package has malware"];
     let page = page_with(cluster, alice.token(), "/", &texts).await;
     assert_eq!(names_in(&page, "yours")[0], "@acme/secret");
-    page_with(cluster, bob.token(), "/", &["@acme/secret depends on it."]).await;
+    let verdict = r#""malware" data-release="npm:@acme/secret 1.0.0""#;
+    for path in ["/", "/search?q=@acme/secret", "/vulnerabilities"] {
+        let page = page_with(cluster, bob.token(), path, &[verdict]).await;
+        assert!(!page.contains("npm install @acme/secret"), "{page}");
+    }
+}
+
+async fn problems_have_filters(cluster: &Cluster, bob: &Client) {
+    let admin = cluster.admin();
+    let all = ["@acme/secret", "@acme/ui", "coal", "forge"];
+    for (client, path, expected) in [
+        (&admin, "/admin/problems", &all[..]),
+        (&admin, "/admin/problems?kind=malware", &all[..1]),
+        (bob, "/vulnerabilities?team=&severity=&format=&kind=", &all[..]),
+        (bob, "/vulnerabilities?severity=high", &all[..2]),
+        (bob, "/vulnerabilities?severity=critical", &all[..1]),
+        (bob, "/vulnerabilities?format=crate", &all[2..]),
+        (bob, "/vulnerabilities?team=%40me", &[]),
+        (bob, "/me/problems", &[]),
+    ] {
+        let page = page_with(cluster, client.token(), path, &["<h1>Problems"]).await;
+        let listed = all.into_iter().filter(|name| page.contains(&format!("<bdi>{name}<")));
+        assert_eq!(Vec::from_iter(listed), expected, "{path}");
+        assert_eq!(page.contains("alice"), client.token() == admin.token(), "{path}");
+    }
 }
 
 async fn reading_limits_apply_immediately(cluster: &Cluster, alice: &Client, bob: &Client) {
@@ -122,7 +148,7 @@ async fn reading_limits_apply_immediately(cluster: &Cluster, alice: &Client, bob
     limited.await.expect_ok("a reading limit");
     let texts = ["@acme/secret", "Search 4 packages"];
     page_with(cluster, alice.token(), "/", &texts).await;
-    for (token, path) in [(bob.token(), "/"), (bob.token(), "/me/problems"), (NO_TOKEN, "/")] {
+    for (token, path) in [(bob.token(), "/"), (bob.token(), "/vulnerabilities"), (NO_TOKEN, "/")] {
         let page = page_with(cluster, token, path, &[]).await;
         let is_hidden = !page.contains("@acme/secret") && !page.contains("Search 4");
         assert!(is_hidden, "{page}");

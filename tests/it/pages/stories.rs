@@ -19,7 +19,7 @@ type Story = (&'static str, &'static [&'static str], &'static [&'static str]);
 
 #[rustfmt::skip]
 const NEWCOMER: &[Story] = &[
-    ("install @acme/ui", &["npm 2", "@acme/ui"], &["npm login", "Your token works here", "npm install @acme/ui@3.3.0"]),
+    ("install @acme/ui", &["npm 2", "@acme/ui"], &["cratekeeper setup", "Your token works here", "npm install @acme/ui@3.3.0"]),
     ("install acme-kit", &["Python", "acme-kit"], &["read -rs TOKEN", "acme-kit==1.2.0"]),
     ("find who owns it", &["@acme/ui"], &["Ask", "hana", "web"]),
     ("see what changed", &["@acme/ui"], &["New in 3.3.0", "Toast shows short messages"]),
@@ -38,7 +38,7 @@ const TEAM_LEAD: &[Story] = &[
 
 #[rustfmt::skip]
 const ON_CALL: &[Story] = &[
-    ("check health and space", &["No backup"], &["The only node is ready", "B free"]),
+    ("check health and space", &["Cluster: No backup"], &["The only node is ready", "B free"]),
     ("find who has the malware", &["Who has it"], &["some-package", "hana"]),
     ("see who changed what", &["History", "Today"], &["hana", "@acme/ui"]),
     ("see what changed yesterday", &["History", "Yesterday"], &["Yesterday"]),

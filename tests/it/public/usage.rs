@@ -265,5 +265,5 @@ async fn the_page_of_a_public_package_says_whether_builds_can_use_it() {
     shows(&admin, "/admin/problems", &["<code>npm:secret-kit</code>"]).await;
     cluster.command(&["namespace", "claim", "npm:secret-*"]).await;
     let claimed = shows(&admin, "/admin/problems", &[]).await;
-    assert!(!claimed.contains("secret-kit"));
+    assert!(!claimed.contains("<code>npm:secret-kit"));
 }

@@ -85,7 +85,7 @@ impl AuditPage<'_> {
         let skip: usize = earlier.map(|it| it.findings.len()).sum();
         html! {
             tr {
-                th scope="row" { (foreign(&package.name)) " " span.version { (package.kind) } }
+                th scope="row" { (foreign(&package.name)) " " span.version { (package.kind) } @if let Some(owner) = &package.part_of { " " small { "in " (foreign(owner)) } } }
                 td { (severity_badge(severity)) }
                 td data-column="Has" { (foreign(&package.version)) }
                 td data-column=[upgrade.fixed_in.as_ref().map(|_| "Fixed in")] { strong { (foreign(fix)) } }

@@ -4,7 +4,7 @@ use cratekeeper_api::audit_overview::{AuditOverview, OverviewGap, PackageOvervie
 use cratekeeper_api::{AuditGap, AuditReport, Finding, Upgrade};
 
 use super::*;
-use crate::{Frame, Neighbors, PackageHead, RefusedForm};
+use crate::{Frame, Neighbors, PackageHead, RefusedForm, StorageProblems};
 
 fn tab(audit: &AuditReport, done: &str) -> String {
     let page = AuditPage {
@@ -55,13 +55,19 @@ fn the_overview_links_to_an_unchecked_image_without_a_tag() {
         gaps: vec![OverviewGap { message: "No list.".to_owned(), release: digest.clone() }],
         ..PackageOverview::default()
     };
-    let page = AuditOverviewPage {
-        team: None,
+    let id = PackageId::parse(&package.package).expect("an ID");
+    let page = ProblemsPage {
+        filter: &ProblemFilter::default(),
+        teams: &[],
+        formats: &[],
         overview: &AuditOverview::default(),
-        packages: &[package],
+        rows: &[ProblemRow { id, package, owners: Vec::new(), problems: Vec::new() }],
         neighbors: Neighbors::default(),
+        malware: &Default::default(),
+        gaps: &Gaps::default(),
+        storage: &StorageProblems::default(),
     };
     let text = page.render(&Frame::EXAMPLE);
     let link = format!("/packages/image:shop/api?tab=vulnerabilities&amp;digest={digest}");
-    assert!(text.contains(&link) && text.contains(">not checked<"), "{text}");
+    assert!(text.contains(&link) && text.contains(">not completely checked<"), "{text}");
 }

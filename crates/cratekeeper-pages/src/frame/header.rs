@@ -20,14 +20,18 @@ const PACKAGES: Place = Place {
 const MIRRORS: Place = Place { name: "Mirrors", address: "/mirrors", parts: &[] };
 const TEAMS: Place = Place { name: "Teams", address: "/teams", parts: &["/admin/teams"] };
 const STORAGE: Place = Place { name: "Storage", address: "/storage", parts: &[] };
-const ADMINISTRATION: [Place; 3] = [
+const PROBLEMS: Place = Place {
+    name: "Problems",
+    address: "/vulnerabilities",
+    parts: &["/admin/problems", "/me/problems", "/recall"],
+};
+const ADMINISTRATION: [Place; 2] = [
     Place { name: "History", address: "/admin/history", parts: &[] },
     Place {
         name: "Accounts",
         address: "/admin/accounts",
         parts: &["/admin/trusts", "/admin/limits"],
     },
-    Place { name: "Problems", address: "/admin/problems", parts: &["/recall"] },
 ];
 const CLUSTER: Place =
     Place { name: "Cluster", address: "/admin/cluster", parts: &["/admin/webhooks"] };
@@ -59,8 +63,8 @@ impl Frame<'_> {
                     nav.places aria-label="Main" {
                         (PACKAGES.link(self.here))
                         @if self.has_mirrors { (MIRRORS.link(self.here)) }
-                        // As in the API, only accounts may list the teams and their usage.
-                        @if self.visitor.is_some() { (TEAMS.link(self.here)) (STORAGE.link(self.here)) }
+                        // As in the API, only accounts may list the problems, the teams and their usage.
+                        @if self.visitor.is_some() { (PROBLEMS.link(self.here)) (TEAMS.link(self.here)) (STORAGE.link(self.here)) }
                         @if self.administers() { @for place in &ADMINISTRATION { (place.link(self.here)) } }
                     }
                 }
@@ -78,7 +82,7 @@ impl Frame<'_> {
         html! {
             a.health href=(CLUSTER.address) aria-current=[CLUSTER.mark(self.here)] {
                 @match self.cluster {
-                    Some(state) => span class={ "dot " (state.class()) } { span.hidden { (CLUSTER.name) ": " } (state.words()) },
+                    Some(state) => span class={ "dot " (state.class()) } { (CLUSTER.name) ": " (state.words()) },
                     None => span.dot { (CLUSTER.name) },
                 }
             }
@@ -108,6 +112,7 @@ mod tests {
         for admin in [None, Some(false), Some(true)] {
             let html = header(admin, "/", Some(&state));
             assert!(html.contains(">Packages<") && !html.contains("aria-current"));
+            assert_eq!(html.contains(">Problems<"), admin.is_some());
             assert_eq!(html.contains(">Teams<"), admin.is_some());
             assert_eq!(html.contains(">Storage<"), admin.is_some());
             assert_eq!(html.contains("/admin/"), admin == Some(true));

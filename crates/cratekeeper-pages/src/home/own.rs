@@ -1,8 +1,6 @@
 //! The packages of the visitor and their teams, each with the one state that matters most.
 
-use std::sync::Arc;
-
-use cratekeeper_domain::{Fault, Owner};
+use cratekeeper_domain::Owner;
 use maud::{Markup, html};
 
 use super::rows;
@@ -10,32 +8,44 @@ use crate::moment::ago;
 use crate::package::dependents_address;
 use crate::rows::Row;
 use crate::words::{counted, number, plural};
-use crate::{FaultyPackage, Frame, ListedPackage, Usage};
+use crate::{Frame, ListedPackage, Usage};
 
 /// Number of owners whose packages the card links to.
 const OWNERS_MAX: usize = 4;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct OwnPackages {
     /// The first ones, the worst first.
     pub packages: Vec<OwnPackage>,
     /// Number of those with a known problem.
     pub faulty: usize,
+    /// Number of those with malware. For visitors with the scope `policy`, the packages of all owners count.
+    pub with_malware: usize,
     /// The visitor and their teams with their numbers of packages, without those that own none.
     pub owners: Vec<(Owner, usize)>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct OwnPackage {
     pub listed: ListedPackage,
-    pub faulty: Option<Arc<FaultyPackage>>,
+    /// Number of its open findings and other problems.
+    pub problems: usize,
     /// `None` if no one has looked at its users.
     pub usage: Option<Usage>,
-    /// True if it and all that it needs directly were compared with advisories.
-    pub is_checked: bool,
 }
 
 impl OwnPackages {
+    pub(super) fn alarm(&self) -> Markup {
+        html! {
+            @if self.with_malware > 0 {
+                div.notice.bad.start-alarm {
+                    p { strong { (plural(self.with_malware as u64, "package has", "packages have")) " malware in a release that is in use." } }
+                    a.act href="/vulnerabilities?kind=malware#packages" { "See which" }
+                }
+            }
+        }
+    }
+
     pub(super) fn card(&self, frame: &Frame<'_>) -> Markup {
         let row = |package: &OwnPackage| Row {
             end: html! { span.end { (package.state(frame.now_ms)) } },
@@ -55,7 +65,6 @@ impl OwnPackages {
                         " "
                     }
                     @if self.owners.len() > OWNERS_MAX { a href="/teams" { "Your other teams" } " " }
-                    a href="/vulnerabilities" { "Vulnerabilities" } " "
                     a.last href="/me/problems" { "Problems" @if self.faulty > 0 { (amount(self.faulty)) } }
                 }
             }
@@ -69,9 +78,8 @@ fn amount(count: usize) -> Markup {
 
 impl OwnPackage {
     fn state(&self, now_ms: u64) -> Markup {
-        if let Some(faulty) = &self.faulty {
-            let class = if faulty.malware.is_empty() { "state warn" } else { "state bad" };
-            return html! { a class=(class) href="/me/problems" { (worst_of(faulty)) } };
+        if self.problems > 0 {
+            return html! { a.state.warn href="/me/problems" { (counted(self.problems as u64, "problem")) } };
         }
         let lag = self.usage.as_ref().and_then(Usage::lag);
         if let Some((id, lag)) = self.listed.own().zip(lag) {
@@ -79,13 +87,12 @@ impl OwnPackage {
         }
         let compared = self.usage.as_ref().filter(|usage| usage.unknown == 0);
         match compared.map_or(0, |usage| usage.total) {
-            0 if self.is_checked => html! { span.state.good { "No known problems" } },
             0 => self.fact(now_ms),
             users => html! { span.state.good { (counted(users as u64, "user")) ", up to date" } },
         }
     }
 
-    /// Returns something true about a package that no one has checked.
+    /// Returns something true about a package whose users are unknown.
     fn fact(&self, now_ms: u64) -> Markup {
         html! {
             @if let Some(used) = self.listed.use_in_words() { (used) }
@@ -94,40 +101,13 @@ impl OwnPackage {
     }
 }
 
-/// Names the worst problem in a few words.
-fn worst_of(faulty: &FaultyPackage) -> String {
-    if let Some(malware) = faulty.malware.first() {
-        let words = match malware.dependency {
-            Some(_) => "Depends on malware",
-            None => "Malware",
-        };
-        return words.to_owned();
-    }
-    let vulnerable = faulty.problems.iter();
-    let vulnerable = vulnerable.filter(|it| matches!(it.fault, Fault::Vulnerable(_)));
-    if vulnerable.clone().any(|it| it.dependency.is_none()) {
-        return "Vulnerable".to_owned();
-    }
-    match (vulnerable.count(), faulty.problems.first()) {
-        (0, Some(problem)) if problem.fault == Fault::Withdrawn => "Yanked dependency".to_owned(),
-        (0, Some(problem)) if problem.dependency.is_none() => "License not allowed".to_owned(),
-        (0, _) => "Refused dependency".to_owned(),
-        (count, _) => plural(count as u64, "vulnerable dependency", "vulnerable dependencies"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::UsedLine;
 
-    fn state(faulty: Option<FaultyPackage>, usage: Option<Usage>, is_checked: bool) -> String {
-        let package = OwnPackage {
-            listed: ListedPackage::example("anvils", &[]),
-            faulty: faulty.map(Arc::new),
-            usage,
-            is_checked,
-        };
+    fn state(problems: usize, usage: Option<Usage>) -> String {
+        let package = OwnPackage { listed: ListedPackage::example("anvils", &[]), problems, usage };
         package.state(Frame::EXAMPLE.now_ms).into_string()
     }
 
@@ -145,18 +125,14 @@ mod tests {
 
     #[test]
     fn a_row_has_only_its_worst_state() {
-        let mut faulty = FaultyPackage::example();
-        let malware = state(Some(faulty.clone()), usage(4, 0), true);
-        assert!(malware.contains("Depends on malware") && !malware.contains("users"));
-        faulty.malware.clear();
-        assert!(state(Some(faulty), usage(4, 0), true).contains("1 vulnerable dependency"));
-        assert!(state(None, usage(4, 0), true).contains("4 of 5 users on 1.x"));
+        let worst = state(2, usage(4, 0));
+        assert!(worst.contains("2 problems") && !worst.contains("users"));
+        assert!(state(0, usage(4, 0)).contains("4 of 5 users on 1.x"));
     }
 
     #[test]
     fn a_calm_state_claims_only_what_was_checked() {
-        assert!(state(None, usage(0, 0), false).contains("5 users, up to date"));
-        assert!(state(None, None, true).contains("No known problems"));
-        assert_eq!(state(None, usage(0, 1), false), "1 dependent");
+        assert!(state(0, usage(0, 0)).contains("5 users, up to date"));
+        assert_eq!(state(0, usage(0, 1)), "1 dependent");
     }
 }

@@ -1,9 +1,8 @@
-//! Known problems of a version: a few words below the title, a notice that names them, and marks in tables.
+//! Known problems of a version: a notice that names them, and marks in tables.
 
 use cratekeeper_domain::{Fault, Problem};
 use maud::{Markup, html};
 
-use crate::moment::day_of;
 use crate::words::{counted, named_rule, plural, with_commas};
 
 /// Number of problems in a notice. The page about dependencies marks all of them.
@@ -11,48 +10,21 @@ const PROBLEMS_SHOWN_MAX: usize = 5;
 /// Number of advisories that a problem names.
 const ADVISORIES_SHOWN_MAX: usize = 3;
 
-/// By default, nothing was checked, and pages say nothing.
-#[derive(Debug, Clone, Default)]
-pub struct Problems {
-    pub found: Vec<Problem>,
-    /// Time of the advisories. `None` if not everything could be checked: then no page claims that there is no problem.
-    pub checked_ms: Option<u64>,
-}
+/// Names each problem, with the first version without it. Empty if there is none.
+pub(crate) fn problems_notice(problems: &[Problem], has_malware: bool) -> Markup {
+    // Only the verdict and its tab know which advisories are dismissed.
+    let is_open = |problem: &&Problem| match problem.fault {
+        Fault::Malware(_) => has_malware,
+        Fault::Vulnerable(_) => false,
+        _ => true,
+    };
+    let mut open: Vec<&Problem> = problems.iter().filter(is_open).collect();
+    open.sort_by_key(|problem| !problem.is_malware());
 
-impl Problems {
-    /// Returns a few words for the line below the title. `None` if there is nothing to say.
-    pub(crate) fn in_line(&self, now_ms: u64) -> Option<Markup> {
-        if let Some(problem) = self.found.iter().find(|it| it.is_malware()) {
-            return Some(
-                html! { @if problem.dependency.is_some() { "Depends on malware" } @else { "Malware" } },
-            );
-        }
-        match (self.found.len(), self.checked_ms) {
-            (0, None) => None,
-            (0, Some(checked_ms)) => Some(html! {
-                "No known problems as of " (day_of(now_ms, checked_ms))
-            }),
-            (found, _) => Some(html! { (counted(found as u64, "known problem")) }),
-        }
-    }
-
-    /// Names each problem, with the first version without it. Empty if there is none.
-    pub(crate) fn notice(&self) -> Markup {
-        let more = self.found.len().saturating_sub(PROBLEMS_SHOWN_MAX);
-        let mut malware_first: Vec<&Problem> = self.found.iter().collect();
-        malware_first.sort_by_key(|problem| !problem.is_malware());
-        html! {
-            @match &malware_first[..] {
-                [] => {}
-                [problem] => p.notice.bad { (in_words(problem)) },
-                several => div.notice.bad {
-                    ul {
-                        @for problem in several.iter().take(PROBLEMS_SHOWN_MAX) { li { (in_words(problem)) } }
-                        @if more > 0 { li { "And " (counted(more as u64, "other problem")) "." } }
-                    }
-                }
-            }
-        }
+    let more = open.len().saturating_sub(PROBLEMS_SHOWN_MAX);
+    html! {
+        @for problem in open.iter().take(PROBLEMS_SHOWN_MAX) { p { (in_words(problem)) } }
+        @if more > 0 { p { "And " (counted(more as u64, "other problem")) "." } }
     }
 }
 
@@ -142,7 +114,6 @@ mod tests {
 
     use super::super::samples::version;
     use super::*;
-    use crate::Frame;
 
     fn problem(fault: Fault) -> Problem {
         Problem {
@@ -152,7 +123,7 @@ mod tests {
                 registry: None,
             }),
             fault,
-            fixed_in: Some(version("0.4.2")),
+            fixed_in: Some("0.4.2".to_owned()),
         }
     }
 
@@ -161,17 +132,10 @@ mod tests {
     }
 
     #[test]
-    fn no_page_claims_a_check_that_was_not_made() {
-        let now_ms = Frame::EXAMPLE.now_ms;
-        let text = |problems: Problems| {
-            let text = problems.in_line(now_ms).map(Markup::into_string);
-            text.unwrap_or_default() + &problems.notice().into_string()
-        };
-        assert_eq!(text(Problems::default()), "");
-        let checked =
-            Problems { found: Vec::new(), checked_ms: Some(now_ms - 24 * 60 * 60 * 1000) };
-        let shown = text(checked);
-        assert_eq!(shown, "No known problems as of Nov 20, 2026");
+    fn the_notice_does_not_contradict_the_verdict() {
+        let problems = [vulnerable(&["A-1"]), problem(Fault::Withdrawn)];
+        let text = problems_notice(&problems, false).0;
+        assert!(text.contains("yanked") && !text.contains("A-1"), "{text}");
     }
 
     #[test]
@@ -196,24 +160,22 @@ mod tests {
     #[test]
     fn long_lists_of_problems_are_cut() {
         let ids = ["A-1", "A-2", "A-3", "A-4", "A-5"];
-        let problems = Problems { found: vec![vulnerable(&ids); 7], checked_ms: None };
-        let text = problems.notice().into_string();
+        let problems = vec![problem(Fault::Malware(ids.map(str::to_owned).into())); 7];
+        let text = problems_notice(&problems, true).into_string();
         assert!(text.contains("A-3 and 2 other advisories."), "{text}");
-        assert!(text.contains("<li>And 2 other problems.</li>"), "{text}");
-        assert_eq!(text.matches("<li>").count(), 6);
+        assert!(text.contains("<p>And 2 other problems.</p>"), "{text}");
+        assert_eq!(text.matches("<p>").count(), 6);
     }
 
     #[test]
     fn malware_comes_first_and_is_not_called_vulnerable() {
-        let mut problems =
-            Problems { found: vec![vulnerable(&["A-1"]); PROBLEMS_SHOWN_MAX], checked_ms: None };
+        let mut problems = vec![problem(Fault::Withdrawn); PROBLEMS_SHOWN_MAX];
         let malware = problem(Fault::Malware(vec!["A-2".to_owned()]));
-        problems.found.push(malware.clone());
-        let text = problems.notice().into_string();
-        let first = "<ul><li><code>foo ^0.3</code>: The newest version that matches is <strong>malware</strong>. See A-2.";
-        assert!(text.contains(first), "{text}");
-        assert_eq!(problems.in_line(0).expect("words").0, "Depends on malware");
-        assert!(version_marks(&problems.found).0.contains(">depends on malware<"));
+        problems.push(malware.clone());
+        let text = problems_notice(&problems, true).into_string();
+        let first = "<p><code>foo ^0.3</code>: The newest version that matches is <strong>malware</strong>. See A-2.";
+        assert!(text.starts_with(first), "{text}");
+        assert!(version_marks(&problems).0.contains(">depends on malware<"));
         assert_eq!(marks(&[malware]).0, r#" <span class="badge bad">malware</span>"#);
     }
 

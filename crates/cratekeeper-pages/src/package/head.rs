@@ -2,16 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use cratekeeper_domain::{Format, Job, Login, ManifestBlock, Mark, Owner, PackageId};
+use cratekeeper_api::ReleaseVerdict;
+use cratekeeper_domain::{Format, Job, Login, ManifestBlock, Mark, Owner, PackageId, Problem};
 use maud::{Markup, html};
 
 use super::{PackageTab, RuleRemoval, StorageNotices, block};
+use crate::Frame;
+use crate::audit::verdict_badge;
 use crate::formats::large_tile;
-use crate::krate::publisher;
+use crate::krate::{problems_notice, publisher};
 use crate::moment::ago;
 use crate::owners::first_owners;
 use crate::package_list::{beginning, cut};
-use crate::{Frame, Problems};
 
 /// Number of readers that the notice about a reading limit names.
 const READERS_NAMED_MAX: usize = 10;
@@ -43,8 +45,10 @@ pub struct PackageHead {
     pub documented: Option<String>,
     /// Set if the image that the page shows is blocked.
     pub block: Option<ManifestBlock>,
-    /// Known problems of the version.
-    pub problems: Problems,
+    /// `None` on tabs that would need an audit only for this.
+    pub verdict: Option<ReleaseVerdict>,
+    /// Known problems of the version and its direct dependencies.
+    pub problems: Vec<Problem>,
     /// Who can read the package, apart from owners and administrators: one list for each reading limit.
     pub readers: Vec<BTreeSet<Owner>>,
     /// True if the visitor may change the package.
@@ -104,7 +108,8 @@ impl PackageHead {
             documentation: None,
             documented: None,
             block: None,
-            problems: Problems::default(),
+            verdict: None,
+            problems: Vec::new(),
             readers: Vec::new(),
             manages: false,
             storage: StorageNotices::default(),
@@ -120,7 +125,7 @@ impl PackageHead {
     }
 
     /// Returns whether there is a version, and it is not removed.
-    pub(crate) fn is_available(&self) -> bool {
+    pub fn is_available(&self) -> bool {
         let shown = self.shown.as_ref();
         shown.is_some_and(|shown| shown.mark != Mark::Removed)
     }
@@ -159,7 +164,7 @@ impl PackageHead {
             (self.notices(tab, frame.now_ms))
             (self.storage_notices(frame, tab))
             // The other pages about a version mark what has a problem.
-            @if tab == PackageTab::Overview { (self.problems.notice()) }
+            @if tab == PackageTab::Overview { (self.warning()) }
             (self.tabs(tab))
         }
     }
@@ -201,8 +206,8 @@ impl PackageHead {
                     @if let Some(login) = &shown.published_by { " by " (publisher(login, shown.job.as_ref())) }
                 }
                 @if !self.owners.is_empty() { " " span { "Owned by " (first_owners(&self.owners, OWNERS_NAMED_MAX)) } }
-                @if let Some(problems) = self.problems.in_line(now_ms) {
-                    " " span.state.bad[!self.problems.found.is_empty()] { (problems) }
+                @if let Some(verdict) = self.verdict {
+                    " " a href=(self.address_of(PackageTab::Vulnerabilities)) { (verdict_badge(&self.id, &shown.version, verdict)) }
                 }
                 @if let (Some(newest), false) = (&self.newest, self.is_newest()) {
                     " " a href=(self.address(PackageTab::Overview, None)) { (current) (newest) }
@@ -212,6 +217,21 @@ impl PackageHead {
                 }
             }
         }
+    }
+
+    /// Warns above the command that installs the version.
+    fn warning(&self) -> Markup {
+        let has_malware = self.verdict == Some(ReleaseVerdict::Malware);
+        let text = html! {
+            @if has_malware {
+                p {
+                    strong { "This release contains malware, or depends on it. Do not install it." } " "
+                    a href=(self.address_of(PackageTab::Vulnerabilities)) { "See the findings" }
+                }
+            }
+            (problems_notice(&self.problems, has_malware))
+        };
+        html! { @if !text.0.is_empty() { div.notice.bad { (text) } } }
     }
 
     fn notices(&self, tab: PackageTab, now_ms: u64) -> Markup {

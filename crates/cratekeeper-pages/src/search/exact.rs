@@ -1,5 +1,6 @@
 //! The card of a package whose name was searched, with the command that installs it.
 
+use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_domain::Format;
 use maud::{Markup, html};
 
@@ -12,9 +13,10 @@ use crate::{Frame, ListedPackage, PackageOrigin, Usability};
 pub(super) fn card(package: &ListedPackage, frame: &Frame<'_>) -> Markup {
     let row = package.row();
     let is_refused = matches!(package.usability, Usability::Refused | Usability::Malware);
-    let install = install(package);
+    let is_malware = package.verdict == Some(ReleaseVerdict::Malware);
+    let install = install(package).filter(|_| !is_malware);
     html! {
-        div.card.exact.bad[is_refused] {
+        div.card.exact.bad[is_refused || is_malware] {
             (large_tile(package.format()))
             div.about {
                 h2 { a.name href=(row.address) { (row.name) } " " (row.after) }

@@ -123,7 +123,7 @@ impl RemovedRequestRow {
                     @match self.state {
                         ReleaseState::Available => span.badge.good { "available again" },
                         ReleaseState::Gone => span.badge.bad { "removed for good" },
-                        ReleaseState::Restorable => form method="post" {
+                        ReleaseState::Restorable => form method="post" action="/admin/problems#requests" {
                             input type="hidden" name="package" value=(self.package);
                             button.small name="release" value=(self.release) aria-label={ "Restore " (name) " " (release) } { "Restore" }
                         },

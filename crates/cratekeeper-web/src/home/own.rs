@@ -1,83 +1,80 @@
-//! The packages of a visitor and their teams, the worst first, and the malware that concerns the visitor.
+//! The packages of a visitor and their teams, the worst first.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cratekeeper_domain::{CrateName, Format, PackageId, Version, Visibility};
+use cratekeeper_domain::{Owner, PackageId, SearchOrder, SearchQuery, Visibility};
 use cratekeeper_http::error::ApiError;
-use cratekeeper_pages::{FaultyPackage, ListedPackage, Malware, OwnPackage, OwnPackages};
+use cratekeeper_http::request::read_blocking::not_prepared;
+use cratekeeper_pages::{OwnPackage, OwnPackages};
 use cratekeeper_services::app::App;
-use cratekeeper_services::problems::Examiner;
+use cratekeeper_services::sboms::{OverviewQuery, Verdicts};
 
 use super::PACKAGES_MAX;
 use crate::contents_cache::Inspector;
 use crate::package::usage::usage;
-use crate::problems::{Findings, OwnedPackages, Reader};
-use crate::search::list_own;
+use crate::search::{list_own, served};
 
 /// Number of packages whose users are compared with their newest version. The most used ones come first.
 const COMPARED_MAX: usize = 24;
 /// After this time, no more are compared. Each comparison can look at all packages of its format.
 const COMPARING_MAX: Duration = Duration::from_millis(300);
 
-pub(super) struct Own {
-    pub(super) packages: OwnPackages,
-    pub(super) malware: Vec<Malware>,
-    /// False if problems may be missing.
-    pub(super) is_complete: bool,
-}
-
 /// Blocks for a moment.
 pub(super) fn read(
     app: &App,
     inspector: &Inspector,
-    reader: &Reader,
-    findings: Option<&Findings>,
-) -> Result<Own, ApiError> {
-    let (owned, visibility) = (OwnedPackages::read(app, reader)?, &reader.visibility);
-    let (faulty, malware) = match findings {
-        Some(findings) => (
-            findings.faulty_of(app, visibility, &owned)?,
-            findings.malware_for(app, reader, Some(&owned))?,
-        ),
-        None => (Vec::new(), Vec::new()),
-    };
-    let mut packages = worst(app, visibility, &faulty)?;
-    if packages.len() < PACKAGES_MAX {
-        let shown: HashSet<&PackageId> = faulty.iter().map(|it| &it.id).collect();
-        let others = owned.most_used().filter(|id| !shown.contains(id));
-        let mut others = compared(app, inspector, visibility, others)?;
-        others.truncate(PACKAGES_MAX - packages.len());
-        for package in &mut others {
-            package.is_checked = findings.is_some() && is_clean(app, visibility, &package.listed)?;
+    visibility: &Visibility,
+    verdicts: &Verdicts,
+    owners: &[Owner],
+) -> Result<OwnPackages, ApiError> {
+    let query = OverviewQuery { owners: owners.to_vec(), ..OverviewQuery::default() };
+    let mut faulty = verdicts.overview(&query)?.packages;
+    faulty.retain(|it| it.vulnerabilities + it.problems > 0);
+
+    let (mut packages, mut seen) = (Vec::new(), HashSet::new());
+    for row in faulty.iter().take(PACKAGES_MAX) {
+        let id = PackageId::parse(&row.package)?;
+        if let Some(mut listed) = list_own(app, visibility, &id)? {
+            // The worst release in use need not be the newest.
+            if row.vulnerabilities > 0 {
+                listed.version = Some(row.release.clone());
+            }
+            let problems = row.vulnerabilities + row.problems;
+            packages.push(OwnPackage { listed, problems, usage: None });
         }
-        packages.extend(others);
+        seen.insert(id);
     }
-    Ok(Own {
-        packages: OwnPackages { packages, faulty: faulty.len(), owners: owned.counts() },
-        malware,
-        is_complete: findings.is_some_and(|findings| findings.is_complete),
-    })
+
+    let (mut counts, mut others) = (Vec::new(), Vec::new());
+    for owner in owners {
+        let (total, ids) = most_used(app, visibility, owner)?;
+        counts.extend((total > 0).then(|| (owner.clone(), total)));
+        others.extend(ids.into_iter().filter(|id| seen.insert(id.clone())).enumerate());
+    }
+    if packages.len() < PACKAGES_MAX {
+        // The most used package of each owner, then the second one of each, and so on.
+        others.sort_by_key(|(place, _)| *place);
+        packages.extend(compared(app, inspector, visibility, others.iter().map(|(_, id)| id))?);
+        packages.truncate(PACKAGES_MAX);
+    }
+    Ok(OwnPackages { packages, faulty: faulty.len(), with_malware: 0, owners: counts })
 }
 
-fn worst(
+/// Returns the number of an owner's packages, and the most used ones.
+fn most_used(
     app: &App,
     visibility: &Visibility,
-    faulty: &[Arc<FaultyPackage>],
-) -> Result<Vec<OwnPackage>, ApiError> {
-    let mut packages = Vec::new();
-    for faulty in faulty.iter().take(PACKAGES_MAX) {
-        let listed = list_own(app, visibility, &faulty.id)?;
-        packages.extend(listed.map(|listed| OwnPackage {
-            listed,
-            faulty: Some(Arc::clone(faulty)),
-            usage: None,
-            is_checked: true,
-        }));
-    }
-    Ok(packages)
+    owner: &Owner,
+) -> Result<(usize, Vec<PackageId>), ApiError> {
+    let mut query = SearchQuery::parse(&format!("owner:{owner}"));
+    query.formats = served(app);
+    (query.order, query.downloads) = (SearchOrder::Use, app.downloads.recent());
+    let found =
+        app.cluster.search(&query, 0, COMPARED_MAX, visibility)?.ok_or_else(not_prepared)?;
+    let ids = found.names.iter().map(|name| PackageId::parse(name));
+    Ok((found.total, ids.collect::<Result<_, _>>()?))
 }
 
 /// Returns the first packages, beginning with those whose users are behind.
@@ -97,22 +94,9 @@ fn compared<'a>(
         } else {
             None
         };
-        packages.push(OwnPackage { listed, faulty: None, usage, is_checked: false });
+        packages.push(OwnPackage { listed, problems: 0, usage });
     }
     let behind = |it: &OwnPackage| it.usage.as_ref().map_or(0, |usage| usage.behind);
     packages.sort_by_key(|package| Reverse(behind(package)));
     Ok(packages)
-}
-
-/// Returns whether the page of a crate would report no known problems. The findings can be older than its newest version.
-fn is_clean(app: &App, visibility: &Visibility, listed: &ListedPackage) -> Result<bool, ApiError> {
-    let (Format::Crate, Some(version)) = (listed.format(), &listed.version) else {
-        return Ok(false);
-    };
-    let name = CrateName::parse(&listed.name)?.canonical();
-    let Some((_, facts)) = app.cluster.version(&name, &Version::parse(version)?)? else {
-        return Ok(false);
-    };
-    let mut examiner = Examiner::new(app, Some(visibility))?;
-    Ok(examiner.checked_ms(&facts)?.is_some() && examiner.problems(&facts)?.is_empty())
 }

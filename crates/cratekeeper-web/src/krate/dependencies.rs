@@ -28,7 +28,7 @@ async fn page(visit: &Visit, name: &str, version: Option<&str>) -> Result<String
             let faulty = problem.dependency.as_ref();
             dependency.is_for_users() && faulty.is_some_and(|faulty| faulty.is(dependency))
         };
-        head.problems.found.iter().find(is_about_it)
+        head.problems.iter().find(is_about_it)
     };
     let (part, neighbors) = part_that_fits(all, &visit.uri, |it| {
         DependencyRow::bytes(&need_of_crate(it), problem_of(it))

@@ -15,6 +15,7 @@ use cratekeeper_services::app::App;
 
 use super::{CratePath, OpenCrate, short_link};
 use crate::admin::administrators_form;
+use crate::audit::complete_verdict;
 use crate::contents_cache::{Inspector, Tarball};
 use crate::form::unknown_change;
 use crate::package::Overview;
@@ -56,7 +57,8 @@ async fn page(
     name: &str,
     version: Option<&str>,
 ) -> Result<String, ApiError> {
-    let open = OpenCrate::load(visit, name, version).await?;
+    let mut open = OpenCrate::load(visit, name, version).await?;
+    complete_verdict(visit, &mut open.head).await;
     let (krate, shown, facts, head) = (open.krate, open.version, open.facts, open.head);
     // A version may have been removed because of what its tarball contains.
     let contents = if shown.removed {

@@ -1,12 +1,12 @@
 //! The tab with what a version of a file package needs.
 
 use cratekeeper_domain::{DependencyKind, Format, NeededPackage, PackageId, Visibility};
-use cratekeeper_http::api::package::needs::needs_of;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::public_packages::mirrored_as;
 use cratekeeper_http::request::lookup::visible_parts;
 use cratekeeper_pages::{DependenciesPage, DependencyRow, DependencySource};
 use cratekeeper_services::app::App;
+use cratekeeper_services::needs::needs_of;
 
 use super::OpenPackage;
 use crate::list_parts::part_that_fits;
@@ -18,7 +18,7 @@ pub(super) async fn page(visit: &Visit, open: OpenPackage) -> Result<String, Api
         let format = open.head.id.format();
         let all = open.needs.packages.clone();
         let problem_of = |need: &NeededPackage| {
-            open.head.problems.found.iter().find(|problem| {
+            open.head.problems.iter().find(|problem| {
                 let faulty = problem.dependency.as_ref();
                 faulty.is_some_and(|it| it.name == need.name && it.requirement == need.versions)
             })

@@ -11,7 +11,6 @@ use cratekeeper_domain::{
 };
 use cratekeeper_http::api::actors::job;
 use cratekeeper_http::api::package::attachments::{newest_tag, set_by_people};
-use cratekeeper_http::api::package::needs::needs_of;
 use cratekeeper_http::api::package::versions::first_file;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::{no_package, package};
@@ -19,12 +18,14 @@ use cratekeeper_http::request::owners::manages_package;
 use cratekeeper_pages::{PackageHead, ShownVersion};
 use cratekeeper_services::app::App;
 use cratekeeper_services::listings::recommended;
+use cratekeeper_services::needs::needs_of;
 use cratekeeper_services::new_versions::can_choose;
+use cratekeeper_services::problems;
 
 use super::diff::previous_version;
 use super::retention::removal_of;
 use super::versions::job_of;
-use crate::problems;
+use crate::audit::verdict_of;
 use crate::search::suggest_similar;
 use crate::visit::Visit;
 
@@ -58,6 +59,7 @@ impl OpenPackage {
             suggest_similar(visit, id.name()).await;
         }
         let mut open = loaded?;
+        open.head.verdict = Box::pin(verdict_of(visit, &open.head)).await;
         let owners = &open.package.ownership.owners;
         open.head.manages = visitor.is_some_and(|it| manages_package(&visit.app, it, id, owners));
         open.head.storage.may_change = open.may_yank(visit);
@@ -103,7 +105,7 @@ impl OpenPackage {
         {
             self.needs = needs_of(&app.cluster, format, known)?;
             head.dependencies = Some(self.needs.packages.len());
-            head.problems.found = problems::of_needs(app, format, &self.needs.packages)?;
+            head.problems = problems::of_needs(app, format, &self.needs.packages)?;
             let previous = shown.and_then(|version| previous_version(id, package, version));
             head.previous = previous.map(str::to_owned);
         }

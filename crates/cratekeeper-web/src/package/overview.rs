@@ -13,6 +13,7 @@ use cratekeeper_services::app::App;
 
 use super::OpenPackage;
 use super::usage::usage;
+use crate::audit::complete_verdict;
 use crate::contents_cache::{Contents, Inspector};
 use crate::downloads::downloads_box;
 use crate::setup;
@@ -80,8 +81,9 @@ impl Overview {
 pub(super) async fn page(
     visit: &Visit,
     inspector: &Arc<Inspector>,
-    open: OpenPackage,
+    mut open: OpenPackage,
 ) -> Result<String, ApiError> {
+    complete_verdict(visit, &mut open.head).await;
     let id = &open.head.id;
     let mut file = FileAbout {
         language: open.needs.language,

@@ -9,8 +9,10 @@ use cratekeeper_http::request::paging::page_number;
 use cratekeeper_http::request::read_blocking::not_prepared;
 use cratekeeper_pages::{ListedPackage, Matches, Neighbors, PackageList};
 use cratekeeper_services::app::App;
+use cratekeeper_services::sboms::Verdicts;
 
 use super::listed::list_found;
+use crate::audit::add_verdicts;
 use crate::visit::Visit;
 
 pub(super) const PACKAGES_PER_PAGE: usize = 20;
@@ -71,7 +73,10 @@ pub(super) async fn page_of(
             ..search(app, visibility, narrowed, skip, PACKAGES_PER_PAGE)?
         })
     });
-    looking.await
+
+    let mut found = looking.await?;
+    add_verdicts(&Verdicts::recent(&visit.app, visit.visibility()).await, &mut found.packages);
+    Ok(found)
 }
 
 /// Returns the best matches of all formats, after the first `skip`. Looks at all packages, so it blocks for a while.
@@ -130,7 +135,7 @@ pub(super) async fn unusable(
 }
 
 /// Returns the formats of this registry.
-fn served(app: &App) -> Vec<Format> {
+pub(crate) fn served(app: &App) -> Vec<Format> {
     let others = app.settings.packages.formats.iter().copied();
     [Format::Crate].into_iter().chain(others).collect()
 }

@@ -70,7 +70,7 @@ async fn a_scope_that_is_ours_only_because_of_a_package_is_a_problem() {
     let is_listed = async || {
         let page = visitor.get("/admin/problems").await;
         let text = page.expect_ok("the problems").text();
-        assert!(!text.contains("npm:@acme"), "{text}");
+        assert!(!text.contains("<code>npm:@acme"), "{text}");
         assert!(!text.contains("namespace require"), "{text}");
         text.contains("<code>npm:@types</code>")
     };
