@@ -18,9 +18,9 @@ use std::sync::Arc;
 use access::limited;
 use bytes::Bytes;
 use cratekeeper_domain::{
-    Account, Actor, CanonicalName, CrateName, Login, Policy, RecordedEvent, SearchQuery,
-    StoredDocs, StreamId, StreamState, TokenHash, TokenId, UpstreamCrate, UpstreamCrateId, Version,
-    VersionFacts, Visibility,
+    Account, Actor, CanonicalName, CrateName, Login, Policy, PublicAdvisories, RecordedEvent,
+    SearchQuery, StoredDocs, StreamId, StreamState, TokenHash, TokenId, UpstreamCrate,
+    UpstreamCrateId, Version, VersionFacts, Visibility,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -151,6 +151,11 @@ impl Cluster {
     pub fn policy(&self) -> Result<Arc<Policy>, ReadError> {
         self.must_have_caught_up()?;
         Ok(self.node.state().policy()?.policy)
+    }
+
+    /// Adds OSV's advisories about crates to [`Cluster::policy`] and to the index files of this node, unless it has later ones.
+    pub fn set_osv_advisories(&self, list: &PublicAdvisories) {
+        self.node.state().set_osv_advisories(list);
     }
 
     /// Returns the sequence of the newest event about the policy, as applied on this node.

@@ -653,6 +653,8 @@ async fn only_parts_of_security_fixes_change_the_files_of_other_crates() {
         kind: AdvisoryKind::Vulnerable,
         patched: vec![Requirement::parse(">= 1.0.1").expect("a requirement")],
         unaffected: Vec::new(),
+        severity: None,
+        reported_s: 0,
     };
     let command = PolicyCommand::RecordAdvisories { changed: vec![advisory], gone: Vec::new() };
     execute(&node, command, 4).await.expect("recorded");
@@ -684,6 +686,8 @@ async fn record_advisory(cluster: &Cluster, id: String, number: u8) -> Result<u6
         kind: AdvisoryKind::Malicious,
         patched: Vec::new(),
         unaffected: Vec::new(),
+        severity: None,
+        reported_s: 0,
     };
     let command = PolicyCommand::RecordAdvisories { changed: vec![advisory], gone: Vec::new() };
     execute(cluster, command, number).await

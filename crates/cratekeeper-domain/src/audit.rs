@@ -52,13 +52,13 @@ impl Dismissal {
 /// New findings of one comparison. Webhooks send at most one message for it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct FindingsReport {
-    /// IDs and aliases that count as reported from now on.
+    /// IDs and aliases that count as reported from now on. Also mirrored crates that OSV has denied, such as `crates-io/evil@1.0.0 (malware)`.
     pub advisories: Vec<String>,
     /// Ecosystems that count as compared from now on.
     pub ecosystems: Vec<Ecosystem>,
     /// `None` for a summary of many advisories.
     pub subject: Option<ReportSubject>,
-    /// Can name hidden packages. Without any, there is no message.
+    /// Can name hidden packages. Without any, there is no message about vulnerabilities.
     pub packages: Vec<AffectedPackage>,
 }
 

@@ -69,11 +69,11 @@ pub use krate::{
 };
 pub use mirror::{
     Advisory, AdvisoryChanges, AdvisoryKind, AdvisoryList, AdvisoryPattern, AdvisoryTimes,
-    AdvisoryUpdate, AdvisoryVersion, AffectedRange, ChangedReport, Condition, CratePolicy, Denials,
-    Effect, FetchedFile, FirstSeen, Listing, MirroredFacts, Need, PRIVATE_NAMES, PackagePolicy,
-    PackedLines, PublicAdvisories, PublicAdvisory, PublicFacts, PublicPolicy, Retractions, Rule,
-    Severity, UnusedFile, UpdatedAdvisories, UpstreamLine, UsedFile, UsedVersion, Verdict,
-    parse_upstream_file, validate_policy, yank_lines,
+    AdvisoryUpdate, AdvisoryVersion, AffectedRange, ChangedReport, Condition, CrateAdvisories,
+    CratePolicy, Denials, Effect, FetchedFile, FirstSeen, Listing, MirroredFacts, Need,
+    PRIVATE_NAMES, PackagePolicy, PackedLines, PublicAdvisories, PublicAdvisory, PublicFacts,
+    PublicPolicy, Retractions, Rule, Severity, UnusedFile, UpdatedAdvisories, UpstreamLine,
+    UsedFile, UsedVersion, Verdict, parse_upstream_file, validate_policy, yank_lines,
 };
 pub use name::{
     CanonicalName, CrateName, IdentityHash, ImageName, Login, ObjectId, Owner, PackageId, Pattern,
@@ -101,14 +101,13 @@ pub use search::{
 pub use size::{format_size, parse_size};
 pub use state::{
     Access, Account, AdmittedNode, AppliedRules, Audit, Choices, CompletedRun, CrateVerdicts,
-    Credential, Fault, FaultyCrate, FaultyDependency, FixParts, ImageInventory, ImageNeeds,
-    ImageView, Import, Installation, Krate, ManifestBlock, Neighbors, OwnVersion, Ownership,
-    Package, PackagePart, PackageVersion, Policy, Problem, PublicFile, PublicPackage,
-    PublishedFile, PublishedVersion, ReadingLimit, RecordedDismissal, ReleaseSboms,
-    ReportedFindings, RetiredManifest, SbomFailure, Session, Storage, StoredBlob, StoredManifest,
-    StoredSbom, StoredTag, StreamState, TaggedManifest, Team, Token, TrustedJobs, UpstreamChanges,
-    UpstreamCrate, UpstreamVersion, UsedVersions, VersionTotals, VersionVerdict, View, Visibility,
-    license_fault,
+    Credential, Fault, FaultyDependency, FixParts, ImageInventory, ImageNeeds, ImageView, Import,
+    Installation, Krate, ManifestBlock, Neighbors, OwnVersion, Ownership, Package, PackagePart,
+    PackageVersion, Policy, Problem, PublicFile, PublicPackage, PublishedFile, PublishedVersion,
+    ReadingLimit, RecordedDismissal, ReleaseSboms, ReportedFindings, RetiredManifest, SbomFailure,
+    Session, Storage, StoredBlob, StoredManifest, StoredSbom, StoredTag, StreamState,
+    TaggedManifest, Team, Token, TrustedJobs, UpstreamChanges, UpstreamCrate, UpstreamVersion,
+    UsedVersions, VersionTotals, VersionVerdict, View, Visibility, license_fault,
 };
 pub use state::{
     AttackOutcome, CrateHistory, PolicyHistory, ProjectCost, PublicHistory, Replay, ReplayedAttack,

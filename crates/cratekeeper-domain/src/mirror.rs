@@ -23,13 +23,12 @@ pub use listing::Listing;
 pub use mirrored_facts::{MirroredFacts, PublicFacts};
 pub use packed_lines::PackedLines;
 pub use public_advisory::{
-    AdvisoryTimes, AdvisoryUpdate, AdvisoryVersion, AffectedRange, ChangedReport, PublicAdvisories,
-    PublicAdvisory, Severity, UpdatedAdvisories,
+    AdvisoryTimes, AdvisoryUpdate, AdvisoryVersion, AffectedRange, ChangedReport, CrateAdvisories,
+    PublicAdvisories, PublicAdvisory, Severity, UpdatedAdvisories,
 };
 pub use retractions::Retractions;
 pub(crate) use rule::check_numbers;
 pub use rule::{Condition, Effect, PRIVATE_NAMES, Rule, validate_policy};
 pub use upstream_line::{Need, UpstreamLine, parse_upstream_file, yank_lines};
 pub use used_version::UsedVersion;
-pub(crate) use verdict::Report;
 pub use verdict::{CratePolicy, PackagePolicy, PublicPolicy, Verdict};

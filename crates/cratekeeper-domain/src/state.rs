@@ -46,7 +46,7 @@ pub use neighbors::Neighbors;
 pub use ownership::Ownership;
 pub use package::{Import, Package, PackagePart, PackageVersion, PublishedFile, VersionTotals};
 pub use problems::choices::{Choices, OwnVersion};
-pub use problems::{Fault, FaultyCrate, FaultyDependency, Problem, license_fault};
+pub use problems::{Fault, FaultyDependency, Problem, license_fault};
 pub use session::Session;
 pub use storage::{AppliedRules, CompletedRun, Storage};
 pub use stream::StreamState;

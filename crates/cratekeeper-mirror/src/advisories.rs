@@ -126,7 +126,7 @@ impl AdvisoryReader {
         let list = self.source.read().await;
         let list = list.map_err(|fault| with_causes(&fault))?;
         report_invalid(&list);
-        let mut changes = list.changes(&policy.advisories);
+        let mut changes = list.changes(policy.advisories.recorded());
         // Clients can use mirrored crates as soon as the first part is recorded.
         changes.changed.sort_by_key(|advisory| advisory.kind != AdvisoryKind::Malicious);
         let gone = changes.missing.intersection(&self.missing);

@@ -54,8 +54,15 @@ impl AdvisoryReading {
         }
     }
 
+    pub(crate) async fn keep_following(&self) {
+        loop {
+            self.follow().await;
+            tokio::time::sleep(crate::SHARE_INTERVAL).await;
+        }
+    }
+
     /// Learns of a later attempt of another node. While the store fails, the known one stays.
-    pub(crate) async fn follow(&self) {
+    async fn follow(&self) {
         let entry = self.records.get(RECORD).await.ok().flatten();
         let shared = entry.and_then(|it| serde_json::from_slice::<Attempt>(&it.bytes).ok());
         let mut last = self.last.lock();

@@ -57,7 +57,7 @@ pub use index_reader::is_private;
 use index_reader::{IndexReader, Names};
 use measures::Measures;
 pub use measures::Origin;
-pub use newly_refused::newly_refused;
+pub use newly_refused::{newly_refused, refused_by_osv};
 pub use osv::{Coverage, Osv};
 use parking_lot::Mutex;
 use past_policy::PastPolicy;
@@ -92,12 +92,6 @@ pub struct Mirrors {
     pub past_policy: PastPolicy,
 }
 
-/// How a node learns of malware and vulnerabilities.
-pub struct KnownAdvisories {
-    pub has_source_for_crates: bool,
-    pub osv: Osv,
-}
-
 pub struct Mirror {
     pub name: UpstreamName,
     pub checks: Checks,
@@ -116,7 +110,7 @@ impl Mirrors {
         store: &Store,
         disk: &Arc<DiskSpace>,
         registry: &str,
-        advisories: KnownAdvisories,
+        osv: Osv,
     ) -> Mirrors {
         let (of_crates, of_others): (Vec<_>, Vec<_>) =
             upstreams.into_iter().partition(|(_, upstream)| upstream.format() == Format::Crate);
@@ -164,10 +158,10 @@ impl Mirrors {
             by_name: mirrors.collect(),
             public: public.collect(),
             are_supported: AtomicBool::new(false),
-            advisories: FirstAdvisories::new(advisories.has_source_for_crates),
-            has_advisories: advisories.has_source_for_crates,
-            advisory_reading: Arc::new(AdvisoryReading::new(store.mirror_records())),
-            osv: Arc::new(advisories.osv),
+            advisories: FirstAdvisories::new(osv.has_rustsec),
+            has_advisories: osv.has_rustsec,
+            advisory_reading: Arc::clone(&osv.rustsec_reading),
+            osv: Arc::new(osv),
             uses: Uses::new(cluster.clone()),
             past_policy: PastPolicy::default(),
         }
@@ -262,18 +256,22 @@ impl Mirrors {
 
     /// Returns what this node knows about the advisories for a format. `None` if no one publishes any.
     pub fn advisory_status(&self, cluster: &Cluster, format: Format) -> Option<AdvisoryStatus> {
-        if format != Format::Crate {
-            return self.osv.status(format);
+        let of_osv = self.osv.status(format);
+        let has_only_osv = !self.has_advisories && of_osv.as_ref().is_some_and(|it| it.available);
+        if format != Format::Crate || has_only_osv {
+            return of_osv;
         }
         let policy = cluster.policy().ok();
         let changed_ms = policy.and_then(|it| it.advisories_changed_ms);
         let attempt = self.advisory_reading.last();
+        // A failure of OSV must not look like the reason why the mirror waits.
+        let is_serving = changed_ms.is_some() || !self.has_advisories;
         Some(AdvisoryStatus {
             setting: "policy.advisories".to_owned(),
             has_source: self.has_advisories,
             available: changed_ms.is_some(),
             read_at: (attempt.read_ms.max(changed_ms)).map(|ms| rfc3339(ms / 1000 * 1000)),
-            failure: attempt.failure,
+            failure: attempt.failure.or(of_osv.filter(|_| is_serving).and_then(|it| it.failure)),
         })
     }
 
@@ -314,9 +312,6 @@ impl Mirrors {
         loop {
             for mirror in self.by_name.values() {
                 mirror.fetches.stored().share().await;
-            }
-            if self.has_advisories {
-                self.advisory_reading.follow().await;
             }
             tokio::time::sleep(SHARE_INTERVAL).await;
         }

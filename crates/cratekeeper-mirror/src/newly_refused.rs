@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use cratekeeper_api::{NewlyRefused, ReplayReport};
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
-    CrateVerdicts, PRIVATE_NAMES, Policy, UpstreamCrate, UpstreamCrateId, Verdict, Version,
+    CrateVerdicts, PRIVATE_NAMES, Policy, PublicAdvisories, UpstreamCrate, UpstreamCrateId,
+    Verdict, Version,
 };
 
 /// Returns the versions of these crates that are in use, and that only the second policy refuses. Lists up to `listed_max` of them. Reads the
@@ -48,6 +49,22 @@ pub fn newly_refused(
         }
     }
     Ok(replayed)
+}
+
+/// Returns the versions in use that only the advisories of OSV deny, so that no event of the policy reports them. The keys, such as
+/// `crates-io/evil@1.0.0 (malware)`, stand for them and their rules among the reported findings.
+pub fn refused_by_osv(
+    cluster: &Cluster,
+    crates: &[UpstreamCrateId],
+) -> Result<BTreeMap<String, NewlyRefused>, ReadError> {
+    let policy = cluster.policy()?;
+    let mut without = Policy::clone(&policy);
+    without.advisories.set_osv(PublicAdvisories::default());
+
+    let found = newly_refused(cluster, crates, [&without, &policy], cluster.time_ms(), usize::MAX)?;
+    let key =
+        |it: &NewlyRefused| format!("{}/{}@{} ({})", it.upstream, it.name, it.version, it.rule);
+    Ok(found.refused.into_iter().map(|it| (key(&it), it)).collect())
 }
 
 /// Returns the versions that cannot be downloaded, each with the reason.

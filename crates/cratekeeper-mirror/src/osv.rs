@@ -1,5 +1,5 @@
 //! The advisories about public packages that this node knows. Each ecosystem has its own source, list and record, so a failure of one leaves the
-//! others alone.
+//! others alone. For crates, lookups also return RustSec's advisories.
 
 mod bundles;
 mod coverage;
@@ -23,47 +23,43 @@ use cratekeeper_upstream::OsvSource;
 use ecosystem_list::EcosystemList;
 use futures::future::BoxFuture;
 use futures::future::{join, join_all};
-use tokio::time::sleep;
 
 use super::failure::MirrorFailure;
-
-/// How often a node looks whether a list of contents has named another ecosystem.
-const NAMING_INTERVAL: Duration = Duration::from_millis(500);
+use crate::advisory_reading::AdvisoryReading;
 
 pub struct Osv {
-    /// Those that rules use.
-    ecosystems: Vec<EcosystemList>,
-    /// All others. Only audits use them, and they stay empty until a list of contents names them.
-    on_demand: Vec<EcosystemList>,
+    lists: Vec<EcosystemList>,
+    /// Its policy joins both sources for crates.
+    cluster: Cluster,
+    /// Whether `policy.advisories` is set.
+    pub(crate) has_rustsec: bool,
+    pub(crate) rustsec_reading: Arc<AdvisoryReading>,
 }
 
 impl Osv {
-    /// Keeps a list for each format that has a source, or an upstream with public packages.
+    /// Rules use the formats that have a source or an upstream. All other lists stay empty until a list of contents names them.
     pub fn new(
         sources: &[OsvSource],
+        has_rustsec: bool,
         mirrored: impl Iterator<Item = Format>,
+        cluster: &Cluster,
         store: &Store,
         data_dir: &Path,
     ) -> Osv {
-        let formats: BTreeSet<Format> = sources
-            .iter()
-            .filter_map(|it| it.ecosystem().format())
-            .chain(mirrored)
-            .filter(|format| format.facts().is_in_osv)
-            .collect();
-        let ecosystems = formats.iter().copied().map(Ecosystem::from).map(|ecosystem| {
-            let source = sources.iter().find(|it| it.ecosystem() == ecosystem);
-            EcosystemList::new(ecosystem, source.cloned(), None, store, data_dir)
+        let with_source = sources.iter().map(OsvSource::ecosystem);
+        let for_rules = BTreeSet::from_iter(with_source.chain(mirrored.map(Ecosystem::from)));
+        let shared_turn = Arc::default();
+        let lists = Ecosystem::all().map(|ecosystem| {
+            let source = sources.iter().find(|it| it.ecosystem() == ecosystem).or(sources.first());
+            let turn = (!for_rules.contains(&ecosystem)).then(|| Arc::clone(&shared_turn));
+            EcosystemList::new(ecosystem, source.cloned(), turn, cluster, store, data_dir)
         });
-
-        let turn = Arc::default();
-        let others =
-            Ecosystem::all().filter(|it| it.format().is_none_or(|it| !formats.contains(&it)));
-        let on_demand = others.map(|ecosystem| {
-            let (source, shared) = (sources.first().cloned(), Some(Arc::clone(&turn)));
-            EcosystemList::new(ecosystem, source, shared, store, data_dir)
-        });
-        Osv { ecosystems: ecosystems.collect(), on_demand: on_demand.collect() }
+        Osv {
+            lists: lists.collect(),
+            cluster: cluster.clone(),
+            has_rustsec,
+            rustsec_reading: Arc::new(AdvisoryReading::new(store.mirror_records())),
+        }
     }
 
     pub fn about(&self, id: &PublicId) -> Vec<PublicAdvisory> {
@@ -72,7 +68,10 @@ impl Osv {
 
     /// The name must not be that of an own package: strangers publish malware under the private names of others.
     pub fn about_name(&self, format: Format, name: &str) -> Vec<PublicAdvisory> {
-        let list = self.of(format).and_then(EcosystemList::list);
+        if format == Format::Crate {
+            return self.about_component(format.into(), None, name);
+        }
+        let list = self.find(format.into()).and_then(EcosystemList::list);
         list.map(|it| it.about(format, name)).unwrap_or_default()
     }
 
@@ -82,14 +81,14 @@ impl Osv {
         list.map_or_else(Vec::new, |it| it.with_prefix(format, prefix))
     }
 
-    /// Returns a number that grows with each change, and is equal on all nodes that have the same lists. It is 0 without any list.
+    /// Returns a number that grows with each change for a format of packages, and is equal on all nodes that have the same lists. It is 0 without any list.
     pub fn revision(&self) -> u64 {
-        let revisions = self.ecosystems.iter().map(EcosystemList::revision);
-        revisions.fold(0, u64::saturating_add)
+        let formats = Ecosystem::all().filter(|it| it.format().is_some());
+        formats.map(|it| self.revision_of(it)).fold(0, u64::saturating_add)
     }
 
     pub fn has_list(&self, format: Format) -> bool {
-        self.of(format).is_some_and(|it| it.revision() > 0)
+        self.revision_of(format.into()) > 0
     }
 
     /// Returns whether the database has advisories about a format, and this node does not.
@@ -99,7 +98,7 @@ impl Osv {
 
     /// Returns whether `policy.osv` is set. It then covers all formats that have an upstream, except images.
     pub fn has_source(&self) -> bool {
-        self.ecosystems.iter().any(EcosystemList::has_source)
+        self.lists.iter().any(EcosystemList::has_source)
     }
 
     pub fn has_source_for(&self, format: Format) -> bool {
@@ -129,48 +128,29 @@ impl Osv {
         })
     }
 
-    /// Keeps the lists current. Returns only if the node needs none.
-    pub async fn maintain(self: Arc<Osv>, cluster: Cluster, spool_dir: PathBuf) {
-        let mut tasks = Vec::new();
-        for ecosystem in &self.ecosystems {
-            let maintaining = ecosystem.maintain(&cluster, &spool_dir);
-            tasks.push(join(maintaining, self.keep_measuring(ecosystem)));
-        }
-        join_all(tasks).await;
-    }
-
-    /// Keeps the other lists current, once they are named. Never returns. It needs a task of its own, so that it never delays those of rules.
-    pub fn maintain_named(
-        self: Arc<Osv>,
-        cluster: Cluster,
-        spool_dir: PathBuf,
-    ) -> BoxFuture<'static, ()> {
+    /// Keeps the lists current. Never returns.
+    pub fn maintain(self: Arc<Osv>, spool_dir: PathBuf) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let (cluster, spool_dir) = (&cluster, &spool_dir);
             let mut tasks = Vec::new();
-            for kept in &self.on_demand {
-                tasks.push(async move {
-                    while !cluster.audit().ecosystems.contains(&kept.ecosystem) {
-                        sleep(NAMING_INTERVAL).await;
-                    }
-                    Box::pin(kept.maintain(cluster, spool_dir)).await;
-                });
+            for list in &self.lists {
+                tasks.push(join(list.maintain(&spool_dir), self.keep_measuring(list)));
             }
-            join_all(tasks).await;
+            let following = async {
+                if self.has_rustsec {
+                    self.rustsec_reading.keep_following().await;
+                }
+            };
+            join(join_all(tasks), following).await;
         })
     }
 
     /// Returns the list that rules use.
     fn of(&self, format: Format) -> Option<&EcosystemList> {
-        self.ecosystems.iter().find(|it| it.ecosystem == format.into())
+        self.find(format.into()).filter(|it| it.turn.is_none())
     }
 
     fn find(&self, ecosystem: Ecosystem) -> Option<&EcosystemList> {
-        self.all().find(|it| it.ecosystem == ecosystem)
-    }
-
-    fn all(&self) -> impl Iterator<Item = &EcosystemList> {
-        self.ecosystems.iter().chain(&self.on_demand)
+        self.lists.iter().find(|it| it.ecosystem == ecosystem)
     }
 
     /// Reports the times of the format that is furthest behind, so that one alert covers all.
@@ -178,7 +158,11 @@ impl Osv {
         let mut changes = changing.known.subscribe();
         changes.mark_changed();
         while changing.has_source() && changes.changed().await.is_ok() {
-            let all = || self.ecosystems.iter();
+            let all = || {
+                self.lists
+                    .iter()
+                    .filter(|it| it.is_required() || (it.turn.is_none() && it.revision() > 0))
+            };
             let read_ms = all().map(|it| it.known.borrow().read_ms).min();
             let newest_s = all().map(|it| it.list().map_or(0, |list| list.newest_s())).min();
             let read = Duration::from_millis(read_ms.unwrap_or(0));

@@ -1,5 +1,5 @@
-//! The policy for mirrored crates, completed with the parts of security fixes. These follow from the index files of several crates, so they
-//! are found again when one of those files or the policy has changed.
+//! The policy for mirrored crates, completed with the advisories of OSV and the parts of security fixes. These parts follow from the index files
+//! of several crates, so they are found again when one of those files or the policy has changed.
 
 use std::collections::BTreeSet;
 use std::mem::take;
@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
-    CanonicalName, Feature, FixParts, Policy, StreamId, StreamState, UpstreamCrate, UpstreamCrateId,
+    Feature, FixParts, Policy, PublicAdvisories, StreamId, StreamState, UpstreamCrate,
+    UpstreamCrateId,
 };
 use parking_lot::Mutex;
 
@@ -32,6 +33,7 @@ pub(crate) struct CompletePolicy {
 pub(crate) struct CurrentPolicy {
     known: Mutex<Known>,
     changed: Mutex<Changed>,
+    osv: Mutex<PublicAdvisories>,
     /// Number of the last search. 0 if something has changed, so that another one may be necessary.
     parts_search: AtomicU64,
 }
@@ -57,6 +59,7 @@ impl Default for CurrentPolicy {
     fn default() -> CurrentPolicy {
         CurrentPolicy {
             known: Mutex::default(),
+            osv: Mutex::default(),
             changed: Mutex::new(Changed { all: true, crates: BTreeSet::new() }),
             parts_search: AtomicU64::new(0),
         }
@@ -76,6 +79,21 @@ impl CurrentPolicy {
         let mut changed = self.changed.lock();
         changed.all = true;
         self.parts_search.store(0, Ordering::Release);
+    }
+
+    /// Returns false, and ignores the list, unless it is later than the known one.
+    pub(crate) fn set_osv(&self, list: &PublicAdvisories) -> bool {
+        let mut osv = self.osv.lock();
+        let is_later = osv.revision() < list.revision();
+        if is_later {
+            osv.clone_from(list);
+            self.wrote_all();
+        }
+        is_later
+    }
+
+    pub(crate) fn osv_revision(&self) -> u64 {
+        self.osv.lock().revision()
     }
 
     /// Returns the number of the search whose result is valid now. 0 if only `get` can find that out.
@@ -102,7 +120,8 @@ impl CurrentPolicy {
             let search = known.complete.parts_search + 1;
             let updated = if changed.all {
                 load().and_then(|(policy, level)| {
-                    Known::new(&generations.live(), &policy, level, now_ms)
+                    let complete = CompletePolicy::without_parts(&policy, self.osv.lock().clone());
+                    Known::new(&generations.live(), complete, level, now_ms)
                 })
             } else {
                 known.updated(&generations.live(), changed.crates, now_ms)
@@ -122,20 +141,18 @@ impl CurrentPolicy {
 impl Known {
     fn new(
         database: &Database,
-        folded: &FoldedStream,
+        complete: CompletePolicy,
         feature_level: u32,
         now_ms: u64,
     ) -> Result<Known, StorageError> {
-        let complete = CompletePolicy::without_parts(folded);
-        let reported = complete.policy.fixed_packages();
         let needs_parts = feature_level >= Feature::FIX_PARTS.level
             && complete.policy.age_ms_max().is_some()
-            && !reported.is_empty();
+            && !complete.policy.advisories.is_empty();
         if !needs_parts {
             return Ok(Known { complete, ..Known::default() });
         }
         let mut candidates = recorded_crates(database)?;
-        candidates.retain(|krate| is_reported(krate, &reported));
+        candidates.retain(|krate| complete.policy.has_fixes(krate));
         Known::find(database, complete, candidates.into_iter().collect(), now_ms)
     }
 
@@ -143,9 +160,9 @@ impl Known {
         if !self.needs_parts || crates.is_empty() {
             return false;
         }
-        let reported = self.complete.policy.fixed_packages();
         let mut crates = crates.iter();
-        crates.any(|krate| self.parts.needed.contains(krate) || is_reported(krate, &reported))
+        crates
+            .any(|krate| self.parts.needed.contains(krate) || self.complete.policy.has_fixes(krate))
     }
 
     fn updated(
@@ -154,8 +171,7 @@ impl Known {
         mut changed: BTreeSet<UpstreamCrateId>,
         now_ms: u64,
     ) -> Result<Known, StorageError> {
-        let reported = self.complete.policy.fixed_packages();
-        changed.retain(|krate| is_reported(krate, &reported));
+        changed.retain(|krate| self.complete.policy.has_fixes(krate));
         changed.extend(self.parts.fixed.iter().cloned());
         Known::find(database, self.complete.clone(), changed, now_ms)
     }
@@ -179,11 +195,14 @@ impl Known {
 }
 
 impl CompletePolicy {
-    fn without_parts(folded: &FoldedStream) -> CompletePolicy {
-        let policy = match &*folded.state {
+    fn without_parts(folded: &FoldedStream, osv: PublicAdvisories) -> CompletePolicy {
+        let mut policy = match &*folded.state {
             StreamState::Policy(policy) => policy.clone(),
             _ => Arc::default(),
         };
+        if osv.revision() > 0 {
+            Arc::make_mut(&mut policy).advisories.set_osv(osv);
+        }
         CompletePolicy {
             policy,
             position: folded.position,
@@ -192,10 +211,6 @@ impl CompletePolicy {
             parts_search: 0,
         }
     }
-}
-
-fn is_reported(krate: &UpstreamCrateId, reported: &BTreeSet<&CanonicalName>) -> bool {
-    krate.own_name().is_some_and(|name| reported.contains(&name))
 }
 
 /// Returns `None` for a crate about which nothing was recorded since then, because only new versions matter.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use cratekeeper_domain::{
-    Access, Account, Audit, CanonicalName, Login, PackageId, PackagePart, Session, SessionId,
-    Storage, StreamId, StreamState, UpstreamCrateId, Visibility,
+    Access, Account, Audit, CanonicalName, Login, PackageId, PackagePart, PublicAdvisories,
+    Session, SessionId, Storage, StreamId, StreamState, UpstreamCrateId, Visibility,
 };
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -133,13 +133,25 @@ impl State {
         if let Some(file) = self.upstream_file_at_once(krate) {
             return Ok(Some(file));
         }
-        self.upstream_files.render(&self.generations, krate, &policy, self.clock.now_ms())
+        self.upstream_files.render(
+            &self.generations,
+            krate,
+            &policy,
+            &self.complete_policy,
+            self.clock.now_ms(),
+        )
     }
 
     /// Returns the policy for mirrored crates, as all verdicts need it.
     pub(crate) fn policy(&self) -> Result<CompletePolicy, StorageError> {
         let load = || Ok((self.folded(&StreamId::Policy)?, self.feature_level()?));
         self.complete_policy.get(&self.generations, load, self.clock.now_ms())
+    }
+
+    pub(crate) fn set_osv_advisories(&self, list: &PublicAdvisories) {
+        if self.complete_policy.set_osv(list) {
+            self.upstream_files.forget_all();
+        }
     }
 
     /// Returns whether `policy` returns without reading many crates.

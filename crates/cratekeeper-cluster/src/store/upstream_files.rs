@@ -16,7 +16,7 @@ use flate2::write::GzEncoder;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::OnceCell;
 
-use super::current_policy::CompletePolicy;
+use super::current_policy::{CompletePolicy, CurrentPolicy};
 use super::error::StorageError;
 use super::folded::{FoldedStream, head};
 use super::generation::Generations;
@@ -77,6 +77,7 @@ impl UpstreamFiles {
         generations: &Generations,
         krate: &UpstreamCrateId,
         policy: &CompletePolicy,
+        current: &CurrentPolicy,
         now_ms: u64,
     ) -> Result<Option<Arc<UpstreamFile>>, StorageError> {
         let stream = StreamId::Upstream(krate.clone());
@@ -94,10 +95,11 @@ impl UpstreamFiles {
         let file = Arc::new(file);
         let mut cached = self.files.lock();
         // Since the events were read, a write or another generation may have removed this crate from the cache. Inserting the old file now
-        // would keep it forever, so both positions are compared with the current ones.
+        // would keep it forever, so the positions and the revision are compared with the current ones.
         let live = generations.live();
         if head(&live, &stream.to_string())? == folded.position
             && head(&live, &StreamId::Policy.to_string())? == policy.position
+            && current.osv_revision() == policy.policy.advisories.osv_revision()
         {
             cached.insert(krate.clone(), file.clone(), weight(&file));
         }

@@ -43,7 +43,7 @@ pub(super) fn decide(
                     "`{login}` cannot do this: only the cluster itself can record advisories"
                 ));
             }
-            return record_advisories(changed, gone, &policy.advisories);
+            return record_advisories(changed, gone, policy.advisories.recorded());
         }
         PolicyCommand::Import { events } => {
             Caller::of(actor, view, settings, now_ms)?.may_administer()?;
@@ -139,7 +139,7 @@ fn import(events: &[PolicyEvent], policy: &Policy) -> Decision<PolicyEvent> {
             PolicyEvent::ContactSet { contact } => imported.contact == *contact,
             PolicyEvent::PrivateNamesSet { patterns } => imported.private_names == *patterns,
             PolicyEvent::AdvisoriesRead { changed, gone } => {
-                record_advisories(changed, gone, &imported.advisories)?.is_empty()
+                record_advisories(changed, gone, imported.advisories.recorded())?.is_empty()
             }
             PolicyEvent::BundleImported { history, after, .. } => {
                 imported.check_bundle(history, *after)?;
@@ -307,6 +307,8 @@ mod tests {
             kind: AdvisoryKind::Malicious,
             patched: Vec::new(),
             unaffected: Vec::new(),
+            severity: None,
+            reported_s: 0,
         };
         let record = |changed: &[Advisory], gone: &[&str]| PolicyCommand::RecordAdvisories {
             changed: changed.to_vec(),

@@ -57,11 +57,6 @@ impl Ecosystem {
         }
     }
 
-    /// Returns whether the rules of a mirror can use its advisories.
-    pub fn is_for_rules(self) -> bool {
-        self.format().is_some_and(|it| it.facts().is_in_osv)
-    }
-
     pub fn report_bytes_max(self) -> u64 {
         match self.format() {
             Some(_) => OSV_REPORT_BYTES_MAX,

@@ -1,6 +1,6 @@
 //! Version requirements in rules and advisories, such as `>= 1.2, < 2`.
 
-use semver::{Comparator, Op, VersionReq};
+use semver::{Comparator, Op, Prerelease, VersionReq};
 
 use crate::krate::version::Version;
 use crate::rejection::{Rejection, invalid, shown};
@@ -31,9 +31,24 @@ impl Requirement {
         starts_at(&self.0, version)
     }
 
-    /// See [`first_match`].
-    pub(crate) fn first_match(&self) -> Version {
-        first_match(&self.0)
+    /// Returns all versions at which the result of [`Requirement::matches`] can change, and some more.
+    pub(crate) fn bounds(&self) -> impl Iterator<Item = Version> {
+        self.0.comparators.iter().flat_map(|named| {
+            let (major, minor, patch) =
+                (named.major, named.minor.unwrap_or(0), named.patch.unwrap_or(0));
+            let with = |pre| {
+                Version::new(semver::Version { pre, ..semver::Version::new(major, minor, patch) })
+            };
+            [
+                Version::lowest_of(major, minor, patch),
+                with(named.pre.clone()),
+                with(Prerelease::new(&format!("{}.0", named.pre)).unwrap_or_default()),
+                with(Prerelease::EMPTY),
+                Version::lowest_of(major, minor, patch.saturating_add(1)),
+                Version::lowest_of(major, minor.saturating_add(1), 0),
+                Version::lowest_of(major.saturating_add(1), 0, 0),
+            ]
+        })
     }
 }
 
@@ -153,7 +168,7 @@ mod tests {
             ("< 2", "0.0.0"),
             ("*", "0.0.0"),
         ] {
-            assert_eq!(requirement(text).first_match(), version(first), "{text}");
+            assert_eq!(first_match(&requirement(text).0), version(first), "{text}");
         }
     }
 

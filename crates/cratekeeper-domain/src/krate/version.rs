@@ -30,6 +30,11 @@ impl Version {
     pub(crate) fn new(version: semver::Version) -> Version {
         Version(version)
     }
+    /// Returns the lowest prerelease with these numbers, such as `1.2.0-0`.
+    pub(crate) fn lowest_of(major: u64, minor: u64, patch: u64) -> Version {
+        let pre = semver::Prerelease::new("0").unwrap_or_default();
+        Version(semver::Version { pre, ..semver::Version::new(major, minor, patch) })
+    }
     pub fn semver(&self) -> &semver::Version {
         &self.0
     }

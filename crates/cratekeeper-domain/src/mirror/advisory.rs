@@ -12,10 +12,11 @@ use crate::krate::{Requirement, Version};
 use crate::limits::{
     ADVISORY_ARCHIVE_BYTES_MAX, ADVISORY_BYTES_MAX, ADVISORY_FILE_BYTES_MAX, ADVISORY_ID_CHARS_MAX,
 };
+use crate::mirror::public_advisory::{Severity, of_vector, seconds};
 use crate::name::{CanonicalName, CrateName};
 use crate::rejection::{Rejection, invalid, shown};
 
-/// The part of an advisory that rules need.
+/// The part of an advisory that rules and audits need.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Advisory {
     /// Such as `RUSTSEC-2026-0260`.
@@ -26,6 +27,9 @@ pub struct Advisory {
     pub patched: Vec<Requirement>,
     /// Versions that never had the problem.
     pub unaffected: Vec<Requirement>,
+    pub severity: Option<Severity>,
+    /// Date of the report, in seconds since 1970. 0 if it is unknown.
+    pub reported_s: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,8 +61,17 @@ impl AdvisoryKind {
         }
     }
 
+    /// Parses RustSec's field `informational`.
+    pub(super) fn of_note(word: &str) -> AdvisoryKind {
+        match word {
+            "unsound" => AdvisoryKind::Unsound,
+            "unmaintained" => AdvisoryKind::Unmaintained,
+            _ => AdvisoryKind::Notice,
+        }
+    }
+
     /// Returns whether versions with such an advisory endanger those who use them. All others only give advice.
-    pub(crate) fn is_vulnerability(self) -> bool {
+    pub fn is_vulnerability(self) -> bool {
         matches!(self, AdvisoryKind::Malicious | AdvisoryKind::Vulnerable)
     }
 }
@@ -117,6 +130,9 @@ struct Head {
     #[serde(default)]
     categories: Vec<String>,
     informational: Option<String>,
+    /// An unexpected type in these two must not hide the advisory.
+    cvss: Option<toml::Value>,
+    date: Option<toml::Value>,
     /// crates.io has removed the crate. Some advisories about malware have no other mark.
     #[serde(default, rename = "expect-deleted")]
     expect_deleted: bool,
@@ -155,12 +171,15 @@ impl Advisory {
         let parse = |texts: &[String]| -> Result<Vec<Requirement>, Rejection> {
             texts.iter().map(|text| Requirement::parse(text)).collect()
         };
+        let [cvss, date] = [&advisory.cvss, &advisory.date].map(|it| it.as_ref()?.as_str());
         Ok(Some(Advisory {
             package: CrateName::parse(&advisory.package)?.canonical(),
             kind: advisory.kind(),
             id: advisory.id,
             patched: parse(&versions.patched)?,
             unaffected: parse(&versions.unaffected)?,
+            severity: cvss.and_then(of_vector),
+            reported_s: date.and_then(|day| seconds(&format!("{day}T00:00:00Z"))).unwrap_or(0),
         }))
     }
 
@@ -182,12 +201,9 @@ impl Head {
         if self.categories.iter().any(|name| name == "malicious") {
             return AdvisoryKind::Malicious;
         }
-        match self.informational.as_deref() {
-            Some("unsound") => AdvisoryKind::Unsound,
-            Some("unmaintained") => AdvisoryKind::Unmaintained,
-            _ if self.expect_deleted => AdvisoryKind::Malicious,
-            None => AdvisoryKind::Vulnerable,
-            Some(_) => AdvisoryKind::Notice,
+        match self.informational.as_deref().map(AdvisoryKind::of_note) {
+            None | Some(AdvisoryKind::Notice) if self.expect_deleted => AdvisoryKind::Malicious,
+            note => note.unwrap_or(AdvisoryKind::Vulnerable),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Advisories about public packages: what rules and audits need from the reports of the OSV database.
 
+mod crates;
 mod list;
 mod range;
 mod rating;
@@ -8,9 +9,12 @@ mod twins;
 mod update;
 mod version;
 
+pub use crates::CrateAdvisories;
 pub use list::{AdvisoryTimes, PublicAdvisories};
 pub use range::AffectedRange;
+pub(super) use rating::of_vector;
 pub use report::ChangedReport;
+pub(super) use report::seconds;
 pub use update::{AdvisoryUpdate, UpdatedAdvisories};
 pub use version::AdvisoryVersion;
 
@@ -26,11 +30,11 @@ pub struct PublicAdvisory {
     pub ecosystem: Ecosystem,
     /// Such as `MAL-2025-46969` or `GHSA-pjwm-rvh2-c87w`.
     pub id: String,
-    /// When the report was last changed, in seconds since 1970.
+    /// When the report was last changed, in seconds since 1970. 0 if OSV does not have it.
     pub changed_s: u64,
     /// IDs of the same problem in other databases, such as `CVE-2021-4229`.
     pub aliases: Vec<String>,
-    /// `Malicious` or `Vulnerable`.
+    /// Only crates have other kinds than `Malicious` and `Vulnerable`.
     pub kind: AdvisoryKind,
     /// Malware is always critical. `None` if the report has no rating.
     pub severity: Option<Severity>,
@@ -127,10 +131,19 @@ impl PublicAdvisory {
         self.severity.unwrap_or(Severity::High)
     }
 
+    pub fn is_malware(&self) -> bool {
+        self.kind == AdvisoryKind::Malicious
+    }
+
+    /// A note of RustSec is also a vulnerability if any database rates it.
+    pub fn has_kind(&self, kind: AdvisoryKind) -> bool {
+        self.kind == kind
+            || (kind == AdvisoryKind::Vulnerable && !self.is_malware() && !self.is_unimportant)
+    }
+
     /// Returns the ID that people know. Malware keeps its own.
     pub fn cve_or_id(&self) -> &str {
-        let is_flaw = self.kind == AdvisoryKind::Vulnerable;
-        let cve = self.ids().find(|id| is_flaw && is_cve(id));
+        let cve = self.ids().find(|id| !self.is_malware() && is_cve(id));
         cve.unwrap_or(&self.id)
     }
 
@@ -139,12 +152,23 @@ impl PublicAdvisory {
         self.ids().any(|known| known == id)
     }
 
-    fn ids(&self) -> impl Iterator<Item = &String> {
+    pub fn ids(&self) -> impl Iterator<Item = &String> {
         std::iter::once(&self.id).chain(&self.aliases)
     }
 
     pub fn affects(&self, version: &str) -> bool {
         self.range_of(version).is_some()
+    }
+
+    /// Like [`PublicAdvisory::affects`], for a version that is already parsed.
+    pub fn includes(&self, version: &AdvisoryVersion) -> bool {
+        self.ranges.iter().any(|range| range.contains(version))
+    }
+
+    /// Returns the first versions with a fix, in any order. Joined reports can disagree, and a fix counts only if all accept it.
+    pub fn fixes(&self) -> impl Iterator<Item = AdvisoryVersion> {
+        let named = self.ranges.iter().filter_map(AffectedRange::fix);
+        named.map(AdvisoryVersion::installable).filter(|fix| !self.includes(fix))
     }
 
     /// Returns the range that contains a version. A text that is no version is affected only if all versions are.
@@ -162,7 +186,9 @@ impl PublicAdvisory {
             .is_some_and(|parsed| self.ranges.iter().any(|it| it.fix() == Some(&parsed)));
         // Anyone with a stolen token could add `1.1+a` years later, and pip prefers it to `1.1`.
         let is_other_build = self.ecosystem == Format::Pypi.into() && version.contains('+');
-        is_named && !is_other_build && !self.affects(version)
+        // RustSec also ends ranges before versions that do not exist yet, which the same attacker can publish.
+        let is_hijacked_crate = self.ecosystem == Format::Crate.into() && self.is_malware();
+        is_named && !is_hijacked_crate && !is_other_build && !self.affects(version)
     }
 
     /// Returns the address of the full report.

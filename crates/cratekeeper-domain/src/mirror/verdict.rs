@@ -2,19 +2,18 @@
 
 mod overrides;
 mod public;
-mod report;
 
+use std::fmt::Display;
 use std::sync::Arc;
 
+use crate::format::order::as_semantic;
 use crate::format::{Format, names_version};
+use crate::krate::Version;
 use crate::krate::licenses::are_enough;
-use crate::mirror::advisory::{Advisory, AdvisoryKind};
 use crate::mirror::denials::PackageDenials;
 use crate::mirror::mirrored_facts::MirroredFacts;
 use crate::mirror::public_advisory::PublicAdvisory;
 use crate::mirror::rule::{Condition, Effect, Rule};
-pub(crate) use report::Report;
-use report::RuleVersion;
 
 /// Whether clients can use a version. `until_ms` is the time at which the rule stops matching.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,22 +31,22 @@ pub enum Verdict {
     },
 }
 
-/// The part of the policy that concerns one package of an upstream.
+/// The part of the policy that concerns one package of an upstream. `V` is as in [`MirroredFacts`].
 #[derive(Debug)]
-pub struct PackagePolicy<'a, A: Report> {
+pub struct PackagePolicy<'a, V: ?Sized> {
     pub(crate) format: Format,
     pub(crate) rules: Vec<&'a Rule>,
     pub(crate) denials: Option<&'a Arc<PackageDenials>>,
-    pub(crate) advisories: Vec<&'a A>,
+    pub(crate) advisories: Vec<&'a PublicAdvisory>,
     /// Versions that the fixes of other packages need.
-    pub(crate) parts_of_fixes: Vec<&'a A::Version>,
+    pub(crate) parts_of_fixes: Vec<&'a V>,
 }
 
-pub type CratePolicy<'a> = PackagePolicy<'a, Advisory>;
-pub type PublicPolicy<'a> = PackagePolicy<'a, PublicAdvisory>;
+pub type CratePolicy<'a> = PackagePolicy<'a, Version>;
+pub type PublicPolicy<'a> = PackagePolicy<'a, str>;
 
-impl<'a, A: Report> PackagePolicy<'a, A> {
-    pub fn verdict(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> Verdict {
+impl<'a, V: Display + PartialEq + ?Sized> PackagePolicy<'a, V> {
+    pub fn verdict(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> Verdict {
         let refusing = self.refusing(facts, now_ms).into_iter();
         let enforced = refusing.filter(|rule| !rule.watch);
         // Of rules with the same effect, this returns the first by name.
@@ -64,7 +63,7 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
     }
 
     /// Returns the rules that hide or deny a version, by name, and that no `allow` rule overrides. Some of them may only watch.
-    fn refusing(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> Vec<&'a Rule> {
+    fn refusing(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> Vec<&'a Rule> {
         let (allowing, mut refusing): (Vec<&Rule>, Vec<&Rule>) =
             self.matching(facts, now_ms).partition(|rule| rule.effect == Effect::Allow);
         refusing.retain(|rule| !self.is_overridden(rule, &allowing, facts.version));
@@ -72,7 +71,7 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
     }
 
     /// Returns the names of the rules that an exception must name to allow a version.
-    pub fn refused_by(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> Vec<String> {
+    pub fn refused_by(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> Vec<String> {
         let refusing = self.refusing(facts, now_ms).into_iter();
         let enforced = refusing.filter(|rule| !rule.watch);
         enforced.map(|rule| rule.name.clone()).collect()
@@ -81,7 +80,7 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
     /// Returns all rules that match a version, by name. Some of them can be overridden.
     pub fn matching(
         &self,
-        facts: &MirroredFacts<'_, A::Version>,
+        facts: &MirroredFacts<'_, V>,
         now_ms: u64,
     ) -> impl Iterator<Item = &'a Rule> {
         let rules = self.rules.iter().copied();
@@ -95,18 +94,18 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
         matching.into_iter()
     }
 
-    fn denials_for(&self, version: &A::Version) -> impl Iterator<Item = &'a Rule> {
+    fn denials_for(&self, version: &V) -> impl Iterator<Item = &'a Rule> {
         let denials = self.denials.into_iter();
         denials.flat_map(move |it| it.candidates(self.format, &version.to_string()))
     }
 
     /// Returns whether both have the same rules and denials.
-    pub fn has_rules_of(&self, other: &PackagePolicy<'_, A>) -> bool {
+    pub fn has_rules_of(&self, other: &PackagePolicy<'_, V>) -> bool {
         self.rules == other.rules && self.denials == other.denials
     }
 
     /// Returns whether a rule or a denial names exactly this version.
-    pub fn names_exactly(&self, version: &A::Version) -> bool {
+    pub fn names_exactly(&self, version: &V) -> bool {
         let named = Condition::ExactVersion(version.to_string());
         let mut rules = self.rules.iter().copied().chain(self.denials_for(version));
         rules.any(|rule| rule.conditions.contains(&named))
@@ -116,7 +115,7 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
         &self,
         rule: &Rule,
         condition: &Condition,
-        facts: &MirroredFacts<'_, A::Version>,
+        facts: &MirroredFacts<'_, V>,
         now_ms: u64,
     ) -> bool {
         let MirroredFacts { version, published_ms, removed, license, public } = *facts;
@@ -127,7 +126,9 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
         match condition {
             // Other rules are not in this part of the policy.
             Condition::Upstream(_) | Condition::Crate(_) | Condition::Package(_) => true,
-            Condition::Version(requirement) => version.meets(requirement, self.format),
+            // A requirement is about numbers, so it matches no version without them.
+            Condition::Version(requirement) => as_semantic(self.format, &version.to_string())
+                .is_some_and(|it| requirement.matches(&Version::new(it))),
             Condition::ExactVersion(text) => names_version(self.format, text, &version.to_string()),
             Condition::PythonVersion(range) => range.contains(&version.to_string()),
             Condition::VersionRange(range) => range.contains(self.format, &version.to_string()),
@@ -139,7 +140,7 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
             Condition::NewPackage(age_ms) => is_younger(public.created_ms, *age_ms),
             Condition::RemovedUpstream => removed,
             Condition::Advisory(_) | Condition::Severity(_) => {
-                advisories.any(|it| rule.is_about_advisory(it) && it.affects(version))
+                advisories.any(|it| rule.is_about_advisory(it) && it.affects(&version.to_string()))
             }
             Condition::LicenseOutside(allowed) => {
                 license.is_some_and(|license| !are_enough(allowed, license))
@@ -155,7 +156,7 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
     }
 
     /// Returns whether the version can be denied because of its license, which no one has read yet.
-    pub fn needs_license(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> bool {
+    pub fn needs_license(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> bool {
         if facts.license.is_some() || !self.depends_on_licenses() {
             return false;
         }
@@ -166,50 +167,49 @@ impl<'a, A: Report> PackagePolicy<'a, A> {
     }
 
     /// Returns the next time at which the verdict on a version can change by itself.
-    pub(crate) fn next_change(
-        &self,
-        facts: &MirroredFacts<'_, A::Version>,
-        now_ms: u64,
-    ) -> Option<u64> {
+    pub(crate) fn next_change(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> Option<u64> {
         let ends = self.rules.iter().flat_map(|rule| rule.ends(facts));
         ends.filter(|end| now_ms < *end).min()
     }
 
     /// Returns whether a version is the first one that fixes an advisory.
-    pub(crate) fn is_fix(&self, version: &A::Version) -> bool {
+    pub(crate) fn is_fix(&self, version: &V) -> bool {
         let mut advisories = self.advisories.iter();
-        advisories.any(|advisory| advisory.is_fixed_by(version))
+        advisories.any(|advisory| advisory.is_fixed_by(&version.to_string()))
     }
 
     /// Returns whether an advisory calls a version malware.
-    pub fn is_malicious(&self, version: &A::Version) -> bool {
+    pub fn is_malicious(&self, version: &V) -> bool {
         let mut advisories = self.advisories.iter();
-        advisories.any(|it| it.kind() == AdvisoryKind::Malicious && it.affects(version))
+        advisories.any(|it| it.is_malware() && it.affects(&version.to_string()))
     }
 
     /// Returns the IDs of the advisories that affect a version.
-    pub fn advisories(&self, version: &A::Version) -> impl Iterator<Item = &'a str> {
-        let advisories = self.advisories.iter().copied();
-        let affecting = advisories.filter(move |advisory| advisory.affects(version));
-        affecting.map(|advisory| advisory.id())
+    pub fn advisories(&self, version: &V) -> impl Iterator<Item = &'a str> {
+        self.affecting(version).map(|advisory| advisory.id.as_str())
+    }
+
+    pub fn affecting(&self, version: &V) -> impl Iterator<Item = &'a PublicAdvisory> {
+        let text = version.to_string();
+        self.advisories.iter().copied().filter(move |advisory| advisory.affects(&text))
     }
 
     /// Returns the rule that would decide about the version if it did not only watch.
-    pub fn watching(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> Option<&'a Rule> {
+    pub fn watching(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> Option<&'a Rule> {
         let refusing = self.refusing(facts, now_ms).into_iter();
         let strongest = refusing.min_by_key(|rule| rule.effect)?;
         strongest.watch.then_some(strongest)
     }
 
     /// Returns whether a rule about young versions can match, depending on other crates. See [`crate::FixParts`].
-    pub(crate) fn may_be_young(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> bool {
+    pub(crate) fn may_be_young(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> bool {
         let oldest = self.rules.iter().filter_map(|rule| rule.age_ms()).max();
         let published = oldest.zip(facts.published_ms);
         published.is_some_and(|(age_ms, at)| now_ms < at.saturating_add(age_ms))
     }
 
     /// Returns whether the version is too young for a rule.
-    pub(crate) fn is_young(&self, facts: &MirroredFacts<'_, A::Version>, now_ms: u64) -> bool {
+    pub(crate) fn is_young(&self, facts: &MirroredFacts<'_, V>, now_ms: u64) -> bool {
         let mut refusing = self.refusing(facts, now_ms).into_iter();
         refusing.any(|rule| !rule.watch && rule.age_ms().is_some())
     }
@@ -222,7 +222,9 @@ mod tests {
     use super::*;
     use crate::limits::DAY_MS;
     use crate::test_registry::{crate_condition, rule, version};
-    use crate::{Policy, PublicFacts, Requirement, UpstreamCrateId, UpstreamName};
+    use crate::{
+        Advisory, AdvisoryKind, Policy, PublicFacts, Requirement, UpstreamCrateId, UpstreamName,
+    };
 
     pub(super) const NOW_MS: u64 = 100 * DAY_MS;
 
@@ -285,6 +287,8 @@ mod tests {
             kind,
             patched: Vec::new(),
             unaffected: Vec::new(),
+            severity: None,
+            reported_s: 0,
         }
     }
 
@@ -353,7 +357,7 @@ mod tests {
             (">= 1.1.0", "hidden by a day old for 23 h"),
         ] {
             let advisory = advisory(patched);
-            policy.advisories.insert(advisory.id.clone(), advisory);
+            policy.advisories.record(&[advisory], &[]);
             assert_eq!(verdict(&policy), expected);
         }
     }

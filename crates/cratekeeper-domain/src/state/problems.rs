@@ -4,9 +4,8 @@
 pub(super) mod choices;
 
 use crate::format::Format;
-use crate::krate::{Dependency, DependencyKind, Version, VersionFacts};
+use crate::krate::{Dependency, DependencyKind, VersionFacts};
 use crate::mirror::{Condition, CratePolicy, MirroredFacts, PublicFacts, Rule};
-use crate::name::CrateName;
 use crate::state::mirror::policy::Policy;
 
 /// Something that is wrong with a version of an own crate.
@@ -16,15 +15,7 @@ pub struct Problem {
     pub dependency: Option<FaultyDependency>,
     pub fault: Fault,
     /// First later version without a fault.
-    pub fixed_in: Option<Version>,
-}
-
-/// An own crate whose newest version has problems.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FaultyCrate {
-    pub name: CrateName,
-    pub version: Version,
-    pub problems: Vec<Problem>,
+    pub fixed_in: Option<String>,
 }
 
 /// A dependency of which all matching versions have a fault.

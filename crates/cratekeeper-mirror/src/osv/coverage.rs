@@ -1,7 +1,9 @@
 //! The advisories for lists of contents, and whether finding none of them means anything.
 
+use std::sync::Arc;
+
 use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{Distribution, Ecosystem, Format, PublicAdvisory};
+use cratekeeper_domain::{Distribution, Ecosystem, Format, Policy, PublicAdvisory};
 
 use super::Osv;
 use super::ecosystem_list::EcosystemList;
@@ -16,7 +18,7 @@ pub enum Coverage {
     Current,
     /// This ends soon, so clients can wait.
     FirstReading,
-    /// `policy.osv` is not set, and no bundle has brought them.
+    /// No source is set, and no bundle has brought them.
     NoSource,
     /// No attempt to read them has succeeded.
     Failed,
@@ -37,17 +39,69 @@ impl Osv {
         distribution: Option<Distribution>,
         name: &str,
     ) -> Vec<PublicAdvisory> {
+        if let Some(policy) = self.policy_for(ecosystem) {
+            return policy.advisories.about_component(name);
+        }
         let list = self.find(ecosystem).and_then(EcosystemList::list);
         list.map_or_else(Vec::new, |it| it.about_component(ecosystem, distribution, name))
     }
 
     /// Returns a number that grows with each change of these advisories. It is 0 without any.
     pub fn revision_of(&self, ecosystem: Ecosystem) -> u64 {
-        self.find(ecosystem).map_or(0, EcosystemList::revision)
+        match self.policy_for(ecosystem) {
+            Some(policy) => policy.advisories.revision(),
+            None => self.find(ecosystem).map_or(0, EcosystemList::revision),
+        }
+    }
+
+    /// Returns the policy if it has the advisories of this ecosystem, and the node has caught up.
+    fn policy_for(&self, ecosystem: Ecosystem) -> Option<Arc<Policy>> {
+        (ecosystem == Format::Crate.into()).then(|| self.cluster.policy().ok())?
     }
 
     /// Call this before [`Osv::about_component`]. Otherwise, the first advisories can arrive between both calls.
     pub fn coverage(
+        &self,
+        ecosystem: Ecosystem,
+        distribution: Option<Distribution>,
+        now_ms: u64,
+    ) -> Coverage {
+        let of_osv = self.osv_coverage(ecosystem, distribution, now_ms);
+        if ecosystem != Format::Crate.into() {
+            return of_osv;
+        }
+        // Either source is enough, but none that is set may be missing. OSV also exports the news of RustSec.
+        match (of_osv, self.rustsec_coverage(now_ms)) {
+            (Coverage::NoSource, of_rustsec)
+            | (Coverage::Current, of_rustsec @ (Coverage::FirstReading | Coverage::Failed)) => {
+                of_rustsec
+            }
+            _ => of_osv,
+        }
+    }
+
+    fn rustsec_coverage(&self, now_ms: u64) -> Coverage {
+        let attempt = self.rustsec_reading.last();
+        let Ok(policy) = self.cluster.policy() else {
+            return Coverage::FirstReading;
+        };
+        let changed_ms = match policy.advisories_changed_ms {
+            Some(changed_ms) => changed_ms,
+            None if !self.has_rustsec => return Coverage::NoSource,
+            None if attempt.failure.is_some() => return Coverage::Failed,
+            None => return Coverage::FirstReading,
+        };
+
+        // The dates of the reports reveal an old copy or bundle. Release 0.5.0 has recorded none.
+        let dates = policy.advisories.recorded().values().map(|it| it.reported_s);
+        let newest_s = dates.filter(|date_s| (1..=now_ms / 1000).contains(date_s)).max();
+        let copy_ms = renewed_ms(Format::Crate.into(), newest_s.unwrap_or(changed_ms / 1000));
+        let read_ms = attempt.read_ms.map_or(copy_ms, |read_ms| read_ms.min(copy_ms));
+        let is_outdated = now_ms.saturating_sub(read_ms) > AGE_MS_MAX;
+        if is_outdated { Coverage::Outdated { read_ms } } else { Coverage::Current }
+    }
+
+    fn osv_coverage(
         &self,
         ecosystem: Ecosystem,
         distribution: Option<Distribution>,
@@ -61,7 +115,7 @@ impl Osv {
             return Coverage::NoSource;
         };
         // A quiet ecosystem can have a week without reports, but the database has none. So this reveals a server with an old copy.
-        let newest_s = self.all().filter_map(|it| Some(it.list()?.newest_s())).max();
+        let newest_s = self.lists.iter().filter_map(|it| Some(it.list()?.newest_s())).max();
 
         let known = kept.known.borrow();
         let is_unread = known.list.is_none() || known.current_ms == 0;

@@ -25,6 +25,8 @@ const FOLLOW_INTERVAL: Duration = Duration::from_secs(10);
 const FIRST_FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
 /// Time for which a starting node waits for the store, before it uses the list on its disk.
 const START_TIMEOUT: Duration = Duration::from_secs(3);
+/// How often a node looks whether a list of contents has named an ecosystem.
+const NAMING_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) struct EcosystemList {
     pub(super) ecosystem: Ecosystem,
@@ -36,6 +38,7 @@ pub(super) struct EcosystemList {
     copy: Record,
     pub(super) known: watch::Sender<AdvisoryState>,
     started: Instant,
+    cluster: Cluster,
 }
 
 pub(super) struct AdvisoryState {
@@ -60,6 +63,7 @@ impl EcosystemList {
         ecosystem: Ecosystem,
         source: Option<OsvSource>,
         turn: Option<Arc<Mutex<()>>>,
+        cluster: &Cluster,
         store: &Store,
         data_dir: &Path,
     ) -> EcosystemList {
@@ -85,6 +89,7 @@ impl EcosystemList {
                 has_failed: false,
             }),
             started,
+            cluster: cluster.clone(),
         }
     }
 
@@ -98,10 +103,15 @@ impl EcosystemList {
         self.source.is_some()
     }
 
+    /// Returns whether a mirror sends nothing without this list. That of crates waits only for RustSec.
+    pub(super) fn is_required(&self) -> bool {
+        self.has_source() && self.turn.is_none() && self.ecosystem != Format::Crate.into()
+    }
+
     /// Waits until malware can be recognized, but only in the first seconds after the start. Without a source, there may never be a list.
     pub(super) async fn ready(&self) -> Result<(), MirrorFailure> {
         let is_ready =
-            |it: &AdvisoryState| it.has_looked && (it.list.is_some() || !self.has_source());
+            |it: &AdvisoryState| it.has_looked && (it.list.is_some() || !self.is_required());
         if is_ready(&self.known.borrow()) {
             return Ok(());
         }
@@ -113,14 +123,17 @@ impl EcosystemList {
         }
     }
 
-    /// Keeps the list current. Never returns.
-    pub(super) async fn maintain(&self, cluster: &Cluster, spool_dir: &Path) {
+    /// Keeps the list current, once rules or audits need it. Never returns.
+    pub(super) async fn maintain(&self, spool_dir: &Path) {
+        while self.turn.is_some() && !self.cluster.audit().ecosystems.contains(&self.ecosystem) {
+            sleep(NAMING_INTERVAL).await;
+        }
         self.start().await;
         let reading = async {
             match self.source.as_ref().map(|it| it.for_ecosystem(self.ecosystem)) {
                 Some(Ok(source)) => {
                     let mut reader = Reader::new(self, &source, spool_dir);
-                    Box::pin(reader.keep_reading(cluster)).await;
+                    Box::pin(reader.keep_reading(&self.cluster)).await;
                 }
                 Some(Err(error)) => report_failure(self, &error.to_string()).await,
                 None => {}
@@ -132,7 +145,7 @@ impl EcosystemList {
     async fn start(&self) {
         self.known.send_modify(|known| known.advanced = Instant::now());
         match self.copy.list().await {
-            Ok(stored) => self.known.send_modify(|known| known.list = stored.list),
+            Ok(stored) => _ = stored.list.map(|list| self.replace(&list)),
             Err(error) => {
                 let error = with_causes(&error);
                 tracing::warn!(error, "cannot read this node's copy of the OSV advisories");
@@ -194,18 +207,27 @@ impl EcosystemList {
 
     /// Uses a list from now on, unless the node has a later one.
     pub(super) async fn adopt(&self, list: PublicAdvisories) {
-        let is_later = self.known.send_if_modified(|known| {
+        if self.replace(&list)
+            && let Err(error) = self.copy.put(&list).await
+        {
+            let error = with_causes(&error);
+            tracing::warn!(error, "cannot write this node's copy of the OSV advisories");
+        }
+    }
+
+    /// Like `adopt`, but only in memory. Returns whether the list is later.
+    fn replace(&self, list: &PublicAdvisories) -> bool {
+        if self.ecosystem == Format::Crate.into() {
+            self.cluster.set_osv_advisories(list);
+        }
+        self.known.send_if_modified(|known| {
             let is_later = known.list.as_ref().is_none_or(|it| it.revision() < list.revision());
             if is_later {
                 known.list = Some(list.clone());
                 known.reports.take();
             }
             is_later
-        });
-        if is_later && let Err(error) = self.copy.put(&list).await {
-            let error = with_causes(&error);
-            tracing::warn!(error, "cannot write this node's copy of the OSV advisories");
-        }
+        })
     }
 
     pub(super) fn note_status(&self, status: &Status) {

@@ -16,6 +16,8 @@ use super::ecosystem_list::EcosystemList;
 use super::record::Status;
 use crate::last_failure::failure;
 
+/// Raise this if the same report gives another line in the list. The leader then reads all archives again.
+const PARSER_VERSION: u32 = 1;
 const READ_INTERVAL_MS: u64 = 5 * 60 * 1000;
 /// Time until the next attempt after a failure. It doubles, up to the interval.
 const FIRST_RETRY_MS: u64 = 5 * 1000;
@@ -95,7 +97,7 @@ impl<'a> Reader<'a> {
     fn is_overdue(&self) -> bool {
         let known = self.ecosystem.known.borrow();
         let limit = match known.list {
-            None if self.ecosystem.turn.is_none() => FIRST_LEADER_TIMEOUT,
+            None if self.ecosystem.is_required() => FIRST_LEADER_TIMEOUT,
             Some(_) | None => LEADER_TIMEOUT,
         };
         known.advanced.elapsed() > limit
@@ -106,6 +108,9 @@ impl<'a> Reader<'a> {
         self.load_record().await?;
         let is_complete = self.read_changes().await?;
         let has_passed = |time_ms: u64, interval_ms| now_ms().abs_diff(time_ms) >= interval_ms;
+        if self.status.parser_version < PARSER_VERSION {
+            (self.status.archive_ms, self.archive) = (0, OsvStamp::default());
+        }
         let is_due = has_passed(self.status.archive_ms, ARCHIVE_INTERVAL_MS)
             && has_passed(self.archive_tried_ms, ARCHIVE_RETRY_MS);
         if is_due || !is_complete {
@@ -189,6 +194,7 @@ impl<'a> Reader<'a> {
             self.archive = read.stamp;
         }
         (self.status.read_ms, self.status.archive_ms) = (now_ms(), now_ms());
+        (self.status.parser_version, self.archive_tried_ms) = (PARSER_VERSION, 0);
         // 0 would mean that the list was never read.
         self.status.copied_ms =
             copied_ms.map(|time_ms| time_ms.clamp(1, self.status.read_ms.max(1)));
@@ -230,9 +236,9 @@ pub(super) async fn report_failure(kept: &EcosystemList, error: &str) {
     let described = Some(failure(None, error, REMEDY));
     kept.known.send_modify(|known| known.failure = described);
 
-    let effect = match (kept.revision(), &kept.turn) {
-        (0, None) => "until they were read once, no one can use public packages of this format",
-        (0, Some(_)) => "until they were read once, audits cannot check these packages",
+    let effect = match (kept.revision(), kept.is_required()) {
+        (0, true) => "until they were read once, no one can use public packages of this format",
+        (0, false) => "until they were read once, these packages are not completely checked",
         _ => "the known ones stay in use",
     };
     let format = kept.ecosystem.as_str();
@@ -242,7 +248,7 @@ pub(super) async fn report_failure(kept: &EcosystemList, error: &str) {
         tracing::error!(format, error, "cannot read the OSV advisories; {effect}");
     }
 
-    if kept.turn.is_some()
+    if !kept.is_required()
         && let Ok(mut status) = kept.record.status().await
         && status.revision == 0
         && !status.has_failed

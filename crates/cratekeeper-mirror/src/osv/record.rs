@@ -20,6 +20,8 @@ pub(super) struct Status {
     pub(super) read_ms: u64,
     /// When the whole archive was last compared with it.
     pub(super) archive_ms: u64,
+    /// The `PARSER_VERSION` of that comparison. Release 0.5.0 drops this field whenever it writes.
+    pub(super) parser_version: u32,
     /// When the list was current, if it comes from a directory or a bundle.
     pub(super) copied_ms: Option<u64>,
     /// Whether the first reading for audits has failed, so that no node lets clients wait for it.

@@ -191,6 +191,8 @@ fn encode_advisory(advisory: &Advisory) -> pb::Advisory {
         kind: kind.into(),
         patched: texts(&advisory.patched),
         unaffected: texts(&advisory.unaffected),
+        severity: advisory.severity.map_or("", Severity::as_str).to_owned(),
+        reported_s: advisory.reported_s,
     }
 }
 
@@ -212,5 +214,7 @@ fn decode_advisory(advisory: &pb::Advisory) -> Result<Advisory, DecodeError> {
         kind,
         patched: parse(&advisory.patched)?,
         unaffected: parse(&advisory.unaffected)?,
+        severity: Severity::parse(&advisory.severity).ok(),
+        reported_s: advisory.reported_s,
     })
 }

@@ -1024,6 +1024,12 @@ pub struct Advisory {
     pub patched: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     #[prost(string, repeated, tag = "5")]
     pub unaffected: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// From the CVSS vector. Empty without one. Release 0.5.0 ignores this field and the next.
+    #[prost(string, tag = "6")]
+    pub severity: ::prost::alloc::string::String,
+    /// Date of the report, in seconds since 1970. 0 if it is unknown.
+    #[prost(uint64, tag = "7")]
+    pub reported_s: u64,
 }
 /// A trusted pipeline: jobs with certain claims can act as an account.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -150,6 +150,8 @@ pub(crate) fn advisory() -> Advisory {
         kind: AdvisoryKind::Malicious,
         patched: vec![requirement(">=1.2.3"), requirement("^1.1.5")],
         unaffected: vec![requirement("<1.0.0")],
+        severity: None,
+        reported_s: 0,
     }
 }
 

@@ -180,10 +180,10 @@ fn reports_about_a_crate_are_joined_and_rated() {
 }
 
 #[test]
-fn cvss_changes_no_rating_that_rules_use() {
+fn cvss_also_rates_the_reports_that_rules_use() {
     let reports = [rated(report("PYSEC-1", &[entry("PyPI", "kit", "1")]), &[HIGH])];
     let found = list(Format::Pypi.into(), &reports).about(Format::Pypi, "kit");
-    assert_eq!(found[0].severity, None);
+    assert_eq!(found[0].severity, Some(Severity::High));
 }
 
 #[test]

@@ -61,11 +61,7 @@ pub(super) struct Head<'a> {
 impl PublicAdvisories {
     /// Returns the advisories about a package. The format must be that of the list. Capital letters matter, except for Python and Go.
     pub fn about(&self, format: Format, name: &str) -> Vec<PublicAdvisory> {
-        let found = self.listed_as(format.into(), &listed_name(format, name));
-        match format {
-            Format::Pypi | Format::Go => twins::join(found),
-            _ => found,
-        }
+        twins::join(self.listed_as(format.into(), &listed_name(format, name)))
     }
 
     /// Returns one advisory for each flaw of a package in a list of contents. Distributions report on source packages, for each release.

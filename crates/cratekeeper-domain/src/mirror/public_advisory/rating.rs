@@ -1,4 +1,4 @@
-//! Ratings in the reports of distributions and of RustSec.
+//! Ratings in reports: CVSS vectors, and the words of distributions.
 
 use cvss::Cvss;
 use serde_json::Value;
@@ -28,7 +28,7 @@ pub(super) fn rate(of_package: Option<&str>, scores: &[&str]) -> (Option<Severit
     (named.or_else(computed), is_unimportant)
 }
 
-fn of_vector(text: &str) -> Option<Severity> {
+pub(crate) fn of_vector(text: &str) -> Option<Severity> {
     let severity = text.parse::<Cvss>().ok()?.severity();
     // The only other word is `none`, for a score of 0.
     Some(Severity::parse(severity.as_str()).unwrap_or(Severity::Low))

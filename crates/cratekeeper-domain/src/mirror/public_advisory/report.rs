@@ -21,6 +21,8 @@ use crate::rejection::{Rejection, invalid, shown};
 
 /// The weakness "embedded malicious code". Reports of GitHub about malware have no other mark.
 const MALICIOUS_CODE: &str = "CWE-506";
+/// Databases of languages. They report malware without a mark, but with fixed phrases.
+const UNMARKED_PREFIXES: [&str; 3] = ["RUSTSEC-", "GO-", "PYSEC-"];
 /// Source packages with the prefix `linux-` that are not a flavor of the kernel.
 const NOT_KERNELS: [&str; 5] = ["atm", "base", "firmware", "ftpd", "pam"];
 
@@ -79,6 +81,8 @@ struct Json {
     #[serde(default)]
     severity: Value,
     summary: Option<String>,
+    #[serde(default)]
+    details: Value,
     affected: Option<Vec<Affected>>,
     database_specific: Option<Specific>,
 }
@@ -88,6 +92,8 @@ struct Affected {
     package: Option<Package>,
     ranges: Option<Vec<Range>>,
     versions: Option<Vec<String>>,
+    #[serde(default)]
+    severity: Value,
     ecosystem_specific: Option<Specific>,
     database_specific: Option<Specific>,
 }
@@ -180,21 +186,38 @@ impl Json {
         if by_package.is_empty() && !all.iter().any(is_other) {
             return invalid("it names no version of a package");
         }
+        for advisory in by_package.values_mut().filter(|it| self.describes_malware(it)) {
+            (advisory.kind, advisory.severity) =
+                (AdvisoryKind::Malicious, Some(Severity::Critical));
+            advisory.is_unimportant = false;
+        }
         Ok(by_package)
     }
 
-    /// Adds what distributions and RustSec write. For other ecosystems, that would change what existing rules refuse.
+    /// Single words are not enough: many ordinary flaws let an attacker run "malicious code".
+    fn describes_malware(&self, advisory: &PublicAdvisory) -> bool {
+        let (summary, details) = (&advisory.summary, self.details.as_str().unwrap_or_default());
+        // PyPA often leaves the range of a hijacked project open, although its later versions are harmless.
+        let is_bounded = advisory.ranges.iter().all(|it| it.end != End::Open);
+        let infections = ["execution backdoor", "contained obfuscated, malicious code"];
+        UNMARKED_PREFIXES.iter().any(|prefix| self.id.starts_with(prefix))
+            && (summary.starts_with("Malicious code in ")
+                || (summary.contains("removed from crates.io") && summary.contains("malicious"))
+                || details.starts_with("Malicious package.")
+                || details.contains("is a malicious typosquat")
+                || (is_bounded && infections.iter().any(|phrase| details.contains(phrase))))
+    }
+
+    /// Adds the rating, and what distributions and RustSec write about one package.
     fn specialize(&self, general: &PublicAdvisory, affected: &Affected) -> PublicAdvisory {
         let mut advisory = general.clone();
-        if general.ecosystem.is_for_rules() {
-            return advisory;
-        }
         let absent = Specific::default();
         let database = affected.database_specific.as_ref().unwrap_or(&absent);
         let package = affected.ecosystem_specific.as_ref().unwrap_or(&absent);
         let mapped = || items(&database.cves_map["cves"]);
 
-        let fields = mapped().map(|cve| &cve["severity"]).chain([&self.severity]);
+        let fields =
+            mapped().map(|cve| &cve["severity"]).chain([&self.severity, &affected.severity]);
         let scores = Vec::from_iter(fields.flat_map(rating::scores));
         let word = package.ubuntu_priority.as_str().or(package.urgency.as_str());
         let (severity, is_unimportant) = rating::rate(word, &scores);
@@ -204,6 +227,10 @@ impl Json {
             if items(&database.categories).any(|it| it == "malicious") {
                 advisory.kind = AdvisoryKind::Malicious;
                 advisory.severity = Some(Severity::Critical);
+            } else if let Some(word) = database.informational.as_str()
+                && !general.is_malware()
+            {
+                advisory.kind = AdvisoryKind::of_note(word);
             }
             advisory.is_unimportant =
                 database.informational.is_string() && advisory.severity.is_none();
@@ -325,7 +352,7 @@ impl Affected {
 }
 
 /// What happens at a version. The order matters if it has several events: a range can begin where another was fixed, and end where it begins.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
     Fixed,
     Introduced,
@@ -355,10 +382,14 @@ impl Range {
         }
 
         let (mut ranges, mut begun) = (Vec::new(), None);
-        for step in steps {
-            let end = match step {
+        for (place, step) in steps.iter().enumerate() {
+            let end = match step.clone() {
                 (Some(fix), Step::Fixed) => End::Fixed(fix),
                 (Some(last), Step::LastAffected) => End::Last(last),
+                (Some(first), _) if is_empty_range(&steps, place, ranges.last()) => {
+                    begun = Some(Some(first.clone()));
+                    End::Fixed(first)
+                }
                 (first, _) => {
                     begun.get_or_insert(first);
                     continue;
@@ -370,6 +401,18 @@ impl Range {
         ranges.extend(begun.map(|first| AffectedRange { first, end }));
         ranges
     }
+}
+
+/// Returns whether a beginning belongs to a fix in the same version: that fix has not ended the previous range, and no other end follows.
+fn is_empty_range(
+    steps: &[(Option<AdvisoryVersion>, Step)],
+    place: usize,
+    previous: Option<&AffectedRange>,
+) -> bool {
+    let version = steps[place].0.as_ref();
+    steps[..place].last().is_some_and(|it| it.0.as_ref() == version && it.1 == Step::Fixed)
+        && previous.and_then(AffectedRange::fix) != version
+        && steps.get(place + 1).is_none_or(|it| it.1 == Step::Introduced)
 }
 
 /// Alpine can list several fixes of one flaw, and only the last is sure to be complete. OSV adds one beginning from NVD, where it can belong to a
@@ -403,7 +446,7 @@ fn valid_ids<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<String> {
     ids.take(OSV_IDS_MAX).map(str::to_owned).collect()
 }
 
-fn seconds(time: &str) -> Option<u64> {
+pub(crate) fn seconds(time: &str) -> Option<u64> {
     let parsed = OffsetDateTime::parse(time, &Rfc3339).ok()?;
     Some(u64::try_from(parsed.unix_timestamp()).unwrap_or(0))
 }

@@ -52,6 +52,10 @@ fn events_in_any_order_become_ranges() {
     assert_snapshot!(ranges(events(unsorted)), @"<=1.4.0 || >=2.0.0 <2.0.5 || >=3.0.0");
     let single = json!([{"last_affected": "1.0.0"}, {"introduced": "1.0.0"}]);
     assert_snapshot!(ranges(events(single)), @"=1.0.0");
+    let empty = json!([{"introduced": "2.0.0"}, {"fixed": "2.0.0"}]);
+    assert_snapshot!(ranges(events(empty)), @">=2.0.0 <2.0.0");
+    let continued = json!([{"introduced": "2.0.0"}, {"fixed": "2.0.0"}, {"fixed": "3.0.0"}]);
+    assert_snapshot!(ranges(events(continued)), @">=2.0.0 <3.0.0");
     let invalid = json!([{"introduced": "first"}, {"fixed": "soon"}]);
     assert_snapshot!(ranges(events(invalid)), @"*");
 }
@@ -116,6 +120,34 @@ fn malware_is_known_by_its_id_or_its_weakness() {
     let flaw = json!({"cwe_ids": ["CWE-79"], "severity": "MODERATE"});
     assert_eq!(read("GHSA-1", flaw), ("vulnerable", Some("moderate")));
     assert_eq!(read("A-1", json!({"severity": 7.5})), ("vulnerable", None));
+}
+
+#[test]
+fn only_fixed_phrases_reveal_malware_without_a_mark() {
+    for (id, field, text, is_malware) in [
+        ("GO-1", "summary", "Malicious code in example.net/pad", true),
+        ("GO-1", "details", "This module is a malicious typosquat.", true),
+        ("GO-1", "summary", "Path traversal via malicious package name", false),
+        ("GHSA-1", "summary", "Malicious code in a template is executed", false),
+        // The range is open, so it includes the versions after the cleanup.
+        ("PYSEC-1", "details", "pad included a code-execution backdoor.", false),
+    ] {
+        let mut json = malware(id, EARLY, "pad");
+        json[field] = text.into();
+        assert_eq!(list(&[json]).about(Format::Npm, "pad")[0].is_malware(), is_malware, "{text}");
+    }
+}
+
+#[test]
+fn rules_keep_malware_and_reports_of_one_database_apart() {
+    let known = list(&["GHSA-1", "GHSA-2", "MAL-1", "GO-1"].map(|id| {
+        let mut json = malware(id, EARLY, "pad");
+        json["aliases"] = json!(["CVE-1"]);
+        json["summary"] = json!("Malicious code in pad");
+        json
+    }));
+    assert_eq!(known.about(Format::Npm, "pad").len(), 4);
+    assert_eq!(known.about_component(Format::Npm.into(), None, "pad").len(), 2);
 }
 
 #[test]

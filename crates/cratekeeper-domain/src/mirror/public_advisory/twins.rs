@@ -7,44 +7,53 @@ use std::collections::BTreeMap;
 use super::{PublicAdvisory, cve_in, is_cve};
 use crate::mirror::advisory::AdvisoryKind;
 
-/// Adds the IDs and the ranges of each report without a rating to a rated one that shares an ID with it.
+/// The report of the first of these databases names a joined advisory, because exceptions and the history already have its ID.
+const NAMING_PREFIXES: [&str; 2] = ["RUSTSEC-", "GHSA-"];
+
+/// Joins what one exception may accept. Two reports of one database can be about different flaws, and each report about malware can later
+/// name more versions. So these stay apart.
 pub(super) fn join(advisories: Vec<PublicAdvisory>) -> Vec<PublicAdvisory> {
-    let (mut joined, unrated): (Vec<_>, Vec<_>) =
-        advisories.into_iter().partition(|it| it.severity.is_some());
-    let mut places: BTreeMap<String, usize> = BTreeMap::new();
-    // Malware stays apart, so that accepting a vulnerability never accepts more than its report says.
-    for (place, rated) in joined.iter().enumerate() {
-        if rated.kind == AdvisoryKind::Vulnerable {
-            places.extend(rated.ids().map(|id| (id.clone(), place)));
-        }
-    }
-    for twin in unrated {
-        let shared = twin.ids().filter_map(|id| places.get(id).copied());
-        match shared.max_by_key(|place| joined[*place].severity) {
-            Some(place) => absorb(&mut joined[place], &twin),
-            None => joined.push(twin),
-        }
-    }
-    joined
+    join_if(advisories, |first, twin| {
+        !twin.is_malware() && first.id.split('-').next() != twin.id.split('-').next()
+    })
 }
 
-/// Also joins reports that both have a rating, or both have none. The highest rating counts.
-pub(super) fn join_all(mut advisories: Vec<PublicAdvisory>) -> Vec<PublicAdvisory> {
-    advisories.sort_by_key(|it| Reverse(it.severity));
+/// Also joins those, so that an audit has one finding for each CVE.
+pub(super) fn join_all(advisories: Vec<PublicAdvisory>) -> Vec<PublicAdvisory> {
+    join_if(advisories, |_, _| true)
+}
+
+/// Joins reports that share an ID. The versions of all count, and the highest rating.
+fn join_if(
+    mut advisories: Vec<PublicAdvisory>,
+    may_join: fn(&PublicAdvisory, &PublicAdvisory) -> bool,
+) -> Vec<PublicAdvisory> {
+    advisories.sort_by_key(|report| {
+        let is_from_osv = report.changed_s > 0;
+        (
+            is_from_osv,
+            NAMING_PREFIXES.map(|it| !report.id.starts_with(it)),
+            Reverse(report.severity),
+        )
+    });
+
     let mut joined: Vec<PublicAdvisory> = Vec::new();
     let mut places: BTreeMap<(bool, String), usize> = BTreeMap::new();
     for twin in advisories {
-        let is_malware = twin.kind == AdvisoryKind::Malicious;
-        let keys = Vec::from_iter(twin.ids().map(|id| (is_malware, id.clone())));
-        let shared = keys.iter().find_map(|key| places.get(key).copied());
-        let place = shared.unwrap_or(joined.len());
-        places.extend(keys.into_iter().map(|key| (key, place)));
+        // Malware stays apart from vulnerabilities, so that accepting one never accepts more than its report says.
+        let keys = Vec::from_iter(twin.ids().map(|id| (twin.is_malware(), id.clone())));
+        let shared = keys
+            .iter()
+            .filter_map(|key| places.get(key).copied())
+            .find(|place| may_join(&joined[*place], &twin));
+        let original = joined.iter().position(|it| it.id == twin.id);
+        let place = original.or(shared).unwrap_or(joined.len());
         match joined.get_mut(place) {
-            Some(first) => {
-                first.is_unimportant &= twin.is_unimportant;
-                absorb(first, &twin);
-            }
+            Some(first) => merge(first, &twin),
             None => joined.push(twin),
+        }
+        for (_, id) in keys {
+            places.entry((joined[place].is_malware(), id)).or_insert(place);
         }
     }
     joined
@@ -78,6 +87,19 @@ pub(super) fn join_by_cve(mut reports: Vec<PublicAdvisory>) -> Vec<PublicAdvisor
         }
     }
     by_cve.into_values().chain(stand_ins.into_values()).collect()
+}
+
+fn merge(first: &mut PublicAdvisory, twin: &PublicAdvisory) {
+    if twin.is_malware() {
+        first.kind = AdvisoryKind::Malicious;
+    }
+    if first.summary.is_empty() {
+        first.summary.clone_from(&twin.summary);
+    }
+    first.severity = first.severity.max(twin.severity);
+    first.changed_s = first.changed_s.max(twin.changed_s);
+    first.is_unimportant &= twin.is_unimportant;
+    absorb(first, twin);
 }
 
 fn absorb(rated: &mut PublicAdvisory, twin: &PublicAdvisory) {

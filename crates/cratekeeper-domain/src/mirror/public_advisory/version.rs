@@ -5,6 +5,7 @@ use std::fmt;
 
 use crate::format::order::{VersionOrder, is_plain};
 use crate::format::{Ecosystem, Format, distribution};
+use crate::krate::Version;
 
 /// A version without what describes its build. Only those of one format are compared, by their order.
 #[derive(Debug, Clone)]
@@ -35,6 +36,24 @@ impl AdvisoryVersion {
         };
         let text = order.spelling().map_or_else(|| text.into(), |_| Box::default());
         Some(AdvisoryVersion { order, text })
+    }
+
+    pub(super) fn of_crate(version: &Version) -> AdvisoryVersion {
+        AdvisoryVersion {
+            order: VersionOrder::Semver(version.without_build()),
+            text: Box::default(),
+        }
+    }
+
+    /// Turns a bound such as `1.2.0-0`, which precedes all prereleases, into a version that people can install.
+    pub(super) fn installable(&self) -> AdvisoryVersion {
+        let mut version = self.clone();
+        if let VersionOrder::Semver(semantic) = &mut version.order
+            && semantic.pre.as_str() == "0"
+        {
+            semantic.pre = semver::Prerelease::EMPTY;
+        }
+        version
     }
 
     /// Returns the text in a stored range, where `!` marks a fix. So an epoch of Python ends with `:`, like one of Debian.

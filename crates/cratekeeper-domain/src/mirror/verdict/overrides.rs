@@ -1,10 +1,12 @@
 //! Which rules an `allow` rule overrides: those that it names. Without names, all but those that keep malware away.
 
-use super::report::Report;
+use std::fmt::Display;
+
 use super::{CratePolicy, PackagePolicy};
-use crate::mirror::advisory::{Advisory, AdvisoryKind};
+use crate::mirror::advisory::{AdvisoryKind, AdvisoryPattern};
 use crate::mirror::mirrored_facts::MirroredFacts;
-use crate::mirror::rule::{Effect, Rule};
+use crate::mirror::public_advisory::PublicAdvisory;
+use crate::mirror::rule::{Condition, Effect, Rule};
 
 impl<'a> CratePolicy<'a> {
     /// Returns the advisories about vulnerabilities and malware in the crate that no `allow` rule accepts for this version.
@@ -12,42 +14,34 @@ impl<'a> CratePolicy<'a> {
         &self,
         facts: &MirroredFacts<'_>,
         now_ms: u64,
-    ) -> Vec<&'a Advisory> {
+    ) -> Vec<&'a PublicAdvisory> {
         let matching = self.matching(facts, now_ms);
         let allowing = matching.filter(|rule| rule.effect == Effect::Allow);
         let allowing: Vec<&Rule> = allowing.collect();
-        let is_open = |advisory: &&Advisory| {
-            advisory.kind.is_vulnerability()
-                && !allowing.iter().any(|allow| self.accepts(allow, advisory))
+        let is_open = |advisory: &&PublicAdvisory| {
+            !advisory.is_unimportant && !allowing.iter().any(|allow| self.accepts(allow, advisory))
         };
         self.advisories.iter().copied().filter(is_open).collect()
     }
 
     /// Returns whether an `allow` rule names the advisory or a rule about it. One without names accepts all but malware, see `is_meant`.
-    fn accepts(&self, allow: &Rule, advisory: &Advisory) -> bool {
+    fn accepts(&self, allow: &Rule, advisory: &PublicAdvisory) -> bool {
         let mut rules = self.rules.iter();
-        allow.names(&advisory.id)
+        allow.names_advisory(advisory)
             || rules.any(|rule| allow.names(&rule.name) && rule.is_about_advisory(advisory))
             || (allow.overrides.is_empty()
-                && (advisory.kind != AdvisoryKind::Malicious || self.is_about_malware(allow)))
+                && (!advisory.is_malware() || self.is_about_malware(allow)))
     }
 }
 
-impl<A: Report> PackagePolicy<'_, A> {
+impl<V: Display + PartialEq + ?Sized> PackagePolicy<'_, V> {
     /// `allowing` are the `allow` rules that match the version.
-    pub(super) fn is_overridden(
-        &self,
-        rule: &Rule,
-        allowing: &[&Rule],
-        version: &A::Version,
-    ) -> bool {
+    pub(super) fn is_overridden(&self, rule: &Rule, allowing: &[&Rule], version: &V) -> bool {
         let is_named = |name: &str| allowing.iter().any(|allow| allow.names(name));
         let is_covered = |allow: &&Rule| allow.overrides.is_empty() && self.is_meant(allow, rule);
         // A rule about vulnerable versions does not match if all vulnerabilities of the version are accepted.
         let has_accepted_advisories = || {
-            let advisories = self.advisories.iter().copied();
-            let mut reasons =
-                advisories.filter(|it| rule.is_about_advisory(*it) && it.affects(version));
+            let mut reasons = self.affecting(version).filter(|it| rule.is_about_advisory(it));
             (rule.advisory().is_some() || rule.severity().is_some())
                 && reasons
                     .all(|advisory| allowing.iter().any(|allow| allow.names_advisory(advisory)))
@@ -70,7 +64,38 @@ impl<A: Report> PackagePolicy<'_, A> {
     /// Returns whether the rule mentions malware that an advisory has found in the package.
     fn is_about_malware(&self, rule: &Rule) -> bool {
         let mut advisories = self.advisories.iter().copied();
-        advisories.any(|it| it.kind() == AdvisoryKind::Malicious && rule.is_about_advisory(it))
+        advisories.any(|it| it.is_malware() && rule.is_about_advisory(it))
+    }
+}
+
+impl Rule {
+    /// Returns whether the rule overrides an advisory. Other IDs of malware look like those of vulnerabilities, and its report will also name
+    /// later malware. So they count only in a rule about versions.
+    fn names_advisory(&self, advisory: &PublicAdvisory) -> bool {
+        let has_versions = self.conditions.iter().any(|it| {
+            matches!(
+                it,
+                Condition::Version(_)
+                    | Condition::ExactVersion(_)
+                    | Condition::PythonVersion(_)
+                    | Condition::VersionRange(_)
+            )
+        });
+        if advisory.is_malware() && !has_versions {
+            return self.names(&advisory.id);
+        }
+        advisory.ids().any(|id| self.names(id))
+    }
+
+    /// Returns whether one advisory meets both `advisory` and `severity`. False if the rule has neither.
+    pub(super) fn is_about_advisory(&self, advisory: &PublicAdvisory) -> bool {
+        let least = self.severity();
+        let is_meant = match self.advisory() {
+            Some(AdvisoryPattern::Kind(kind)) => advisory.has_kind(*kind),
+            Some(AdvisoryPattern::Id(id)) => advisory.is_named(id),
+            None => least.is_some() && advisory.has_kind(AdvisoryKind::Vulnerable),
+        };
+        is_meant && least <= Some(advisory.rating())
     }
 }
 
@@ -101,7 +126,7 @@ mod tests {
                 rule("young", Effect::Hide, &[Condition::YoungerThan(DAY_MS)]),
                 allow,
             ]);
-            policy.advisories.insert(malware.id.clone(), malware.clone());
+            policy.advisories.record(std::slice::from_ref(&malware), &[]);
             verdict(&policy)
         };
         assert_snapshot!(overriding(&["only mit"], &[]), @"denied by malware");
@@ -153,7 +178,7 @@ mod tests {
         let mut policy = policy(&[deny, allow]);
         for (id, expected) in [("A-1", "free"), ("A-2", "denied by a")] {
             let advisory = advisory(id, AdvisoryKind::Vulnerable);
-            policy.advisories.insert(id.to_owned(), advisory);
+            policy.advisories.record(&[advisory], &[]);
             assert_eq!(verdict(&policy), expected);
         }
     }

@@ -3,7 +3,6 @@
 use super::PublicPolicy;
 use crate::format::Format;
 use crate::limits::RELEASE_SPREAD_MS;
-use crate::mirror::advisory::AdvisoryKind;
 use crate::mirror::mirrored_facts::MirroredFacts;
 use crate::mirror::rule::{Condition, Effect, Rule};
 
@@ -71,7 +70,7 @@ impl<'a> PublicPolicy<'a> {
     /// Returns the ID of an advisory that calls the version malware.
     pub fn malware_report(&self, version: &str) -> Option<&'a str> {
         let mut advisories = self.advisories.iter().copied();
-        let found = advisories.find(|it| it.kind == AdvisoryKind::Malicious && it.affects(version));
+        let found = advisories.find(|it| it.is_malware() && it.affects(version));
         found.map(|advisory| advisory.id.as_str())
     }
 }

@@ -189,13 +189,14 @@ mod tests {
             kind,
             patched: vec![Requirement::parse(patched).unwrap()],
             unaffected: Vec::new(),
+            severity: None,
+            reported_s: 0,
         }
     }
 
     fn policy(advisories: &[Advisory]) -> Policy {
         let mut policy = Policy::default();
-        let advisories = advisories.iter().map(|it| (it.id.clone(), it.clone()));
-        policy.advisories = advisories.collect();
+        policy.advisories.record(advisories, &[]);
         policy
     }
 

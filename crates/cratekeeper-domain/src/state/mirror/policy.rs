@@ -9,11 +9,11 @@ use crate::format::Format;
 use crate::krate::Version;
 use crate::limits::{DAY_MS, HISTORY_CHARS_MAX, is_line};
 use crate::mirror::{
-    Advisory, AdvisoryKind, AdvisoryPattern, Condition, CratePolicy, Denials, Effect,
+    AdvisoryKind, AdvisoryPattern, Condition, CrateAdvisories, CratePolicy, Denials, Effect,
     PublicAdvisory, PublicPolicy, Rule,
 };
 use crate::name::crate_name::canonicalize;
-use crate::name::{CanonicalName, Pattern, PublicId, UpstreamCrateId};
+use crate::name::{Pattern, PublicId, UpstreamCrateId};
 use crate::rejection::{Rejection, RejectionKind, invalid, shown};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,8 +25,7 @@ pub struct Policy {
     /// By name, without those in `denials`. Their order has no meaning.
     pub rules: BTreeMap<String, Rule>,
     pub denials: Denials,
-    /// By ID.
-    pub advisories: BTreeMap<String, Advisory>,
+    pub advisories: CrateAdvisories,
     /// Sequence of the newest event that changed the contact, a private name or a rule. 0 before the first one.
     pub changed: u64,
     /// Time of the newest event about advisories.
@@ -63,7 +62,7 @@ impl Default for Policy {
             private_names: Vec::new(),
             rules: rules.into(),
             denials: Denials::default(),
-            advisories: BTreeMap::new(),
+            advisories: CrateAdvisories::default(),
             changed: 0,
             advisories_changed_ms: None,
             imported: BTreeMap::new(),
@@ -94,14 +93,7 @@ impl Policy {
             PolicyEvent::RuleRemoved { name } => self.remove(name),
             PolicyEvent::ContactSet { contact } => self.contact.clone_from(contact),
             PolicyEvent::PrivateNamesSet { patterns } => self.private_names.clone_from(patterns),
-            PolicyEvent::AdvisoriesRead { changed, gone } => {
-                for id in gone {
-                    self.advisories.remove(id);
-                }
-                for advisory in changed {
-                    self.advisories.insert(advisory.id.clone(), advisory.clone());
-                }
-            }
+            PolicyEvent::AdvisoriesRead { changed, gone } => self.advisories.record(changed, gone),
             PolicyEvent::BundleImported { history, until, .. } => {
                 let imported = self.imported.entry(history.clone()).or_default();
                 *imported = (*imported).max(*until);
@@ -167,12 +159,11 @@ impl Policy {
     pub fn about(&self, krate: &UpstreamCrateId) -> CratePolicy<'_> {
         let name = canonicalize(krate.lower_name());
         let rules = self.rules.values().filter(|rule| rule.is_about(krate));
-        let advisories = self.advisories.values();
         CratePolicy {
             format: Format::Crate,
             rules: rules.collect(),
             denials: self.denials.of(krate.upstream(), &name),
-            advisories: advisories.filter(|advisory| advisory.package.as_str() == name).collect(),
+            advisories: self.advisories.about(&name).iter().collect(),
             parts_of_fixes: self.parts_of_fixes.get(krate).into_iter().flatten().collect(),
         }
     }
@@ -202,11 +193,9 @@ impl Policy {
             || ours.parts_of_fixes != theirs.parts_of_fixes
     }
 
-    /// Returns the crates in which a version fixes an advisory.
-    pub fn fixed_packages(&self) -> BTreeSet<&CanonicalName> {
-        let advisories = self.advisories.values();
-        let fixed = advisories.filter(|advisory| !advisory.patched.is_empty());
-        fixed.map(|advisory| &advisory.package).collect()
+    /// Returns whether a version of the crate fixes an advisory.
+    pub fn has_fixes(&self, krate: &UpstreamCrateId) -> bool {
+        self.advisories.about(krate.lower_name()).iter().any(|it| it.fixes().next().is_some())
     }
 
     /// Returns the age from which on no version is too young for a rule. `None` if there is no such rule.

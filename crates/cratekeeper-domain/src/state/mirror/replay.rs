@@ -6,10 +6,11 @@ mod knowledge;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use crate::format::Format;
 use crate::limits::{REPLAYED_RULES_MAX, UPDATE_AGE_MS_MAX};
-use crate::mirror::{Effect, MirroredFacts, PublicAdvisory, Report, Rule};
+use crate::mirror::{Effect, MirroredFacts, PublicAdvisory, Rule};
 use crate::name::{PublicId, UpstreamCrateId};
 use crate::rejection::{Rejection, invalid};
 use crate::state::mirror::policy::Policy;
@@ -119,11 +120,11 @@ impl<'a> Replay<'a> {
         let facts = recorded.facts();
         let download = FirstDownload {
             policies: [self.current, self.new]
-                .map(|it| self.without_denials(it.rules_about(krate))),
+                .map(|it| self.without_denials(it.about(krate).rules)),
             facts,
             used_ms: origin.used_ms,
             removed_ms: history.removed_ms(recorded),
-            advisories: policy.advisories_about(krate),
+            advisories: policy.advisories_about(krate, &self.current.advisories),
             part_of_fix_ms: policy.part_of_fix_ms(krate, facts.version),
             format: Format::Crate,
         };
@@ -159,10 +160,10 @@ impl<'a> Replay<'a> {
         rules
     }
 
-    fn add<A: Report>(
+    fn add<V: Display + PartialEq + ?Sized>(
         &mut self,
         package: String,
-        download: &FirstDownload<'_, A>,
+        download: &FirstDownload<'_, V>,
         origin: VersionOrigin,
         is_imported: bool,
     ) {
@@ -242,13 +243,5 @@ impl ReplayedUpdate {
     fn held_until(&self, rule: usize) -> Option<Option<u64>> {
         let found = self.held.iter().find(|(place, _)| *place == rule);
         found.map(|(_, end_ms)| *end_ms)
-    }
-}
-
-impl Policy {
-    /// Unlike [`Policy::about`], this does not search all advisories.
-    fn rules_about(&self, krate: &UpstreamCrateId) -> Vec<&Rule> {
-        let rules = self.rules.values();
-        rules.filter(|rule| rule.is_about(krate)).collect()
     }
 }

@@ -6,7 +6,7 @@ use super::{Fault, Problem};
 use crate::checksum::Checksum;
 use crate::krate::requirement::first_match;
 use crate::krate::{Dependency, Version};
-use crate::mirror::{Advisory, AdvisoryKind, CratePolicy, MirroredFacts, PublicFacts, Verdict};
+use crate::mirror::{CratePolicy, MirroredFacts, PublicAdvisory, PublicFacts, Verdict};
 use crate::name::UpstreamCrateId;
 use crate::state::mirror::policy::Policy;
 use crate::state::mirror::upstream::UpstreamCrate;
@@ -24,7 +24,7 @@ pub struct Choices {
     /// True if there can be newer versions than the recorded ones.
     is_mirrored: bool,
     /// Vulnerabilities of a mirrored crate that no build has needed yet. Its versions are unknown.
-    unrecorded: Vec<Advisory>,
+    unrecorded: Vec<PublicAdvisory>,
 }
 
 #[derive(Debug, Clone)]
@@ -32,6 +32,7 @@ struct Choice {
     version: Version,
     /// In a box, because most versions have none.
     fault: Option<Box<Fault>>,
+    is_withdrawn: bool,
 }
 
 /// A version of an own crate.
@@ -69,9 +70,16 @@ impl Choices {
         for known in recorded.versions.values().rev() {
             license = known.license.as_deref().or(license);
             let facts = MirroredFacts { license, ..known.facts() };
+            let fault = judge.fault(&facts, known.line.yanked);
+            let is_withdrawn = fault == Some(Fault::Withdrawn);
             versions.push(Choice {
                 version: known.line.version.clone(),
-                fault: judge.fault(&facts, known.line.yanked).map(Box::new),
+                fault: if is_withdrawn {
+                    Some(withdrawn(judge.vulnerable(&facts)))
+                } else {
+                    fault.map(Box::new)
+                },
+                is_withdrawn,
             });
         }
         versions.reverse();
@@ -95,11 +103,12 @@ impl Choices {
         };
         let choice = |own: OwnVersion| Choice {
             fault: if own.withdrawn {
-                Some(Box::new(Fault::Withdrawn))
+                Some(withdrawn(copied_fault(&own)))
             } else {
                 copied_fault(&own).map(Box::new)
             },
             version: own.version,
+            is_withdrawn: own.withdrawn,
         };
         let mut versions: Vec<Choice> = versions.into_iter().map(choice).collect();
         versions.sort_by(|one, other| one.version.cmp(&other.version));
@@ -118,12 +127,9 @@ impl Choices {
         let matches = |version: &Version| requirement.matches(version.semver());
         let mut matching: Vec<&Choice> =
             self.versions.iter().filter(|it| matches(&it.version)).collect();
-        let first;
-        if !self.unrecorded.is_empty() {
-            // If the first one is affected, and no fix matches, all versions are affected.
-            first = self.unrecorded_choice(first_match(&requirement));
-            matching.push(&first);
-        }
+        // If these are affected, and no fix matches, all versions are affected.
+        let samples = self.samples(&requirement);
+        matching.extend(&samples);
         let mut fixes = self.fixes.iter().filter(|_| self.is_mirrored);
         if fixes.any(|fix| matches(fix) && !self.has(fix))
             || matching.iter().any(|choice| choice.fault.is_none())
@@ -133,7 +139,7 @@ impl Choices {
         let last = matching.last()?;
         // Yanked versions explain nothing if there are others.
         let mut newest_first = matching.iter().rev();
-        let available = newest_first.find(|it| it.fault.as_deref() != Some(&Fault::Withdrawn));
+        let available = newest_first.find(|it| !it.is_withdrawn);
         let fault = available.unwrap_or(last).fault.as_deref()?;
         Some(Problem {
             fixed_in: self.first_good_after(&last.version),
@@ -169,18 +175,38 @@ impl Choices {
         self.versions.iter().any(|it| it.version == *version)
     }
 
-    fn unrecorded_choice(&self, version: Version) -> Choice {
-        let affecting = self.unrecorded.iter().filter(|it| it.affects(&version));
-        let fault = reported(&affecting.collect::<Vec<_>>()).map(Box::new);
-        Choice { version, fault }
+    /// Returns the first match and some later ones if the versions are unknown, because a range of OSV can end without a fix.
+    fn samples(&self, requirement: &VersionReq) -> Vec<Choice> {
+        if self.unrecorded.is_empty() {
+            return Vec::new();
+        }
+        let first = first_match(requirement);
+        let semver::Version { major, minor, patch, .. } = *first.semver();
+        let high = u64::from(u32::MAX);
+        let later = [
+            (major, minor, patch.saturating_add(1)),
+            (major, minor, high),
+            (major, high, 0),
+            (high, 0, 0),
+        ];
+        let parsed =
+            later.iter().flat_map(|it| Version::parse(&format!("{}.{}.{}", it.0, it.1, it.2)));
+        let matching = parsed.filter(|version| requirement.matches(version.semver()));
+        [first].into_iter().chain(matching).map(|it| self.unrecorded_choice(it)).collect()
     }
 
-    fn first_good_after(&self, version: &Version) -> Option<Version> {
+    fn unrecorded_choice(&self, version: Version) -> Choice {
+        let affecting = self.unrecorded.iter().filter(|it| it.affects(&version.to_string()));
+        let fault = reported(&affecting.collect::<Vec<_>>()).map(Box::new);
+        Choice { version, fault, is_withdrawn: false }
+    }
+
+    fn first_good_after(&self, version: &Version) -> Option<String> {
         let good =
             self.versions.iter().filter(|it| it.fault.is_none()).map(|choice| &choice.version);
         let unknown = self.fixes.iter().filter(|fix| !self.has(fix));
         let later = good.chain(unknown).filter(|it| version < it && it.semver().pre.is_empty());
-        later.min().cloned()
+        later.min().map(ToString::to_string)
     }
 }
 
@@ -196,7 +222,7 @@ impl<'a> Judge<'a> {
         let mut advisories = policy.advisories.iter();
         Judge {
             has_vulnerabilities: is_on_crates_io
-                && advisories.any(|advisory| advisory.kind.is_vulnerability()),
+                && advisories.any(|advisory| !advisory.is_unimportant),
             policy,
             now_ms,
         }
@@ -217,11 +243,11 @@ impl<'a> Judge<'a> {
 
     fn vulnerable(&self, facts: &MirroredFacts<'_>) -> Option<Fault> {
         let mut open = self.open(facts);
-        open.retain(|advisory| advisory.affects(facts.version));
+        open.retain(|advisory| advisory.affects(&facts.version.to_string()));
         reported(&open)
     }
 
-    fn open(&self, facts: &MirroredFacts<'_>) -> Vec<&'a Advisory> {
+    fn open(&self, facts: &MirroredFacts<'_>) -> Vec<&'a PublicAdvisory> {
         if self.has_vulnerabilities {
             self.policy.open_vulnerabilities(facts, self.now_ms)
         } else {
@@ -242,8 +268,8 @@ impl<'a> Judge<'a> {
     /// Returns the first versions after each vulnerability that have no other fault.
     fn fixes(&self) -> Vec<Version> {
         let open = self.open(&unknown(&Version::FIRST)).into_iter();
-        let safe = open.flat_map(|advisory| advisory.patched.iter().chain(&advisory.unaffected));
-        let mut fixes: Vec<Version> = safe.map(|safe| safe.first_match()).collect();
+        let named = open.flat_map(PublicAdvisory::fixes);
+        let mut fixes = Vec::from_iter(named.filter_map(|it| Version::parse(&it.to_string()).ok()));
         // Versions before a vulnerability do not fix it.
         fixes.retain(|it| *it != Version::FIRST && self.fault(&unknown(it), false).is_none());
         fixes.sort();
@@ -274,11 +300,15 @@ fn unknown(version: &Version) -> MirroredFacts<'_> {
     }
 }
 
+/// Returns the fault of a yanked or removed version. That is the usual fate of malware, and lock files still select it.
+fn withdrawn(reported: Option<Fault>) -> Box<Fault> {
+    Box::new(reported.filter(|it| matches!(it, Fault::Malware(_))).unwrap_or(Fault::Withdrawn))
+}
+
 /// Returns the fault of a version that these advisories affect.
-fn reported(advisories: &[&Advisory]) -> Option<Fault> {
+fn reported(advisories: &[&PublicAdvisory]) -> Option<Fault> {
     let ids: Vec<String> = advisories.iter().map(|it| it.id.clone()).collect();
-    let mut kinds = advisories.iter().map(|it| it.kind);
-    if kinds.any(|kind| kind == AdvisoryKind::Malicious) {
+    if advisories.iter().any(|it| it.is_malware()) {
         return Some(Fault::Malware(ids));
     }
     (!ids.is_empty()).then_some(Fault::Vulnerable(ids))
@@ -290,8 +320,8 @@ mod tests {
     use crate::limits::DAY_MS;
     use crate::test_registry::{crate_condition, dependency, krate, rule, version};
     use crate::{
-        AdvisoryKind, AdvisoryPattern, Condition, Effect, FirstSeen, PackedLines, Requirement,
-        Rule, UpstreamEvent, parse_upstream_file,
+        Advisory, AdvisoryKind, AdvisoryPattern, Condition, Effect, FirstSeen, PackedLines,
+        Requirement, Rule, UpstreamEvent, parse_upstream_file,
     };
 
     const NOW_MS: u64 = 100 * DAY_MS;
@@ -340,6 +370,8 @@ mod tests {
             kind,
             patched: parse(patched),
             unaffected: parse(unaffected),
+            severity: None,
+            reported_s: 0,
         }
     }
 
@@ -349,7 +381,7 @@ mod tests {
         let old = advisory("A-2", AdvisoryKind::Unmaintained, &[], &[]);
         let mut policy = Policy::default();
         for advisory in [bad, old] {
-            policy.advisories.insert(advisory.id.clone(), advisory);
+            policy.advisories.record(&[advisory], &[]);
         }
         for rule in rules {
             policy.rules.insert(rule.name.clone(), rule.clone());
@@ -441,11 +473,13 @@ mod tests {
                 assert_eq!(problem(recorded, "^0.3", &policy), expected, "{overrides:?}");
             }
             // Malware must be named.
-            let bad = policy.advisories.get_mut("A-1").unwrap();
+            let mut bad = policy.advisories.recorded()["A-1"].clone();
             bad.kind = AdvisoryKind::Malicious;
+            policy.advisories.record(&[bad], &[]);
             let is_named = overrides == ["A-1"];
             let found = problem(&["0.3.0"], "^0.3", &policy);
             assert_eq!(found == "fine", is_named);
+            assert_eq!(problem(&["0.3.0!"], "^0.3", &policy).starts_with("malware"), !is_named);
             assert_eq!(found.starts_with("malware A-1"), !is_named, "{found}");
         }
         allow.overrides = vec!["A-1".to_owned()];

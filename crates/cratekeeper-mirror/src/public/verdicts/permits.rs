@@ -66,7 +66,7 @@ impl PublicMirror {
         let revision = Revision {
             package: cluster.public_writes(id),
             policy: cluster.policy_sequence().ok()?,
-            advisories: osv.revision(),
+            advisories: osv.revision_of(id.format().into()),
         };
         let (key, now_ms) = ((id.clone(), name.to_owned()), cluster.time_ms());
         let is_valid = |it: &Arc<Permit>| {

@@ -1,8 +1,10 @@
 //! The verdicts on a version from its first download on, each with only what the registry knew at its time.
 
+use std::fmt::Display;
+
 use super::knowledge::TimedFact;
 use crate::format::Format;
-use crate::mirror::{AdvisoryKind, Effect, MirroredFacts, PackagePolicy, Report, Rule, Verdict};
+use crate::mirror::{Effect, MirroredFacts, PackagePolicy, PublicAdvisory, Rule, Verdict};
 
 /// What a rule would have done about a version that turned out to be bad.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,24 +19,24 @@ pub enum AttackOutcome {
     AlreadyRefused,
 }
 
-pub(super) struct FirstDownload<'a, A: Report> {
+pub(super) struct FirstDownload<'a, V: ?Sized> {
     pub(super) format: Format,
     /// The current and the new rules about the package.
     pub(super) policies: [Vec<&'a Rule>; 2],
     /// Those of today.
-    pub(super) facts: MirroredFacts<'a, A::Version>,
+    pub(super) facts: MirroredFacts<'a, V>,
     pub(super) used_ms: u64,
     pub(super) removed_ms: Option<u64>,
-    pub(super) advisories: Vec<TimedFact<&'a A>>,
+    pub(super) advisories: Vec<TimedFact<&'a PublicAdvisory>>,
     /// Since when a security fix needs the version.
     pub(super) part_of_fix_ms: Option<u64>,
 }
 
-impl<A: Report> FirstDownload<'_, A> {
+impl<V: Display + PartialEq + ?Sized> FirstDownload<'_, V> {
     /// Returns when the registry learned that the version is bad, if it still is.
     pub(super) fn bad_since_ms(&self) -> Option<u64> {
         let malware = self.advisories.iter().filter(|known| {
-            known.value.kind() == AdvisoryKind::Malicious && known.value.affects(self.facts.version)
+            known.value.is_malware() && known.value.affects(&self.facts.version.to_string())
         });
         let is_malware = malware.clone().any(|known| known.until_ms.is_none());
         let times = malware.filter(|_| is_malware).map(|known| known.from_ms);

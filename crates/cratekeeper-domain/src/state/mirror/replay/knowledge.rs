@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::event::{Event, PolicyEvent, PublicEvent, RecordedEvent, UpstreamEvent};
 use crate::krate::Version;
-use crate::mirror::{Advisory, PublicAdvisory};
+use crate::mirror::{Advisory, CrateAdvisories, PublicAdvisory};
 use crate::name::UpstreamCrateId;
 use crate::name::crate_name::canonicalize;
 use crate::state::mirror::fix_parts::FixParts;
@@ -34,7 +34,7 @@ impl<T> TimedFact<T> {
 #[derive(Default)]
 pub struct PolicyHistory {
     /// By the canonical name of the crate.
-    advisories: BTreeMap<String, Vec<TimedFact<Advisory>>>,
+    advisories: BTreeMap<String, Vec<TimedFact<(Advisory, PublicAdvisory)>>>,
     /// That name and the place of the current state, by ID.
     current: BTreeMap<String, (String, usize)>,
     parts_of_fixes: BTreeMap<UpstreamCrateId, BTreeMap<Version, u64>>,
@@ -58,7 +58,7 @@ impl PolicyHistory {
                     let states = self.advisories.entry(name.clone()).or_default();
                     self.current.insert(advisory.id.clone(), (name, states.len()));
                     states.push(TimedFact {
-                        value: advisory.clone(),
+                        value: (advisory.clone(), advisory.into()),
                         from_ms: recorded.time_ms,
                         until_ms: None,
                     });
@@ -78,9 +78,9 @@ impl PolicyHistory {
     ) -> Result<(), E> {
         let states = self.advisories.get(&canonicalize(krate.lower_name()));
         let all = states.into_iter().flatten();
-        for known in all.filter(|it| !it.value.patched.is_empty()) {
+        for known in all.filter(|it| !it.value.0.patched.is_empty()) {
             let mut policy = Policy::default();
-            policy.advisories = [(known.value.id.clone(), known.value.clone())].into();
+            policy.advisories.record(std::slice::from_ref(&known.value.0), &[]);
             let parts = FixParts::find(&policy, [krate.clone()].into(), since_ms, &mut load)?;
             for (part, versions) in parts.versions {
                 let times = self.parts_of_fixes.entry(part).or_default();
@@ -93,14 +93,28 @@ impl PolicyHistory {
         Ok(())
     }
 
-    pub(super) fn advisories_about(&self, krate: &UpstreamCrateId) -> Vec<TimedFact<&Advisory>> {
+    /// The history lacks what OSV reports about crates. That counts from its last change, and never precedes RustSec's own report.
+    pub(super) fn advisories_about<'a>(
+        &'a self,
+        krate: &UpstreamCrateId,
+        today: &'a CrateAdvisories,
+    ) -> Vec<TimedFact<&'a PublicAdvisory>> {
         let states = self.advisories.get(&canonicalize(krate.lower_name()));
         let borrowed = states.into_iter().flatten().map(|known| TimedFact {
-            value: &known.value,
+            value: &known.value.1,
             from_ms: known.from_ms,
             until_ms: known.until_ms,
         });
-        borrowed.collect()
+        let mut all = Vec::from_iter(borrowed);
+
+        for value in today.about(krate.lower_name()).iter().filter(|it| it.changed_s > 0) {
+            let recorded_ms =
+                all.iter().find(|it| it.value.id == value.id).map_or(0, |it| it.from_ms);
+            // The revision of a list is the time at which it was read.
+            let from_ms = latest_read_ms(value).min(today.osv_revision()).max(recorded_ms);
+            all.push(TimedFact { value, from_ms, until_ms: None });
+        }
+        all
     }
 
     pub(super) fn part_of_fix_ms(&self, krate: &UpstreamCrateId, version: &Version) -> Option<u64> {
@@ -210,9 +224,7 @@ impl PublicHistory {
 
     /// The history has only advisories about versions in use. For others, the time of their last change is the earliest that is certain.
     fn known_since_ms(&self, advisory: &PublicAdvisory, version: &str) -> Option<u64> {
-        let changed_ms = advisory.changed_s.saturating_mul(1000);
-        let exported_ms = changed_ms.saturating_add(EXPORT_INTERVAL_MS);
-        let read_ms = exported_ms.saturating_add(ADVISORY_LAG_MS).min(self.now_ms);
+        let read_ms = latest_read_ms(advisory).min(self.now_ms);
         let since_ms = |version: &str, reported_ms: u64| {
             let used_ms = self.used.get(version).copied().unwrap_or_default();
             // An advisory that was known at the first download is recorded soon after it.
@@ -231,6 +243,11 @@ impl PublicHistory {
         let first_ms = others.map(|(other, at_ms)| since_ms(other, *at_ms)).min();
         advisory.is_fixed_by(version).then_some(first_ms.unwrap_or(read_ms))
     }
+}
+
+/// Returns the time by which all nodes have the last change of a report.
+fn latest_read_ms(advisory: &PublicAdvisory) -> u64 {
+    advisory.changed_s.saturating_mul(1000).saturating_add(EXPORT_INTERVAL_MS + ADVISORY_LAG_MS)
 }
 
 #[cfg(test)]

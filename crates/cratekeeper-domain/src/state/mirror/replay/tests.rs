@@ -84,6 +84,8 @@ impl Past {
             kind,
             patched: vec![Requirement::parse(patched).unwrap()],
             unaffected: Vec::new(),
+            severity: None,
+            reported_s: 0,
         }];
         let gone = Vec::new();
         let event = PolicyEvent::AdvisoriesRead { changed, gone };
