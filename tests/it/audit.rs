@@ -2,9 +2,10 @@
 
 mod advisories;
 mod command_and_pages;
-mod findings;
+pub(crate) mod findings;
 pub(crate) mod gaps;
 mod guide;
+mod inputs;
 mod list_objects;
 mod older_node;
 mod osv_scanner;
@@ -12,6 +13,7 @@ mod overview;
 mod real_tools;
 mod recalls;
 mod uploads;
+pub(crate) mod verdicts;
 mod worker;
 
 use std::fs;
@@ -189,7 +191,9 @@ pub(crate) fn cyclonedx(urls: &[&str]) -> Value {
         let path = url.split('?').next().unwrap_or_default();
         let last = path.rsplit('/').next().unwrap_or_default();
         let (name, version) = last.split_once('@').unwrap_or((last, ""));
-        json!({"type": "library", "name": name, "version": version, "purl": url})
+        // As with a scanner, a package without `upstream` is its own source.
+        let source = json!([{"name": "aquasecurity:trivy:SrcName", "value": name}]);
+        json!({"type": "library", "name": name, "version": version, "purl": url, "properties": source})
     });
     json!({
         "bomFormat": "CycloneDX",

@@ -35,11 +35,11 @@ async fn operators_see_what_their_mirrors_do() {
         .set("policy.osv", osv.url());
     let mut cluster = setup.start().await;
     let admin = cluster.admin();
-    for name in ["npm", "pypi", "go"] {
+    for name in ["npm", "pypi", "go", "crates-io"] {
         let is_read = async || state(&admin, name).await["advisories"]["read_at"].is_string();
         wait_until("the advisories are read", is_read).await;
     }
-    assert_eq!(state(&admin, "crates-io").await["advisories"]["has_source"], false);
+    assert_eq!(state(&admin, "crates-io").await["advisories"]["setting"], "policy.osv");
 
     a_failed_download_is_shown(&cluster, &pypi).await;
     a_refused_guess_of_go_blames_no_token(&admin, &go).await;

@@ -41,7 +41,9 @@ pub(super) fn list(image: usize, release: usize) -> Value {
             (0, "ubuntu") => "linux".to_owned(),
             _ => format!("source-{number}"),
         };
-        urls.insert(format!("pkg:deb/{vendor}/{name}@1.{version}-1?arch=amd64&distro={distro}"));
+        urls.insert(format!(
+            "pkg:deb/{vendor}/{name}@1.{version}-1?arch=amd64&distro={distro}&upstream={name}"
+        ));
     }
 
     // A tenth of the packages changes with each release.

@@ -4,9 +4,37 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+/// The result of an audit in one word. The worst comes last.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum ReleaseVerdict {
+    /// There is no gap, and all findings are folded or dismissed.
+    Clean,
+    /// There is a gap, even if it is dismissed.
+    #[default]
+    Unchecked,
+    Vulnerable,
+    Malware,
+}
+
+impl ReleaseVerdict {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            ReleaseVerdict::Clean => "clean",
+            ReleaseVerdict::Unchecked => "unchecked",
+            ReleaseVerdict::Vulnerable => "vulnerable",
+            ReleaseVerdict::Malware => "malware",
+        }
+    }
+}
+
 /// What is wrong with the contents of a release or a file. It is clean only if `gaps` is empty, too.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct AuditReport {
+    #[serde(default)]
+    pub verdict: ReleaseVerdict,
     /// Such as "167 packages; 2 upgrades fix 5 vulnerabilities". It reports no known vulnerabilities only if there is no gap.
     pub summary: String,
     /// The version, or the digest of an image. Null for a file, and for an index of several platforms.
@@ -29,6 +57,9 @@ pub struct AuditReport {
     pub gaps_dismissal: Option<Dismissal>,
     /// Sentences about the limits of the audit. They never fail it.
     pub notes: Vec<String>,
+    /// Each entry that was not checked, unless its name is hidden or could contain a password. `notes` counts those, too.
+    #[serde(default)]
+    pub unchecked: Vec<UncheckedEntry>,
 }
 
 /// A package with findings that have a fix, or that is malware.
@@ -52,7 +83,19 @@ pub struct AuditedPackage {
     pub kind: String,
     /// For a distribution, the source package.
     pub name: String,
+    /// For a direct dependency that no list names, its requirement, such as `^0.3`.
     pub version: String,
+    /// The package of a distribution or a vendor that has installed it, such as `gosu`.
+    pub part_of: Option<String>,
+}
+
+/// An entry of a list, or an entire file, that was not checked. Its `kind` is empty if it has no package URL.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct UncheckedEntry {
+    pub package: AuditedPackage,
+    /// `no_url`, `no_ecosystem`, `no_version`, `no_registry`, `guessed_name` or `unreadable`. For a file: `no_indirect_dependencies`,
+    /// `no_standard_library`, `empty_file`, `unchecked_file` or `old_list`.
+    pub reason: String,
 }
 
 /// An advisory that affects a package.
@@ -72,7 +115,8 @@ pub struct Finding {
     /// Address of the full report.
     pub url: String,
     pub fixed_in: Option<String>,
-    /// Why it is folded: `no_fix`, `unimportant` (according to its distribution), or `kernel` (an image contains only the headers).
+    /// Why it is folded: `no_fix`, `unimportant` (according to its distribution), `kernel` (an image contains only the headers), or
+    /// `distribution` (only the distribution can rebuild the package that contains it).
     pub folded: Option<String>,
     pub dismissal: Option<Dismissal>,
 }
@@ -82,8 +126,8 @@ pub struct Finding {
     Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema,
 )]
 pub struct AuditGap {
-    /// About lists: `no_list`, `worker_failed`, `empty_list`, `unreadable_list`, `unknown_distribution`. About advisories: `not_read`, `no_source`,
-    /// `outdated`, `no_advisories`, `end_of_life`.
+    /// About lists: `no_list`, `worker_failed`, `empty_list`, `unreadable_list`, `unknown_distribution`, `unchecked_entries`. About advisories:
+    /// `not_read`, `no_source`, `outdated`, `no_advisories`, `end_of_life`.
     pub kind: String,
     /// What was not checked and why, in sentences.
     pub text: String,

@@ -3,11 +3,13 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::ReleaseVerdict;
+
 /// The packages that the caller may read, and what is wrong with their releases in use. A release is in use if it is the newest of its package, or
 /// was downloaded within 30 days.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct AuditOverview {
-    /// Those with findings or gaps. The most severe come first, then those with gaps, then those whose findings are all folded or dismissed.
+    /// Those with findings, gaps or problems. The most severe come first, then those with gaps, then those whose findings are all folded or dismissed.
     pub packages: Vec<PackageOverview>,
     /// Number of all such packages. `packages` has at most 1,000.
     pub total: usize,
@@ -38,6 +40,15 @@ pub struct ReleaseCounts {
 pub struct PackageOverview {
     /// ID, such as `image:shop/api`.
     pub package: String,
+    /// The worst one of its releases in use.
+    #[serde(default)]
+    pub verdict: ReleaseVerdict,
+    /// The newest release in use that has this verdict.
+    #[serde(default)]
+    pub release: String,
+    /// Number of yanked or refused dependencies and refused licenses of its newest release. They do not change the verdict.
+    #[serde(default)]
+    pub problems: usize,
     pub releases: ReleaseCounts,
     /// Number of distinct advisories that affect its releases in use, and that are neither folded nor dismissed.
     pub vulnerabilities: usize,
@@ -56,6 +67,9 @@ pub struct OverviewFinding {
     pub advisory: String,
     /// `low`, `moderate`, `high`, `critical` or `malware`. An advisory without a rating counts as `high`.
     pub severity: String,
+    /// True for a vulnerability without a rating.
+    #[serde(default)]
+    pub unrated: bool,
     /// The affected package and its version, such as `npm lodash 4.17.15`.
     pub component: String,
     pub fixed_in: Option<String>,
@@ -69,4 +83,11 @@ pub struct OverviewGap {
     pub message: String,
     /// The newest release in use that has this gap: a version, a tag or a digest.
     pub release: String,
+}
+
+impl OverviewFinding {
+    /// Returns the cell for its severity.
+    pub fn label(&self) -> &str {
+        if self.unrated { "unrated" } else { &self.severity }
+    }
 }

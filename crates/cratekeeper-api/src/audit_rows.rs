@@ -1,6 +1,6 @@
 //! The rows of an audit, as the CLI and the pages show them.
 
-use crate::audit::{AuditReport, Dismissal, Finding, Upgrade};
+use crate::audit::{AuditReport, AuditedPackage, Dismissal, Finding, Upgrade};
 
 impl AuditReport {
     /// Returns one row for each finding: those of the upgrades, then folded and dismissed ones.
@@ -16,6 +16,14 @@ impl AuditReport {
     }
 }
 
+impl AuditedPackage {
+    /// Returns a text like `npm lodash` or `golang stdlib (in gosu)`.
+    pub fn label(&self) -> String {
+        let owner = self.part_of.as_ref().map(|owner| format!(" (in {owner})"));
+        format!("{} {}{}", self.kind, self.name, owner.unwrap_or_default())
+    }
+}
+
 impl Upgrade {
     /// Returns the cells for the severity and the fix.
     pub fn verdict(&self) -> (&str, &str) {
@@ -23,7 +31,8 @@ impl Upgrade {
         if self.findings.iter().any(|finding| finding.malware) {
             return ("malware", fix.unwrap_or("remove it"));
         }
-        (&self.severity, fix.unwrap_or("no fix"))
+        let is_rated = self.findings.iter().any(|it| it.rated && it.severity == self.severity);
+        (if is_rated { &self.severity } else { "unrated" }, fix.unwrap_or("no known fix"))
     }
 }
 
@@ -33,7 +42,6 @@ impl Finding {
         match (&self.dismissal, self.folded.as_deref()) {
             (Some(dismissal), _) => dismissal.terms(),
             (_, Some(cause)) if cause != "no_fix" => format!("({cause}) {}", self.summary),
-            _ if !self.rated && !self.malware => format!("(unrated) {}", self.summary),
             _ => self.summary.clone(),
         }
     }

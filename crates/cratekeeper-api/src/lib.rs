@@ -53,7 +53,8 @@ mod withdrawal;
 
 pub use accounts::{Account, AccountList, NewAccount, NewIdentity, NewRole, Role};
 pub use audit::{
-    AuditGap, AuditReport, AuditedPackage, Dismissal, DismissalList, Finding, NewDismissal, Upgrade,
+    AuditGap, AuditReport, AuditedPackage, Dismissal, DismissalList, Finding, NewDismissal,
+    ReleaseVerdict, UncheckedEntry, Upgrade,
 };
 pub use backup::{
     CheckedTarballs, MetadataFile, MetadataPage, MissingTarball, PackagesAt, Position, PositionAt,

@@ -98,7 +98,7 @@ pub struct RecalledRelease {
     pub tags: Vec<String>,
     #[schema(format = DateTime)]
     pub published_at: String,
-    /// In `releases`: `recalled` (the question names it), `listed` (a list of its contents does), `same_day`, `earlier`, `built_on`, or `index` (it lists an affected image).
+    /// In `releases`: `recalled` (the question names it), `listed` (a list of its contents does, or it depends on the malware), `same_day`, `earlier`, `built_on`, or `index` (it lists an affected image).
     ///
     /// In `unknown`: `other_version`, `before_download`, `other_issuer`, `no_downloads`, `no_project`, `missing_records`, `before_records`, `unnamed_downloads`,
     /// `unrecorded_use`, or `built_on` and `index` if the other image is unknown.

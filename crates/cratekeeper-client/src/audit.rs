@@ -45,7 +45,7 @@ pub(super) struct AuditArguments {
     /// Exit with 1 for a vulnerability of at least this severity: low, moderate, high or critical. Malware, and anything that was not checked, then fail, too.
     #[arg(long, value_name = "SEVERITY", value_parser = severity)]
     fail_on: Option<Severity>,
-    /// List each vulnerability, including those without a fix and unimportant ones. `--fail-on` then counts them, too.
+    /// List each vulnerability, including unimportant ones and those that a distribution has not fixed. `--fail-on` then counts them, too.
     #[arg(long)]
     all: bool,
     /// Apply the dismissals of this package to the files, such as `npm:@acme/app`.

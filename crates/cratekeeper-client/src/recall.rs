@@ -54,10 +54,10 @@ pub(super) struct RecallArguments {
     /// Look up names without an upstream in this one.
     #[arg(long, value_name = "NAME")]
     upstream: Option<String>,
-    /// Recall all known malware that someone has.
+    /// Recall all known malware that someone has, or that a release contains or depends on.
     #[arg(long)]
     malware: bool,
-    /// Include only malware that was reported on this day or later, such as `2026-11-01`.
+    /// Leave out downloads of malware that was reported before this day, such as `2026-11-01`. Malware in releases always counts.
     #[arg(long, value_name = "DATE", requires = "malware")]
     since: Option<String>,
     /// Also list the releases about which too little is known.

@@ -3,7 +3,6 @@
 //!
 //! A node keeps only what it has not written yet. Questions are rare, and read the records from the store (`queries.rs`, `scan.rs`).
 
-mod audited;
 mod downloader;
 mod first_days;
 mod header;

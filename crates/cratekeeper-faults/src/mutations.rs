@@ -584,6 +584,18 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "The audit of an index ignores platforms that have no list of contents.",
     },
     FaultDescription {
+        name: "pages-call-gaps-clean",
+        sentence: "Pages call a release clean although it has no list of contents.",
+    },
+    FaultDescription {
+        name: "overview-skips-dependencies",
+        sentence: "The overview ignores malware in direct dependencies.",
+    },
+    FaultDescription {
+        name: "recall-skips-listed-malware",
+        sentence: "A recall of all malware ignores the lists of contents.",
+    },
+    FaultDescription {
         name: "webhook-position-before-answer",
         sentence: "The position of a webhook is stored before the receiver has answered.",
     },

@@ -25,7 +25,7 @@ use cratekeeper_http::{files, images};
 use cratekeeper_services::app::App;
 use cratekeeper_services::backup::BackupStatusCache;
 use cratekeeper_store::spool;
-use cratekeeper_web::{self as pages, Feeds, Inspector, KnownFindings, StartLists, docs};
+use cratekeeper_web::{self as pages, Feeds, Inspector, KnownMalware, StartLists, docs};
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
 use utoipa::openapi::OpenApi;
@@ -60,11 +60,11 @@ pub(crate) fn router(
     let space = UploadSpace::default();
     let request_timeout = app.settings.request_timeout;
     let inspector = caches.readmes;
-    let findings = Arc::new(KnownFindings::default());
+    let malware = Arc::new(KnownMalware::default());
     let quick = quick_routes()
         .layer(Extension(StartLists::default()))
         .layer(Extension(Arc::clone(&inspector)))
-        .layer(Extension(Arc::clone(&findings)))
+        .layer(Extension(Arc::clone(&malware)))
         .layer(Extension(Feeds::default()))
         .layer((Extension(backups), watch.clone()))
         .layer(from_fn_with_state(request_timeout, bounded));
@@ -78,7 +78,7 @@ pub(crate) fn router(
     let (routes, _described) = routes.split_for_parts();
     let pages = pages::routes()
         .layer(Extension(inspector))
-        .layer(Extension(findings))
+        .layer(Extension(malware))
         .layer(watch.clone())
         .layer(from_fn_with_state(request_timeout, bounded))
         .layer(from_fn(compress_texts));

@@ -25,11 +25,11 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use cratekeeper_base::random_bytes;
 use cratekeeper_cluster::{Cluster, Failure, NodeOptions, Restore, Start};
-use cratekeeper_domain::{Format, TokenId, TokenText};
+use cratekeeper_domain::{TokenId, TokenText};
 use cratekeeper_downloads::{DownloadedBy, Downloads};
 use cratekeeper_http::limits::IMAGE_UPLOADS_MAX;
 use cratekeeper_http::routes::index_file_at_once;
-use cratekeeper_mirror::{DiskSpace, KnownAdvisories, Mirrors, Osv, record_advisories};
+use cratekeeper_mirror::{DiskSpace, Mirrors, Osv, record_advisories};
 use cratekeeper_services::app::{App, ReadAccess};
 use cratekeeper_services::backup::{BackupStatusCache, run_scheduled_backups};
 use cratekeeper_services::cached_packages::CachedPackages;
@@ -37,7 +37,7 @@ use cratekeeper_services::existing_objects::ExistingObjects;
 use cratekeeper_services::issuers::Issuers;
 use cratekeeper_services::listen::{IndexAliases, ListenSettings, Listener, OpenConnections};
 use cratekeeper_services::listings::Listings;
-use cratekeeper_services::problems::{FaultyCrates, KnownChoices};
+use cratekeeper_services::problems::KnownChoices;
 use cratekeeper_services::quotas::keep_warning;
 use cratekeeper_services::refusals::Refusals;
 use cratekeeper_services::retention::Retention;
@@ -352,7 +352,7 @@ fn new_app(
                 yielding_cache,
             ),
             &http.registry_name,
-            known_advisories(settings, &store),
+            known_advisories(settings, cluster, &store),
         ),
         cached_packages: CachedPackages::default(),
         usage: Usage::default(),
@@ -361,7 +361,6 @@ fn new_app(
         sboms: Sboms::default(),
         existing_objects: ExistingObjects::default(),
         known_choices: KnownChoices::default(),
-        faulty_crates: FaultyCrates::default(),
         running_requests: RunningRequests::default(),
         sbom_queue: SbomQueue::default(),
         cluster: cluster.clone(),
@@ -374,13 +373,10 @@ fn new_app(
     })
 }
 
-fn known_advisories(settings: &Settings, store: &Store) -> KnownAdvisories {
+fn known_advisories(settings: &Settings, cluster: &Cluster, store: &Store) -> Osv {
     let formats = settings.upstreams.values().map(Upstream::format);
-    let public = formats.filter(|format| *format != Format::Crate);
-    KnownAdvisories {
-        has_source_for_crates: settings.advisories.is_some(),
-        osv: Osv::new(&settings.osv, public, store, &settings.data_dir),
-    }
+    let has_rustsec = settings.advisories.is_some();
+    Osv::new(&settings.osv, has_rustsec, formats, cluster, store, &settings.data_dir)
 }
 
 /// Starts the tasks that wait in a `LeaderSchedule`.
@@ -408,10 +404,7 @@ fn start_background(app: &Arc<App>, metrics: &PrometheusHandle) -> Vec<Task> {
     let tasks = [
         keep_running("metrics", metrics, keep_up),
         keep_running("osv", app, |it| {
-            it.mirrors.osv.clone().maintain(it.cluster.clone(), it.settings.spool_dir.clone())
-        }),
-        keep_running("osv_named", app, |it| {
-            it.mirrors.osv.clone().maintain_named(it.cluster.clone(), it.settings.spool_dir.clone())
+            it.mirrors.osv.clone().maintain(it.settings.spool_dir.clone())
         }),
         keep_running("sboms", app, sboms::keep_current),
         keep_running("supervisor", &app.cluster, supervisor::send_reports),

@@ -25,7 +25,7 @@ use crate::listen::OldAddresses;
 use crate::listings::Listings;
 use crate::old_tokens::OldTokens;
 use crate::other_urls::OtherUrls;
-use crate::problems::{FaultyCrates, KnownChoices};
+use crate::problems::KnownChoices;
 use crate::refusals::{Refusals, RemovedRequests};
 use crate::retention::Retention;
 use crate::running_requests::RunningRequests;
@@ -52,7 +52,6 @@ pub struct App {
     pub retention: Retention,
     pub sboms: Sboms,
     pub known_choices: KnownChoices,
-    pub faulty_crates: FaultyCrates,
     pub running_requests: RunningRequests,
     pub sbom_queue: SbomQueue,
     /// `None` means that people sign in only with tokens.

@@ -6,3 +6,5 @@ pub mod gaps;
 pub mod own;
 pub mod report;
 mod sentences;
+mod unchecked;
+pub mod verdict;

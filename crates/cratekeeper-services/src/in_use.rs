@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::format::ranges::Choices;
 use cratekeeper_domain::{ArtifactKind, ImageManifest, ImageName, Mark, PackageId, TaggedManifest};
 use cratekeeper_downloads::LastUses;
 use cratekeeper_formats::image::attached::subject_of;
@@ -25,6 +26,8 @@ pub struct UsedRelease {
     /// The tag of an image that was set last.
     pub tag: Option<String>,
     pub is_container: bool,
+    /// Whether clients install it if they name no version. That can be an earlier one than the last.
+    pub is_default: bool,
     /// Set if the release is an index. Its parts can be attestations, and the image can lack some of them.
     pub index: Option<Box<ImageManifest>>,
 }
@@ -57,7 +60,7 @@ pub fn releases_in_use(
     let newest = all.iter().position(|it| it.is_offered).unwrap_or_default();
     let mut found = PackageUse::default();
     for (position, candidate) in all.into_iter().enumerate() {
-        if position == newest || candidate.is_downloaded {
+        if position == newest || candidate.is_downloaded || candidate.release.is_default {
             found.in_use.push(candidate.release);
         } else {
             found.not_in_use += 1;
@@ -72,9 +75,21 @@ fn versions(
     is_downloaded: impl Fn(&str) -> bool,
 ) -> Result<Vec<Candidate>, ReadError> {
     let package = cluster.package(id)?.unwrap_or_default();
+    let is_usable =
+        |name: &&String| package.versions.get(*name).is_some_and(|it| it.mark == Mark::Usable);
+    let choices = Choices::new(id.format(), package.versions.keys().filter(is_usable));
+    let tagged = package.dist_tags.get("latest").filter(is_usable);
+    let default = tagged.map(String::as_str).or(choices.newest());
+
     let available = (package.versions.iter()).filter(|(_, it)| it.mark != Mark::Removed);
     let candidates = available.map(|(name, version)| Candidate {
-        release: UsedRelease { name: name.clone(), tag: None, is_container: false, index: None },
+        release: UsedRelease {
+            name: name.clone(),
+            tag: None,
+            is_container: false,
+            is_default: default == Some(name),
+            index: None,
+        },
         order: version.order(),
         is_offered: version.mark == Mark::Usable,
         is_downloaded: is_downloaded(name),
@@ -112,6 +127,7 @@ fn manifests(
             release: UsedRelease {
                 name,
                 is_container,
+                is_default: false,
                 tag: last_tag.map(|(tag, _)| tag.to_string()),
                 index: manifest.media_type.is_index().then(|| Box::new(manifest)),
             },

@@ -1,53 +1,69 @@
-//! Problems of own crates, found with what this node knows: advisories, rules, and the recorded versions of mirrored crates. Sends no request to
-//! other registries. `cratekeeper_domain::Choices` decides what is a problem.
+//! Problems of the direct dependencies of own releases, found with what this node knows: advisories, rules, and the recorded versions of mirrored
+//! packages. Sends no request to other registries. For crates, `cratekeeper_domain::Choices` decides what is a problem.
 
-mod list;
+mod requirements;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::sync::Arc;
+use std::collections::{HashMap, HashSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::{ReadError, VersionSummary};
 use cratekeeper_domain::{
-    CRATES_IO, CanonicalName, Choices, CrateName, Dependency, OwnVersion, Policy, Problem, Rule,
-    StreamId, UpstreamCrateId, VersionFacts, Visibility, license_fault,
+    AdvisoryVersion, CRATES_IO, CanonicalName, Choices, CrateName, Dependency, Fault, Format,
+    NeededPackage, OwnVersion, PackageId, PackagePart, Policy, Problem, Rule, StreamId,
+    UpstreamCrateId, Version, VersionFacts, Visibility, license_fault,
 };
+use cratekeeper_formats::sbom::Component;
 use cratekeeper_mirror::Mirror;
-pub use list::FaultyCrates;
-use parking_lot::{Mutex, MutexGuard};
+use cratekeeper_mirror::public::owner::is_public;
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::time::timeout;
 
 use crate::app::App;
+use crate::audit::findings::{Finding, Fold, advisories_of};
+use crate::audit::gaps::Gap;
+use crate::audit::verdict::{Concern, Dependencies};
+use crate::needs::needs_of;
 
+const STORE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The same for the page of one package. Without an answer, it shows only the problems that are certain.
+const PAGE_STORE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Maximum number of problems of a version that pages list.
 const PROBLEMS_MAX: usize = 50;
 /// Maximum memory for the versions of crates on which others depend. This is enough for thousands of crates.
 const CHOICES_BYTES_MAX: usize = 32 << 20;
 
-/// What builds can select from the crates that were needed last, with the current policy.
-pub struct KnownChoices(Mutex<Known>);
+/// What builds can select from the crates that were needed last.
+pub struct KnownChoices(Mutex<SizedCache<StreamId, CachedChoices>>);
 
-struct Known {
-    policy: Arc<Policy>,
-    /// Crates of crates.io with advisories.
-    reported: HashSet<CanonicalName>,
-    /// When the last rule before had ended.
-    since_ms: u64,
-    /// End of the next rule.
-    until_ms: Option<u64>,
-    /// Each with the position up to which it was read.
-    choices: SizedCache<StreamId, (u64, Arc<Choices>)>,
+#[derive(Clone)]
+struct CachedChoices {
+    choices: Arc<Choices>,
+    /// The position up to which the crate was read, and the end of the next rule.
+    validity: (u64, Option<u64>),
+    policy: Weak<Policy>,
 }
 
-/// Examines versions of own crates. Use it for one request, because it remembers what it has read.
+/// The format, registry, name and requirement of a dependency.
+type Requirement = (Format, Option<String>, String, String);
+
+/// Examines own releases. Use it for one request or survey, because it remembers what it has decided. Its functions block for a moment.
 pub struct Examiner<'a> {
     app: &'a App,
-    /// `None` to look at all crates. Otherwise, a hidden crate must look as if it did not exist.
+    /// For [`Examiner::problems`]. `None` to look at all crates.
     visibility: Option<&'a Visibility>,
     policy: Arc<Policy>,
     now_ms: u64,
-    read: BTreeMap<StreamId, Arc<Choices>>,
-    /// Streams on which the problems depend.
-    streams: BTreeSet<StreamId>,
+    /// End of the next rule.
+    until_ms: Option<u64>,
+    /// Each decision looks at all versions of a package, and thousands of releases share a few requirements.
+    decided: HashMap<Requirement, Option<Arc<Concern>>>,
+    /// Time for which the store may take. It is zero after a failure.
+    patience: Duration,
+    /// The names of the packages whose versions the store has not returned.
+    unread: HashSet<String>,
 }
 
 /// Where builds get a dependency from.
@@ -58,59 +74,7 @@ enum Source<'a> {
 
 impl Default for KnownChoices {
     fn default() -> KnownChoices {
-        KnownChoices(Mutex::new(Known {
-            policy: Arc::default(),
-            reported: HashSet::new(),
-            since_ms: 0,
-            until_ms: None,
-            choices: SizedCache::new(CHOICES_BYTES_MAX),
-        }))
-    }
-}
-
-impl KnownChoices {
-    /// Returns what is known with this policy. Forgets everything if it has changed, or a rule has ended.
-    fn with(&self, policy: &Arc<Policy>, now_ms: u64) -> MutexGuard<'_, Known> {
-        let mut known = self.0.lock();
-        let has_ended = known.until_ms.is_some_and(|end| end <= now_ms);
-        if has_ended || !Arc::ptr_eq(&known.policy, policy) {
-            let advisories = policy.advisories.values();
-            *known = Known {
-                policy: Arc::clone(policy),
-                reported: advisories.map(|it| it.package.clone()).collect(),
-                since_ms: now_ms,
-                until_ms: policy.next_end_ms(now_ms),
-                choices: SizedCache::new(CHOICES_BYTES_MAX),
-            };
-        }
-        known
-    }
-
-    fn get(
-        &self,
-        policy: &Arc<Policy>,
-        now_ms: u64,
-        of: &StreamId,
-        position: u64,
-    ) -> Option<Arc<Choices>> {
-        let (read, choices) = self.with(policy, now_ms).choices.get(of)?;
-        (read == position).then_some(choices)
-    }
-
-    fn insert(
-        &self,
-        policy: &Arc<Policy>,
-        now_ms: u64,
-        of: &StreamId,
-        position: u64,
-        choices: &Arc<Choices>,
-    ) {
-        let known = &mut *self.0.lock();
-        // In the meantime, another request may have replaced the policy, or noticed that a rule has ended.
-        if Arc::ptr_eq(&known.policy, policy) && known.since_ms <= now_ms {
-            let read = (position, Arc::clone(choices));
-            known.choices.insert(of.clone(), read, choices.bytes());
-        }
+        KnownChoices(Mutex::new(SizedCache::new(CHOICES_BYTES_MAX)))
     }
 }
 
@@ -119,81 +83,162 @@ impl<'a> Examiner<'a> {
         app: &'a App,
         visibility: Option<&'a Visibility>,
     ) -> Result<Examiner<'a>, ReadError> {
+        let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
         Ok(Examiner {
             app,
             visibility,
-            policy: app.cluster.policy()?,
-            now_ms: app.cluster.time_ms(),
-            read: BTreeMap::new(),
-            streams: BTreeSet::new(),
+            until_ms: policy.next_end_ms(now_ms),
+            policy,
+            now_ms,
+            decided: HashMap::new(),
+            patience: STORE_TIMEOUT,
+            unread: HashSet::new(),
         })
     }
 
-    /// Returns the problems of a version, and of what its users need directly. Blocks for a moment if there are many dependencies.
+    /// Returns the problems of a version of a crate, and of what its users need directly.
     pub fn problems(&mut self, facts: &VersionFacts) -> Result<Vec<Problem>, ReadError> {
+        let dependencies = self.of_crate(facts)?;
+        let visible = dependencies.seen_by(&self.app.cluster, self.visibility)?;
+        Ok(visible.iter().take(PROBLEMS_MAX).map(|it| it.problem.clone()).collect())
+    }
+
+    /// Examines a version of any format. Without a mirror, only lists show what is wrong with public packages.
+    pub async fn of_release(
+        &mut self,
+        id: &PackageId,
+        version: &str,
+    ) -> Result<Dependencies, ReadError> {
+        let (cluster, format) = (&self.app.cluster, id.format());
+        if let Some(facts) = crate_facts(self.app, id, version)? {
+            return self.of_crate(&facts);
+        }
+        if format.facts().is_in_osv
+            && self.app.mirrors.public(format).is_some()
+            && let Some(package) = cluster.package_parts(id, &[PackagePart::Version(version)])?
+            && let Some(known) = package.available(version)
+        {
+            return self.of_needs(format, &needs_of(cluster, format, known)?.packages).await;
+        }
+        Ok(Dependencies::default())
+    }
+
+    fn of_crate(&mut self, facts: &VersionFacts) -> Result<Dependencies, ReadError> {
+        let is_mirrored = needed(facts).any(|it| mirrored_source(self.app, it).is_some());
+        let gap = is_mirrored.then(|| self.gap_of(Format::Crate)).flatten();
+
         let license = license_fault(facts, &self.policy, self.now_ms);
-        let license = license.map(|fault| Problem::new(None, fault));
-        let mut problems: Vec<Problem> = license.into_iter().collect();
+        let mut own = Vec::from_iter(license.map(|fault| Problem::new(None, fault)));
         let name = facts.name.canonical();
         if self.public_namesake(&name)?.is_some() {
-            let own = self.choices(&Source::Own(name))?;
-            problems.extend(own.problem_in(&facts.version));
+            own.extend(self.choices(&Source::Own(name))?.problem_in(&facts.version));
         }
+        let itself = (Format::Crate, None, facts.name.to_string(), facts.version.to_string());
+        let mut concerns = Vec::from_iter(own.into_iter().map(|it| self.concern(&itself, it)));
+
         for dependency in needed(facts) {
-            if problems.len() >= PROBLEMS_MAX {
-                break;
+            let (registry, name) = (dependency.registry.clone(), dependency.crate_name());
+            let key = (Format::Crate, registry, name.to_owned(), dependency.req.clone());
+            if !self.decided.contains_key(&key) {
+                let concern = self.problem_of(dependency)?.map(|it| self.concern(&key, it));
+                self.decided.insert(key.clone(), concern);
             }
-            if let Some(source) = self.source(dependency)? {
-                let problem = self.problem_of(dependency, &source)?;
-                // A crate can be needed for several targets.
-                problems.extend(problem.filter(|problem| !problems.contains(problem)));
-            }
+            // A crate can be needed for several targets.
+            let is_new = |new: &Arc<_>| !concerns.iter().any(|it| Arc::ptr_eq(it, new));
+            concerns.extend(self.decided[&key].clone().filter(is_new));
         }
-        Ok(problems)
+        Ok(Dependencies { concerns, gap })
     }
 
-    /// Returns the time of the newest advisory. `None` if nothing here reads advisories about crates of crates.io.
-    pub fn advisories_ms(&self) -> Option<u64> {
-        let mirrors = &self.app.mirrors;
-        // An offline mirror gets the advisories together with its crates.
-        let is_current = mirrors.of(CRATES_IO)?.is_offline() || mirrors.has_advisories;
-        self.policy.advisories_changed_ms.filter(|_| is_current)
-    }
-
-    /// Like `advisories_ms`. Also returns `None` if users of a version directly need a crate of an unknown registry, or one that the visitor may not
-    /// see: no one has checked it for them.
-    pub fn checked_ms(&self, facts: &VersionFacts) -> Result<Option<u64>, ReadError> {
-        for dependency in needed(facts) {
-            if self.source(dependency)?.is_none() {
-                return Ok(None);
+    async fn of_needs(
+        &mut self,
+        format: Format,
+        needs: &[NeededPackage],
+    ) -> Result<Dependencies, ReadError> {
+        let mut found =
+            Dependencies { concerns: Vec::new(), gap: needs.first().and(self.gap_of(format)) };
+        for needed in needs {
+            let key = (format, None, needed.name.clone(), needed.versions.clone());
+            if !self.decided.contains_key(&key) {
+                let problem = self.public_problem(format, needed).await?;
+                self.decided.insert(key.clone(), problem.map(|it| self.concern(&key, it)));
+            }
+            found.concerns.extend(self.decided[&key].clone());
+            if self.unread.contains(&needed.name) {
+                found.gap = Some(Gap::Dependencies);
             }
         }
-        Ok(self.advisories_ms())
+        Ok(found)
     }
 
-    /// Returns `None` for a crate of an unknown registry, and for one that the visitor may not see.
-    fn source(&self, dependency: &Dependency) -> Result<Option<Source<'a>>, ReadError> {
-        let name = dependency.crate_name();
-        if dependency.registry.is_some() {
-            let source = mirrored_source(self.app, dependency);
-            return Ok(source.map(|(mirror, krate)| Source::Mirrored(mirror, krate)));
-        }
-        let Ok(name) = CrateName::parse(name) else {
+    async fn public_problem(
+        &mut self,
+        format: Format,
+        needed: &NeededPackage,
+    ) -> Result<Option<Problem>, ReadError> {
+        let Some((mirror, id)) = self.app.mirrors.public_id(format, &needed.name) else {
             return Ok(None);
         };
-        let name = name.canonical();
-        let is_visible = match self.visibility {
-            Some(visibility) => self.app.cluster.can_see(visibility, &name)?,
-            None => true,
-        };
-        Ok(is_visible.then_some(Source::Own(name)))
+        let advisories = self.app.mirrors.osv.about(&id);
+        // Strangers publish malware under the private names of others.
+        if advisories.is_empty() || !is_public(&self.app.cluster, id.package())? {
+            return Ok(None);
+        }
+
+        // There is no recorded document until a build has requested the package.
+        let mut versions = Vec::new();
+        match timeout(self.patience, Box::pin(mirror.documents.stored_versions(&id))).await {
+            Ok(Ok(Some(known))) => {
+                versions.extend(known.versions.iter().map(|it| it.version.clone()))
+            }
+            Ok(Ok(None)) => {}
+            Ok(Err(_)) | Err(_) => {
+                self.patience = Duration::ZERO;
+                self.unread.insert(needed.name.clone());
+            }
+        }
+        Ok(requirements::unavoidable(&id, needed, &versions, &advisories))
     }
 
-    fn problem_of(
-        &mut self,
-        dependency: &Dependency,
-        source: &Source<'_>,
-    ) -> Result<Option<Problem>, ReadError> {
+    fn gap_of(&self, format: Format) -> Option<Gap> {
+        Gap::of_advisories(&self.app.mirrors.osv, format.into(), None, self.now_ms)
+    }
+
+    fn concern(&self, (format, _, name, version): &Requirement, problem: Problem) -> Arc<Concern> {
+        let component = Component {
+            version: version.clone(),
+            is_public: problem.dependency.as_ref().is_some_and(|it| it.registry.is_some()),
+            ..Component::of(*format, name, "")
+        };
+        let mut findings = Vec::new();
+        if let Fault::Vulnerable(ids) | Fault::Malware(ids) = &problem.fault {
+            let all = advisories_of(&self.app.mirrors.osv, &component).into_iter();
+            let named = all.filter(|advisory| ids.contains(&advisory.id));
+            let fix = problem.fixed_in.as_ref().and_then(|it| AdvisoryVersion::parse(*format, it));
+            findings.extend(named.map(|advisory| {
+                let fold = (advisory.is_unimportant && !advisory.is_malware())
+                    .then_some(Fold::Unimportant);
+                Arc::new(Finding { advisory, fix: fix.clone(), fold })
+            }));
+        }
+        // Builds can avoid malware that is only in some of the versions.
+        findings.retain(|finding| problem.is_malware() || !finding.is_malware());
+        Arc::new(Concern { problem, component, findings })
+    }
+
+    /// Returns `None` for a crate of an unknown registry.
+    fn source(&self, dependency: &Dependency) -> Option<Source<'a>> {
+        if dependency.registry.is_some() {
+            let (mirror, krate) = mirrored_source(self.app, dependency)?;
+            return Some(Source::Mirrored(mirror, krate));
+        }
+        Some(Source::Own(CrateName::parse(dependency.crate_name()).ok()?.canonical()))
+    }
+
+    fn problem_of(&self, dependency: &Dependency) -> Result<Option<Problem>, ReadError> {
+        let Some(source) = &self.source(dependency) else {
+            return Ok(None);
+        };
         let choices = self.choices(source)?;
         let problem = choices.problem_of(dependency);
         let (None, Source::Own(name)) = (&problem, source) else {
@@ -211,33 +256,27 @@ impl<'a> Examiner<'a> {
         Ok(fault.map(|fault| Problem::new(Some(dependency), fault)))
     }
 
-    fn choices(&mut self, source: &Source<'_>) -> Result<Arc<Choices>, ReadError> {
+    fn choices(&self, source: &Source<'_>) -> Result<Arc<Choices>, ReadError> {
         let (stream, public) = match source {
             Source::Own(name) => (StreamId::Crate(name.clone()), self.public_namesake(name)?),
             Source::Mirrored(_, krate) => (StreamId::Upstream(krate.clone()), None),
         };
-        if let Some(read) = self.read.get(&stream) {
-            return Ok(Arc::clone(read));
-        }
         // This comes first, so that the next call notices what is written from now on.
         let mut position = self.app.cluster.position(&stream)?;
         if let Some(public) = &public {
-            let public = StreamId::Upstream(public.clone());
             // Both only grow, and so does their sum.
-            position += self.app.cluster.position(&public)?;
-            self.streams.insert(public);
+            position += self.app.cluster.position(&StreamId::Upstream(public.clone()))?;
         }
-        let known = &self.app.known_choices;
-        let choices = match known.get(&self.policy, self.now_ms, &stream, position) {
-            Some(choices) => choices,
-            None => {
-                let choices = Arc::new(self.examine(source, public)?);
-                known.insert(&self.policy, self.now_ms, &stream, position, &choices);
-                choices
-            }
-        };
-        self.streams.insert(stream.clone());
-        self.read.insert(stream, Arc::clone(&choices));
+        let (validity, policy) = ((position, self.until_ms), Arc::downgrade(&self.policy));
+        let known = self.app.known_choices.0.lock().get(&stream);
+        if let Some(known) = known.filter(|it| it.validity == validity && it.policy.ptr_eq(&policy))
+        {
+            return Ok(known.choices);
+        }
+
+        let choices = Arc::new(self.examine(source, public)?);
+        let cached = CachedChoices { choices: Arc::clone(&choices), validity, policy };
+        self.app.known_choices.0.lock().insert(stream, cached, choices.bytes());
         Ok(choices)
     }
 
@@ -267,9 +306,7 @@ impl<'a> Examiner<'a> {
 
     /// Returns the crate of crates.io with the same name, if there are advisories about it. The own one can be a copy.
     fn public_namesake(&self, name: &CanonicalName) -> Result<Option<UpstreamCrateId>, ReadError> {
-        let known = self.app.known_choices.with(&self.policy, self.now_ms);
-        let is_reported = known.reported.contains(name);
-        drop(known);
+        let is_reported = !self.policy.advisories.about(name.as_str()).is_empty();
         let mirror = self.app.mirrors.of(CRATES_IO);
         let Some(mirror) = mirror.filter(|_| is_reported) else {
             return Ok(None);
@@ -277,6 +314,29 @@ impl<'a> Examiner<'a> {
         let name = self.app.cluster.crate_name(name)?;
         Ok(name.and_then(|name| mirror.krate(&name.as_str().to_ascii_lowercase())))
     }
+}
+
+/// Returns the problems of a version that needs these packages. Must run on a thread that may block.
+pub fn of_needs(
+    app: &App,
+    format: Format,
+    needs: &[NeededPackage],
+) -> Result<Vec<Problem>, ReadError> {
+    let mut examiner = Examiner { patience: PAGE_STORE_TIMEOUT, ..Examiner::new(app, None)? };
+    let found = Handle::current().block_on(examiner.of_needs(format, needs))?;
+    Ok(found.concerns.iter().map(|it| it.problem.clone()).collect())
+}
+
+/// Returns `None` for other formats.
+pub(crate) fn crate_facts(
+    app: &App,
+    id: &PackageId,
+    version: &str,
+) -> Result<Option<VersionFacts>, ReadError> {
+    let (StreamId::Crate(name), Ok(version)) = (id.stream(), Version::parse(version)) else {
+        return Ok(None);
+    };
+    Ok(app.cluster.version(&name, &version)?.map(|(_, facts)| facts))
 }
 
 /// Returns the mirrored crate from which builds get a dependency. `None` if it comes from this registry, or from one that is not mirrored.
@@ -289,7 +349,7 @@ pub fn mirrored_source<'a>(
     Some((mirror, mirror.krate(&name)?))
 }
 
-fn needed(facts: &VersionFacts) -> impl Iterator<Item = &Dependency> {
+pub(crate) fn needed(facts: &VersionFacts) -> impl Iterator<Item = &Dependency> {
     let dependencies = facts.dependencies.iter();
     dependencies.filter(|dependency| dependency.is_for_users())
 }

@@ -37,8 +37,9 @@ use futures::Stream;
 pub use listing::Limits;
 use listing::Listing;
 use lists::ListEvidence;
+pub use malware::MalwareInUse;
 use question::Question;
-pub use question::is_path;
+pub use question::{Package, is_path};
 use releases::releases_since;
 use sentences::Warning;
 use targets::Targets;
@@ -48,6 +49,7 @@ use tokio::time::Instant;
 
 use crate::app::App;
 use crate::compute::compute;
+use crate::sboms::Verdicts;
 
 /// Time for the leader and the other nodes. After it, the answer names what is missing.
 const NODES_TIMEOUT: Duration = Duration::from_secs(3);
@@ -114,8 +116,13 @@ async fn examine(
     let lists_revision = app.cluster.sboms_revision()?;
     app.sboms.wait_for_lists(lists_revision).await;
     let mut more_warnings = Vec::from_iter((!is_current).then_some(Warning::NoMajority));
-    if let Some(since) = asked.malware_since {
+    let mut verdicts = None;
+    if let (Some(since), Some(visibility)) = (asked.malware_since, asker.visibility()) {
+        let survey = verdicts.insert(Verdicts::fresh(app, visibility.clone()).await);
+        more_warnings.extend(survey.lacks_versions().then_some(Warning::UnreadDependencies));
         more_warnings.extend(malware::add(app, since, &nodes, &asker, &mut asked).await?);
+    } else if let Some(visibility) = asker.visibility().filter(|_| !asked.advisories.is_empty()) {
+        verdicts = Some(Verdicts::recent(app, visibility.clone()).await);
     }
     let (malware_since, own) = (asked.malware_since, asker.clone());
     let naming = move |app: &App| {
@@ -128,7 +135,12 @@ async fn examine(
     more_warnings.extend(about_names);
 
     let (mut targets, reader) = (Targets::find(app, complete, &asker).await?, asker.clone());
-    let searching = move |app: &App| Ok((ListEvidence::find(app, &reader, &mut targets)?, targets));
+    let searching = move |app: &App| {
+        let wants_malware = malware_since.is_some();
+        let found =
+            ListEvidence::find(app, &reader, &mut targets, verdicts.as_ref(), wants_malware)?;
+        Ok((found, targets))
+    };
     let (lists, searched) = blocking(app, searching).await?;
     let evidence = Evidence::read(app, &searched, lists, &nodes, malware_since).await?;
     let mut listing = Listing::new(Arc::clone(app), asker, searched, evidence);
@@ -162,7 +174,7 @@ fn judge(app: &App, releases: &Releases, evidence: &Evidence) -> Vec<Option<Find
         |name| issuers.values().any(|it| it == name),
     );
     if !evidence.lists.releases.is_empty() {
-        add_listed(releases, &mut findings, |it| Some(evidence.lists.of(it)?.0));
+        add_listed(releases, &mut findings, |it| Some(evidence.lists.of(it)?.target));
     }
     findings
 }

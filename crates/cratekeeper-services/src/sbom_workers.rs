@@ -24,13 +24,20 @@ struct Heartbeat {
     time_ms: u64,
 }
 
-/// Returns whether a worker runs that can read this image. False if this node cannot find that out: no one then waits.
-pub fn has_worker<'a>(app: &'a App, image: &'a ImageName) -> BoxFuture<'a, bool> {
-    Box::pin(async move {
-        let record = app.store.sbom_records().get(RECORD).await;
-        let workers = running(app, record.ok().flatten().as_ref());
-        (workers.iter()).any(|worker| worker.can_read(app, image).unwrap_or(false))
-    })
+/// The workers that run at one moment.
+#[derive(Default)]
+pub struct Workers(Vec<Heartbeat>);
+
+impl Workers {
+    /// Returns none if this node cannot find that out: no one then waits.
+    pub async fn running(app: &App) -> Workers {
+        let record = Box::pin(app.store.sbom_records().get(RECORD)).await;
+        Workers(running(app, record.ok().flatten().as_ref()))
+    }
+
+    pub fn can_read(&self, app: &App, image: &ImageName) -> bool {
+        self.0.iter().any(|worker| worker.can_read(app, image).unwrap_or(false))
+    }
 }
 
 /// Records that a worker runs with this account, and with a token that has these patterns.

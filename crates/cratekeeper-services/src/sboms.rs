@@ -1,10 +1,11 @@
 //! All lists of contents in memory, and what follows from them for the releases in use. One thread does all the work, in rounds: it loads new
-//! lists into the index, finds the releases in use, and compares their components with the advisories. Requests read its last survey.
+//! lists into the index, finds the releases in use, and compares their components and direct dependencies with the advisories. Requests read its last survey.
 
 mod index;
 mod overview;
 mod rounds;
 mod survey;
+mod verdicts;
 mod watch;
 
 use std::sync::Arc;
@@ -17,26 +18,33 @@ use tokio::time::timeout;
 
 use index::Index;
 pub use index::{Mention, Mentions};
-pub use overview::{OverviewQuery, overview};
+pub use overview::OverviewQuery;
 pub use rounds::keep_current;
 use survey::Survey;
+pub use verdicts::Verdicts;
 
 /// With up to this many releases, a round is so cheap that every request gets a complete one.
 const SMALL_RELEASES_MAX: usize = 1_000;
 /// How long a request waits for a round, in a large and in a small registry.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 const SMALL_WAIT_MAX: Duration = Duration::from_secs(8);
+/// The same for a page that only marks some releases. It does not wait for a slow round.
+const PAGE_WAIT_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub struct Sboms {
     index: RwLock<Index>,
-    survey: RwLock<Option<Arc<Survey>>>,
+    survey: RwLock<Arc<Survey>>,
     /// Number of requests for a round, and of those that a finished round has served.
     requested: Sender<u64>,
     served: Sender<u64>,
     /// The last revision of the lists of which this node has tried to read all.
     indexed: Sender<u64>,
     has_many_lists: AtomicBool,
+    /// A request has asked for a pass since the last one.
+    wants_pass: AtomicBool,
+    /// The last pass took long, or a page has waited for the running round without success.
+    is_slow: AtomicBool,
 }
 
 impl Sboms {
@@ -57,6 +65,15 @@ impl Sboms {
             ticket = *count;
         });
         self.wait_until(&self.served, ticket).await;
+    }
+
+    /// Like `wait_for_round`, but neither waits for a slow pass nor shortens the pause after it.
+    async fn wait_for_quick_round(&self) {
+        if self.is_slow.load(Ordering::Relaxed) {
+            self.wants_pass.store(true, Ordering::Relaxed);
+        } else if timeout(PAGE_WAIT_MAX, self.wait_for_round()).await.is_err() {
+            self.is_slow.store(true, Ordering::Relaxed);
+        }
     }
 
     /// A timeout is not an error, because answers report what is missing.

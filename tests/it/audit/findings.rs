@@ -41,6 +41,50 @@ async fn audits_name_the_few_upgrades_that_matter() {
     dismissals_need_ownership(&registry).await;
 }
 
+/// The reports have the shapes of real ones.
+#[tokio::test(flavor = "multi_thread")]
+async fn advice_and_ratings_follow_all_that_reports_say() {
+    let osv = OsvDatabase::start().await;
+    let flaw = |id: &str, name: &str, first: &str, fixed: Option<&str>| {
+        let ranges =
+            json!([{"type": "SEMVER", "events": [{"introduced": first}, {"fixed": fixed}]}]);
+        let affected = json!([{"package": {"ecosystem": "npm", "name": name}, "ranges": ranges}]);
+        OsvReport::vulnerability(id, name, "", "").field("affected", affected)
+    };
+    let cvss =
+        json!([{"type": "CVSS_V3", "score": "CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:H/A:H"}]);
+    let removal = "`evil` was removed from crates.io for malicious code";
+    for report in [
+        flaw("A-1", "again", "0", Some("1.1.0")),
+        flaw("A-2", "again", "1.0.5", Some("1.2.0")),
+        flaw("A-3", "bound", "0", Some("1.0.1-0")),
+        flaw("A-4", "empty", "0.9.0", Some("0.9.0")),
+        flaw("A-5", "rated", "0", Some("2.0.0")).field("severity", cvss),
+        flaw("A-6", "unfixed", "0", None),
+        flaw("RUSTSEC-1", "evil", "0", None).field("summary", removal),
+    ] {
+        osv.add(report);
+    }
+    let registry = Registry::start_on(Setup::nodes(1), osv).await;
+
+    let urls = ["again", "bound", "empty", "evil", "rated", "unfixed"]
+        .map(|it| format!("pkg:npm/{it}@1.0.0"));
+    let report =
+        audit_file(&registry.cluster.admin(), "all=true", &urls.each_ref().map(String::as_str))
+            .await;
+    let expected = [
+        "critical evil -",
+        "critical rated 2.0.0",
+        "high again 1.2.0",
+        "high bound 1.0.1",
+        "high unfixed -",
+    ];
+    assert_eq!(
+        (upgrades(&report).join(", "), &report["folded_count"]),
+        (expected.join(", "), &json!(0))
+    );
+}
+
 async fn noise_is_folded(admin: &Client) {
     let urls = [
         LODASH,
@@ -134,7 +178,7 @@ async fn dismissals_need_ownership(registry: &Registry) {
 }
 
 /// Returns the audit of a list with these package URLs, once no gap is pending.
-pub(super) async fn audit_file(client: &Client, query: &str, urls: &[&str]) -> Value {
+pub(crate) async fn audit_file(client: &Client, query: &str, urls: &[&str]) -> Value {
     let (path, list) = (format!("/api/v1/audit?{query}"), cyclonedx(urls));
     wait_for(&format!("nothing is pending for {urls:?}"), async || {
         let report = client.post(&path, &list).await.expect_ok(&path).json();

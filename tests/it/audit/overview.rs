@@ -52,7 +52,7 @@ async fn the_overview_counts_what_is_unchecked_or_not_in_use() {
     assert_eq!(overview_with(&admin, "", [1, 0, 0, 1]).await["total"], 0);
     admin.get("/npm/app/-/app-1.0.0.tgz").await.expect_ok("download");
     let affected = overview_with(&admin, "", [2, 1, 0, 0]).await;
-    let finding = json!({"advisory": "GHSA-aaaa-aaaa-aaaa", "severity": "high", "component": "npm lodash 4.17.15", "fixed_in": "4.17.21", "release": "1.0.0"});
+    let finding = json!({"advisory": "GHSA-aaaa-aaaa-aaaa", "severity": "high", "unrated": false, "component": "npm lodash 4.17.15", "fixed_in": "4.17.21", "release": "1.0.0"});
     assert_eq!(affected["packages"][0]["worst"], json!([finding]));
 
     // Each platform needs a list, but an attestation does not.

@@ -43,7 +43,7 @@ impl Gate {
         ensure!(severe == 0, "audit failed: {count} at {lowest} or above");
         ensure!(
             !has_gaps,
-            "audit failed: not everything was checked. Fix the causes, or accept them with `cratekeeper audit dismiss unchecked PACKAGE`. For files, then add `--package PACKAGE`"
+            "audit failed: not everything was checked. Fix the causes, or accept them with `cratekeeper audit dismiss unchecked PACKAGE --reason TEXT --for 90d`. For files, then add `--package PACKAGE` to the audit. If the package is not published, dismiss a pattern such as 'npm:@acme/app*', as an administrator or with the account that audits"
         );
         Ok(())
     }

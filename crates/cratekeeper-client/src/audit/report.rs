@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cratekeeper_api::audit_overview::{AuditOverview, PackageOverview};
 use cratekeeper_api::{AuditReport, Upgrade};
 
-use crate::print::{counted, grouped, harmless_line as say, harmless_table, or_dash};
+use crate::print::{counted, grouped, harmless_line as say, harmless_table};
 
 /// Maximum number of releases that a line about a gap names.
 const RELEASES_NAMED_MAX: usize = 3;
@@ -46,7 +46,7 @@ fn row(upgrade: &Upgrade, has_remark: bool) -> [String; 5] {
         Some(only) if has_remark => format!("{}  {}", only.advisory, only.remark()),
         worst => and_more(worst.map_or("", |it| &it.advisory), upgrade.findings.len()),
     };
-    let name = format!("{} {}", package.kind, package.name);
+    let name = package.label();
     [severity, &name, &package.version, fix, &advisories].map(str::to_owned)
 }
 
@@ -117,12 +117,13 @@ fn gap_lines(packages: &[PackageOverview]) -> Vec<String> {
 fn team_row(package: &PackageOverview) -> Option<[String; 5]> {
     let worst = package.worst.first()?;
     let release = format!("{} {}", package.package, worst.release);
+    let without_fix = if worst.severity == "malware" { "remove it" } else { "no known fix" };
     Some([
-        worst.severity.clone(),
+        worst.label().to_owned(),
         and_more(&release, package.releases.affected),
         and_more(&worst.advisory, package.vulnerabilities),
         worst.component.clone(),
-        or_dash(worst.fixed_in.as_ref()),
+        worst.fixed_in.as_deref().unwrap_or(without_fix).to_owned(),
     ])
 }
 

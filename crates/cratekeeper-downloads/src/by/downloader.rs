@@ -36,7 +36,7 @@ impl Downloader {
     }
 
     /// Answers do not distinguish the clients without a name.
-    pub(super) fn recorded(name: Option<&str>) -> Downloader {
+    pub fn recorded(name: Option<&str>) -> Downloader {
         Downloader(name.unwrap_or(UNNAMED).to_owned())
     }
 

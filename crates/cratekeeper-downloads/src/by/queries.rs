@@ -120,15 +120,6 @@ impl DownloadedBy {
         let add = |found: &mut HashMap<String, Users>, day, line: Line<'_>| {
             add_downloaders(found.entry(line.subject.to_owned()).or_default(), day, line);
         };
-        self.of_each(versions, add).await
-    }
-
-    /// Returns what `add` has collected about each of these versions, in their order.
-    pub(super) async fn of_each<T: Default + Send + 'static>(
-        &self,
-        versions: &[(&PublicId, &str)],
-        add: fn(&mut HashMap<String, T>, Date, Line<'_>),
-    ) -> Vec<T> {
         let subjects = Vec::from_iter(versions.iter().map(|(id, version)| subject(id, version)));
         let selection = exactly(subjects.clone(), RECORDED_DAYS);
         let (mut found, _) = self.collect(OffsetDateTime::now_utc(), selection, add).await;
@@ -228,7 +219,7 @@ pub(super) fn exactly(
     }
 }
 
-pub(super) fn of_upstream(
+fn of_upstream(
     upstream: &UpstreamName,
     days: u32,
 ) -> Selection<impl Fn(&str) -> bool + Send + use<>> {

@@ -368,18 +368,6 @@ async fn a_lost_or_corrupt_record_makes_its_day_incomplete() {
 }
 
 #[tokio::test]
-async fn audits_are_incomplete_while_one_record_cannot_be_read() {
-    let (store, now) = (Store::new(), OffsetDateTime::now_utc());
-    let (node, id) = (store.node(1, 1, now), npm("react"));
-    node.audit("react", &person("alice"), now);
-    node.write_at(now).await;
-    let (versions, is_complete) = node.audited(id.upstream(), 3).await;
-    assert!(versions.contains("react 1.0.0") && is_complete);
-    fs::create_dir(store.path(now - DAY)).unwrap();
-    assert_eq!(node.audited(id.upstream(), 3).await, (versions, false));
-}
-
-#[tokio::test]
 async fn records_are_used_again_after_90_days() {
     let store = Store::new();
     let node = store.node(1, 1, NOON);

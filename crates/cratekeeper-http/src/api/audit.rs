@@ -12,8 +12,10 @@ use cratekeeper_services::app::App;
 use cratekeeper_services::audit::dismissals::Dismissals;
 use cratekeeper_services::audit::gaps::Gap;
 use cratekeeper_services::audit::report::{Contents, audit};
+use cratekeeper_services::problems::Examiner;
 use futures::future::BoxFuture;
 use http::Uri;
+use tokio::runtime::Handle;
 
 use crate::api::package::{PackageParameter, ReleaseParameter};
 use crate::api::sbom::{READING, name_ecosystems, receive};
@@ -23,11 +25,11 @@ use crate::request::extractors::KnownReader;
 use crate::request::lookup::releases::resolve;
 use crate::request::lookup::{as_published, catch_up, owners};
 use crate::request::query::parameter;
-use crate::request::read_blocking::compute_answer;
+use crate::request::read_blocking::{compute_answer, read_blocking};
 
 /// Audit a release.
 ///
-/// Compares its lists of contents with the current advisories. For an index, this covers all platforms. The release is clean only if `gaps` is
+/// Compares its lists of contents and its direct dependencies with the current advisories. For an index, this covers all platforms. The release is clean only if `gaps` is
 /// empty, too.
 #[utoipa::path(
     get, path = "/api/v1/package/audit", operation_id = "audit_release", tag = "packages",
@@ -70,9 +72,19 @@ pub fn of_release<'a>(
         let parts = resolve(app, visibility, id, reference, None).await?;
         let published = as_published(app, id.clone())?;
 
+        let (shared, package, version) =
+            (Arc::clone(app), published.clone(), parts[0].release.clone());
+        let examining = read_blocking(move || {
+            let mut examiner = Examiner::new(&shared, None)?;
+            Ok(Handle::current().block_on(examiner.of_release(&package, &version))?)
+        });
+        let dependencies = examining.await?;
+
         let _turn = READING.acquire().await;
-        let contents = release::contents(app, &published, &parts).await?;
-        let report = compare(app, visibility.clone(), contents, Some(published), all).await?;
+        let contents =
+            Contents { dependencies, ..release::contents(app, &published, &parts).await? };
+        let dismissals = Dismissals::of(&app.cluster, &published)?;
+        let report = compare(app, visibility.clone(), contents, dismissals, all).await?;
         let release = (parts.len() == 1).then(|| parts[0].release.clone());
         Ok(AuditReport { release, ..report })
     })
@@ -84,7 +96,7 @@ pub fn of_release<'a>(
 #[utoipa::path(
     post, path = "/api/v1/audit", operation_id = "audit_file", tag = "packages",
     params(
-        ("id" = Option<String>, Query, description = "Apply the dismissals of this package, if it exists."),
+        ("id" = Option<String>, Query, description = "Apply the dismissals of this package. If it does not exist, your own and those of administrators count."),
         ("all" = Option<bool>, Query, description = "If true, also list the folded findings."),
     ),
     request_body(content_type = "application/octet-stream", description = "CycloneDX as JSON or XML, or SPDX 2 as JSON. Its content type does not matter."),
@@ -106,10 +118,15 @@ pub(crate) async fn file(
     let visibility = visibility_for(&app, Some(&caller));
     let all = wants_all(request.uri());
     let named = parameter(request.uri().query(), "id").map(|text| PackageId::parse(&text));
-    let package = match named.transpose()? {
-        Some(id) => owners(&app, &visibility, &id)?.map(|_| id),
-        None => None,
-    };
+    let mut dismissals = Dismissals::default();
+    if let Some(id) = named.transpose()? {
+        if app.cluster.can_see_package(&visibility, &id)? {
+            dismissals = Dismissals::of(&app.cluster, &id)?;
+        }
+        if owners(&app, &visibility, &id)?.is_none() {
+            dismissals.add_own(&app.cluster, &id, &caller.account.login);
+        }
+    }
 
     let list = receive(&app, &caller, request).await?;
     name_ecosystems(&app, &caller, &list).await?;
@@ -120,26 +137,20 @@ pub(crate) async fn file(
         is_file: true,
         ..Contents::default()
     };
-    let report = compare(&app, visibility, contents, package, all).await?;
+    let report = compare(&app, visibility, contents, dismissals, all).await?;
     Ok(Json(report))
 }
 
-/// Applies the dismissals of a package that the client can see.
 async fn compare(
     app: &Arc<App>,
     visibility: Visibility,
     contents: Contents,
-    package: Option<PackageId>,
+    dismissals: Dismissals,
     all: bool,
 ) -> Result<AuditReport, ApiError> {
     let app = Arc::clone(app);
-    let comparing = compute_answer(move || {
-        let dismissals = match &package {
-            Some(id) => Dismissals::of(&app.cluster, id)?,
-            None => Dismissals::default(),
-        };
-        Ok(audit(&app, &visibility, contents, &dismissals, all)?)
-    });
+    let comparing =
+        compute_answer(move || Ok(audit(&app, &visibility, contents, &dismissals, all)?));
     comparing.await
 }
 

@@ -7,7 +7,7 @@ use axum::extract::State;
 use cratekeeper_api::audit_overview::AuditOverview;
 use cratekeeper_domain::{Owner, TeamName};
 use cratekeeper_services::app::App;
-use cratekeeper_services::sboms::{OverviewQuery, overview};
+use cratekeeper_services::sboms::{OverviewQuery, Verdicts};
 use http::Uri;
 
 use super::usage::team_named;
@@ -15,6 +15,7 @@ use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::lookup::catch_up;
 use crate::request::query::parameter;
+use crate::request::read_blocking::compute_answer;
 
 /// List packages with vulnerable or unchecked releases.
 ///
@@ -49,9 +50,12 @@ pub(crate) async fn get(
         None => None,
     };
     let query = OverviewQuery {
-        visibility: visibility_for(&app, Some(&caller)),
-        owner,
+        owners: Vec::from_iter(owner),
         all: parameter(uri.query(), "all").is_some_and(|it| it == "true"),
+        ..OverviewQuery::default()
     };
-    Ok(Json(overview(&app, query).await?))
+    let verdicts = Verdicts::fresh(&app, visibility_for(&app, Some(&caller))).await;
+    // Clients retry this error.
+    verdicts.require_survey()?;
+    Ok(Json(compute_answer(move || Ok(verdicts.overview(&query)?)).await?))
 }

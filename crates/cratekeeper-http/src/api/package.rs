@@ -8,7 +8,6 @@ pub mod known_needs;
 pub(crate) mod last_downloads;
 pub mod list;
 pub mod manifests;
-pub mod needs;
 pub(crate) mod overview;
 pub mod owners;
 pub mod retention;

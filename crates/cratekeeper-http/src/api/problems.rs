@@ -6,14 +6,22 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, FaultyCrateList};
 use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{CrateName, Fault, FaultyCrate, Problem, Rejection, RejectionKind};
+use cratekeeper_domain::{
+    CRATES_IO, CanonicalName, CrateName, Fault, Format, Problem, Rejection, RejectionKind,
+    Visibility,
+};
+use cratekeeper_mirror::Coverage;
 use cratekeeper_services::app::App;
 use cratekeeper_services::problems::Examiner;
 use http::Uri;
 
+use crate::cargo::crates::max_version;
 use crate::error::ApiError;
 use crate::request::extractors::Admin;
 use crate::request::query::{ListQuery, limit, parameter};
+use crate::request::read_blocking::read_blocking;
+
+const CRATES_AT_ONCE: usize = 1_000;
 
 /// List crates with known problems.
 ///
@@ -44,22 +52,56 @@ pub(crate) async fn list(
     let after = after_name.transpose()?.map(|after| after.canonical());
     let kind = wanted("kind");
     check_kind(kind.as_deref())?;
-    let is_wanted =
-        |problem: &Problem| kind.as_ref().is_none_or(|kind| problem.fault.kind() == kind);
-    let crates = app.faulty_crates.current(&app).await?;
-    let matching = crates.iter().filter(|krate| {
-        after.as_ref().is_none_or(|after| *after < krate.name.canonical())
-            && krate.problems.iter().any(is_wanted)
-    });
-    let following: Vec<&Arc<FaultyCrate>> = matching.take(limit + 1).collect();
-    let shown = &following[..following.len().min(limit)];
-    let next = shown.last().filter(|_| shown.len() < following.len());
-    let advisories_ms = Examiner::new(&app, None)?.advisories_ms();
+
+    let coverage = app.mirrors.osv.coverage(Format::Crate.into(), None, app.cluster.time_ms());
+    let is_current = app.mirrors.of(CRATES_IO).is_some() && coverage == Coverage::Current;
+    let policy = app.cluster.policy()?;
+    // The revision is the time of the last change.
+    let advisories_ms = policy
+        .advisories_changed_ms
+        .max(Some(policy.advisories.osv_revision()))
+        .filter(|_| is_current);
+
+    let mut crates = read_blocking(move || faulty(&app, after, kind.as_deref(), limit + 1)).await?;
+    let has_more = crates.len() > limit;
+    crates.truncate(limit);
     Ok(Json(FaultyCrateList {
-        next: next.map(|krate| krate.name.to_string()),
-        crates: shown.iter().map(|krate| to_api(krate, is_wanted)).collect(),
+        next: crates.last().filter(|_| has_more).map(|krate| krate.name.clone()),
+        crates,
         advisories_changed_at: advisories_ms.map(rfc3339),
     }))
+}
+
+/// Examines crates in order, until at least so many have a problem. This can take some seconds.
+fn faulty(
+    app: &App,
+    mut after: Option<CanonicalName>,
+    kind: Option<&str>,
+    wanted: usize,
+) -> Result<Vec<api::FaultyCrate>, ApiError> {
+    // Without reading limits, everyone sees all crates.
+    let everything = Visibility::new(Arc::default(), None);
+    let (mut examiner, mut found) = (Examiner::new(app, None)?, Vec::new());
+    loop {
+        let names = app.cluster.crates(after.as_ref(), CRATES_AT_ONCE, &everything)?;
+        for name in names.iter().map(CrateName::canonical) {
+            let versions = app.cluster.versions(&name)?;
+            let Some(newest) = max_version(&versions) else { continue };
+            let Some((_, facts)) = app.cluster.version(&name, &newest.version)? else { continue };
+
+            let mut problems = examiner.problems(&facts)?;
+            problems.retain(|problem| kind.is_none_or(|kind| problem.fault.kind() == kind));
+            found.extend((!problems.is_empty()).then(|| api::FaultyCrate {
+                name: facts.name.to_string(),
+                version: facts.version.to_string(),
+                problems: problems.iter().map(problem_to_api).collect(),
+            }));
+        }
+        after = names.last().map(CrateName::canonical);
+        if after.is_none() || wanted <= found.len() {
+            return Ok(found);
+        }
+    }
 }
 
 fn check_kind(kind: Option<&str>) -> Result<(), Rejection> {
@@ -72,15 +114,6 @@ fn check_kind(kind: Option<&str>) -> Result<(), Rejection> {
                 Fault::KINDS.join(", ")
             ),
         )),
-    }
-}
-
-fn to_api(krate: &FaultyCrate, is_wanted: impl Fn(&Problem) -> bool) -> api::FaultyCrate {
-    let problems = krate.problems.iter().filter(|problem| is_wanted(problem));
-    api::FaultyCrate {
-        name: krate.name.to_string(),
-        version: krate.version.to_string(),
-        problems: problems.map(problem_to_api).collect(),
     }
 }
 
@@ -105,6 +138,6 @@ fn problem_to_api(problem: &Problem) -> api::Problem {
         advisories,
         license,
         rule,
-        fixed_in: problem.fixed_in.as_ref().map(ToString::to_string),
+        fixed_in: problem.fixed_in.clone(),
     }
 }

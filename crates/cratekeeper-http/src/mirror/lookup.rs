@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::UpstreamFile;
-use cratekeeper_domain::{Feature, UpstreamCrateId, Verdict, Version};
+use cratekeeper_domain::{Feature, Format, UpstreamCrateId, Verdict, Version};
 use cratekeeper_mirror::{
     FRESH_FOR, FailureKind, Mirror, MirrorFailure, MirroredTarball, Origin, UPDATE_FRESH_FOR,
     is_private,
@@ -48,6 +48,8 @@ pub async fn mirror<'a>(
             "this registry has not read its advisories yet, so it does not know which crates are malware. If this lasts, its operator must run `cratekeeper config check --online`",
         ));
     }
+    // After a start, this waits for the list that the cluster already has, but never for OSV.
+    app.mirrors.osv.ready(Format::Crate).await?;
     Ok(mirror)
 }
 

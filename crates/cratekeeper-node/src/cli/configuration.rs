@@ -158,6 +158,7 @@ fn warnings(config: &ConfigFile, settings: &Settings) -> Vec<String> {
     let upstreams = || settings.upstreams.values();
     let is_mirrored = |format| upstreams().any(|it| it.format() == format);
     if settings.advisories.is_none()
+        && settings.osv.is_empty()
         && upstreams().any(|it| it.format() == Format::Crate && !it.is_offline())
     {
         warnings.push(
@@ -265,6 +266,15 @@ async fn osv(settings: &Settings, report: &mut Report) {
     for source in &settings.osv {
         let checked = source.check().await;
         report.add("policy.osv", checked.map_err(|fault| with_causes(&fault)));
+    }
+
+    if settings.upstreams.values().any(|it| it.format() == Format::Crate)
+        && let Some(Ok(source)) =
+            settings.osv.first().map(|it| it.for_ecosystem(Format::Crate.into()))
+        && let Err(fault) = source.check().await
+    {
+        let cause = with_causes(&fault);
+        report.warnings.push(format!("policy.osv: crates are not completely checked: {cause}"));
     }
 }
 

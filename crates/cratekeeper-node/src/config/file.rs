@@ -625,14 +625,14 @@ impl Default for Upstream {
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Policy {
     /// Advisories about malware and vulnerabilities, in the layout of the RustSec database: a directory, a `.tar.gz` archive, or the
-    /// URL of an archive. The leader reads them every hour. Until they were read once, no one can use mirrored crates. Without them, no
-    /// rule can recognize malware.
+    /// URL of an archive. The leader reads them every hour. Until they were read once, no one can use mirrored crates. Rules and
+    /// audits use them together with those of `osv`.
     pub(super) advisories: Option<String>,
     /// Advisories about public packages, for rules and `npm audit`: the URL of the OSV database, or a directory that contains its
     /// `all.zip` in `npm`, `PyPI`, `Maven`, `Go` or `RubyGems`. The leader reads those of the formats that have an upstream, or of npm if none has one, and looks for
     /// new ones every 5 minutes. Until they were read once, no one can use public packages of that format. Without them,
     /// no rule can recognize malware in these packages, and audits fail. Once a list of contents names them, the leader also reads the other
-    /// formats, `crates.io`, `Debian`, `Ubuntu` and `Alpine`.
+    /// formats, `crates.io`, `Debian`, `Ubuntu` and `Alpine`. A mirror of crates uses `crates.io`, but also works without it.
     pub(super) osv: Option<String>,
     /// PEM file with additional CA certificates for the URLs in `advisories` and `osv`.
     pub(super) ca_file: Option<String>,

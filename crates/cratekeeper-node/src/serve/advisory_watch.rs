@@ -7,9 +7,10 @@ use std::time::Duration;
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_base::with_causes;
-use cratekeeper_cluster::{LeaderSchedule, Request};
+use cratekeeper_cluster::{LeaderSchedule, ReadError, Request};
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
-use cratekeeper_domain::{Actor, PublicCommand};
+use cratekeeper_domain::{Actor, AuditCommand, Command, FindingsReport, PublicCommand};
+use cratekeeper_mirror::refused_by_osv;
 use cratekeeper_services::app::App;
 use tokio::time::Instant;
 
@@ -18,9 +19,9 @@ const INTERVAL: Duration = Duration::from_secs(5 * 60);
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Returns only if the node has no upstream with public packages.
+/// Returns only if the node has no upstream.
 pub(super) async fn watch(app: Arc<App>) {
-    if app.mirrors.all_public().next().is_none() {
+    if app.mirrors.all_public().next().is_none() && app.mirrors.all().next().is_none() {
         return;
     }
     let (cluster, mut schedule, mut revision) = (&app.cluster, LeaderSchedule::default(), 0);
@@ -42,12 +43,26 @@ pub(super) async fn watch(app: Arc<App>) {
 
 async fn record(app: &Arc<App>) -> anyhow::Result<()> {
     let reading = Arc::clone(app);
-    let reports = spawn_blocking(move || reading.public_uses().unreported(now_ms())).await??;
-    for some in reports.chunks(PUBLIC_REPORTS_PER_COMMAND_MAX) {
-        let command = PublicCommand::RecordPublicReports(some.to_vec());
+    for command in spawn_blocking(move || unreported(&reading)).await?? {
         let request = Request::new(Actor::default(), command);
         let deadline = Instant::now() + COMMAND_TIMEOUT;
         app.cluster.execute(request, deadline).await?;
     }
     Ok(())
+}
+
+fn unreported(app: &App) -> Result<Vec<Command>, ReadError> {
+    let mut commands = Vec::new();
+    for some in app.public_uses().unreported(now_ms())?.chunks(PUBLIC_REPORTS_PER_COMMAND_MAX) {
+        commands.push(PublicCommand::RecordPublicReports(some.to_vec()).into());
+    }
+
+    let known = app.cluster.reported_findings()?;
+    let refused = refused_by_osv(&app.cluster, &app.cluster.used_crates()?)?.into_keys();
+    let new = Vec::from_iter(refused.filter(|key| !known.advisories.contains(key)));
+    for some in new.chunks(PUBLIC_REPORTS_PER_COMMAND_MAX) {
+        let report = FindingsReport { advisories: some.to_vec(), ..FindingsReport::default() };
+        commands.push(AuditCommand::ReportFindings(Box::new(report)).into());
+    }
+    Ok(commands)
 }

@@ -39,7 +39,7 @@ pub(super) fn of_findings(FindingsEvent::FindingsReported(report): &FindingsEven
     let packages = counted(report.packages.len() as u64, "package");
     html! {
         @if let Some(subject) = &report.subject { (subject.advisory) " affects " (packages) }
-        @else if report.packages.is_empty() { "The registry compared the lists of contents with new advisories" }
+        @else if report.packages.is_empty() { "The registry compared the versions in use with new advisories" }
         @else { "New advisories affect " (packages) }
     }
 }

@@ -3,7 +3,7 @@
 use cratekeeper_api as api;
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Dismissal, PackageId, RecordedDismissal, Role};
+use cratekeeper_domain::{Dismissal, Login, PackageId, RecordedDismissal, Role};
 
 use super::findings::Finding;
 
@@ -26,6 +26,14 @@ impl Dismissals {
             }
         }
         Ok(Dismissals(counting))
+    }
+
+    /// Adds the caller's own dismissals, but not for malware. They stand in for those of the owners while a package is not published.
+    pub fn add_own(&mut self, cluster: &Cluster, id: &PackageId, caller: &Login) {
+        let audit = cluster.audit();
+        let own = audit.in_force(cluster.time_ms()).filter(|it| it.author == *caller);
+        let matching = own.filter(|it| it.dismissal.packages.matches(id)).cloned();
+        self.0.extend(matching.map(|it| RecordedDismissal { as_administrator: false, ..it }));
     }
 
     /// Returns a dismissal that names one of the IDs of a finding.

@@ -1,7 +1,9 @@
 //! The advisories that affect one component, and the version that fixes them.
 
+use std::collections::BTreeSet;
+
 use cratekeeper_api::{self as api, AuditedPackage};
-use cratekeeper_domain::{AdvisoryKind, AdvisoryVersion, Ecosystem, PublicAdvisory};
+use cratekeeper_domain::{AdvisoryKind, AdvisoryVersion, PublicAdvisory};
 use cratekeeper_formats::sbom::Component;
 use cratekeeper_mirror::Osv;
 
@@ -22,10 +24,13 @@ pub struct Finding {
 /// Why a finding fails an audit only on request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fold {
+    /// Only for packages of a distribution. A team can replace a library, which can also be malware without a mark.
     NoFix,
     Unimportant,
     /// Containers run on the kernel of their host.
     Kernel,
+    /// Only the distribution can rebuild the package that contains it.
+    Distribution,
 }
 
 /// Returns the findings of a component that is not the company's own. Get the gaps of its ecosystem first: the advisories can arrive in between.
@@ -36,81 +41,81 @@ pub fn findings_of(osv: &Osv, component: &Component) -> Vec<Finding> {
 /// Returns the advisories about all versions of a component.
 pub fn advisories_of(osv: &Osv, component: &Component) -> Vec<PublicAdvisory> {
     let (distribution, name) = (component.distribution(), component.advisory_name());
-    let about = |ecosystem| osv.about_component(ecosystem, distribution, name);
-    component.ecosystem().map(about).unwrap_or_default()
+    let about = |name: &str| Some(osv.about_component(component.ecosystem()?, distribution, name));
+    match about(name).unwrap_or_default() {
+        // A few old packages of npm have capitals, but people also write `Lodash`.
+        none if none.is_empty() && component.kind == "npm" && name.contains(char::is_uppercase) => {
+            about(&name.to_ascii_lowercase()).unwrap_or_default()
+        }
+        found => found,
+    }
 }
 
 /// Like [`findings_of`], for callers that compare many versions with the same advisories.
 pub fn findings_among(advisories: &[PublicAdvisory], component: &Component) -> Vec<Finding> {
     let version = component.advisory_version().unwrap_or(NO_VERSION);
     let installed = component.ecosystem().and_then(|it| AdvisoryVersion::parse(it, version));
-    let is_kernel = component.system.is_some() && component.advisory_name() == KERNEL;
-    let findings = advisories.iter().filter_map(|advisory| {
-        let named_fix = advisory.range_of(version)?.fix();
-        // Joined reports can disagree. If one of them names a fix, the finding must not be folded.
-        let fix = (installed.as_ref())
-            .and_then(|from| first_unaffected(&[advisory], from))
-            .or(named_fix)
-            .cloned();
-        let fold = match advisory.kind {
-            AdvisoryKind::Malicious => None,
-            _ if is_kernel => Some(Fold::Kernel),
-            _ if advisory.is_unimportant => Some(Fold::Unimportant),
-            _ => fix.is_none().then_some(Fold::NoFix),
-        };
-        Some(Finding { advisory: advisory.clone(), fix, fold })
-    });
-    findings.collect()
+    let affecting = advisories.iter().filter(|advisory| advisory.affects(version));
+    affecting.map(|advisory| Finding::new(advisory, component, installed.as_ref())).collect()
 }
 
-/// Returns the ecosystem of a component, if its release and its version can be compared with advisories.
-pub fn comparable_in(component: &Component) -> Option<Ecosystem> {
-    let ecosystem = component.ecosystem()?;
-    AdvisoryVersion::parse(ecosystem, component.advisory_version()?)?;
-    (component.system.is_none() || component.distribution().is_some()).then_some(ecosystem)
-}
+/// Returns the lowest later fix that passes an audit. If none does, returns the one that fixes today's findings, and whose own are least severe.
+/// `None` if one of today's has no fix. Only the advisories show which versions exist.
+pub(super) fn advised_version(
+    advisories: &[PublicAdvisory],
+    component: &Component,
+    is_dismissed: impl Fn(&Finding) -> bool,
+) -> Option<AdvisoryVersion> {
+    let installed = AdvisoryVersion::parse(component.ecosystem()?, component.advisory_version()?)?;
+    let is_open = |advisory: &PublicAdvisory, version: &AdvisoryVersion| {
+        let finding =
+            advisory.includes(version).then(|| Finding::new(advisory, component, Some(version)));
+        finding.is_some_and(|it| it.fold.is_none() && !is_dismissed(&it))
+    };
+    let (to_avoid, others): (Vec<_>, Vec<_>) = advisories
+        .iter()
+        .partition(|it| it.is_malware() && !it.includes(&installed) || is_open(it, &installed));
 
-/// Returns the lowest version that fixes all these findings of one component. `None` if one of them has no fix.
-pub(super) fn common_fix(findings: &[Finding]) -> Option<&AdvisoryVersion> {
-    let advisories = Vec::from_iter(findings.iter().map(|finding| &finding.advisory));
-    let fixes: Option<Vec<_>> = findings.iter().map(|it| it.fix.as_ref()).collect();
-    let highest = fixes?.into_iter().max()?;
-    // The highest fix can be in a later series, which another advisory affects again.
-    first_unaffected(&advisories, highest).or(Some(highest))
-}
-
-/// Returns the lowest fix from this version on that none of the advisories affects.
-fn first_unaffected<'a>(
-    advisories: &[&'a PublicAdvisory],
-    from: &AdvisoryVersion,
-) -> Option<&'a AdvisoryVersion> {
-    let ranges = advisories.iter().flat_map(|&advisory| &advisory.ranges);
-    let later = ranges.filter_map(|it| it.fix()).filter(|fix| *fix >= from);
-    let mut fixes: Vec<&AdvisoryVersion> = later.collect();
-    fixes.sort();
-    fixes.into_iter().find(|fix| {
-        let text = fix.to_string();
-        !advisories.iter().any(|advisory| advisory.affects(&text))
-    })
+    let named = advisories.iter().filter(|it| !it.is_unimportant).flat_map(PublicAdvisory::fixes);
+    let later = BTreeSet::from_iter(named.filter(|fix| *fix > installed));
+    let fixing = later.into_iter().filter(|fix| !to_avoid.iter().any(|it| it.includes(fix)));
+    fixing.min_by_key(|fix| others.iter().filter(|it| is_open(it, fix)).map(|it| it.rating()).max())
 }
 
 impl Finding {
+    fn new(
+        advisory: &PublicAdvisory,
+        component: &Component,
+        version: Option<&AdvisoryVersion>,
+    ) -> Finding {
+        let fix = version.and_then(|from| advisory.fixes().filter(|fix| fix > from).min());
+        let is_of_system = component.system.is_some();
+        let fold = match advisory.kind {
+            AdvisoryKind::Malicious => None,
+            _ if is_of_system && component.advisory_name() == KERNEL => Some(Fold::Kernel),
+            _ if component.is_maintained => Some(Fold::Distribution),
+            _ if advisory.is_unimportant => Some(Fold::Unimportant),
+            _ => (is_of_system && fix.is_none()).then_some(Fold::NoFix),
+        };
+        Finding { advisory: advisory.clone(), fix, fold }
+    }
+
     pub fn is_malware(&self) -> bool {
-        self.advisory.kind == AdvisoryKind::Malicious
+        self.advisory.is_malware()
     }
 
     pub(super) fn to_api(&self, package: &AuditedPackage) -> api::Finding {
         let (advisory, shown) = (&self.advisory, self.advisory.cve_or_id());
-        let ids = std::iter::once(&advisory.id).chain(&advisory.aliases);
         let folded = self.fold.map(|fold| match fold {
             Fold::NoFix => "no_fix",
             Fold::Unimportant => "unimportant",
             Fold::Kernel => "kernel",
+            Fold::Distribution => "distribution",
         });
         api::Finding {
             package: package.clone(),
             advisory: shown.to_owned(),
-            aliases: ids.filter(|id| *id != shown).cloned().collect(),
+            aliases: advisory.ids().filter(|id| *id != shown).cloned().collect(),
             severity: advisory.rating().to_string(),
             rated: advisory.severity.is_some(),
             malware: self.is_malware(),
@@ -119,6 +124,66 @@ impl Finding {
             fixed_in: self.fix.as_ref().map(ToString::to_string),
             folded: folded.map(str::to_owned),
             dismissal: None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::hash::{DefaultHasher, Hasher};
+
+    use cratekeeper_domain::{AffectedRange, Format, Severity};
+
+    use super::*;
+
+    /// Returns four advisories, each with two ranges between the versions 1 and 12.
+    fn random_advisories(seed: u64) -> Vec<PublicAdvisory> {
+        let mut hasher = DefaultHasher::new();
+        let mut below = |end: usize| {
+            hasher.write_u64(seed);
+            usize::try_from(hasher.finish() % 1000).unwrap() % end
+        };
+        Vec::from_iter(["A", "B", "C", "DISMISSED"].map(|id| {
+            let ranges = [(); 2].map(|()| {
+                let first = 1 + below(9);
+                let (sign, suffix) = [("!", ""), ("!", ""), ("!", "-0"), ("=", "")][below(4)];
+                let text = format!("{first}.0.0{sign}{}.0.0{suffix}", first + 1 + below(3));
+                AffectedRange::parse_stored(Format::Npm, &text).unwrap()
+            });
+            PublicAdvisory {
+                ranges: ranges.into(),
+                severity: Severity::ALL.get(below(5)).copied(),
+                ..PublicAdvisory::reconstruct(Format::Npm, id, "", None)
+            }
+        }))
+    }
+
+    #[test]
+    fn the_advised_version_passes_the_next_audit_if_any_fix_does() {
+        let is_dismissed = |finding: &Finding| finding.advisory.id == "DISMISSED";
+        let versions =
+            Vec::from_iter((1..=12).map(|it| Component::new("npm", "kit", &format!("{it}.0.0"))));
+        for seed in 0..300 {
+            let all = random_advisories(seed);
+            let passes =
+                |version: &Component| findings_among(&all, version).iter().all(is_dismissed);
+            let fixes =
+                Vec::from_iter(all.iter().flat_map(PublicAdvisory::fixes).map(|it| it.to_string()));
+
+            for (place, installed) in versions.iter().enumerate().filter(|it| !passes(it.1)) {
+                let advised =
+                    advised_version(&all, installed, is_dismissed).map(|it| it.to_string());
+                let mut later = versions[place..].iter().filter(|it| fixes.contains(&it.version));
+                match later.clone().find(|it| passes(it)) {
+                    Some(lowest) => {
+                        assert_eq!(advised.as_ref(), Some(&lowest.version), "seed {seed}")
+                    }
+                    None => assert!(
+                        advised.is_none_or(|fix| later.any(|it| it.version == fix)),
+                        "seed {seed}"
+                    ),
+                }
+            }
         }
     }
 }

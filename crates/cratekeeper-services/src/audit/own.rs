@@ -1,7 +1,7 @@
 //! Which components are the company's own. Reports about public packages of the same name do not concern them.
 
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Mark, PackagePart, Visibility};
+use cratekeeper_domain::{Format, Mark, PackageId, PackagePart, Visibility};
 use cratekeeper_formats::sbom::Component;
 
 /// Returns whether this registry has a component in exactly its version. The name is not enough: a build can have got a stranger's package with
@@ -23,11 +23,18 @@ pub fn is_hidden(
     visibility: &Visibility,
     component: &Component,
 ) -> Result<bool, ReadError> {
-    if component.is_public || !visibility.can_hide() {
+    if component.is_public || component.is_file() || !visibility.can_hide() {
         return Ok(false);
     }
-    match component.package_id() {
-        Some(id) => Ok(!cluster.can_see_package(visibility, &id)?),
-        None => Ok(false),
+
+    // Without a package URL, it can have any format.
+    let fits = |format: &Format| component.kind.is_empty() || component.format() == Some(*format);
+    for format in Format::ALL.into_iter().filter(fits) {
+        if let Ok(id) = PackageId::new(format, &component.name)
+            && !cluster.can_see_package(visibility, &id)?
+        {
+            return Ok(true);
+        }
     }
+    Ok(false)
 }

@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_api::{self as api, AuditGap, AuditReport, AuditedPackage, Upgrade};
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Ecosystem, Severity, Visibility};
-use cratekeeper_formats::sbom::Sbom;
+use cratekeeper_domain::{AdvisoryVersion, Ecosystem, Severity, Visibility};
+use cratekeeper_formats::sbom::{Component, Sbom};
 
 use super::dismissals::{Dismissals, dismissal_to_api};
-use super::findings::{Finding, Fold, common_fix, comparable_in, findings_of};
-use super::gaps::Gap;
+use super::findings::{Finding, Fold, advised_version, advisories_of, findings_of};
+use super::gaps::{Gap, section_of};
 use super::own::{is_hidden, is_own};
 use super::sentences::{self, Counts};
+use super::unchecked::name_unchecked;
+use super::verdict::{Concern, Dependencies, verdict};
 use crate::app::App;
 
 /// A list does not show the repository of a package, so this cannot be a gap.
@@ -22,10 +24,19 @@ const ALPINE_NOTE: &str = "OSV has advisories only for Alpine's repository `main
 #[derive(Default)]
 pub struct Contents {
     pub list: Sbom,
+    pub dependencies: Dependencies,
     pub gaps: Vec<AuditGap>,
     pub notes: BTreeSet<&'static str>,
     /// True if the caller has sent the list. The answer must then not depend on whether a hidden package exists.
     pub is_file: bool,
+}
+
+/// Sorts findings into a report.
+struct Rows<'a> {
+    report: &'a mut AuditReport,
+    dismissals: &'a Dismissals,
+    all: bool,
+    all_lack_a_fix: bool,
 }
 
 /// Compares contents with the advisories. `all` also lists folded findings. Blocks for a moment.
@@ -38,16 +49,14 @@ pub fn audit(
 ) -> Result<AuditReport, ReadError> {
     let mut report = AuditReport::default();
     let (mut counts, mut counted) = (Counts::default(), BTreeSet::new());
-    let (mut public, mut sources) = (BTreeMap::new(), BTreeSet::new());
-    for component in contents.list.components() {
+    let mut public = BTreeMap::new();
+    for component in contents.list.components().filter(|it| !it.is_file()) {
         let hidden = is_hidden(&app.cluster, visibility, component)?;
         let own = !(hidden && contents.is_file) && is_own(&app.cluster, component)?;
-        let (ecosystem, distribution) = (comparable_in(component), component.distribution());
         // Two lists can name the same package with other details.
         let key = (&component.kind, &component.name, &component.version, own);
         if !(own && hidden) && counted.insert(key) {
             counts.own += u64::from(own);
-            counts.unchecked += u64::from(!own && ecosystem.is_none());
         }
         // Whoever can publish under a public name must not be able to silence its advisories unnoticed.
         if own && !hidden && !findings_of(&app.mirrors.osv, component).is_empty() {
@@ -55,71 +64,123 @@ pub fn audit(
             counts.namesakes.insert(text);
         }
         if !own {
-            let package = AuditedPackage {
-                kind: component.kind.clone(),
-                name: component.advisory_name().to_owned(),
-                version: component.advisory_version().unwrap_or_default().to_owned(),
-            };
             // One component stands for all binary packages of its source.
-            public.insert((package, distribution), component);
-            sources.extend(ecosystem.map(|it| (it, distribution)));
+            public.insert(
+                (package_of(component), component.distribution(), component.is_maintained),
+                component,
+            );
         }
     }
-    let without_url = u64::from(contents.list.unchecked().without_url);
-    counts.unchecked += without_url;
-    report.packages = counted.len() as u64 + without_url;
+    report.packages = counted.len() as u64 + u64::from(contents.list.nameless());
+    let reader = (!contents.is_file).then_some(visibility);
+    counts.has_unchecked = name_unchecked(&app.cluster, reader, &contents.list, &mut report)?;
 
     // Gaps come first. If advisories arrived after the comparison, both their gap and their findings would be missing.
     let (osv, now_ms) = (&app.mirrors.osv, app.cluster.time_ms());
     report.gaps = contents.gaps;
+    report.gaps.extend(Gap::of_guesses(contents.list.components()).map(|it| it.to_api(None)));
     let mut notes = contents.notes;
-    for (ecosystem, distribution) in sources {
+    for (ecosystem, distribution) in
+        BTreeSet::from_iter(contents.list.components().filter_map(section_of))
+    {
         notes.extend((ecosystem == Ecosystem::Alpine).then_some(ALPINE_NOTE));
         let gap = Gap::of_advisories(osv, ecosystem, distribution, now_ms);
         report.gaps.extend(gap.map(|it| it.to_api(None)));
     }
+    let of_dependencies = contents.dependencies.gap.as_ref().map(|it| it.to_api(None));
+    report.gaps.extend(of_dependencies.filter(|it| !report.gaps.contains(it)));
     report.gaps.dedup();
     let accepted = dismissals.covering_gaps();
     report.gaps_dismissal = (accepted.filter(|_| !report.gaps.is_empty())).map(dismissal_to_api);
 
-    let mut all_lack_a_fix = true;
-    for ((package, _), component) in &public {
-        let mut open = Vec::new();
-        for finding in findings_of(osv, component) {
-            if let Some(dismissal) = dismissals.covering(&finding) {
-                report.dismissed.push(api::Finding {
-                    dismissal: Some(dismissal_to_api(dismissal)),
-                    ..finding.to_api(package)
-                });
-            } else if let Some(fold) = finding.fold {
-                all_lack_a_fix &= fold == Fold::NoFix;
-                report.folded_count += 1;
-                report.folded.extend(all.then(|| finding.to_api(package)));
-            } else {
-                open.push(finding);
-            }
-        }
-        report.upgrades.extend(upgrade(package, open));
+    report.verdict = verdict([], !report.gaps.is_empty(), dismissals);
+    let mut rows = Rows { report: &mut report, dismissals, all, all_lack_a_fix: true };
+    let is_dismissed = |finding: &Finding| dismissals.covering(finding).is_some();
+    for ((package, ..), component) in &public {
+        let advice = || advised_version(&advisories_of(osv, component), component, is_dismissed);
+        rows.add(package, findings_of(osv, component), advice);
     }
+    for concern in contents.dependencies.seen_by(&app.cluster, Some(visibility))? {
+        rows.add_dependency(concern, &contents.list);
+    }
+    let all_lack_a_fix = rows.all_lack_a_fix;
 
     let rank = |severity: &str| Reverse(Severity::parse(severity).ok());
-    report.upgrades.sort_by_key(|it| rank(&it.severity));
+    report
+        .upgrades
+        .sort_by_key(|it| (!it.findings.iter().any(|it| it.malware), rank(&it.severity)));
     report.folded.sort_by_cached_key(|it| rank(&it.severity));
     report.dismissed.sort_by_key(|it| rank(&it.severity));
     report.folded_summary = sentences::folded(&report, all_lack_a_fix);
     report.summary = sentences::summary(&report, &counts);
     let texts = notes.into_iter().map(str::to_owned);
-    report.notes = texts.chain(sentences::notes(&counts)).collect();
+    report.notes.extend(texts.chain(sentences::notes(&counts)));
     Ok(report)
 }
 
+impl Rows<'_> {
+    fn add(
+        &mut self,
+        package: &AuditedPackage,
+        findings: Vec<Finding>,
+        advice: impl FnOnce() -> Option<AdvisoryVersion>,
+    ) {
+        let (report, mut open) = (&mut *self.report, Vec::new());
+        report.verdict = report.verdict.max(verdict(&findings, false, self.dismissals));
+        for finding in findings {
+            if let Some(dismissal) = self.dismissals.covering(&finding) {
+                report.dismissed.push(api::Finding {
+                    dismissal: Some(dismissal_to_api(dismissal)),
+                    ..finding.to_api(package)
+                });
+            } else if let Some(fold) = finding.fold {
+                self.all_lack_a_fix &= fold == Fold::NoFix;
+                report.folded_count += 1;
+                report.folded.extend(self.all.then(|| finding.to_api(package)));
+            } else {
+                open.push(finding);
+            }
+        }
+        report.upgrades.extend(upgrade(package, open, advice));
+    }
+
+    /// Leaves out what a list has shown already.
+    fn add_dependency(&mut self, concern: &Concern, list: &Sbom) {
+        let (package, report) = (package_of(&concern.component), &*self.report);
+        let shown = report.upgrades.iter().flat_map(|it| &it.findings).chain(&report.dismissed);
+        let listed =
+            Vec::from_iter(shown.filter(|it| {
+                (&it.package.kind, &it.package.name) == (&package.kind, &package.name)
+            }));
+        let mut new = Vec::from_iter(concern.findings.iter().map(|it| Finding::clone(it)));
+        new.retain(|finding| listed.iter().all(|it| it.url != finding.advisory.url()));
+
+        self.report.packages +=
+            u64::from(!new.is_empty() && list.components().all(|it| it.name != package.name));
+        self.add(&package, new, || concern.findings.first()?.fix.clone());
+    }
+}
+
+fn package_of(component: &Component) -> AuditedPackage {
+    AuditedPackage {
+        kind: component.kind.clone(),
+        name: component.advisory_name().to_owned(),
+        version: component.advisory_version().unwrap_or_default().to_owned(),
+        part_of: component.part_of.clone(),
+    }
+}
+
 /// Returns the row for the findings of a package that are neither folded nor dismissed.
-fn upgrade(package: &AuditedPackage, mut open: Vec<Finding>) -> Option<Upgrade> {
+fn upgrade(
+    package: &AuditedPackage,
+    mut open: Vec<Finding>,
+    advice: impl FnOnce() -> Option<AdvisoryVersion>,
+) -> Option<Upgrade> {
     open.sort_by_key(|it| Reverse((it.is_malware(), it.advisory.rating())));
     Some(Upgrade {
         package: package.clone(),
         severity: open.first()?.advisory.rating().to_string(),
-        fixed_in: common_fix(&open).map(ToString::to_string),
+        fixed_in: advice().map(|it| it.to_string()),
         findings: open.iter().map(|it| it.to_api(package)).collect(),
     })
 }

@@ -79,7 +79,10 @@ impl Basis {
         let mut hasher = DefaultHasher::new();
         osv.has_list(id.format()).hash(&mut hasher);
         for advisory in osv.about(id) {
-            (advisory.id, advisory.changed_s).hash(&mut hasher);
+            // A twin, or a later release that reads the same report again, does not always change the time.
+            let (kind, rating) = (advisory.kind.as_str(), advisory.rating().as_str());
+            (advisory.id, advisory.changed_s, kind, rating, advisory.ranges.len())
+                .hash(&mut hasher);
         }
         Ok(Basis {
             advisories: hasher.finish(),

@@ -9,6 +9,7 @@ use cratekeeper_domain::{Format, PublicAdvisory};
 use super::Asker;
 use super::question::{Package, Question};
 use super::sentences::Warning;
+use super::targets::public::reports;
 use crate::app::App;
 use crate::audit::gaps::Gap;
 
@@ -21,13 +22,10 @@ pub(super) fn add_downloaded(
     if question.advisories.is_empty() {
         return Ok(Vec::new());
     }
-    let (osv, now_ms) = (&app.mirrors.osv, app.cluster.time_ms());
-    let mut formats = BTreeSet::from_iter(app.mirrors.all_public().map(|it| it.upstream.format()));
-    formats.retain(|format| format.facts().is_in_osv);
-    let gap = |format: Format| Gap::of_advisories(osv, format.into(), None, now_ms);
-    let mut warnings = Vec::from_iter(formats.into_iter().filter_map(gap).map(Warning::Advisories));
+    let mut warnings = Vec::from_iter(gaps(app).map(Warning::Advisories));
 
-    let mut found = downloaded(app, &question.advisories)?;
+    let is_asked = |it: &PublicAdvisory| ids(it).any(|id| question.advisories.contains(id));
+    let mut found = downloaded(app, is_asked, 0)?;
     found.retain(|(package, _)| asker.may_ask_about(package));
     warnings.extend((found.len() > VERSIONS_PER_RECALL_MAX).then_some(Warning::TooManyVersions));
     for (package, version) in found.into_iter().take(VERSIONS_PER_RECALL_MAX) {
@@ -37,32 +35,48 @@ pub(super) fn add_downloaded(
     Ok(warnings)
 }
 
-fn downloaded(app: &App, asked: &BTreeSet<String>) -> Result<Vec<(Package, String)>, ReadError> {
-    let about = |format: Format, name: &str| {
-        let mut all = app.mirrors.osv.about_component(format.into(), None, name);
-        all.retain(|advisory| ids(advisory).any(|id| asked.contains(id)));
-        all
-    };
+/// Returns what is wrong with the advisories about mirrored packages.
+pub(super) fn gaps(app: &App) -> impl Iterator<Item = Gap> {
+    let mut formats = BTreeSet::from_iter(app.mirrors.all_public().map(|it| it.upstream.format()));
+    formats.retain(|format| format.facts().is_in_osv);
+    formats.extend(app.mirrors.all().map(|_| Format::Crate));
+    let (osv, now_ms) = (&app.mirrors.osv, app.cluster.time_ms());
+    formats.into_iter().filter_map(move |it| Gap::of_advisories(osv, it.into(), None, now_ms))
+}
+
+/// Returns the versions in use that some advisories affect, unless the history shows that they were reported earlier. It cannot show that for crates.
+pub(super) fn downloaded(
+    app: &App,
+    is_wanted: impl Fn(&PublicAdvisory) -> bool,
+    since_ms: u64,
+) -> Result<Vec<(Package, String)>, ReadError> {
+    let osv = &app.mirrors.osv;
     let mut found = Vec::new();
     for id in app.cluster.public_packages()? {
-        let advisories = about(id.format(), id.name());
-        if !advisories.is_empty() {
-            let recorded = app.cluster.public_package(&id)?.package;
-            let used = recorded.used_versions().into_iter();
-            let affected = used.filter(|version| advisories.iter().any(|it| it.affects(version)));
-            found.extend(affected.map(|it| (Package::Public(id.clone()), it.to_owned())));
+        let advisories = Vec::from_iter(osv.about(&id).into_iter().filter(&is_wanted));
+        if advisories.is_empty() {
+            continue;
+        }
+        let recorded = app.cluster.public_package(&id)?.package;
+        let reports = reports(app, &id, &recorded)?;
+        for version in recorded.used_versions() {
+            let mut affecting = advisories.iter().filter(|it| it.affects(version));
+            let last = reports.iter().find(|it| it.version == version);
+            let is_old = last.is_some_and(|it| it.time_ms < since_ms);
+            if affecting.any(|it| !is_old || !recorded.has_report(version, &it.id)) {
+                found.push((Package::Public(id.clone()), version.to_owned()));
+            }
         }
     }
 
-    let policy = app.cluster.policy()?;
     for id in app.cluster.used_crates()? {
-        let (advisories, rustsec) = (about(Format::Crate, id.lower_name()), policy.about(&id));
-        for first in app.cluster.uses(&id)? {
-            let version = first.version.to_string();
-            let is_named = (rustsec.advisories(&first.version)).any(|it| asked.contains(it));
-            if is_named || advisories.iter().any(|it| it.affects(&version)) {
-                found.push((Package::Crate(id.clone()), version));
-            }
+        let mut advisories = osv.about_component(Format::Crate.into(), None, id.lower_name());
+        advisories.retain(&is_wanted);
+        if !advisories.is_empty() {
+            let mut used =
+                BTreeSet::from_iter(app.cluster.uses(&id)?.iter().map(|it| it.version.to_string()));
+            used.retain(|version| advisories.iter().any(|it| it.affects(version)));
+            found.extend(used.into_iter().map(|it| (Package::Crate(id.clone()), it)));
         }
     }
     Ok(found)

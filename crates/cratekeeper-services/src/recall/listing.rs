@@ -220,16 +220,20 @@ impl Listing {
         release: Release<'_>,
         finding: Finding,
     ) -> Result<RecalledRelease, ReadError> {
+        let listed = self.evidence.lists.of(&release).filter(|_| finding.reason == Reason::Listed);
         let through = match (finding.reason, release.publisher) {
             (Reason::BuiltOn(place) | Reason::Index(place), _) => self.named(place)?,
-            (Reason::Listed, _) => self.evidence.lists.of(&release).map(|it| it.1.clone()),
+            (Reason::Listed, _) => listed.map(|it| it.component.clone()),
             (_, Publisher::Login(_)) if !self.asker.sees_people() => None,
             (_, publisher) => publisher.name().map(str::to_owned),
         };
         let target = &self.targets.0[finding.suspect];
         let name = release.publisher.name();
         let is_audited = name.is_some_and(|name| self.audited.contains(name));
-        let (reason, why) = sentences::reason(finding, through.as_deref(), target, is_audited);
+        let (reason, mut why) = sentences::reason(finding, through.as_deref(), target, is_audited);
+        if let Some(entry) = listed.filter(|it| it.is_dependency) {
+            why = format!("it depends on {}", entry.component);
+        }
         let described = self.current(release)?;
         Ok(RecalledRelease {
             reason: reason.to_owned(),

@@ -1,19 +1,23 @@
-//! Finds the releases whose lists of contents name a version of the question, or one that an advisory of it affects.
+//! Finds the releases whose lists of contents name a version of the question, or one that an advisory of it affects. For malware, direct
+//! dependencies count, too.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Distribution, Ecosystem, PackageId, PublicAdvisory, Release};
+use cratekeeper_domain::{Distribution, Ecosystem, Format, PackageId, PublicAdvisory, Release};
 use cratekeeper_formats::sbom::Component;
 use cratekeeper_mirror::Coverage::{EndOfLife, UnknownRelease};
 
 use super::Asker;
 use super::advisories::ids;
+use super::targets::public::is_malware;
 use super::targets::{Subject, Target, Targets, meant_by};
 use crate::app::App;
+use crate::audit::findings::{Finding, advisories_of, findings_among};
 use crate::audit::gaps::Gap;
 use crate::audit::own::{is_hidden, is_own};
+use crate::sboms::Verdicts;
 
 /// What can follow a version in a distribution without changing it: a revision, the mark of a repacked archive, or that of a rebuild.
 const SAME_SOURCE: [&str; 9] =
@@ -22,11 +26,20 @@ const SAME_SOURCE: [&str; 9] =
 /// What the lists that the asker may read add to a recall.
 #[derive(Default)]
 pub(super) struct ListEvidence {
-    /// For each version or digest of a package: the place of a target, and the component that stands for it, in words.
-    pub(super) releases: HashMap<PackageId, HashMap<String, (usize, String)>>,
+    /// For each version or digest of a package.
+    pub(super) releases: HashMap<PackageId, HashMap<String, Entry>>,
     /// Number of lists that the index lacks.
     pub(super) unread: usize,
+    /// The packages whose lists can have a target under a guessed name.
+    pub(super) with_guesses: Vec<PackageId>,
     pub(super) gaps: Vec<Gap>,
+}
+
+/// The place of a target, and the component that stands for it, in words.
+pub(super) struct Entry {
+    pub(super) target: usize,
+    pub(super) component: String,
+    pub(super) is_dependency: bool,
 }
 
 type Source = (Ecosystem, Option<Distribution>);
@@ -34,21 +47,27 @@ type Source = (Ecosystem, Option<Distribution>);
 struct Search<'a> {
     app: &'a App,
     targets: &'a [Target],
-    places: HashMap<&'a Subject, Vec<usize>>,
+    places: HashMap<Subject, Vec<usize>>,
+    wants_malware: bool,
+    /// The places of further targets: the advisories about malware that no other one stands for.
+    malware: HashMap<String, usize>,
     /// The advisories of the question about each name so far, and what their sources lacked before that.
     advisories: RefCell<HashMap<(Source, String), Vec<PublicAdvisory>>>,
     gaps: RefCell<BTreeMap<Source, Option<Gap>>>,
 }
 
 impl ListEvidence {
-    /// Also notes in each target which components stand for it.
+    /// Also notes in each target which components stand for it. `verdicts` has the direct dependencies. `wants_malware` adds targets for all other malware.
     pub(super) fn find(
         app: &App,
         asker: &Asker,
         targets: &mut Targets,
+        verdicts: Option<&Verdicts>,
+        wants_malware: bool,
     ) -> Result<ListEvidence, ReadError> {
-        let (cluster, search) = (&app.cluster, Search::new(app, &targets.0));
-        let is_wanted = |component: &Component| !search.meant(component).is_empty();
+        let (cluster, mut search) = (&app.cluster, Search::new(app, &targets.0, wants_malware));
+        let is_wanted =
+            |it: &Component| !search.meant(it).is_empty() || search.malware_in(it).is_some();
         let mentions = app.sboms.releases_with(cluster, is_wanted)?;
 
         let (mut evidence, mut concerned) = (ListEvidence::default(), HashMap::new());
@@ -56,23 +75,42 @@ impl ListEvidence {
             if !asker.sees(cluster, &mention.package)? {
                 continue;
             }
-            for component in &mention.components {
+            for component in mention.components.iter().map(|it| &**it) {
                 if !concerned.contains_key(component) {
                     concerned.insert(component, search.concerned(asker, component)?);
                 }
                 if let Some(place) = concerned[component].first() {
-                    let all = evidence.releases.entry(mention.package.clone());
-                    let release = all.or_default().entry(mention.release.clone());
-                    release.or_insert_with(|| (*place, describe(component)));
+                    let entry = Entry {
+                        target: *place,
+                        component: describe(component),
+                        is_dependency: false,
+                    };
+                    evidence.add(&mention.package, &mention.release, entry);
                 }
+            }
+        }
+        for (id, version, concern) in verdicts.map_or(Ok(Vec::new()), Verdicts::needing_malware)? {
+            let mut malware = concern.findings.iter().filter(|it| it.is_malware());
+            if asker.sees(cluster, id)?
+                && let Some(target) = malware.find_map(|it| search.place_of(it))
+            {
+                let component = describe(&concern.component);
+                concerned.entry(&concern.component).or_default().push(target);
+                evidence.add(id, version, Entry { target, component, is_dependency: true });
             }
         }
         for package in &mentions.unread {
             evidence.unread += usize::from(asker.sees(cluster, package)?);
         }
+        let may_be_guessed = verdicts.is_some() || search.places.keys().any(can_be_guessed);
+        for package in mentions.with_guesses.iter().filter(|_| may_be_guessed) {
+            evidence.with_guesses.extend(asker.lists(cluster, package)?.then(|| package.clone()));
+        }
         let gaps = search.gaps.take().into_values().flatten();
         evidence.gaps = Vec::from_iter(gaps.filter(|gap| may_learn(asker, gap)));
 
+        let added = BTreeMap::from_iter(search.malware.into_iter().map(|(id, place)| (place, id)));
+        targets.0.extend(added.values().map(|id| Target::of_advisory(id, true)));
         for (component, places) in concerned {
             for place in places {
                 targets.0[place].components.insert(describe(component));
@@ -81,18 +119,30 @@ impl ListEvidence {
         Ok(evidence)
     }
 
-    pub(super) fn of(&self, release: &Release<'_>) -> Option<&(usize, String)> {
+    fn add(&mut self, id: &PackageId, release: &str, entry: Entry) {
+        self.releases.entry(id.clone()).or_default().entry(release.to_owned()).or_insert(entry);
+    }
+
+    pub(super) fn of(&self, release: &Release<'_>) -> Option<&Entry> {
         self.releases.get(release.package)?.get(release.version)
     }
 }
 
 impl<'a> Search<'a> {
-    fn new(app: &'a App, targets: &'a [Target]) -> Search<'a> {
-        let mut places: HashMap<&Subject, Vec<usize>> = HashMap::new();
+    fn new(app: &'a App, targets: &'a [Target], wants_malware: bool) -> Search<'a> {
+        let mut places: HashMap<Subject, Vec<usize>> = HashMap::new();
         for (place, target) in targets.iter().enumerate() {
-            places.entry(&target.subject).or_default().push(place);
+            places.entry(target.subject.clone()).or_default().push(place);
         }
-        Search { app, targets, places, advisories: RefCell::default(), gaps: RefCell::default() }
+        Search {
+            app,
+            targets,
+            places,
+            wants_malware,
+            malware: HashMap::new(),
+            advisories: RefCell::default(),
+            gaps: RefCell::default(),
+        }
     }
 
     /// Returns the places of the targets that a component fits. A package of a distribution also has the name of its source.
@@ -106,41 +156,60 @@ impl<'a> Search<'a> {
         found.retain(|place| has_version(&self.targets[*place], component));
         // Advisories come first among the targets.
         if let Some(Subject::Advisory(_)) = self.targets.first().map(|it| &it.subject) {
-            found.extend(self.affecting(ecosystem, component));
+            for finding in self.findings(ecosystem, component) {
+                found.extend(ids(&finding.advisory).filter_map(|id| self.asked(id)).flatten());
+            }
         }
         found
     }
 
-    fn affecting(&self, ecosystem: Ecosystem, component: &Component) -> Vec<usize> {
+    fn asked(&self, id: &str) -> Option<&Vec<usize>> {
+        self.places.get(&Subject::Advisory(id.to_owned()))
+    }
+
+    fn malware_in(&self, component: &Component) -> Option<Finding> {
+        let ecosystem = component.ecosystem().filter(|_| self.wants_malware)?;
+        self.findings(ecosystem, component).into_iter().find(Finding::is_malware)
+    }
+
+    /// Returns the place of the target for an advisory, unless the question is not about it.
+    fn place_of(&mut self, malware: &Finding) -> Option<usize> {
+        let asked = ids(&malware.advisory).find_map(|id| self.asked(id)?.first().copied());
+        let (id, next) = (malware.advisory.id.clone(), self.targets.len() + self.malware.len());
+        asked.or_else(|| self.wants_malware.then(|| *self.malware.entry(id).or_insert(next)))
+    }
+
+    /// Returns those findings of an audit that the question is about.
+    fn findings(&self, ecosystem: Ecosystem, component: &Component) -> Vec<Finding> {
         let (osv, name) = (&self.app.mirrors.osv, component.advisory_name());
         let source @ (_, release) = (ecosystem, component.distribution());
         let gap = || Gap::of_advisories(osv, ecosystem, release, self.app.cluster.time_ms());
         self.gaps.borrow_mut().entry(source).or_insert_with(gap);
 
-        let asked = |id: &String| self.places.get(&Subject::Advisory(id.clone()));
+        let is_asked = |it: &PublicAdvisory| {
+            (self.wants_malware && is_malware(it)) || ids(it).any(|id| self.asked(id).is_some())
+        };
+        let read = || advisories_of(osv, component).into_iter().filter(is_asked).collect();
         let mut known = self.advisories.borrow_mut();
-        let advisories = known.entry((source, name.to_owned())).or_insert_with(|| {
-            let all = osv.about_component(ecosystem, release, name).into_iter();
-            Vec::from_iter(all.filter(|it| ids(it).any(|id| asked(id).is_some())))
-        });
-        // Only an advisory about all versions affects a text that is none.
-        let version = component.advisory_version().unwrap_or("?");
-        let fitting = advisories.iter().filter(|it| it.affects(version));
-        Vec::from_iter(fitting.flat_map(ids).filter_map(asked).flatten().copied())
+        match &known.entry((source, name.to_owned())).or_insert_with(read)[..] {
+            [] => Vec::new(),
+            advisories => findings_among(advisories, component),
+        }
     }
 
-    /// Like `meant`, but keeps our own packages and their public namesakes apart, and finds nothing for a hidden one.
-    fn concerned(&self, asker: &Asker, component: &Component) -> Result<Vec<usize>, ReadError> {
+    /// Like `meant`, but keeps our own packages and their public namesakes apart, and finds only malware under the name of a hidden one.
+    fn concerned(&mut self, asker: &Asker, component: &Component) -> Result<Vec<usize>, ReadError> {
         let cluster = &self.app.cluster;
-        if let Some(visibility) = asker.visibility()
-            && is_hidden(cluster, visibility, component)?
-        {
-            return Ok(Vec::new());
-        }
+        let hidden =
+            asker.visibility().map_or(Ok(false), |it| is_hidden(cluster, it, component))?;
+        let own = is_own(cluster, component)?;
         // A removed version is no longer our own, but a question about ours still means it.
-        let is_excluded = [is_own(cluster, component)?, component.is_public];
+        let is_excluded = [own, component.is_public];
         let mut found = self.meant(component);
-        found.retain(|place| !is_excluded[usize::from(self.targets[*place].is_own)]);
+        found.retain(|place| !hidden && !is_excluded[usize::from(self.targets[*place].is_own)]);
+        if found.is_empty() && !own {
+            found.extend(self.malware_in(component).and_then(|it| self.place_of(&it)));
+        }
         Ok(found)
     }
 }
@@ -149,6 +218,11 @@ impl<'a> Search<'a> {
 fn may_learn(asker: &Asker, gap: &Gap) -> bool {
     let is_general = !matches!(gap, Gap::Advisories(.., UnknownRelease | EndOfLife));
     is_general || matches!(asker, Asker::Policy { sees_everything, .. } if *sees_everything)
+}
+
+/// Scanners guess only the groups of JARs, and the sources of a distribution's packages.
+fn can_be_guessed(subject: &Subject) -> bool {
+    matches!(subject, Subject::Package(it, _) if matches!(it.format(), None | Some(Format::Maven)))
 }
 
 fn has_version(target: &Target, component: &Component) -> bool {

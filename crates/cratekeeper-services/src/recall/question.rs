@@ -23,7 +23,7 @@ const NAME_BYTES_MAX: usize = 300;
 const ADVISORY_PREFIXES: &str = "ALPINE CVE DEBIAN DLA DSA GHSA GO MAL PYSEC RUSTSEC UBUNTU USN";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Package {
+pub enum Package {
     Public(PublicId),
     Crate(UpstreamCrateId),
     Own(PackageId),

@@ -38,8 +38,6 @@ pub(super) enum Warning {
     UnrecordedUse(Vec<String>),
     EveryoneReads,
     PeopleNotRecorded,
-    /// With the name of an upstream.
-    NoAdvisories(String),
     ReadingLimits,
     OnlyOwnReleases,
     /// With the time of the oldest release that was looked at.
@@ -49,6 +47,9 @@ pub(super) enum Warning {
     MissingPulls,
     /// With their number.
     UnreadLists(usize),
+    UnreadDependencies,
+    /// With the packages whose lists have guessed names.
+    Guesses(Vec<String>),
     OnlyLists,
     Advisories(Gap),
     TooManyVersions,
@@ -72,15 +73,15 @@ impl From<Warning> for RecallWarning {
             Warning::UnrecordedUse(_) => "unrecorded_use",
             Warning::EveryoneReads => "everyone_reads",
             Warning::PeopleNotRecorded => "people_not_recorded",
-            Warning::NoAdvisories(_) | Warning::Advisories(_) => "no_advisories",
+            Warning::Advisories(_) => "no_advisories",
             Warning::ReadingLimits | Warning::OnlyOwnReleases => "limited",
             Warning::TooManyReleases(_)
             | Warning::TooManyUsers
             | Warning::TooMuchMalware
             | Warning::TooManyVersions => "too_many",
             Warning::MissingPulls => "missing_pulls",
-            Warning::UnreadLists(_) => "unread_lists",
-            Warning::OnlyLists => "only_lists",
+            Warning::UnreadLists(_) | Warning::UnreadDependencies => "unread_lists",
+            Warning::OnlyLists | Warning::Guesses(_) => "only_lists",
         };
         RecallWarning { kind: kind.to_owned(), text: warning_text(warning) }
     }
@@ -129,7 +130,6 @@ fn warning_text(warning: Warning) -> String {
         ),
         Warning::EveryoneReads => "Some clients have downloaded without a name: with an old token, or with none. While everyone may read, cargo, Maven and containerd send none.".into(),
         Warning::PeopleNotRecorded => "Some downloads of people and stored tokens have no name, because `registry.record_people` was false.".into(),
-        Warning::NoAdvisories(upstream) => format!("This registry has no advisories about the upstream `{upstream}`, so it cannot recognize malware there."),
         Warning::ReadingLimits => "Releases of packages that you cannot read are left out. Ask an administrator for the complete answer.".into(),
         Warning::OnlyOwnReleases => "This answer has only the releases of your packages, and no people. The complete one needs the scope `policy`.".into(),
         Warning::TooManyReleases(since_ms) => format!(
@@ -140,6 +140,8 @@ fn warning_text(warning: Warning) -> String {
         Warning::TooMuchMalware => "There is too much malware for one answer, so some is left out. Choose a later day.".into(),
         Warning::MissingPulls => "Some pulls of these images are missing.".into(),
         Warning::UnreadLists(count) => format!("This node has not read {} of contents, so releases may be missing. Ask again in a minute.", counted(count as u64, "list", "lists")),
+        Warning::UnreadDependencies => "Direct dependencies were examined only for the releases that this node knows to be in use. Older or very new ones can depend on malware, too.".into(),
+        Warning::Guesses(ids) => format!("Lists of {} have guessed names, such as the groups of JARs, so a recall can miss these entries. `cratekeeper audit` names them.", some_of(&ids)),
         Warning::OnlyLists => "Releases without a list of contents can also be affected, and so can everything that `cratekeeper audit` reports as not checked.".into(),
         Warning::Advisories(gap) => gap.to_string(),
         Warning::TooManyVersions => "These advisories affect too many versions for one answer, so some are left out. Ask about fewer advisories.".into(),
@@ -240,7 +242,9 @@ pub(super) fn about_version(
     };
     let components = some_of(&Vec::from_iter(&target.components));
     if matches!(target.subject, Subject::Advisory(_)) {
-        return if about.known {
+        return if about.malware {
+            format!("{name} reports malware in {components}.")
+        } else if about.known {
             format!("{name} affects {components} in lists of contents.")
         } else {
             format!(

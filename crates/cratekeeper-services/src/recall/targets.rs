@@ -79,7 +79,7 @@ pub(super) enum Presence {
     Unknown,
 }
 
-/// Advisories come first. Those of one package follow each other.
+/// The advisories of the question come first. Those of one package follow each other.
 pub(super) struct Targets(pub(super) Vec<Target>);
 
 /// Returns a test for the versions that a text means. As in advisories, `2.0` also means `2.0.0` and `2.0+cpu` for Python, `2.0-java` for a gem,
@@ -128,6 +128,12 @@ impl Target {
         target
     }
 
+    pub(super) fn of_advisory(id: &str, is_malware: bool) -> Target {
+        let mut target = Target::only_in_lists(id, Subject::Advisory(id.to_owned()), &None);
+        (target.about.advisories, target.about.malware) = (vec![id.to_owned()], is_malware);
+        target
+    }
+
     fn note_verdict(&mut self, verdict: Verdict) {
         if let Verdict::Denied { rule, .. } = verdict {
             self.about.rule = Some(rule);
@@ -158,11 +164,7 @@ impl Targets {
     ) -> Result<Targets, RecallError> {
         let deadline = Instant::now() + public::DOCUMENTS_TIMEOUT;
         let (mut packages, mut images) = (question.packages.into_iter().peekable(), 0);
-        let advisories = question.advisories.into_iter().map(|id| {
-            let mut target = Target::only_in_lists(&id, Subject::Advisory(id.clone()), &None);
-            target.about.advisories.push(id);
-            target
-        });
+        let advisories = question.advisories.iter().map(|id| Target::of_advisory(id, false));
         let mut all = Vec::from_iter(advisories);
         while packages.peek().is_some() {
             let mut reads = Vec::new();

@@ -32,6 +32,8 @@ pub(super) fn about(
     let unread = Vec::from_iter(lacking.map(|target| target.about.name()));
     all.extend((!unread.is_empty()).then_some(Warning::UnreadDocuments(unread)));
     all.extend((evidence.lists.unread > 0).then_some(Warning::UnreadLists(evidence.lists.unread)));
+    let guessing = Vec::from_iter(evidence.lists.with_guesses.iter().map(ToString::to_string));
+    all.extend((!guessing.is_empty()).then_some(Warning::Guesses(guessing)));
     all.extend(versions.iter().any(|it| it.only_in_lists).then_some(Warning::OnlyLists));
     all.extend(evidence.lists.gaps.iter().cloned().map(Warning::Advisories));
     all.extend(about_records(evidence));

@@ -9,7 +9,7 @@ use cratekeeper_domain::{Checksum, Distribution, Ecosystem, PackageId, SbomOrigi
 use cratekeeper_formats::sbom::{Component, Sbom};
 
 use super::Sboms;
-use crate::audit::gaps::Gap;
+use crate::audit::gaps::{Gap, section_of};
 
 /// Maximum numbers of distinct components, and of the entries of all lists. They need about 350 and 200 MB. Further lists stay unread.
 const COMPONENTS_MAX: usize = 1_000_000;
@@ -37,6 +37,7 @@ pub(super) struct IndexedList {
     pub(super) gaps: Vec<Gap>,
     pub(super) sections: Vec<Section>,
     pub(super) names_system: bool,
+    pub(super) has_guesses: bool,
 }
 
 /// The releases whose lists name some components. It includes hidden packages.
@@ -45,6 +46,8 @@ pub struct Mentions {
     pub releases: Vec<Mention>,
     /// One entry for each list that is unread or unreadable.
     pub unread: Vec<PackageId>,
+    /// The packages that have a list with guessed names.
+    pub with_guesses: BTreeSet<PackageId>,
 }
 
 pub struct Mention {
@@ -70,7 +73,10 @@ impl Sboms {
             let mut found = BTreeSet::new();
             for (origin, stored) in sboms.lists() {
                 match index.lists.get(&(stored.list.checksum, origin)) {
-                    Some(list) => found.extend(list.numbers().filter(|number| wanted[*number])),
+                    Some(list) => {
+                        found.extend(list.numbers().filter(|number| wanted[*number]));
+                        mentions.with_guesses.extend(list.has_guesses.then(|| package.clone()));
+                    }
                     None => mentions.unread.push(package.clone()),
                 }
             }
@@ -107,6 +113,7 @@ impl Index {
             row: encode_row(numbers),
             gaps: Gap::in_list(list, Some(key.1)),
             sections: Vec::from_iter(sections),
+            has_guesses: list.components().any(Component::is_guess),
             names_system: !list.systems().is_empty(),
         };
         self.lists.insert(key, indexed);
@@ -172,13 +179,6 @@ fn encode_row(numbers: BTreeSet<usize>) -> Box<[u8]> {
         last = number;
     }
     row.into()
-}
-
-/// Returns `None` if no advisories can name the component.
-pub(super) fn section_of(component: &Component) -> Option<Section> {
-    let distribution = component.distribution();
-    let is_known = component.system.is_none() || distribution.is_some();
-    Some((component.ecosystem().filter(|_| is_known)?, distribution))
 }
 
 #[cfg(test)]

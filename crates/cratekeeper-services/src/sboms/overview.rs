@@ -4,33 +4,37 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_api::audit_overview::{
     AuditOverview, OverviewFinding, OverviewGap, PackageOverview, ReleaseCounts,
 };
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Owner, Severity, Visibility};
+use cratekeeper_domain::{Format, Owner, PackageId, Severity};
 use cratekeeper_formats::sbom::Component;
-use futures::future::BoxFuture;
 
-use super::survey::{Survey, SurveyedPackage};
-use crate::app::App;
+use super::Verdicts;
+use super::survey::SurveyedPackage;
 use crate::audit::dismissals::Dismissals;
 use crate::audit::findings::Finding;
-use crate::compute::compute;
+use crate::audit::verdict::verdict;
 
 /// Maximum number of packages in an answer, and of the findings and gaps of each.
 const PACKAGES_MAX: usize = 1_000;
 const DETAILS_MAX: usize = 3;
-/// From this age on, the releases in use count as a gap.
-const AGE_MAX_MS: u64 = 10 * 60 * 1000;
 const OUTDATED: &str = "This node has not compared the newest releases, lists or advisories yet. Ask again in a moment.";
 const NO_DOWNLOADS: &str = "This node has not read the newest downloads, so more releases can be in use. Ask again in a moment.";
 
+/// The sums are about the packages that `owners` and `format` select. The other filters only leave out rows.
+#[derive(Default)]
 pub struct OverviewQuery {
-    pub visibility: Visibility,
-    /// `None` selects the packages of all owners.
-    pub owner: Option<Owner>,
+    /// Empty for the packages of all owners.
+    pub owners: Vec<Owner>,
+    pub format: Option<Format>,
+    /// The lowest one. Malware always counts.
+    pub severity: Option<Severity>,
+    /// A verdict, or the kind of a problem that does not change it.
+    pub kind: Option<String>,
     /// Whether folded findings count like the others.
     pub all: bool,
 }
@@ -55,108 +59,113 @@ struct Occurrence<'a> {
     release: &'a str,
 }
 
-/// Fails with `NotReady` until this node has its first survey.
-pub fn overview(
-    app: &Arc<App>,
-    query: OverviewQuery,
-) -> BoxFuture<'_, Result<AuditOverview, ReadError>> {
-    Box::pin(async move {
-        let revision = app.cluster.sboms_revision()?;
-        app.sboms.wait_for_round().await;
+impl Verdicts {
+    /// Blocks for a moment.
+    pub fn overview(&self, query: &OverviewQuery) -> Result<AuditOverview, ReadError> {
+        let mut sums = ReleaseCounts::default();
+        let mut rows = Vec::new();
+        for package in &self.survey.packages {
+            if !self.is_selected(&package.id, query)? {
+                continue;
+            }
 
-        let app = Arc::clone(app);
-        let adding = compute(move || {
-            let survey = app.sboms.survey.read().clone().ok_or(ReadError::NotReady)?;
-            let is_old = survey.as_of_ms + AGE_MAX_MS < app.cluster.time_ms();
-            let is_outdated =
-                is_old || survey.revision < revision || !survey.has_current_advisories(&app);
-            let gaps =
-                [is_outdated.then_some(OUTDATED), survey.lacks_downloads.then_some(NO_DOWNLOADS)];
-            Ok(AuditOverview {
-                gaps: gaps.into_iter().flatten().map(str::to_owned).collect(),
-                as_of: rfc3339(survey.as_of_ms),
-                ..add_up(&app, &survey, &query)?
-            })
+            let (worst, mut row) = summarize(self, package, query.all)?;
+            sums.in_use += row.releases.in_use;
+            sums.affected += row.releases.affected;
+            sums.unchecked += row.releases.unchecked;
+            sums.unchecked_dismissed += row.releases.unchecked_dismissed;
+            sums.not_in_use += row.releases.not_in_use;
+
+            let problems = self.problems(&package.id)?;
+            row.problems = problems.len();
+            let unchecked = row.releases.unchecked + row.releases.unchecked_dismissed;
+            let is_vulnerable = row.worst.iter().any(|it| it.severity != "malware");
+            let verdicts = [
+                Some(row.verdict),
+                is_vulnerable.then_some(ReleaseVerdict::Vulnerable),
+                (unchecked > 0).then_some(ReleaseVerdict::Unchecked),
+            ];
+            let of_problems = problems.iter().map(|it| it.fault.kind());
+            let mut kinds =
+                verdicts.into_iter().flatten().map(ReleaseVerdict::as_str).chain(of_problems);
+            if row.vulnerabilities + row.folded + row.dismissed + row.problems + unchecked > 0
+                && worst >= query.severity.map(|lowest| (false, lowest))
+                && query.kind.as_ref().is_none_or(|wanted| kinds.any(|kind| kind == wanted))
+            {
+                rows.push((worst, row));
+            }
+        }
+
+        rows.sort_by_key(|(worst, row)| {
+            Reverse((*worst, row.vulnerabilities, row.problems, row.releases.unchecked))
         });
-        let added = adding.await;
-        added.map_err(|fault| ReadError::Storage(Box::new(fault)))?
-    })
-}
-
-fn add_up(app: &App, survey: &Survey, query: &OverviewQuery) -> Result<AuditOverview, ReadError> {
-    let cluster = &app.cluster;
-    let mut sums = ReleaseCounts::default();
-    let mut rows = Vec::new();
-    for package in &survey.packages {
-        let is_selected = match &query.owner {
-            Some(owner) => cluster.owners(&package.id)?.contains(owner),
-            None => true,
-        };
-        if !is_selected || !cluster.can_see_package(&query.visibility, &package.id)? {
-            continue;
-        }
-
-        let dismissals = Dismissals::of(cluster, &package.id)?;
-        let (worst, row) = summarize(survey, package, &dismissals, query.all);
-        sums.in_use += row.releases.in_use;
-        sums.affected += row.releases.affected;
-        sums.unchecked += row.releases.unchecked;
-        sums.unchecked_dismissed += row.releases.unchecked_dismissed;
-        sums.not_in_use += row.releases.not_in_use;
-        if row.vulnerabilities + row.folded + row.dismissed + row.releases.unchecked > 0 {
-            rows.push((worst, row));
-        }
+        let gaps = [
+            (!self.is_current()).then_some(OUTDATED),
+            self.survey.lacks_downloads.then_some(NO_DOWNLOADS),
+        ];
+        Ok(AuditOverview {
+            total: rows.len(),
+            packages: rows.into_iter().take(PACKAGES_MAX).map(|(_, row)| row).collect(),
+            releases: sums,
+            gaps: gaps.into_iter().flatten().map(str::to_owned).collect(),
+            as_of: rfc3339(self.survey.as_of_ms),
+        })
     }
 
-    rows.sort_by_key(|(worst, row)| Reverse((*worst, row.vulnerabilities, row.releases.unchecked)));
-    Ok(AuditOverview {
-        total: rows.len(),
-        packages: rows.into_iter().take(PACKAGES_MAX).map(|(_, row)| row).collect(),
-        releases: sums,
-        ..AuditOverview::default()
-    })
+    fn is_selected(&self, id: &PackageId, query: &OverviewQuery) -> Result<bool, ReadError> {
+        let (cluster, wanted) = (&self.app.cluster, &query.owners);
+        Ok(query.format.is_none_or(|format| format == id.format())
+            && (wanted.is_empty() || cluster.owners(id)?.iter().any(|it| wanted.contains(it)))
+            && cluster.can_see_package(&self.visibility, id)?)
+    }
 }
 
 /// Returns the highest rank of the findings of a package, and its row.
-fn summarize(
-    survey: &Survey,
-    package: &SurveyedPackage,
-    dismissals: &Dismissals,
+fn summarize<'a>(
+    verdicts: &'a Verdicts,
+    package: &'a SurveyedPackage,
     all: bool,
-) -> (Option<Rank>, PackageOverview) {
+) -> Result<(Option<Rank>, PackageOverview), ReadError> {
+    let dismissals = &Dismissals::of(&verdicts.app.cluster, &package.id)?;
     let mut row = PackageOverview { package: package.id.to_string(), ..PackageOverview::default() };
     row.releases.in_use = package.releases.len();
     row.releases.not_in_use = package.not_in_use;
     add_gaps(&mut row, package, dismissals);
 
-    // Releases share most components, so each is examined once. An advisory keeps its worst finding.
-    let mut counts_by_position: HashMap<u32, bool> = HashMap::new();
+    // An advisory keeps its worst finding.
     let mut advisories: HashMap<&str, Occurrence<'_>> = HashMap::new();
-    for release in &package.releases {
-        let mut is_affected = false;
-        for &position in &release.affected {
-            if let Some(&counts) = counts_by_position.get(&position) {
-                is_affected |= counts;
-                continue;
+    let mut examine = |release, component, findings: &'a [Arc<Finding>]| {
+        let mut counts = false;
+        for finding in findings {
+            let status = Status::of(finding, dismissals, all);
+            let new = Occurrence { status, finding, component, release };
+            let known = advisories.entry(new.advisory()).or_insert(new);
+            if (known.status, known.rank()) < (status, new.rank()) {
+                *known = new;
             }
+            counts |= status == Status::Counted;
+        }
+        (verdict(findings.iter().map(Arc::as_ref), false, dismissals), counts)
+    };
 
-            let affected = &survey.affected[position as usize];
-            let mut counts = false;
-            for finding in affected.findings.iter() {
-                let new = Occurrence {
-                    status: Status::of(finding, dismissals, all),
-                    finding,
-                    component: &affected.component,
-                    release: &release.name,
-                };
-                let known = advisories.entry(new.advisory()).or_insert(new);
-                if (known.status, known.rank()) < (new.status, new.rank()) {
-                    *known = new;
-                }
-                counts |= new.status == Status::Counted;
-            }
-            counts_by_position.insert(position, counts);
-            is_affected |= counts;
+    // Releases share most components, so each is examined once.
+    let mut by_position: HashMap<u32, (ReleaseVerdict, bool)> = HashMap::new();
+    for release in &package.releases {
+        let (name, mut worst) = (release.name.as_str(), (ReleaseVerdict::Clean, false));
+        for &position in &release.affected {
+            let affected = &verdicts.survey.affected[position as usize];
+            let first_time = || examine(name, &*affected.component, &affected.findings);
+            worst = worst.max(*by_position.entry(position).or_insert_with(first_time));
+        }
+        for concern in verdicts.concerns(release)? {
+            worst = worst.max(examine(name, &concern.component, &concern.findings));
+        }
+
+        let (of_findings, is_affected) = worst;
+        let has_gaps = release.gap.is_some() || !verdicts.is_current();
+        let of_release = of_findings.max(verdict([], has_gaps, dismissals));
+        if row.release.is_empty() || row.verdict < of_release {
+            (row.verdict, row.release) = (of_release, name.to_owned());
         }
         row.releases.affected += usize::from(is_affected);
     }
@@ -172,7 +181,7 @@ fn summarize(
     counted.sort_unstable_by_key(|it| Reverse((it.rank(), it.advisory())));
     row.vulnerabilities = counted.len();
     row.worst = Vec::from_iter(counted.iter().take(DETAILS_MAX).map(|it| it.to_api()));
-    (counted.first().map(|it| it.rank()), row)
+    Ok((counted.first().map(|it| it.rank()), row))
 }
 
 fn add_gaps(row: &mut PackageOverview, package: &SurveyedPackage, dismissals: &Dismissals) {
@@ -221,6 +230,7 @@ impl<'a> Occurrence<'a> {
         OverviewFinding {
             advisory: self.advisory().to_owned(),
             severity: severity.to_owned(),
+            unrated: self.finding.advisory.severity.is_none() && !self.finding.is_malware(),
             component: format!("{} {name} {version}", self.component.kind),
             fixed_in: self.finding.fix.as_ref().map(ToString::to_string),
             release: self.release.to_owned(),

@@ -1,15 +1,14 @@
 //! Keeps the index and the survey current. It starts with the first list or the first request.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cratekeeper_base::with_causes;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{ContentDigest, ImageManifest, SbomObject, Visibility};
+use cratekeeper_domain::{SbomObject, Visibility};
 use cratekeeper_downloads::UnknownUses;
-use cratekeeper_formats::image::contents::Manifest;
 use cratekeeper_formats::sbom::Sbom;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -18,17 +17,21 @@ use tokio::time::{Instant, timeout};
 
 use super::SMALL_RELEASES_MAX;
 use super::index::ListKey;
-use super::survey::{Comparisons, Survey, Usage};
+use super::survey::{Comparisons, Survey, Usage, UsedPackage};
 use super::watch::Watch;
 use crate::app::App;
 use crate::in_use::releases_in_use;
 use crate::own_thread::on_own_thread;
+use crate::platforms::platforms;
+use crate::sbom_workers::Workers;
 
 const TICK: Duration = Duration::from_secs(1);
 /// Time until unreadable lists are read again, and until releases in use are looked for without a request.
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The releases in use are valid for this many times as long as it took to find them.
 const PAUSE_FACTOR: u32 = 20;
+/// After a longer pass, pages do not wait for the next one.
+const SLOW_PASS: Duration = Duration::from_millis(200);
 /// Maximum numbers of objects that a round reads, and that it reads at the same time.
 const READS_PER_ROUND_MAX: usize = 1_000;
 const READS_IN_FLIGHT_MAX: usize = 8;
@@ -73,6 +76,8 @@ pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
                 let requested = *requests.borrow_and_update();
                 let is_requested = requested > *app.sboms.served.borrow();
                 let outcome = rounds.run(&app, is_requested).await;
+                let is_slow = rounds.last_pass.as_ref().is_some_and(|it| it.duration > SLOW_PASS);
+                app.sboms.is_slow.store(is_slow, Ordering::Relaxed);
                 app.sboms.served.send_replace(requested);
 
                 if let (Err(error), false) = (&outcome, has_failed) {
@@ -104,9 +109,20 @@ impl Rounds {
             app.sboms.indexed.send_replace(self.revision);
         }
 
-        if self.is_pass_due(is_requested) {
-            self.find_releases_in_use(app).await?;
+        let is_wanted =
+            app.sboms.wants_pass.fetch_or(is_requested, Ordering::Relaxed) || is_requested;
+        if self.revision == 0 && !is_wanted {
+            return Ok(());
         }
+        if self.is_pass_due(is_requested, is_wanted) {
+            app.sboms.wants_pass.store(false, Ordering::Relaxed);
+            self.find_releases_in_use(app, true).await?;
+        } else if (is_requested || self.is_outdated)
+            && self.usage.writes != app.cluster.package_writes()
+        {
+            self.find_releases_in_use(app, false).await?;
+        }
+        self.usage.examine(app).await?;
         self.read_indexes(app).await;
         let survey = self.current_survey(app)?;
 
@@ -120,7 +136,7 @@ impl Rounds {
         Ok(())
     }
 
-    fn is_pass_due(&self, is_requested: bool) -> bool {
+    fn is_pass_due(&self, is_requested: bool, is_wanted: bool) -> bool {
         let Some(pass) = &self.last_pass else {
             return true;
         };
@@ -130,22 +146,18 @@ impl Rounds {
 
         let age = pass.ended_at.elapsed();
         let is_stale = age > INTERVAL || self.usage.lacks_downloads;
-        let is_wanted = is_requested || (self.revision > 0 && is_stale);
-        is_wanted && age > pass.duration * PAUSE_FACTOR
+        (is_wanted || (self.revision > 0 && is_stale)) && age > pass.duration * PAUSE_FACTOR
     }
 
     fn current_survey(&mut self, app: &App) -> Result<Arc<Survey>, ReadError> {
-        let last = app.sboms.survey.read().clone();
-        if let Some(survey) = last
-            && !self.is_outdated
-            && survey.has_current_advisories(app)
-        {
-            return Ok(survey);
+        let last = Arc::clone(&app.sboms.survey.read());
+        if !self.is_outdated && last.has_current_advisories(app) {
+            return Ok(last);
         }
 
         let new = Survey::new(app, self.revision, &self.usage, &mut self.comparisons)?;
         let survey = Arc::new(new);
-        *app.sboms.survey.write() = Some(Arc::clone(&survey));
+        *app.sboms.survey.write() = Arc::clone(&survey);
         self.is_outdated = false;
         self.is_reported = false;
         Ok(survey)
@@ -211,62 +223,66 @@ impl Rounds {
         }
     }
 
-    async fn find_releases_in_use(&mut self, app: &App) -> Result<(), ReadError> {
+    /// A pass reads all packages, for their downloads and dependencies. Between passes, this reads only those that have changed.
+    async fn find_releases_in_use(&mut self, app: &App, is_pass: bool) -> Result<(), ReadError> {
         let began_at = Instant::now();
-        let as_of_ms = app.cluster.time_ms();
+        let (as_of_ms, sequence) = (app.cluster.time_ms(), *app.cluster.sequence().borrow());
+        let writes = app.cluster.package_writes();
         let uses = app.downloads.last_uses(&app.cluster).await;
         // Without reading limits, everyone sees all packages.
         let everything = Visibility::new(Arc::default(), None);
-        let ids = app.cluster.packages_below("", &everything)?;
+        let found = app.cluster.packages_below("", &everything)?;
 
-        let mut packages = Vec::new();
-        let mut releases = 0;
-        for id in ids.ok_or(ReadError::NotReady)? {
-            let used = releases_in_use(&app.cluster, &id, &uses)?;
-            releases += used.in_use.len() + used.not_in_use;
-            packages.push((id, used));
-            // A node that stops can end the pass only here.
-            yield_now().await;
+        let (usage, mut releases) = (&mut self.usage, 0);
+        let ids = BTreeSet::from_iter(found.ok_or(ReadError::NotReady)?);
+        usage.packages.retain(|id, _| ids.contains(id));
+        self.is_outdated = true;
+        for id in ids {
+            let position = app.cluster.position(&id.stream())?;
+            if is_pass || usage.packages.get(&id).is_none_or(|it| it.position != position) {
+                let used = releases_in_use(&app.cluster, &id, &uses)?;
+                releases += used.in_use.len() + used.not_in_use;
+                usage.packages.insert(id, UsedPackage { position, used, ..UsedPackage::default() });
+                // A node that stops can end the pass only here.
+                yield_now().await;
+            }
         }
 
-        self.usage.packages = packages;
-        self.usage.as_of_ms = as_of_ms;
-        self.usage.lacks_downloads = uses.unknown == Some(UnknownUses::UnreadRecords);
-        self.usage.prune_platforms();
+        if usage.packages.keys().any(|id| id.image().is_some()) {
+            usage.workers = Workers::running(app).await;
+        }
+        usage.writes = writes;
+        usage.prune_platforms();
+        let lacks_downloads = uses.unknown == Some(UnknownUses::UnreadRecords);
+        usage.lacks_downloads |= lacks_downloads;
 
-        self.last_pass = Some(Pass {
-            ended_at: Instant::now(),
-            duration: began_at.elapsed(),
-            has_few_releases: releases <= SMALL_RELEASES_MAX,
-        });
-        self.is_outdated = true;
+        if is_pass {
+            usage.examine(app).await?;
+            (usage.as_of_ms, usage.sequence, usage.lacks_downloads) =
+                (as_of_ms, sequence, lacks_downloads);
+            self.last_pass = Some(Pass {
+                ended_at: Instant::now(),
+                duration: began_at.elapsed(),
+                has_few_releases: releases <= SMALL_RELEASES_MAX,
+            });
+        }
         Ok(())
     }
 
     /// Only the text of an index shows which of its manifests are attestations, which need no list.
     async fn read_indexes(&mut self, app: &App) {
-        let is_unread = |it: &&ImageManifest| {
-            self.revision > 0 && !self.usage.platforms.contains_key(&it.digest)
-        };
-        let unread = self.usage.indexes().filter(is_unread).take(READS_PER_ROUND_MAX);
-        let reads = Vec::from_iter(unread.map(|index| platforms_of(app, index)));
+        let known = &self.usage.platforms;
+        let unread =
+            self.usage.indexes().filter(|it| self.revision > 0 && !known.contains_key(&it.1));
+        let reads =
+            Vec::from_iter(unread.take(READS_PER_ROUND_MAX).map(|(image, digest)| async move {
+                let read: anyhow::Result<_> =
+                    platforms(&app.cluster, &app.store, &image, digest).await;
+                (digest, read.unwrap_or_default())
+            }));
         let read: Vec<_> =
             stream::iter(reads).buffer_unordered(READS_IN_FLIGHT_MAX).collect().await;
         self.is_outdated |= !read.is_empty();
         self.usage.platforms.extend(read);
     }
-}
-
-/// Returns no platforms if the text cannot be read.
-async fn platforms_of(app: &App, index: &ImageManifest) -> (ContentDigest, Vec<ContentDigest>) {
-    let reading = async {
-        let pieces =
-            app.store.read_object(&index.object, 0..index.bytes, index.digest.checksum()).await?;
-        pieces.map_ok(Vec::from).try_concat().await
-    };
-    let text: Vec<u8> = reading.await.unwrap_or_default();
-
-    let platforms = Manifest::parse(&text).contents(&[]).platforms;
-    let digests = platforms.into_iter().map(|(_, digest)| digest);
-    (index.digest, digests.collect())
 }

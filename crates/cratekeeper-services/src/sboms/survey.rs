@@ -1,29 +1,55 @@
 //! The findings and gaps of all releases in use at one moment, before dismissals and reading limits apply.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{AdvisoryVersion, ContentDigest, ImageManifest, PackageId};
+use cratekeeper_domain::{
+    AdvisoryVersion, ContentDigest, ImageName, PackageId, StreamId, UpstreamCrateId,
+};
 use cratekeeper_formats::sbom::Component;
+use tokio::task::yield_now;
 
-use super::index::{Index, IndexedList, Section, section_of};
+use super::index::{Index, IndexedList, Section};
 use crate::app::App;
-use crate::audit::findings::{Finding, advisories_of, findings_among};
-use crate::audit::gaps::Gap;
+use crate::audit::findings::{Finding, Fold, advisories_of, findings_among};
+use crate::audit::gaps::{Gap, section_of};
 use crate::audit::own::is_own;
+use crate::audit::verdict::Dependencies;
 use crate::in_use::{PackageUse, UsedRelease};
+use crate::platforms::ResolvedRelease;
+use crate::problems::{Examiner, crate_facts, mirrored_source, needed};
+use crate::sbom_workers::Workers;
 
 const UNREAD: &str = "This node has not read a list of contents yet, or cannot read it. If this lasts, its log has the cause.";
 
 /// The releases in use.
 #[derive(Default)]
 pub(super) struct Usage {
-    pub(super) packages: Vec<(PackageId, PackageUse)>,
+    pub(super) packages: BTreeMap<PackageId, UsedPackage>,
     /// By the digest of their index, without attestations.
-    pub(super) platforms: HashMap<ContentDigest, Vec<ContentDigest>>,
+    pub(super) platforms: HashMap<ContentDigest, Vec<ResolvedRelease>>,
+    /// What [`advisories_and_policy`] returned before the dependencies were examined.
+    examined_with: Option<(u64, u64)>,
+    /// What `Cluster::package_writes` returned before the packages were read.
+    pub(super) writes: u64,
+    pub(super) workers: Workers,
+    /// The newest event when the last pass began.
+    pub(super) sequence: u64,
     pub(super) as_of_ms: u64,
     pub(super) lacks_downloads: bool,
+}
+
+#[derive(Default)]
+pub(super) struct UsedPackage {
+    /// Position of its stream before it was read.
+    pub(super) position: u64,
+    pub(super) used: PackageUse,
+    /// Those of each release in use that has been examined.
+    pub(super) dependencies: Vec<Arc<Dependencies>>,
+    /// Hashes of the mirrored crates that its newest version needs for more than development.
+    pub(super) mirrored: Arc<[u64]>,
 }
 
 /// By the number of each component in use.
@@ -38,12 +64,19 @@ pub(super) struct Comparison {
     pub(super) findings: Arc<[Arc<Finding>]>,
 }
 
+#[derive(Default)]
 pub(super) struct Survey {
+    /// It grows with each survey, and is 0 before the first.
+    pub(super) number: u64,
+    /// Sorted by ID.
     pub(super) packages: Vec<SurveyedPackage>,
     /// The components that have findings.
     pub(super) affected: Vec<Comparison>,
     /// The advisories that the lists need.
     pub(super) sections: BTreeMap<Section, SectionState>,
+    pub(super) writes: u64,
+    examined_with: Option<(u64, u64)>,
+    pub(super) sequence: u64,
     /// Revision of the lists.
     pub(super) revision: u64,
     pub(super) as_of_ms: u64,
@@ -52,6 +85,9 @@ pub(super) struct Survey {
 
 pub(super) struct SurveyedPackage {
     pub(super) id: PackageId,
+    /// Positions of its stream, and of that of its lists.
+    positions: (u64, u64),
+    pub(super) mirrored: Arc<[u64]>,
     /// The newest first.
     pub(super) releases: Vec<SurveyedRelease>,
     pub(super) not_in_use: usize,
@@ -60,6 +96,10 @@ pub(super) struct SurveyedPackage {
 pub(super) struct SurveyedRelease {
     /// A version, a tag or a digest.
     pub(super) name: String,
+    /// The same, but never a tag.
+    pub(super) version: String,
+    pub(super) is_default: bool,
+    pub(super) dependencies: Arc<Dependencies>,
     /// Positions in [`Survey::affected`].
     pub(super) affected: Box<[u32]>,
     /// A sentence about its first gap.
@@ -73,8 +113,9 @@ pub(super) struct SectionState {
     gap: Option<Gap>,
 }
 
-/// The findings of the versions of one package, by ID, CVE and fix.
-type SharedFindings = BTreeMap<(String, String, Option<AdvisoryVersion>), Arc<Finding>>;
+/// The findings of the versions of one package, by ID, CVE, fix and fold.
+type SharedFindings =
+    BTreeMap<(String, String, Option<AdvisoryVersion>, Option<Fold>), Arc<Finding>>;
 
 /// The lists of a release that the index has.
 struct ReleaseLists<'a> {
@@ -85,29 +126,56 @@ struct ReleaseLists<'a> {
 }
 
 impl Usage {
-    pub(super) fn indexes(&self) -> impl Iterator<Item = &ImageManifest> {
-        let releases = self.packages.iter().flat_map(|(_, used)| &used.in_use);
-        releases.filter_map(|release| release.index.as_deref())
+    pub(super) fn indexes(&self) -> impl Iterator<Item = (ImageName, ContentDigest)> {
+        self.packages.iter().flat_map(|(id, UsedPackage { used, .. })| {
+            used.in_use.iter().filter_map(|it| Some((id.image()?, it.index.as_ref()?.digest)))
+        })
     }
 
-    /// Forgets the indexes that are no longer in use, and the unreadable ones, so that those are read again.
+    /// Forgets the indexes that are no longer in use, and the unreadable or incomplete ones, so that those are read again.
     pub(super) fn prune_platforms(&mut self) {
-        let used: HashSet<ContentDigest> = self.indexes().map(|index| index.digest).collect();
-        self.platforms.retain(|digest, platforms| used.contains(digest) && !platforms.is_empty());
+        let used: HashSet<ContentDigest> = self.indexes().map(|(_, digest)| digest).collect();
+        self.platforms.retain(|digest, parts| {
+            used.contains(digest) && !parts.is_empty() && parts.iter().all(|it| it.is_present)
+        });
     }
 
-    /// Returns the version or the digests that need a list. While the text of an index is unread, its attestations count, too.
-    fn parts_of(&self, release: &UsedRelease) -> Vec<String> {
+    /// Examines the direct dependencies of new releases. If advisories or policy have changed, it examines all.
+    pub(super) async fn examine(&mut self, app: &App) -> Result<(), ReadError> {
+        let now = advisories_and_policy(app)?;
+        if self.examined_with.replace(now) != Some(now) {
+            self.packages.values_mut().for_each(|package| package.dependencies.clear());
+        }
+
+        let mut examiner = Examiner::new(app, None)?;
+        for (id, package) in &mut self.packages {
+            for release in &package.used.in_use[package.dependencies.len()..] {
+                if release.is_default
+                    && let Some(facts) = crate_facts(app, id, &release.name)?
+                {
+                    let sources = needed(&facts).filter_map(|it| mirrored_source(app, it));
+                    package.mirrored = sources.map(|(_, krate)| hash(&krate)).collect();
+                }
+                package.dependencies.push(Arc::new(examiner.of_release(id, &release.name).await?));
+                yield_now().await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the version or the digests that need a list, and whether each is a container. While the text of an index is unread, its
+    /// attestations count, too.
+    fn parts_of(&self, release: &UsedRelease) -> Vec<(String, bool)> {
         let mut parts = Vec::new();
         if let Some(index) = &release.index {
             let platforms = self.platforms.get(&index.digest).into_iter().flatten();
-            parts.extend(platforms.map(ToString::to_string));
+            parts.extend(platforms.map(|it| (it.release.clone(), it.is_container)));
             if parts.is_empty() {
-                parts.extend(index.manifests().iter().map(ToString::to_string));
+                parts.extend(index.manifests().iter().map(|it| (it.to_string(), true)));
             }
         }
         if parts.is_empty() {
-            parts.push(release.name.clone());
+            parts.push((release.name.clone(), release.is_container));
         }
         parts
     }
@@ -121,7 +189,7 @@ impl Usage {
     ) -> Result<ReleaseLists<'a>, ReadError> {
         let mut lists = Vec::new();
         let mut gap: Option<String> = None;
-        for part in self.parts_of(release) {
+        for (part, is_container) in self.parts_of(release) {
             let sboms = app.cluster.sboms(id, &part)?;
             let mut names_system = false;
             for (origin, stored) in sboms.lists() {
@@ -134,8 +202,16 @@ impl Usage {
                 lists.push(list);
             }
 
-            let lack = Gap::of_release(&sboms, release.is_container, false, names_system);
+            let unlisted = id.image().filter(|_| sboms.worker.is_none());
+            let has_worker = unlisted.is_some_and(|image| self.workers.can_read(app, &image));
+            let lack = Gap::of_release(&sboms, is_container, has_worker, names_system);
             gap = gap.or_else(|| lack.as_ref().map(Gap::to_string));
+        }
+
+        if gap.is_none() && lists.iter().any(|list| list.has_guesses) {
+            let numbers = lists.iter().flat_map(|list| list.numbers());
+            let components = Vec::from_iter(numbers.map(|number| &**index.component(number)));
+            gap = Gap::of_guesses(components.into_iter()).map(|it| it.to_string());
         }
         Ok(ReleaseLists { release, lists, gap })
     }
@@ -145,6 +221,7 @@ impl ReleaseLists<'_> {
     /// `positions` has the position in [`Survey::affected`] for the number of each component.
     fn into_surveyed(
         self,
+        dependencies: &Arc<Dependencies>,
         positions: &[Option<u32>],
         sections: &BTreeMap<Section, SectionState>,
     ) -> SurveyedRelease {
@@ -156,9 +233,21 @@ impl ReleaseLists<'_> {
         let release = self.release;
         SurveyedRelease {
             name: release.tag.as_ref().unwrap_or(&release.name).clone(),
+            version: release.name.clone(),
+            is_default: release.is_default,
+            dependencies: Arc::clone(dependencies),
             affected: affected.into_iter().collect(),
-            gap: self.gap.or_else(|| of_advisories.map(Gap::to_string)),
+            gap: self
+                .gap
+                .or_else(|| of_advisories.or(dependencies.gap.as_ref()).map(Gap::to_string)),
         }
+    }
+}
+
+impl SurveyedPackage {
+    pub(super) fn is_unchanged(&self, app: &App) -> Result<bool, ReadError> {
+        let of_lists = app.cluster.position(&StreamId::Sbom(self.id.clone()))?;
+        Ok(self.positions == (app.cluster.position(&self.id.stream())?, of_lists))
     }
 }
 
@@ -171,8 +260,15 @@ impl Survey {
         comparisons: &mut Comparisons,
     ) -> Result<Survey, ReadError> {
         let index = app.sboms.index.read();
-        let mut contents = Vec::new();
-        for (id, used) in &usage.packages {
+        let (mut contents, mut packages) = (Vec::new(), Vec::new());
+        for (id, UsedPackage { position, used, mirrored, .. }) in &usage.packages {
+            packages.push(SurveyedPackage {
+                id: id.clone(),
+                positions: (*position, app.cluster.position(&StreamId::Sbom(id.clone()))?),
+                mirrored: Arc::clone(mirrored),
+                releases: Vec::new(),
+                not_in_use: used.not_in_use,
+            });
             for release in &used.in_use {
                 contents.push(usage.lists_of(app, &index, id, release)?);
             }
@@ -200,14 +296,18 @@ impl Survey {
             }
         }
 
-        let mut releases =
-            contents.into_iter().map(|lists| lists.into_surveyed(&positions, &sections));
-        let packages = Vec::from_iter(usage.packages.iter().map(|(id, used)| SurveyedPackage {
-            id: id.clone(),
-            releases: releases.by_ref().take(used.in_use.len()).collect(),
-            not_in_use: used.not_in_use,
-        }));
+        let mut remaining = contents.into_iter();
+        for (package, used) in packages.iter_mut().zip(usage.packages.values()) {
+            let releases = used.dependencies.iter().zip(remaining.by_ref());
+            package.releases.extend(
+                releases.map(|(needs, lists)| lists.into_surveyed(needs, &positions, &sections)),
+            );
+        }
         Ok(Survey {
+            number: app.sboms.survey.read().number + 1,
+            writes: usage.writes,
+            examined_with: usage.examined_with,
+            sequence: usage.sequence,
             packages,
             affected,
             sections,
@@ -218,8 +318,18 @@ impl Survey {
     }
 
     pub(super) fn has_current_advisories(&self, app: &App) -> bool {
-        (self.sections.iter()).all(|(section, state)| state_of(app, *section) == *state)
+        advisories_and_policy(app).is_ok_and(|now| self.examined_with == Some(now))
+            && (self.sections.iter()).all(|(section, state)| state_of(app, *section) == *state)
     }
+}
+
+/// Returns the revisions of what decides about direct dependencies.
+fn advisories_and_policy(app: &App) -> Result<(u64, u64), ReadError> {
+    Ok((app.mirrors.osv.revision(), app.cluster.policy_sequence()?))
+}
+
+pub(super) fn hash(krate: &UpstreamCrateId) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(krate)
 }
 
 /// The gap comes first, so advisories that arrive in between never make a release look clean.
@@ -277,6 +387,7 @@ fn share(mut finding: Finding, shared: &mut SharedFindings) -> Arc<Finding> {
     let advisory = &mut finding.advisory;
     (advisory.ranges, advisory.weaknesses, advisory.summary) = Default::default();
 
-    let key = (advisory.id.clone(), advisory.cve_or_id().to_owned(), finding.fix.clone());
+    let key =
+        (advisory.id.clone(), advisory.cve_or_id().to_owned(), finding.fix.clone(), finding.fold);
     Arc::clone(shared.entry(key).or_insert_with(|| Arc::new(finding)))
 }

@@ -1,4 +1,4 @@
-//! Records new high findings with a fix, and malware, so that webhooks report them. The leader compares the survey with the history, so the next
+//! Records new high findings that are not folded, and malware, so that webhooks report them. The leader compares the survey with the history, so the next
 //! leader misses no advisory, and repeats none.
 
 use std::cmp::Reverse;
@@ -106,8 +106,10 @@ fn unreported<'a>(survey: &'a Survey, known: &ReportedFindings) -> Vec<NewFindin
         for finding in affected.findings.iter() {
             let candidate = NewFinding { position, component: &affected.component, finding };
             let is_high = finding.fold.is_none() && finding.advisory.rating() >= Severity::High;
-            let ids = candidate.ids();
-            if is_high && !ids.iter().any(|id| known.advisories.contains(*id)) {
+            // A twin that arrives later can rename an advisory. But the aliases of malware can be known as mere vulnerabilities.
+            let mut ids =
+                finding.advisory.ids().take(if finding.is_malware() { 1 } else { usize::MAX });
+            if is_high && !ids.any(|id| known.advisories.contains(id)) {
                 new.push(candidate);
             }
         }

@@ -117,6 +117,12 @@ impl EventType {
             {
                 EventType::VulnerabilityFound
             }
+            // See `refused_by_osv`. No ID of an advisory has this character.
+            Event::Findings(FindingsEvent::FindingsReported(report))
+                if report.advisories.iter().any(|key| key.contains('@')) =>
+            {
+                EventType::VersionRefused
+            }
             _ => return None,
         };
         Some(kind)

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use cratekeeper_api::{NewlyRefused, ReplayReport};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
-use cratekeeper_domain::{Event, PackageId, PublicEvent, RecordedEvent, StreamId, UpstreamCrateId};
-use cratekeeper_mirror::newly_refused;
+use cratekeeper_domain::{
+    Event, FindingsEvent, PackageId, PublicEvent, RecordedEvent, StreamId, UpstreamCrateId,
+};
 use cratekeeper_mirror::public::newly_refused::{DeniedVersion, PublicUses};
+use cratekeeper_mirror::{newly_refused, refused_by_osv};
 use serde::Serialize;
 
 use super::Webhook;
@@ -54,6 +56,12 @@ pub(super) fn refused_by(
                 return Ok(None);
             }
             public_uses(app).removed(id, version, recorded.time_ms)?
+        }
+        (_, Event::Findings(FindingsEvent::FindingsReported(report))) => {
+            let mut all = refused_by_osv(&app.cluster, &followed_crates(app, webhook)?)?;
+            let refused =
+                Vec::from_iter(report.advisories.iter().filter_map(|key| all.remove(key)));
+            ReplayReport { total: refused.len(), refused, past: None }
         }
         (_, event) => {
             // The last event stands for the whole change. A new policy can replace a rule by others, and a worm infects hundreds of packages.
@@ -115,12 +123,7 @@ fn refused_by_policy(
     last: &RecordedEvent,
 ) -> Result<ReplayReport, ReadError> {
     let (cluster, time_ms) = (&app.cluster, last.time_ms);
-    let is_selected = |krate: &UpstreamCrateId| {
-        let id = PackageId::parse(krate.lower_name());
-        webhook.packages.is_empty() || id.is_ok_and(|id| webhook.includes(&id))
-    };
-    let mut crates = cluster.used_crates()?;
-    crates.retain(is_selected);
+    let crates = followed_crates(app, webhook)?;
     let mut packages = cluster.public_packages()?;
     packages.retain(|id| webhook.includes(id.package()));
     let [before, after] = app.mirrors.past_policy.around(cluster, last)?;
@@ -133,4 +136,13 @@ fn refused_by_policy(
         RECALLED_MAX,
     )?;
     Ok(replayed)
+}
+
+fn followed_crates(app: &App, webhook: &Webhook) -> Result<Vec<UpstreamCrateId>, ReadError> {
+    let mut crates = app.cluster.used_crates()?;
+    crates.retain(|krate| {
+        let id = PackageId::parse(krate.lower_name());
+        webhook.packages.is_empty() || id.is_ok_and(|id| webhook.includes(&id))
+    });
+    Ok(crates)
 }

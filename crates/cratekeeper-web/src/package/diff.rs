@@ -7,13 +7,13 @@ use axum::response::Response;
 use cratekeeper_domain::format::order::previous;
 use cratekeeper_domain::{BuildFacts, Mark, Package, PackageId, PackageVersion};
 use cratekeeper_formats::contents::archives::{ArchiveFile, Archives};
-use cratekeeper_http::api::package::needs::needs_of;
 use cratekeeper_http::api::package::versions::first_file;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::removed::version_removal;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{ComparedArchives, ComparedVersion, DiffHead};
 use cratekeeper_services::app::App;
+use cratekeeper_services::needs::needs_of;
 
 use super::OpenPackage;
 use super::code::{archive_url, no_archive};

@@ -7,12 +7,12 @@ use cratekeeper_domain::format::ranges::Choices;
 use cratekeeper_domain::{
     Dependency, DependencyKind, Format, Mark, PackageId, StreamId, Visibility,
 };
-use cratekeeper_http::api::package::needs::dependent;
 use cratekeeper_http::cargo::dependencies::use_by;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::visible;
 use cratekeeper_pages::{DependentRow, Usage};
 use cratekeeper_services::app::App;
+use cratekeeper_services::needs::dependent;
 
 use crate::contents_cache::Inspector;
 use crate::visit::Visit;

@@ -12,12 +12,11 @@ use cratekeeper_http::api::upstreams::mirrored_crate;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_mirror::{Mirror, MirroredTarball};
-use cratekeeper_pages::{
-    KnownProblem, MirroredAnswer, MirroredId, MirroredRow, Obstacle, VersionUrl,
-};
+use cratekeeper_pages::{MirroredAnswer, MirroredId, MirroredRow, Obstacle, VersionUrl};
 use cratekeeper_services::app::App;
 
 use super::listing::{self, Listing};
+use super::package_listing::problem;
 use crate::contents_cache::{Contents, Inspector, Tarball};
 use crate::visit::Visit;
 
@@ -160,17 +159,15 @@ fn read(
         users.entry(&first.version).or_default().extend(&first.login);
     }
     let about = policy.about(&krate);
-    let is_vulnerability = |id: &str| {
-        let advisory = policy.advisories.get(id);
-        advisory.is_some_and(|it| it.kind == AdvisoryKind::Vulnerable)
-    };
     let row = |version: &VersionVerdict<'_>| MirroredRow {
         version: number(version).to_string(),
         published_ms: version.recorded.published_ms,
         license: version.recorded.license.clone(),
         verdict: version.verdict.clone(),
         is_malware: about.is_malicious(number(version)),
-        is_vulnerable: about.advisories(number(version)).any(is_vulnerability),
+        is_vulnerable: about
+            .affecting(number(version))
+            .any(|it| it.has_kind(AdvisoryKind::Vulnerable)),
         // cargo does not see a yank that could drive it to a young version.
         is_yanked: version.recorded.line.yanked && !verdicts.is_lure(version.recorded),
         in_use: users.contains_key(number(version)),
@@ -210,16 +207,7 @@ fn answer(
     let can_be_allowed = !is_private && !refused_by.is_empty() && !about.is_malicious(version);
     let rules = refused_by.iter().map(String::as_str);
     let command = exception_command(&format!("{krate}@{version}"), rules);
-    let advisories = about.advisories(version);
-    let problems = advisories.filter_map(|id| policy.advisories.get(id));
-    let problems = problems.map(|advisory| KnownProblem {
-        id: advisory.id.clone(),
-        kind: advisory.kind,
-        severity: None,
-        summary: String::new(),
-        url: None,
-    });
-    let mut problems: Vec<KnownProblem> = problems.collect();
+    let mut problems = Vec::from_iter(about.affecting(version).map(problem));
     problems.sort_by_key(|it| AdvisoryKind::ALL.iter().position(|kind| *kind == it.kind));
     MirroredAnswer {
         is_private,

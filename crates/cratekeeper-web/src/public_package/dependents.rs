@@ -8,6 +8,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{DependentRow, MirroredTab};
 use cratekeeper_services::app::App;
 use cratekeeper_services::problems::mirrored_source;
+use cratekeeper_services::sboms::Verdicts;
 
 use super::listing::Listing;
 use crate::list_parts::part_at;
@@ -27,7 +28,7 @@ pub(super) async fn list(
     let usable = all.filter(|(row, _)| row.is_usable());
     let versions: Vec<Version> = usable.map(|(_, (version, _))| version.clone()).collect();
 
-    let users = visit.app.faulty_crates.users_of(&visit.app, krate).await?;
+    let users = Verdicts::recent(&visit.app, visit.visibility()).await.users_of(krate)?;
     let number = visit.parameter("page").unwrap_or_default();
     let krate = krate.clone();
     let reading = visit.read(move |app, visibility| {

@@ -220,12 +220,12 @@ impl Reader<'_> {
     }
 }
 
-fn problem(advisory: &PublicAdvisory) -> KnownProblem {
+pub(super) fn problem(advisory: &PublicAdvisory) -> KnownProblem {
     KnownProblem {
         id: advisory.id.clone(),
         kind: advisory.kind,
         severity: advisory.severity,
         summary: advisory.summary.clone(),
-        url: Some(advisory.url()),
+        url: (advisory.changed_s > 0).then(|| advisory.url()),
     }
 }

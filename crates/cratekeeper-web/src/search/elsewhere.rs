@@ -132,8 +132,7 @@ fn named_in(app: &App, mirror: &PublicMirror, name: &str) -> Option<PublicId> {
 /// Returns whether an advisory reports malware in any version of the public crate with this name.
 fn is_reported(app: &App, name: &str) -> Result<bool, ApiError> {
     let (name, policy) = (CrateName::parse(name)?.canonical(), app.cluster.policy()?);
-    let mut advisories = policy.advisories.values();
-    Ok(advisories.any(|it| it.kind == AdvisoryKind::Malicious && it.package == name))
+    Ok(policy.advisories.about(name.as_str()).iter().any(|it| it.kind == AdvisoryKind::Malicious))
 }
 
 /// Returns the public packages with these names, and others whose names begin with them.

@@ -6,12 +6,12 @@ use cratekeeper_domain::{PackageId, SbomOrigin};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::gaps::Gap;
 use cratekeeper_services::audit::report::Contents;
+use cratekeeper_services::platforms::ResolvedRelease;
 use cratekeeper_services::sbom_objects::load;
-use cratekeeper_services::sbom_workers::has_worker;
+use cratekeeper_services::sbom_workers::Workers;
 
 use crate::error::ApiError;
 use crate::limits::AUDITED_PACKAGES_MAX;
-use crate::request::lookup::releases::ResolvedRelease;
 
 const NO_PUBLISHER_LIST: &str = "The publisher has uploaded no lock file. The worker misses bundled JavaScript, and crates in programs that were built without `cargo auditable`.";
 const NO_WORKER_LIST: &str =
@@ -32,7 +32,7 @@ pub(super) async fn contents(
     for part in parts {
         let sboms = app.cluster.sboms(id, &part.release)?;
         if let (None, None, Some(image)) = (worker_runs, &sboms.worker, id.image()) {
-            worker_runs = Some(has_worker(app, &image).await);
+            worker_runs = Some(Workers::running(app).await.can_read(app, &image));
         }
 
         let (mut gaps, mut names_system) = (Vec::new(), false);

@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{Event, Format, PackageId, StreamId, Visibility};
+use cratekeeper_services::needs::needs_of_newest;
 use parking_lot::Mutex;
-
-use super::needs::needs_of_newest;
 
 /// Maximum number of events, and of packages, that one question reads. After a start, a large registry needs many such steps.
 const STEP_MAX: usize = 500;

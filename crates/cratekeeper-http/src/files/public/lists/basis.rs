@@ -21,7 +21,7 @@ impl Basis {
         Ok(Basis {
             policy: app.cluster.policy_sequence()?,
             package: app.cluster.public_sequence(id)?,
-            advisories: app.mirrors.osv.revision(),
+            advisories: app.mirrors.osv.revision_of(id.format().into()),
         })
     }
 

@@ -1,53 +1,28 @@
 //! Decides whether a requirement on a public package leads only to versions with an advisory.
 
-use std::collections::HashMap;
-
 use cratekeeper_domain::format::order::is_version;
 use cratekeeper_domain::format::ranges::Choices;
 use cratekeeper_domain::{
-    Fault, FaultyDependency, Fit, Format, NeededPackage, Problem, PublicAdvisory, PublicId, Version,
+    AdvisoryKind, AdvisoryVersion, Fault, FaultyDependency, Fit, Format, NeededPackage, Problem,
+    PublicAdvisory, PublicId,
 };
 
-use super::is_malware;
-
-/// The requirements on one package. Each decision looks at all its versions, and thousands of packages share a few requirements.
-#[derive(Default)]
-pub(super) struct Requirements {
-    /// The recorded versions, for which the decisions hold.
-    versions: Vec<String>,
-    decided: HashMap<String, Option<Unavoidable>>,
-}
-
-pub(super) enum Unavoidable {
-    Malware(Problem),
-    Other(Problem),
-}
-
-impl Requirements {
-    pub(super) fn set_versions(&mut self, versions: Vec<String>) {
-        if versions != self.versions {
-            self.versions = versions;
-            self.decided.clear();
-        }
+/// Returns the problem of a requirement. It is only about malware if builds cannot avoid that.
+pub(super) fn unavoidable(
+    id: &PublicId,
+    needed: &NeededPackage,
+    recorded: &[String],
+    advisories: &[PublicAdvisory],
+) -> Option<Problem> {
+    let mut found = problem(id, needed, recorded, &Vec::from_iter(advisories))?;
+    let malicious =
+        Vec::from_iter(advisories.iter().filter(|it| it.kind == AdvisoryKind::Malicious));
+    if let Fault::Vulnerable(ids) = &found.fault
+        && problem(id, needed, recorded, &malicious).is_some()
+    {
+        found.fault = Fault::Malware(ids.clone());
     }
-
-    /// The advisories must be the same in each call.
-    pub(super) fn decide(
-        &mut self,
-        id: &PublicId,
-        needed: &NeededPackage,
-        advisories: &[PublicAdvisory],
-    ) -> Option<&Unavoidable> {
-        let decide = || {
-            let all = Vec::from_iter(advisories);
-            let any = problem(id, needed, &self.versions, &all)?;
-            let malicious: Vec<_> = advisories.iter().filter(|it| is_malware(it)).collect();
-            let malware = problem(id, needed, &self.versions, &malicious);
-            Some(malware.map_or(Unavoidable::Other(any), Unavoidable::Malware))
-        };
-        let decided = self.decided.entry(needed.versions.clone());
-        decided.or_insert_with(decide).as_ref()
-    }
+    Some(found)
 }
 
 /// Returns a problem if builds cannot avoid these advisories. `recorded` may lack versions, so fixes and an exact requirement count, too.
@@ -57,8 +32,12 @@ fn problem(
     recorded: &[String],
     advisories: &[&PublicAdvisory],
 ) -> Option<Problem> {
-    let ranges = advisories.iter().flat_map(|advisory| &advisory.ranges);
-    let fixes: Vec<String> = ranges.filter_map(|range| Some(range.fix()?.to_string())).collect();
+    let mut fixes =
+        Vec::from_iter(advisories.iter().flat_map(|it| it.fixes()).map(|it| it.to_string()));
+    // A fix within a range that ends without one shows nothing about later versions.
+    fixes.retain(|fix| {
+        advisories.iter().filter_map(|it| it.range_of(fix)).all(|it| it.fix().is_some())
+    });
     let requirement = match needed.versions.trim() {
         // This tag leads to one of the releases.
         "latest" => "*",
@@ -86,12 +65,8 @@ fn problem(
             requirement: needed.versions.clone(),
             registry: Some(id.upstream().to_string()),
         }),
-        fault: if applying.iter().all(|it| is_malware(it)) {
-            Fault::Malware(ids)
-        } else {
-            Fault::Vulnerable(ids)
-        },
-        fixed_in: fixed.filter_map(|fix| Version::parse(fix).ok()).max(),
+        fault: Fault::Vulnerable(ids),
+        fixed_in: fixed.max_by_key(|fix| AdvisoryVersion::parse(id.format(), fix)).cloned(),
     })
 }
 
@@ -104,7 +79,7 @@ fn exact_version(format: Format, requirement: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::{AdvisoryKind, AffectedRange};
+    use cratekeeper_domain::AffectedRange;
 
     use super::*;
 

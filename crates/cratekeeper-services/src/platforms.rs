@@ -1,0 +1,80 @@
+//! The platforms that an index stands for. Each needs a list of contents.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_domain::limits::RELEASES_PER_COMMAND_MAX;
+use cratekeeper_domain::{
+    ArtifactKind, ContentDigest, ImageManifest, ImageName, Rejection, RejectionKind, shown,
+};
+use cratekeeper_formats::image::contents::Manifest;
+use cratekeeper_store::{Store, StoreError};
+use futures::TryStreamExt;
+
+/// A version, or a manifest that is not an index of platforms.
+#[derive(Debug, Clone)]
+pub struct ResolvedRelease {
+    /// The version as it was published, or the digest.
+    pub release: String,
+    /// What its index calls it, such as `linux/arm64`.
+    pub platform: Option<String>,
+    /// False if its index names it, but no one has pushed it.
+    pub is_present: bool,
+    /// Whether containers run it, unlike a chart or a version of another format.
+    pub is_container: bool,
+}
+
+/// Returns the manifest itself, or the platforms of an index and of the indexes in it.
+pub async fn platforms<E: From<ReadError> + From<StoreError> + From<Rejection>>(
+    cluster: &Cluster,
+    store: &Store,
+    image: &ImageName,
+    top: ContentDigest,
+) -> Result<Vec<ResolvedRelease>, E> {
+    let (mut releases, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut waiting = VecDeque::from([(String::new(), top)]);
+    while let Some((platform, digest)) = waiting.pop_front() {
+        if !seen.insert(digest) {
+            continue;
+        }
+        if seen.len() + waiting.len() > RELEASES_PER_COMMAND_MAX {
+            let sentence = format!(
+                "the index has too many manifests: maximum {RELEASES_PER_COMMAND_MAX}. Name the digest of one platform"
+            );
+            return Err(Rejection::new(RejectionKind::Invalid, sentence).into());
+        }
+
+        let manifest = cluster.image_manifest(image, &digest)?.map(|it| it.manifest);
+        let parts = match manifest.as_ref().filter(|it| it.media_type.is_index()) {
+            Some(index) => read_index(store, index).await?,
+            None => Vec::new(),
+        };
+        if parts.is_empty() {
+            let is_container = |it: &ImageManifest| {
+                it.kind() == ArtifactKind::Container && !it.media_type.is_index()
+            };
+            releases.push(ResolvedRelease {
+                release: digest.to_string(),
+                platform: (digest != top).then(|| shown(&platform)),
+                is_present: manifest.is_some(),
+                is_container: manifest.as_ref().is_none_or(is_container),
+            });
+        }
+        waiting.extend(parts);
+    }
+    Ok(releases)
+}
+
+/// Returns the names and digests of the platforms, without attestations.
+async fn read_index(
+    store: &Store,
+    index: &ImageManifest,
+) -> Result<Vec<(String, ContentDigest)>, StoreError> {
+    let pieces = store.read_object(&index.object, 0..index.bytes, index.digest.checksum());
+    let text: Vec<u8> = pieces.await?.map_ok(Vec::from).try_concat().await?;
+    let mut platforms = Manifest::parse(&text).contents(&[]).platforms;
+    for (name, _) in platforms.iter_mut().filter(|(name, _)| name.is_empty()) {
+        name.push_str("unknown");
+    }
+    Ok(platforms)
+}
