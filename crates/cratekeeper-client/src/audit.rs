@@ -43,7 +43,7 @@ pub(super) struct AuditArguments {
     #[arg(long, value_name = "NAME", value_parser = typed::name(), conflicts_with_all = ["subjects", "package"])]
     team: Option<String>,
     /// Exit with 1 for a vulnerability of at least this severity: low, moderate, high or critical. Malware, and anything that was not checked, then fail, too.
-    #[arg(long, value_name = "SEVERITY", value_parser = severity)]
+    #[arg(long, value_name = "SEVERITY", value_parser = Severity::parse)]
     fail_on: Option<Severity>,
     /// List each vulnerability, including unimportant ones and those that a distribution has not fixed. `--fail-on` then counts them, too.
     #[arg(long)]
@@ -51,10 +51,6 @@ pub(super) struct AuditArguments {
     /// Apply the dismissals of this package to the files, such as `npm:@acme/app`.
     #[arg(long, value_name = "PACKAGE")]
     package: Option<String>,
-}
-
-fn severity(text: &str) -> Result<Severity, String> {
-    Severity::parse(text).map_err(|rejection| rejection.sentence)
 }
 
 pub(super) async fn run(arguments: AuditArguments, global: &Global) -> anyhow::Result<()> {

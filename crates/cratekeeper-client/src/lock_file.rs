@@ -9,7 +9,7 @@ use std::path::Path;
 use anyhow::{Context, anyhow, ensure};
 use serde::Deserialize;
 
-pub(super) use self::includes::read_with_includes;
+pub(super) use self::includes::read_by_name;
 pub(super) use self::place::lock_file_here;
 use crate::text_file::read_text;
 

@@ -17,6 +17,8 @@ use cratekeeper_domain::{Format, Rejection, RejectionKind, shown};
 use url::Url;
 
 pub use self::pin::{Origin, Pin};
+use crate::sbom::{Component, Doubt, Sbom};
+use crate::wildcard::fits;
 
 /// A version that a lock file needs.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,22 +31,13 @@ pub struct LockedVersion {
     pub files: Vec<String>,
 }
 
-/// An entry that no mirror can fetch. Its texts are not validated, and its version can be empty.
-#[derive(Debug, PartialEq, Eq)]
-pub struct OtherEntry {
-    pub name: String,
-    pub version: String,
-    /// Whether it is a release of npm anyway: in the tarball of another package, or at an unusual URL.
-    pub is_release: bool,
-}
-
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct LockFile {
     pub packages: BTreeSet<LockedVersion>,
     /// Names of the packages that come from Git or from a URL.
     pub from_elsewhere: BTreeSet<String>,
     /// All entries that are neither in `packages` nor directories of the project.
-    pub others: Vec<OtherEntry>,
+    pub others: Vec<Component>,
     /// Whether a person may have written it, and left out indirect dependencies.
     pub is_partial: bool,
     /// The downloads of npm, Python, Go and Ruby, also those from a URL.
@@ -88,17 +81,22 @@ pub fn reader(file_name: &str) -> Option<Reader> {
     kind.map(|(_, reader)| *reader)
 }
 
-fn fits(pattern: &str, name: &str) -> bool {
-    let Some((beginning, rest)) = pattern.split_once('*') else {
-        return pattern == name;
-    };
-    name.strip_prefix(beginning).is_some_and(|after| {
-        let mut ends = (0..=after.len()).filter_map(|start| after.get(start..));
-        ends.any(|end| fits(rest, end))
-    })
-}
-
 impl LockFile {
+    pub fn into_sbom(self, file_name: &str) -> Sbom {
+        // No code of a Go module is built if `go.sum` only has the hash of its `go.mod`.
+        let is_built =
+            |it: &&LockedVersion| !matches!(&it.files[..], [one] if one.ends_with(".mod"));
+        let built = self.packages.iter().filter(is_built);
+        let locked = built.map(|it| Component::of(it.format, &it.name, &it.version));
+
+        let omission = match self.packages.first() {
+            Some(first) if first.format == Format::Go => Some(Doubt::NoStandardLibrary),
+            _ => self.is_partial.then_some(Doubt::NoIndirectDependencies),
+        };
+        let remark = omission.map(|doubt| Component::of_file(file_name, doubt));
+        Sbom::of(locked.chain(self.others).chain(remark))
+    }
+
     /// The texts become parts of a URL, so none may lead to another one.
     fn add(
         &mut self,
@@ -124,29 +122,28 @@ impl LockFile {
         Ok(())
     }
 
-    fn add_other(&mut self, name: &str, version: &str, is_release: bool) {
-        let (name, version) = (name.to_owned(), version.to_owned());
-        self.others.push(OtherEntry { name, version, is_release });
+    fn add_other(&mut self, name: &str, version: &str) {
+        self.others.push(Component::without_url(name, version, Doubt::NoRegistry));
     }
 
     fn skip(&mut self, name: &str, version: &str) {
         self.from_elsewhere.insert(shown(if name.is_empty() { "a URL" } else { name }));
-        self.add_other(name, version, false);
+        self.add_other(name, version);
     }
 
     /// A directory is a part of the project, but an archive is usually the work of others.
     fn add_local(&mut self, name: &str, version: &str, path: &str) {
         let endings = [".tgz", ".tar", ".whl", ".zip"];
         if endings.iter().any(|ending| path.contains(ending)) {
-            self.add_other(name, version, false);
+            self.add_other(name, version);
         }
     }
 
     /// Reads each line that is neither empty nor a comment. `read` returns `None` if it is not what is `expected`.
-    fn of_lines(
-        text: &str,
+    fn of_lines<'a>(
+        text: &'a str,
         expected: &str,
-        mut read: impl FnMut(&mut LockFile, &str) -> Option<()>,
+        mut read: impl FnMut(&mut LockFile, &'a str) -> Option<()>,
     ) -> Result<LockFile, Rejection> {
         let mut file = LockFile::default();
         for (number, line) in (1..).zip(text.lines().map(str::trim_end)) {

@@ -12,12 +12,11 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_domain::{Ecosystem, Format, Rejection, RejectionKind};
+use cratekeeper_domain::{Ecosystem, Rejection, RejectionKind};
 
 pub use self::component::{Component, OperatingSystem};
 pub use self::document::{read, read_scan};
 pub use self::doubt::{Doubt, open_guesses};
-use crate::lock_file::{LockFile, OtherEntry};
 
 /// Maximum size of a file with a list.
 pub const SBOM_BYTES_MAX: usize = 32 << 20;
@@ -37,6 +36,12 @@ pub struct Sbom {
 }
 
 impl Sbom {
+    pub fn of(components: impl Iterator<Item = Component>) -> Sbom {
+        let mut sbom = Sbom::default();
+        components.for_each(|component| sbom.add(component, []));
+        sbom
+    }
+
     /// Returns the components in order, also those without a version or an ecosystem of ours.
     pub fn components(&self) -> impl ExactSizeIterator<Item = &Component> + Clone {
         self.components.keys()
@@ -71,29 +76,6 @@ impl Sbom {
         self.systems.extend(component.system.clone());
         let known = self.components.entry(component).or_default();
         known.extend(licenses);
-    }
-
-    pub fn add_lock_file(&mut self, file_name: &str, file: &LockFile) {
-        for locked in &file.packages {
-            // No code of a Go module is built if `go.sum` only has the hash of its `go.mod`.
-            if !matches!(&locked.files[..], [only] if only.ends_with(".mod")) {
-                self.add(Component::of(locked.format, &locked.name, &locked.version), []);
-            }
-        }
-        for OtherEntry { name, version, is_release } in &file.others {
-            if *is_release {
-                self.add(Component::of(Format::Npm, name, version), []);
-            } else {
-                self.add(Component::without_url(name, version, Doubt::NoRegistry), []);
-            }
-        }
-
-        let omission = match file.packages.first() {
-            Some(first) if first.format == Format::Go => Doubt::NoStandardLibrary,
-            _ if file.is_partial => Doubt::NoIndirectDependencies,
-            _ => return,
-        };
-        self.add(Component::of_file(file_name, omission), []);
     }
 
     pub fn merge(&mut self, other: Sbom) {

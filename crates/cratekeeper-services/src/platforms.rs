@@ -46,7 +46,7 @@ pub async fn platforms<E: From<ReadError> + From<StoreError> + From<Rejection>>(
 
         let manifest = cluster.image_manifest(image, &digest)?.map(|it| it.manifest);
         let parts = match manifest.as_ref().filter(|it| it.media_type.is_index()) {
-            Some(index) => read_index(store, index).await?,
+            Some(index) => platforms_in(&read_manifest(store, index).await?),
             None => Vec::new(),
         };
         if parts.is_empty() {
@@ -65,16 +65,19 @@ pub async fn platforms<E: From<ReadError> + From<StoreError> + From<Rejection>>(
     Ok(releases)
 }
 
-/// Returns the names and digests of the platforms, without attestations.
-async fn read_index(
+pub(crate) async fn read_manifest(
     store: &Store,
-    index: &ImageManifest,
-) -> Result<Vec<(String, ContentDigest)>, StoreError> {
-    let pieces = store.read_object(&index.object, 0..index.bytes, index.digest.checksum());
-    let text: Vec<u8> = pieces.await?.map_ok(Vec::from).try_concat().await?;
-    let mut platforms = Manifest::parse(&text).contents(&[]).platforms;
+    of: &ImageManifest,
+) -> Result<Vec<u8>, StoreError> {
+    let pieces = store.read_object(&of.object, 0..of.bytes, of.digest.checksum());
+    pieces.await?.map_ok(Vec::from).try_concat().await
+}
+
+/// Returns the names and digests of the platforms, without attestations.
+fn platforms_in(index: &[u8]) -> Vec<(String, ContentDigest)> {
+    let mut platforms = Manifest::parse(index).contents(&[]).platforms;
     for (name, _) in platforms.iter_mut().filter(|(name, _)| name.is_empty()) {
         name.push_str("unknown");
     }
-    Ok(platforms)
+    platforms
 }

@@ -10,12 +10,12 @@ use cratekeeper_domain::{
 };
 use cratekeeper_downloads::LastUses;
 use cratekeeper_formats::image::contents::Manifest;
-use cratekeeper_store::{Store, StoreError};
-use futures::TryStreamExt;
+use cratekeeper_store::Store;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 use crate::in_use::releases_in_use;
+use crate::platforms::read_manifest;
 
 /// An image is new for this long after its push.
 const NEW_MS: u64 = DAY_MS;
@@ -114,7 +114,7 @@ impl SbomQueue {
         Box::pin(async move {
             for candidate in candidates {
                 // The worker records why a manifest is unreadable.
-                let text = read(store, &candidate.manifest).await.unwrap_or_default();
+                let text = read_manifest(store, &candidate.manifest).await.unwrap_or_default();
                 let is_image = !Manifest::parse(&text).is_attachment();
                 let mut attachments = self.attachments.lock();
                 if is_image || attachments.len() >= ATTACHMENTS_MAX {
@@ -141,12 +141,6 @@ fn urgency(lists: Option<&ReleaseSboms>, pushed_at_ms: u64, now_ms: u64) -> Opti
         None if now_ms < pushed_at_ms + NEW_MS => Some(Urgency::New),
         None => Some(Urgency::Unused),
     }
-}
-
-async fn read(store: &Store, manifest: &ImageManifest) -> Result<Vec<u8>, StoreError> {
-    let opening =
-        store.read_object(&manifest.object, 0..manifest.bytes, manifest.digest.checksum());
-    opening.await?.map_ok(Vec::from).try_concat().await
 }
 
 #[cfg(test)]

@@ -98,6 +98,9 @@ async fn partial_files_are_named_and_their_gaps_can_be_accepted() {
         "2 packages; no known vulnerabilities in those that were checked"
     );
 
+    let scan = registry.write("clock.json", &cyclonedx(&[]).to_string());
+    assert_eq!(outcome(&audit(&registry, &[&python, &scan]).await, &scan), "unchecked_file");
+
     let gradle = registry.write("gradle.lockfile", "empty=\n");
     registry.run(&["audit", &gradle]).await.says(&["--write-verification-metadata"]);
     let capitals = audit_file(&admin, "", &["pkg:npm/Entry00@1.0.0"]).await;

@@ -62,14 +62,11 @@ fn print_users(recall: &Recall) {
     }
     let since = recall.first_download.as_deref().map(minute);
     let since = since.map(|it| format!(" since {it}")).unwrap_or_default();
+    let is_malware = recall.versions.iter().any(|it| it.malware && it.used);
+    let replace = if is_malware { "Replace" } else { "If it is malware, replace" };
     say("");
-    if recall.versions.iter().any(|it| it.malware && it.used) {
-        say(format!("Replace the secrets of those who have downloaded it{since}:"));
-    } else {
-        say(format!(
-            "If it is malware, replace the secrets of those who have downloaded it{since}:"
-        ));
-    }
+    say(format!("{replace} the secrets of those who have downloaded it{since}:"));
+
     let names = |kind: &str| {
         let users = recall.users.iter().filter(|it| it.kind == kind);
         let name = |user: &VersionUser| {

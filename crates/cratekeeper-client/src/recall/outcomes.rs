@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::bail;
+use anyhow::ensure;
 use cratekeeper_api::{ReleaseOutcome, ReleaseReport, WithdrawalAction};
 
 use super::words::{note, say};
@@ -11,7 +11,7 @@ use crate::print::counted;
 
 pub(super) struct Outcomes {
     output: Output,
-    reports: Vec<ReleaseReport>,
+    pub(super) reports: Vec<ReleaseReport>,
     /// Number of releases for each word, such as `yanked`.
     totals: BTreeMap<&'static str, usize>,
     /// What the changes mean for clients.
@@ -54,10 +54,6 @@ impl Outcomes {
         self.reports.push(report);
     }
 
-    pub(super) fn reports(&self) -> &[ReleaseReport] {
-        &self.reports
-    }
-
     pub(super) fn print_totals(&self) {
         say("");
         if self.reports.is_empty() {
@@ -73,11 +69,9 @@ impl Outcomes {
     /// Fails if a release is not as the user wants it.
     pub(super) fn finish(&self) -> anyhow::Result<()> {
         let is_failure = |it: &&ReleaseReport| it.outcome == ReleaseOutcome::Impossible;
-        match self.reports.iter().filter(is_failure).count() {
-            0 => Ok(()),
-            failed => {
-                bail!("cannot change {}; the output has the reasons", counted(failed, "release"))
-            }
-        }
+        let failed = self.reports.iter().filter(is_failure).count();
+        let releases = counted(failed, "release");
+        ensure!(failed == 0, "cannot change {releases}; the output has the reasons");
+        Ok(())
     }
 }

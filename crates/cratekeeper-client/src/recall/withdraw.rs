@@ -57,7 +57,7 @@ pub(super) async fn withdraw(
         list = Some(file);
     }
     let shown_list = list.as_ref().map(|file| file.display().to_string());
-    received["withdrawal"] = json!({"list": shown_list, "releases": outcomes.reports()});
+    received["withdrawal"] = json!({"list": shown_list, "releases": outcomes.reports});
     print::answer(output, &received, || {
         outcomes.print_totals();
         if !recall.unknown.is_empty() && !arguments.include_unknown {
@@ -207,7 +207,7 @@ async fn restore(
     let mut outcomes = Outcomes::new(output);
     let sent = send(action, "", entries, api, &mut outcomes).await;
     sent.context("cannot restore all releases. It is safe to repeat this command")?;
-    let answer = json!({"releases": outcomes.reports()});
+    let answer = json!({"releases": outcomes.reports});
     print::answer(output, &answer, || outcomes.print_totals());
     outcomes.finish()
 }

@@ -1,6 +1,6 @@
 //! Reads the lock files of npm, pnpm, Yarn, Bun and Deno. Those in YAML are read line by line, because programs write them, and Yarn 1 writes no valid YAML.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use cratekeeper_domain::{Format, Rejection, shown};
 use percent_encoding::percent_decode_str;
@@ -9,9 +9,21 @@ use serde_json::Value;
 use url::Url;
 
 use super::{LockFile, Origin, Pin, from_json, invalid};
+use crate::sbom::Component;
 
 const QUOTES: [char; 2] = ['"', '\''];
 const ENTRY: &str = "a package with its version";
+
+/// What any of these files records about a package. Unknown texts are empty.
+#[derive(Default)]
+struct Entry<'a> {
+    name: &'a str,
+    version: &'a str,
+    /// Its version, or where else it comes from.
+    source: &'a str,
+    url: String,
+    integrity: String,
+}
 
 #[derive(Deserialize)]
 struct PackageLock {
@@ -31,7 +43,7 @@ struct Installed {
     version: String,
     /// Old releases of npm wrote `false`.
     resolved: Value,
-    integrity: Option<Value>,
+    integrity: Value,
     link: bool,
     #[serde(rename = "inBundle", alias = "bundled")]
     is_bundled: bool,
@@ -67,21 +79,18 @@ fn add_installed(file: &mut LockFile, folder: &str, it: &Installed) -> Result<()
     let alias = it.version.strip_prefix("npm:").and_then(split);
     let (name, version) = alias.unwrap_or((it.name.as_deref().unwrap_or(folder), &it.version));
     // npm also marks what the project itself bundles, and downloads that.
-    let is_in_another = it.is_bundled && it.integrity.is_none();
-    let resolved = it.resolved.as_str();
-    let source = match resolved {
+    let is_in_another = it.is_bundled && it.integrity.is_null();
+    let source = match it.resolved.as_str() {
         _ if it.link => return Ok(()),
         None if version.is_empty() || is_in_another => {
-            file.add_other(name, version, true);
+            file.others.push(Component::of(Format::Npm, name, version));
             return Ok(());
         }
         Some(url) if !is_of_a_registry(url, version) => url,
         _ => version,
     };
-    let integrity = it.integrity.as_ref().and_then(Value::as_str);
-    let (url, hashes) = (resolved.unwrap_or_default(), integrity.unwrap_or_default());
-    add_pin(file, name, source, url, hashes);
-    add(file, name, version, source)
+    let (url, integrity) = (text_of(&it.resolved), text_of(&it.integrity));
+    add(file, Entry { name, version, source, url, integrity })
 }
 
 pub(super) fn pnpm(text: &str) -> Result<LockFile, Rejection> {
@@ -90,8 +99,8 @@ pub(super) fn pnpm(text: &str) -> Result<LockFile, Rejection> {
     let has_slashes = version_text.trim_start_matches([' ', '\'', '"']).starts_with("5.");
     // Formatters change the indentation.
     let (mut is_in_packages, mut key_depth) = (false, None);
-    let mut entries = Vec::<YamlEntry>::new();
-    let mut file = LockFile::of_lines(text, ENTRY, |file, line| {
+    let mut entries = Vec::<Entry<'_>>::new();
+    let mut file = LockFile::of_lines(text, ENTRY, |_, line| {
         let entry = line.trim_start();
         match line.len() - entry.len() {
             0 => is_in_packages = entry == "packages:",
@@ -99,79 +108,47 @@ pub(super) fn pnpm(text: &str) -> Result<LockFile, Rejection> {
             depth if depth == *key_depth.get_or_insert(depth) => {
                 // YAML has another form for long keys.
                 let key = entry.trim_start_matches("? ").trim_end_matches(':');
-                let new = YamlEntry::of_pnpm_key(key.trim_matches(QUOTES), has_slashes)?;
-                // Only the next lines show whether it is a download.
-                file.pins.push(new_pin(&new.name, &new.source));
-                entries.push(new);
+                entries.push(Entry::of_pnpm_key(key.trim_matches(QUOTES), has_slashes)?);
             }
             // An entry has these fields if its key is a place. Deeper ones are dependencies.
             depth => match entry.split_once(": ").filter(|_| Some(depth / 2) == key_depth) {
-                Some(("name", name)) => entries.last_mut()?.name = name.trim_matches(QUOTES).into(),
-                Some(("version", it)) => {
-                    entries.last_mut()?.version = it.trim_matches(QUOTES).into()
-                }
-                _ => read_pnpm_resolution(file.pins.last_mut()?, entry),
+                Some(("name", it)) => entries.last_mut()?.name = it.trim_matches(QUOTES),
+                Some(("version", it)) => entries.last_mut()?.version = it.trim_matches(QUOTES),
+                _ => entries.last_mut()?.read_pnpm_resolution(entry),
             },
         }
         Some(())
     })?;
 
-    file.pins.retain(is_download);
     for entry in entries {
-        add(&mut file, &entry.name, &entry.version, &entry.source)?;
+        add(&mut file, entry)?;
     }
     Ok(file)
 }
 
-/// Reads `resolution: {integrity: …, tarball: …}`, which formatters can spread over several lines.
-fn read_pnpm_resolution(pin: &mut Pin, line: &str) {
-    let fields = line.trim_start_matches("resolution:").split(',');
-    for (key, quoted) in fields.filter_map(|field| field.split_once(": ")) {
-        let value = quoted.trim_matches([' ', '}', '"', '\'']);
-        match key.trim_start_matches([' ', '{']) {
-            "integrity" if value.starts_with("sha") => pin.set_integrity(value),
-            "tarball" => pin.set_origin(Origin::File, value),
-            _ => {}
-        }
-    }
-}
-
-/// What the lines of an entry of Yarn or pnpm have revealed so far.
-#[derive(Default)]
-struct YamlEntry {
-    name: String,
-    version: String,
-    /// Its version, or where else it comes from. Empty until that is known.
-    source: String,
-    url: String,
-    integrity: String,
-}
-
 pub(super) fn yarn(text: &str) -> Result<LockFile, Rejection> {
-    let mut entries = Vec::<YamlEntry>::new();
+    let mut entries = Vec::<Entry<'_>>::new();
     let mut file = LockFile::of_lines(text, ENTRY, |_, line| {
         match line.strip_prefix("  ") {
-            Some(field) => entries.last_mut()?.read(field)?,
+            Some(field) => entries.last_mut()?.read_yarn_field(field)?,
             // YAML has another form for long keys, with the colon on the next line.
             None if line == ":" => {}
             None => {
                 let key = line.strip_prefix("? ").or(line.strip_suffix(':'))?;
-                entries.push(YamlEntry::of_yarn_key(key)?);
+                entries.push(Entry::of_yarn_key(key)?);
             }
         }
         Some(())
     })?;
-    for entry in entries.iter().filter(|it| it.name != "__metadata") {
-        let (name, source) = (&entry.name, &entry.source);
-        add_pin(&mut file, name, source, &entry.url, &entry.integrity);
-        add(&mut file, name, &entry.version, source)?;
+    for entry in entries.into_iter().filter(|it| it.name != "__metadata") {
+        add(&mut file, entry)?;
     }
     Ok(file)
 }
 
-impl YamlEntry {
+impl<'a> Entry<'a> {
     /// Up to version 5, a key is `/name/1.0.0_peers`, then `/name@1.0.0(peers)`, and from version 9 on `name@1.0.0`.
-    fn of_pnpm_key(key: &str, has_slashes: bool) -> Option<YamlEntry> {
+    fn of_pnpm_key(key: &'a str, has_slashes: bool) -> Option<Entry<'a>> {
         let parts = match key.strip_prefix('/') {
             Some(path) if has_slashes => path.rsplit_once('/'),
             Some(id) => split(id),
@@ -180,64 +157,65 @@ impl YamlEntry {
         let (name, rest) = parts.unwrap_or((key, key));
         let place = rest.split('(').next()?;
         let source = place.split('_').next().filter(|it| is_version(it)).unwrap_or(place);
-        Some(YamlEntry { name: name.to_owned(), source: source.to_owned(), ..YamlEntry::default() })
+        Some(Entry { name, source, ..Entry::default() })
     }
 
-    fn of_yarn_key(key: &str) -> Option<YamlEntry> {
+    /// Reads `resolution: {integrity: …, tarball: …}`, which formatters can spread over several lines.
+    fn read_pnpm_resolution(&mut self, line: &str) {
+        let fields = line.trim_start_matches("resolution:").split(',');
+        for (key, quoted) in fields.filter_map(|field| field.split_once(": ")) {
+            let value = quoted.trim_matches([' ', '}', '"', '\'']);
+            match key.trim_start_matches([' ', '{']) {
+                "integrity" if value.starts_with("sha") => value.clone_into(&mut self.integrity),
+                "tarball" if value.starts_with("http") => value.clone_into(&mut self.url),
+                _ => {}
+            }
+        }
+    }
+
+    fn of_yarn_key(key: &'a str) -> Option<Entry<'a>> {
         let first = key.split(", ").next()?.trim_matches(QUOTES);
         let (written, range) = split(first).unwrap_or((first, ""));
         let alias = range.strip_prefix("npm:").and_then(split);
         let is_a_place = !range.starts_with("npm:") && range.contains([':', '/']);
-        Some(YamlEntry {
-            name: alias.map_or(written, |it| it.0).to_owned(),
-            source: if is_a_place { range } else { "" }.to_owned(),
-            ..YamlEntry::default()
-        })
-    }
-
-    /// Some projects remove the lines with `resolved`, so the version must be enough.
-    fn read(&mut self, field: &str) -> Option<()> {
-        let (key, quoted) = field.split_once(' ').unwrap_or_default();
-        let value = quoted.trim_matches(QUOTES);
-        // npm puts the keys in quotes when it updates this file.
-        let plain_key = key.trim_matches(['"', ':']);
-        self.read_download(plain_key, value);
-        let source = match plain_key {
-            "version" if self.source.is_empty() => value,
-            "resolved" if !is_of_a_registry(value, &self.source) => value,
-            // Yarn 2 and later.
-            "resolution" => {
-                let (name, source) = split(value)?;
-                name.clone_into(&mut self.name);
-                source.trim_start_matches("npm:").split("::").next()?
-            }
-            _ => return Some(()),
-        };
-        source.clone_into(&mut self.source);
-        Some(())
+        let source = if is_a_place { range } else { "" };
+        Some(Entry { name: alias.map_or(written, |it| it.0), source, ..Entry::default() })
     }
 
     /// The `checksum` of Yarn 2 is that of an archive which it has made, so it says nothing about the tarball.
-    fn read_download(&mut self, key: &str, value: &str) {
-        match key {
-            "version" => value.clone_into(&mut self.version),
+    fn read_yarn_field(&mut self, field: &'a str) -> Option<()> {
+        let (key, quoted) = field.split_once(' ').unwrap_or_default();
+        let value = quoted.trim_matches(QUOTES);
+        // npm puts the keys in quotes when it updates this file.
+        match key.trim_matches(['"', ':']) {
+            // Some projects remove the lines with `resolved`, so the version must be enough.
+            "version" if self.source.is_empty() => (self.version, self.source) = (value, value),
+            "version" => self.version = value,
             "integrity" => value.clone_into(&mut self.integrity),
             "resolved" => {
                 value.clone_into(&mut self.url);
+                if !is_of_a_registry(value, self.source) {
+                    self.source = value;
+                }
                 if let Some((_, sha1)) = value.split_once('#')
                     && self.integrity.is_empty()
                 {
                     self.integrity = format!("sha1:{sha1}");
                 }
             }
+            // Yarn 2 and later.
             "resolution" => {
-                if let Some((_, rest)) = value.split_once("__archiveUrl=") {
-                    let encoded = rest.split('&').next().unwrap_or(rest);
+                let (name, source) = split(value)?;
+                self.name = name;
+                self.source = source.trim_start_matches("npm:").split("::").next()?;
+                if let Some((_, rest)) = source.split_once("__archiveUrl=") {
+                    let encoded = rest.split('&').next()?;
                     self.url = percent_decode_str(encoded).decode_utf8_lossy().into_owned();
                 }
             }
             _ => {}
         }
+        Some(())
     }
 }
 
@@ -256,9 +234,9 @@ pub(super) fn bun(text: &str) -> Result<LockFile, Rejection> {
     for (path, fields) in &lock.packages {
         let id = fields.first().and_then(Value::as_str).and_then(split);
         let (name, source) = id.unwrap_or((path, ""));
-        let text_at = |place: usize| fields.get(place).and_then(Value::as_str).unwrap_or_default();
-        add_pin(&mut file, name, source, text_at(1), text_at(3));
-        add(&mut file, name, "", source)?;
+        let [url, integrity] =
+            [1, 3].map(|at: usize| fields.get(at).map(text_of).unwrap_or_default());
+        add(&mut file, Entry { name, version: "", source, url, integrity })?;
     }
     Ok(file)
 }
@@ -288,20 +266,17 @@ pub(super) fn deno(text: &str) -> Result<LockFile, Rejection> {
     for (id, fields) in npm.as_object().into_iter().flatten() {
         let (name, with_peers) = split(id).unwrap_or((id, ""));
         let version = with_peers.split('_').next().unwrap_or_default();
-        let text_of = |key: &str| fields[key].as_str().unwrap_or_default();
-        add_pin(&mut file, name, version, text_of("tarball"), text_of("integrity"));
-        add(&mut file, name, version, version)?;
+        let [url, integrity] = ["tarball", "integrity"].map(|key| text_of(&fields[key]));
+        add(&mut file, Entry { name, version, source: version, url, integrity })?;
     }
 
     for (id, _) in jsr.as_object().into_iter().flatten() {
         let (name, version) = split(id).unwrap_or((id, ""));
         file.skip(&format!("jsr:{}", name.trim_start_matches('@')), version);
     }
-    let urls =
-        lock["remote"].as_object().into_iter().flatten().map(|(url, _)| Url::parse(url).ok());
-    for host in BTreeSet::from_iter(urls.map(|url| Some(url?.host_str()?.to_owned()))) {
-        file.from_elsewhere.insert("modules from URLs".to_owned());
-        file.add_other(&format!("{}/*", host.unwrap_or_default()), "", false);
+    for (url, _) in lock["remote"].as_object().into_iter().flatten() {
+        let host = Url::parse(url).ok().and_then(|it| Some(it.host_str()?.to_owned()));
+        file.skip(&format!("{}/*", host.unwrap_or_default()), "");
     }
     Ok(file)
 }
@@ -321,31 +296,30 @@ fn is_version(source: &str) -> bool {
     source.starts_with(|c: char| c.is_ascii_digit()) && !source.contains([':', '/'])
 }
 
-fn new_pin(name: &str, source: &str) -> Pin {
-    let version = if is_version(source) { source } else { "" };
-    let mut pin = Pin::new(Format::Npm, name, version);
-    pin.set_origin(Origin::File, source);
-    pin
+fn text_of(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
 }
 
-/// Yarn also writes repositories of Git as HTTP URLs.
-fn is_download(pin: &Pin) -> bool {
-    match &pin.origin {
+/// Returns `None` if the entry is no download.
+fn pin_of(entry: &Entry<'_>) -> Option<Pin> {
+    let version = if is_version(entry.source) { entry.source } else { "" };
+    let mut pin = Pin::new(Format::Npm, entry.name, version);
+    pin.set_origin(Origin::File, entry.source);
+    pin.set_origin(Origin::File, &entry.url);
+    pin.set_integrity(&entry.integrity);
+
+    let is_download = match &pin.origin {
+        // Yarn also writes repositories of Git as HTTP URLs.
         Origin::File(url) => !url.path().ends_with(".git"),
-        _ => !pin.version.is_empty(),
-    }
+        _ => !version.is_empty(),
+    };
+    is_download.then_some(pin)
 }
 
-fn add_pin(file: &mut LockFile, name: &str, source: &str, url: &str, integrity: &str) {
-    let mut pin = new_pin(name, source);
-    pin.set_origin(Origin::File, url);
-    pin.set_integrity(integrity);
-    file.pins.extend(Some(pin).filter(is_download));
-}
-
-/// `source` is a version, or says where else the package comes from.
-fn add(file: &mut LockFile, name: &str, version: &str, source: &str) -> Result<(), Rejection> {
+fn add(file: &mut LockFile, entry: Entry<'_>) -> Result<(), Rejection> {
     const LOCAL: [&str; 6] = ["file:", "link:", "portal:", "workspace:", "patch:", "root:"];
+    file.pins.extend(pin_of(&entry));
+    let Entry { name, version, source, .. } = entry;
     if is_version(source) {
         let short = name.rsplit('/').next().unwrap_or(name);
         let tarball = format!("{short}-{source}.tgz");
@@ -353,14 +327,15 @@ fn add(file: &mut LockFile, name: &str, version: &str, source: &str) -> Result<(
     }
 
     let known = if is_version(version) { version } else { "" };
+    let address = source.split('#').next().unwrap_or(source);
     if LOCAL.iter().any(|local| source.starts_with(local)) {
         file.add_local(name, known, source);
-    } else {
+    } else if !known.is_empty() && (address.contains(known) || address.ends_with(".tgz")) {
         // Registries differ in their URLs, but they name the version or a tarball. Git names a commit.
-        let address = source.split('#').next().unwrap_or(source);
-        let is_release = address.contains(known) || address.ends_with(".tgz");
-        file.add_other(name, known, is_release && !known.is_empty());
+        file.others.push(Component::of(Format::Npm, name, known));
         file.from_elsewhere.insert(shown(name));
+    } else {
+        file.skip(name, known);
     }
     Ok(())
 }

@@ -52,8 +52,12 @@ impl Pin {
         }
     }
 
-    pub(super) fn set_indexes<'a>(&mut self, texts: impl Iterator<Item = &'a String>) {
-        self.origin = Origin::Indexes(texts.map(String::as_str).filter_map(plain_url).collect());
+    /// With several indexes or sources, a package can come from any of them.
+    pub(super) fn set_indexes(&mut self, texts: &[String]) {
+        match texts {
+            [only] => self.set_origin(Origin::Index, only),
+            _ => self.origin = Origin::Indexes(texts.iter().flat_map(|it| plain_url(it)).collect()),
+        }
     }
 
     /// Adds a hash such as `sha512-BASE64`, `h1:BASE64`, `sha256:HEX` or `sha256=HEX`. Ignores other text.

@@ -114,6 +114,7 @@ struct Pipfile {
 struct Pinned {
     version: Option<String>,
     path: Option<String>,
+    git: Option<String>,
     #[serde(default)]
     hashes: Vec<String>,
 }
@@ -123,12 +124,12 @@ pub(super) fn pipfile(text: &str) -> Result<LockFile, Rejection> {
     for (name, pinned) in lock.groups.values().flatten() {
         match (&pinned.version, &pinned.path) {
             (_, Some(path)) => file.add_local(name, "", path),
-            (Some(version), _) => {
+            (Some(version), _) if pinned.git.is_none() => {
                 let mut pin = add(&mut file, name, version.trim_matches('='), Vec::new())?;
                 pinned.hashes.iter().for_each(|hash| pin.add_hash(hash));
                 file.pins.push(pin);
             }
-            (None, None) => file.skip(name, ""),
+            _ => file.skip(name, ""),
         }
     }
     Ok(file)
@@ -138,7 +139,8 @@ pub(super) fn pipfile(text: &str) -> Result<LockFile, Rejection> {
 pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
     let expected =
         "an exact version, such as `requests==2.32.5`. `uv pip compile` writes such a file";
-    let (mut index, mut extra) = (String::new(), Vec::<String>::new());
+    // The main index comes first. It is empty if the file leaves it to the configuration.
+    let mut indexes = vec![String::new()];
     let mut lock = LockFile::of_lines(text, expected, |file, line| {
         let spaced = line.replace('\t', " ");
         let content = spaced.split(" #").next()?.trim();
@@ -149,8 +151,8 @@ pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
 
         let words = Vec::from_iter(content.split([' ', '=']).filter(|it| !it.is_empty()));
         match words[..] {
-            ["-i" | "--index-url", url, ..] => url.clone_into(&mut index),
-            ["--extra-index-url", url, ..] => extra.push(url.to_owned()),
+            ["-i" | "--index-url", url, ..] => url.clone_into(&mut indexes[0]),
+            ["--extra-index-url", url, ..] => indexes.push(url.to_owned()),
             _ => {}
         }
         add_requirement(file, content.split(" --").next()?)?;
@@ -165,13 +167,9 @@ pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
     let is_resolved = text.contains("# via") || text.contains("--hash");
     lock.is_partial = !is_resolved && (!lock.packages.is_empty() || !lock.others.is_empty());
     lock.pins.retain(|pin| has_url(pin) || !pin.version.is_empty());
-    // The option counts for all lines, also for those before it. With several indexes, a package can come from any of them.
+    // The option counts for all lines, also for those before it.
     for pin in lock.pins.iter_mut().filter(|pin| !has_url(pin)) {
-        if extra.is_empty() {
-            pin.set_origin(Origin::Index, &index);
-        } else {
-            pin.set_indexes(std::iter::once(&index).chain(&extra));
-        }
+        pin.set_indexes(&indexes);
     }
     Ok(lock)
 }

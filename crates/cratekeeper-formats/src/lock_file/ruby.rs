@@ -4,22 +4,19 @@ use std::collections::BTreeMap;
 
 use cratekeeper_domain::{Format, Rejection};
 
-use super::{LockFile, Origin, Pin, invalid};
+use super::{LockFile, Pin, invalid};
 
 pub(super) fn gemfile(text: &str) -> Result<LockFile, Rejection> {
     if !text.lines().any(|line| line.trim_end() == "DEPENDENCIES") {
         return Err(invalid("it has no section `DEPENDENCIES`. `bundle lock` creates it"));
     }
-    let (mut section, mut remotes) = (String::new(), Vec::new());
+    let (mut section, mut remotes) = ("", Vec::<String>::new());
     let mut checksums = BTreeMap::new();
     let mut lock = LockFile::of_lines(text, "a gem, such as `rake (13.2.1)`", |file, line| {
         let entry = line.trim_start();
         // The dependencies of a gem have six spaces.
-        match (line.len() - entry.len(), section.as_str()) {
-            (0, _) => {
-                entry.clone_into(&mut section);
-                remotes.clear();
-            }
+        match (line.len() - entry.len(), section) {
+            (0, _) => (section, remotes) = (entry, Vec::new()),
             (2, "GEM") => remotes.extend(entry.strip_prefix("remote: ").map(str::to_owned)),
             (2, "CHECKSUMS") => {
                 if let Some((gem, hashes)) = entry.split_once(") ") {
@@ -36,12 +33,7 @@ pub(super) fn gemfile(text: &str) -> Result<LockFile, Rejection> {
                 let gem = format!("{name}-{build}.gem");
                 let mut pin = Pin::new(Format::Gem, name, build);
                 pin.file = Some(gem.clone());
-                // With several sources, a gem can come from any of them.
-                if let [remote] = &remotes[..] {
-                    pin.set_origin(Origin::Index, remote);
-                } else {
-                    pin.set_indexes(remotes.iter());
-                }
+                pin.set_indexes(&remotes);
                 file.pins.push(pin);
                 file.add(Format::Gem, name, version, vec![gem]).ok()?;
             }

@@ -6,6 +6,7 @@ use cratekeeper_domain::{RetentionRule, VersionSelection};
 
 use super::outcome::{Fate, StayReason};
 use super::release::ReleaseTag;
+use crate::wildcard::fits;
 
 /// Releases that a rule sees as one.
 pub(super) struct Candidate<'a> {
@@ -99,19 +100,6 @@ pub fn first_day_unused(used_on: u32, rule: &RetentionRule) -> u32 {
 
 fn matches(patterns: &[String], tag: &ReleaseTag) -> bool {
     patterns.iter().any(|pattern| fits(pattern, &tag.name))
-}
-
-/// Each `*` in the pattern stands for any text.
-fn fits(pattern: &str, name: &str) -> bool {
-    let Some((start, others)) = pattern.split_once('*') else {
-        return pattern == name;
-    };
-    let (middle, end) = others.rsplit_once('*').unwrap_or(("", others));
-    let inner = name.strip_prefix(start).and_then(|it| it.strip_suffix(end));
-    let mut pieces = middle.split('*');
-    let rest =
-        inner.and_then(|it| pieces.try_fold(it, |left, piece| Some(left.split_once(piece)?.1)));
-    rest.is_some()
 }
 
 /// Returns a test whether a key is at least as high as the lowest of the `count` highest `keys`. If there are fewer, every key is.

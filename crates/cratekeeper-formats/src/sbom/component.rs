@@ -57,10 +57,6 @@ pub struct OperatingSystem {
 impl Component {
     /// Returns a component with the usual spelling of its name and version.
     pub fn new(kind: &str, name: &str, version: &str) -> Component {
-        if kind == "golang" && ["std", GO_LIBRARY].contains(&name) {
-            return Component::of_go_library(version);
-        }
-
         let mut component = Component {
             kind: kind.to_owned(),
             name: name.to_owned(),
@@ -69,6 +65,9 @@ impl Component {
         };
         if let Some(id) = component.package_id() {
             id.name().clone_into(&mut component.name);
+        }
+        if kind == "golang" && ["std", GO_LIBRARY].contains(&name) {
+            (component.name, component.version) = (GO_LIBRARY.to_owned(), go_release(version));
         }
         if component.format() == Some(Format::Go) && !component.version.is_empty() {
             let number = component.version.trim_start_matches(['g', 'o', 'v']);
@@ -93,24 +92,6 @@ impl Component {
 
     pub fn is_file(&self) -> bool {
         self.doubt >= Some(Doubt::NoIndirectDependencies)
-    }
-
-    /// `written` can name experiments, as in `go1.22.2 X:boringcrypto`.
-    fn of_go_library(written: &str) -> Component {
-        let release = written.split_once("X:").map_or(written, |it| it.0);
-        let plain = plain_version(release.trim_end_matches([' ', '-']));
-        let version = match plain.trim_start_matches(['g', 'o', 'v']) {
-            "" => String::new(),
-            // Up to 1.20, the first release of a series had no third number.
-            number if number.split('.').count() == 2 => format!("v{number}.0"),
-            number => format!("v{number}"),
-        };
-        Component {
-            kind: "golang".to_owned(),
-            name: GO_LIBRARY.to_owned(),
-            version,
-            ..Component::default()
-        }
     }
 
     /// Returns its format, if this registry has packages of its kind.
@@ -182,6 +163,14 @@ impl fmt::Display for OperatingSystem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(format!("{} {}", self.name, self.version).trim_end())
     }
+}
+
+/// `written` can name experiments, as in `go1.22.2 X:boringcrypto`.
+fn go_release(written: &str) -> String {
+    let release = written.split_once("X:").map_or(written, |it| it.0);
+    let plain = plain_version(release.trim_end_matches([' ', '-']));
+    // Up to 1.20, the first release of a series had no third number.
+    if plain.split('.').count() == 2 { format!("{plain}.0") } else { plain.to_owned() }
 }
 
 /// Returns the type of the package URLs of a format.

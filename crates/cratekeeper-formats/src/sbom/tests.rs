@@ -1,5 +1,6 @@
 //! Tests of the readers, the writer and the stored form.
 
+use cratekeeper_domain::Format;
 use serde_json::{Value, json};
 
 use super::*;
@@ -152,8 +153,7 @@ fn other_files_are_refused_with_the_cause() {
 #[test]
 fn modules_of_which_go_only_reads_the_requirements_are_left_out() {
     let sums = "a.io/b v1.0.0/go.mod h1:a=\na.io/b v1.1.0 h1:a=\na.io/b v1.1.0/go.mod h1:a=\n";
-    let mut locked = Sbom::default();
-    locked.add_lock_file("go.sum", &reader("go.sum").unwrap()(sums).unwrap());
+    let locked = reader("go.sum").unwrap()(sums).unwrap().into_sbom("go.sum");
     assert_eq!(compared(&locked), [" go.sum -", "golang a.io/b v1.1.0"]);
 }
 

@@ -78,14 +78,13 @@ impl Gap {
             }
         }
 
-        gaps.extend(
-            list.components().any(|it| it.doubt == Some(Doubt::OldList)).then_some(Gap::OldList),
-        );
+        let marked = |doubt| list.components().find(|it| it.doubt == Some(doubt));
+        gaps.extend(marked(Doubt::OldList).map(|_| Gap::OldList));
         // One such gap is enough, because the notes of an audit name all entries.
         if gaps.is_empty() {
-            let file = list.components().find(|it| it.doubt == Some(Doubt::UncheckedFile));
+            let file = marked(Doubt::UncheckedFile).map(|it| Gap::UncheckedFile(it.name.clone()));
             let kind = list.unchecked_kinds().pop().map(|it| Gap::UncheckedKind(it.to_owned()));
-            gaps.extend(kind.or(file.map(|it| Gap::UncheckedFile(it.name.clone()))));
+            gaps.extend(kind.or(file));
         }
         gaps
     }

@@ -212,6 +212,7 @@ pub(super) const INPUT_KINDS: &[InputKind] = &[
         &[
             (CHECKED, r#""NAME": {"version": "==1.0.0"}"#),
             ("no_registry", r#""NAME": {"git": "URL"}"#),
+            ("no_registry", r#""NAME": {"git": "URL", "version": "==1.0.0"}"#),
             (PROJECT, r#""NAME": {"path": "."}"#),
         ],
     ),

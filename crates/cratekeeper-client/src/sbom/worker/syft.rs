@@ -142,10 +142,8 @@ fn complete(spdx: &[u8], details: &str) -> anyhow::Result<Sbom> {
             // Read permissions can hide the name of a package, but not a path that contains it.
             let place = path.trim_end_matches("/package.json");
             let parts = place.rsplit_once("node_modules/").or(place.rsplit_once('/'));
-            list.add(
-                Component::without_url(parts.map_or(place, |it| it.1), "", Doubt::Unreadable),
-                [],
-            );
+            let name = parts.map_or(place, |it| it.1);
+            list.add(Component::without_url(name, "", Doubt::Unreadable), []);
         }
     }
     Ok(list)

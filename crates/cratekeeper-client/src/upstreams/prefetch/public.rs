@@ -3,49 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use anyhow::bail;
 use cratekeeper_api::Upstream;
 use cratekeeper_domain::Format;
-use cratekeeper_formats::lock_file::{self, LockFile, LockedVersion};
+use cratekeeper_formats::lock_file::{LockFile, LockedVersion};
 use futures::{StreamExt, stream};
 use reqwest::Url;
 
 use super::REQUESTS_MAX;
 use super::requests::{MissingFile, Requests};
 use crate::client::Unreachable;
-use crate::lock_file::read_with_includes;
+use crate::lock_file::read_by_name;
 use crate::print::note;
-
-/// Files that people take for a list of everything that a build needs, and what to do instead.
-const INCOMPLETE: [(&str, &str); 9] = [
-    ("package.json", "Name the lock file next to it, such as `package-lock.json`"),
-    ("bun.lockb", "`bun install --save-text-lockfile` writes `bun.lock`. Name that"),
-    ("pyproject.toml", "Name the lock file next to it, such as `uv.lock`"),
-    ("go.mod", "Name `go.sum`"),
-    ("Gemfile", "Name `Gemfile.lock`"),
-    (
-        "pom.xml",
-        "Build the project once through the registry with an empty local repository, as with `mvn verify -Dmaven.repo.local=\"$(mktemp -d)\"`",
-    ),
-    ("build.gradle", GRADLE_ADVICE),
-    ("build.gradle.kts", GRADLE_ADVICE),
-    ("gradle.lockfile", GRADLE_ADVICE),
-];
-const GRADLE_ADVICE: &str = "`gradle --write-verification-metadata sha256 build` writes `gradle/verification-metadata.xml`. Name that";
 
 /// Returns `None` for all other names, because a `Cargo.lock` can have any.
 pub(super) fn read(path: &Path) -> anyhow::Result<Option<LockFile>> {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let shown = path.display();
-    if let Some((_, advice)) = INCOMPLETE.iter().find(|it| name.eq_ignore_ascii_case(it.0)) {
-        bail!(
-            "cannot prefetch {shown}, because it does not list all files that a build needs. {advice}"
-        );
-    }
-    let Some(reader) = lock_file::reader(&name) else {
+    let Some(file) = read_by_name(path)? else {
         return Ok(None);
     };
-    let file = read_with_includes(path, reader)?;
+    let shown = path.display();
     if !file.from_elsewhere.is_empty() {
         let names = Vec::from_iter(file.from_elsewhere.iter().cloned()).join(", ");
         note(format!("skipped packages in {shown} that come from no mirrored registry: {names}"));

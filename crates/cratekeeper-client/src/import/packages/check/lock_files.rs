@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use cratekeeper_domain::PackageId;
 use cratekeeper_formats::import;
-use cratekeeper_formats::lock_file::{self, Pin};
+use cratekeeper_formats::lock_file::Pin;
 
 use crate::import::packages::problem::{Kind, Problem};
-use crate::lock_file::read_with_includes;
+use crate::lock_file::read_by_name;
 use crate::print::{counted, note};
 
 /// Maximum number of lock files that a problem names.
@@ -86,13 +86,12 @@ fn release(pin: &Pin) -> Option<(PackageId, String)> {
 }
 
 fn pins(path: &Path) -> anyhow::Result<Vec<Pin>> {
-    let (name, shown) = (path.file_name().unwrap_or_default(), path.display());
-    let read = lock_file::reader(&name.to_string_lossy()).with_context(|| {
+    let shown = path.display();
+    let file = read_by_name(path)?.with_context(|| {
         format!(
             "cannot check {shown}: expected a lock file such as `package-lock.json`, `pnpm-lock.yaml`, `yarn.lock`, `uv.lock`, `poetry.lock`, `requirements.txt`, `Gemfile.lock` or `go.sum`"
         )
     })?;
-    let file = read_with_includes(path, read)?;
     if file.pins.is_empty() {
         note(format!(
             "{shown} names no downloads of npm, Python, Go or Ruby, so it is not checked"
