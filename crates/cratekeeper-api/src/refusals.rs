@@ -14,7 +14,7 @@ pub struct RefusalList {
 }
 
 /// All refusals of one version by one rule. The policy may allow the version by now.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 #[schema(example = json!({"upstream": "npm", "name": "axios", "version": "1.14.1", "rule": "a day old", "withheld": false, "count": 3, "first_at": "2026-11-21T12:00:00Z", "last_at": "2026-11-21T12:05:00Z", "clients": [{"kind": "project", "name": "gitlab:shop/api", "count": 3}], "more_clients": 0, "page": "/upstream/npm/axios?version=1.14.1", "refused_by": ["a day old"], "allow_command": "cratekeeper policy allow npm/axios@1.14.1 --rule 'a day old' --reason TICKET"}))]
 pub struct Refusal {
     pub upstream: String,

@@ -11,7 +11,7 @@ pub struct UpstreamList {
 }
 
 /// A registry that this one mirrors, as the node that answers sees it.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 #[schema(example = json!({"name": "crates-io", "index": "sparse+https://crates.example.org/upstream/crates-io/index/", "source": "sparse+https://index.example.com/", "offline": false, "last_contact": "2026-11-21T12:00:00Z", "failures": 0, "paused_seconds": 0}))]
 pub struct Upstream {
     pub name: String,

@@ -75,9 +75,8 @@ pub use invitation::InvitationPage;
 pub use krate::{CrateAbout, CrateDownloadsPage, DownloadedVersion, KnownAccounts, LoggedVersion};
 pub use malware::Malware;
 pub use mirrors::{
-    AdvisoryState, CachedPackages, CachedRow, MirrorFailure, MirrorUse, MirrorsOverview,
-    MirrorsPage, MirrorsTab, RefusalRemedy, RefusalRow, Refusals, RuleAuthor, RuleRow, Rules,
-    UpstreamRow, mirrors_address,
+    CachedPackages, CachedRow, MirrorUse, MirrorsOverview, MirrorsPage, MirrorsTab, RefusalRemedy,
+    RefusalRow, Refusals, RuleAuthor, RuleRow, Rules, UpstreamRow, mirrors_address,
 };
 pub use neighbors::Neighbors;
 pub use news::{News, NewsScope};
@@ -93,15 +92,13 @@ pub use package_list::{CrateTargets, ListedPackage, Matches, PackageList, Packag
 pub use pipelines::{CiKind, PipelineFields};
 pub use problem::ProblemPage;
 pub use public_package::{
-    KnownProblem, MirroredAnswer, MirroredFile, MirroredHead, MirroredId, MirroredOverview,
-    MirroredPackage, MirroredPage, MirroredRow, MirroredTab, MirroredUser, MirroredUsers, Obstacle,
-    Usability,
+    MirroredAnswer, MirroredFile, MirroredHead, MirroredId, MirroredOverview, MirroredPackage,
+    MirroredPage, MirroredRow, MirroredTab, MirroredUser, MirroredUsers, Obstacle, Usability,
 };
 pub use readme::Readme;
 pub use recall::{
     BlindSpot, ConfirmWithdrawalPage, RECALL_OF_MALWARE, RecallAnswer, RecallPage, RecallPart,
-    RecallStartPage, RecallUser, RecalledRow, Release, Remedy, WithdrawalOutcome, WithdrawalPage,
-    WithdrawalRow, recall_address,
+    RecallStartPage, RecalledRow, Release, Remedy, WithdrawalPage, WithdrawalRow, recall_address,
 };
 pub use refused_form::{RefusedForm, explains};
 pub use repository_files::RepositoryFiles;

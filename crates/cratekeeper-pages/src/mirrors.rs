@@ -11,7 +11,7 @@ pub use cached::{CachedPackages, CachedRow};
 use maud::{Markup, html};
 pub use refusals::{RefusalRemedy, RefusalRow, Refusals};
 pub use rules::{RuleAuthor, RuleRow, Rules};
-pub use upstreams::{AdvisoryState, MirrorFailure, UpstreamRow};
+pub use upstreams::UpstreamRow;
 
 use crate::formats::large_tile;
 use crate::package::onward;
@@ -90,7 +90,8 @@ impl MirrorsPage {
             }
         };
         let chosen = self.chosen.as_ref();
-        let title = chosen.map_or_else(|| "Mirrors".to_owned(), |it| format!("Mirror {}", it.name));
+        let title =
+            chosen.map_or_else(|| "Mirrors".to_owned(), |it| format!("Mirror {}", it.status.name));
         frame.document(&title, &content)
     }
 
@@ -101,7 +102,7 @@ impl MirrorsPage {
     }
 
     fn address(&self) -> String {
-        mirrors_address(self.chosen.as_ref().map(|it| it.name.as_str()))
+        mirrors_address(self.chosen.as_ref().map(|it| it.status.name.as_str()))
     }
 
     fn head(&self, frame: &Frame<'_>) -> Markup {
@@ -109,11 +110,11 @@ impl MirrorsPage {
             @if let Some(upstream) = &self.chosen {
                 div.head.package {
                     (large_tile(upstream.format))
-                    div.title { h1 { (upstream.name) } }
+                    div.title { h1 { (upstream.status.name) } }
                     p.lead {
                         @if upstream.format.facts().mirrors_paths {
                             "Pull-through cache of public files. Clients get them below "
-                            code { (frame.public_url) "/upstream/" (upstream.name) "/" } ". See "
+                            code { (frame.public_url) "/upstream/" (upstream.status.name) "/" } ". See "
                         } @else {
                             "Pull-through cache of public " (upstream.format.noun()) "s. "
                             a href=(setup_address(upstream.format)) { "Connect a computer" } ", or see "

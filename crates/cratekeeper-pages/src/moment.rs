@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
+use time::format_description::well_known::Rfc3339;
 use time::macros::format_description;
 
 use crate::words::counted;
@@ -12,6 +13,13 @@ const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 const RECENT: u64 = 22 * DAY;
 pub(crate) const DAY_MS: u64 = 1000 * DAY;
+
+/// Returns the milliseconds of a time or a day in an answer of the API. This node has written it, so it is valid.
+pub(crate) fn parse_time(text: &str) -> u64 {
+    let parse = |text: &str| OffsetDateTime::parse(text, &Rfc3339);
+    let time = parse(text).or_else(|_| parse(&format!("{text}T00:00:00Z")));
+    time.map_or(0, |it| u64::try_from(it.unix_timestamp_nanos() / 1_000_000).unwrap_or(0))
+}
 
 /// Shows a past time, such as `5 minutes ago` or `Nov 21, 2026`.
 pub(crate) fn ago(now_ms: u64, time_ms: u64) -> Markup {
@@ -131,6 +139,12 @@ mod tests {
             ]
         );
         assert_eq!(text(minute(NOW_MS)), "Nov 21, 2026, 12:00 UTC");
+    }
+
+    #[test]
+    fn times_keep_their_milliseconds_and_days_begin_at_midnight() {
+        assert_eq!(parse_time("2026-11-21T12:00:00.5Z"), NOW_MS + 500);
+        assert_eq!(parse_time("2026-11-21"), NOW_MS - DAY_MS / 2);
     }
 
     #[test]

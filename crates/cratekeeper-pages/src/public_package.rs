@@ -13,8 +13,8 @@ mod versions;
 
 use std::fmt::{self, Display};
 
+pub use answer::MirroredAnswer;
 pub(crate) use answer::younger;
-pub use answer::{KnownProblem, MirroredAnswer};
 use cratekeeper_domain::{Format, PublicId, UpstreamCrateId, UpstreamName};
 pub use files::MirroredFile;
 pub use head::MirroredHead;

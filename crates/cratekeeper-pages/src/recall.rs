@@ -9,11 +9,9 @@ mod withdrawal;
 
 pub use answer::{RecallAnswer, RecallPage, RecallPart};
 use maud::{Markup, html};
-pub use release::{RecallUser, RecalledRow, Release};
+pub use release::{RecalledRow, Release};
 pub use start::{BlindSpot, RecallStartPage};
-pub use withdrawal::{
-    ConfirmWithdrawalPage, Remedy, WithdrawalOutcome, WithdrawalPage, WithdrawalRow,
-};
+pub use withdrawal::{ConfirmWithdrawalPage, Remedy, WithdrawalPage, WithdrawalRow};
 
 use crate::addresses::encode_value;
 use crate::words::sentence;

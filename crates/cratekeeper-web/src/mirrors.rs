@@ -17,6 +17,7 @@ use cratekeeper_domain::Format;
 use cratekeeper_http::error::{ApiError, see_other};
 use cratekeeper_pages::{MirrorsOverview, MirrorsPage, MirrorsTab, Neighbors, mirrors_address};
 use cratekeeper_services::app::App;
+pub(super) use refusals::stored_versions;
 use rules::RuleAuthors;
 
 use super::list_parts::part_at;
@@ -30,24 +31,20 @@ const RULES_MAX: [usize; 2] = [8, 25];
 
 pub(super) fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/mirrors", get(all))
-        .route("/mirrors/{upstream}", get(one))
+        .route("/mirrors", get(show))
+        .route("/mirrors/{upstream}", get(show))
         .route("/policy", get(lead_to_rules))
         .route("/upstream", get(lead_to_all))
         .route("/upstream/{upstream}", get(lead_to_one))
         .layer(Extension(Arc::new(RuleAuthors::default())))
 }
 
-async fn all(visit: Visit, Extension(authors): Extension<Arc<RuleAuthors>>) -> Response {
-    visit.answer(Box::pin(page(&visit, authors, None)).await)
-}
-
-async fn one(
+async fn show(
     visit: Visit,
     Extension(authors): Extension<Arc<RuleAuthors>>,
-    Path(upstream): Path<String>,
+    upstream: Option<Path<String>>,
 ) -> Response {
-    visit.answer(Box::pin(page(&visit, authors, Some(&upstream))).await)
+    visit.answer(Box::pin(page(&visit, authors, upstream.as_deref().map(String::as_str))).await)
 }
 
 /// `/upstream`. People get there when they shorten the address of a public package.
@@ -75,7 +72,7 @@ async fn page(
 ) -> Result<String, ApiError> {
     let sees_details = sees_names(visit);
     let upstreams = upstreams::list(&visit.app, sees_details);
-    let named = |name| upstreams.iter().find(|it| it.name == name).cloned();
+    let named = |name| upstreams.iter().find(|it| it.status.name == name).cloned();
     let chosen = upstream.map(|name| named(name).ok_or_else(no_such_upstream));
 
     let page = MirrorsPage {

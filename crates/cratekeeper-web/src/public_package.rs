@@ -9,7 +9,6 @@ pub(super) mod diff;
 pub(super) mod listing;
 mod overview;
 mod package_listing;
-pub(super) mod usability;
 mod users;
 
 use std::sync::Arc;

@@ -1,6 +1,5 @@
 //! `/recall`: the answer of the API as a page. The API also decides what the visitor may see.
 
-mod answer;
 mod unrefused;
 pub(super) mod withdrawal;
 
@@ -10,6 +9,7 @@ use std::time::Duration;
 use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_api::RecallQuestion;
+use cratekeeper_domain::{CRATES_IO, Format};
 use cratekeeper_http::api::recall::{ask, blind_spots};
 use cratekeeper_http::api::upstreams::sees_logins;
 use cratekeeper_http::error::ApiError;
@@ -94,7 +94,11 @@ impl Question {
             malware_since: self.is_about_malware.then(|| EVER.to_owned()),
         };
         let recall = ask(&visit.app, visit.caller()?, &question).await?;
-        visit.read(move |app, visibility| answer::of(app, visibility, recall)).await
+        let reading = visit.read(move |app, visibility| {
+            let unrefused = unrefused::unrefused(app, visibility, &recall.versions)?;
+            Ok(RecallAnswer::new(recall, unrefused)?)
+        });
+        reading.await
     }
 }
 
@@ -142,17 +146,18 @@ async fn start(visit: &Visit, known: &Arc<KnownMalware>) -> Result<String, ApiEr
     let caller = visit.caller()?;
     let ((malware, is_complete), spots) = tokio::join!(
         known.seen_by(&visit.app, caller, true),
-        in_time(blind_spots(&visit.app, caller))
+        timeout(LISTS_TIMEOUT, blind_spots(&visit.app, caller))
     );
     let mirrors = &visit.app.mirrors;
-    let lacks_advisories =
-        (mirrors.all_public()).any(|it| mirrors.osv.lacks_list(it.upstream.format()));
+    let lacks_advisories = (mirrors.all_public())
+        .any(|it| mirrors.osv.lacks_list(it.upstream.format()))
+        || (mirrors.of(CRATES_IO).is_some() && !mirrors.osv.has_list(Format::Crate));
     let row = |spot: cratekeeper_services::recall::BlindSpot| BlindSpot {
         publisher: spot.publisher,
         packages: spot.packages,
         last_release_ms: spot.last_release_ms,
     };
-    let spots: Option<Vec<BlindSpot>> = spots.map(|all| all.into_iter().map(row).collect());
+    let spots = spots.ok().and_then(Result::ok).map(|all| Vec::from_iter(all.into_iter().map(row)));
     let total = spots.as_ref().map_or(0, Vec::len);
     let skipped = skipped_rows(&visit.uri, "page", PAGE_ROWS_MAX).min(total.saturating_sub(1));
     Ok(page_that_fits(PAGE_ROWS_MAX, |rows| {
@@ -167,8 +172,4 @@ async fn start(visit: &Visit, known: &Arc<KnownMalware>) -> Result<String, ApiEr
         };
         page.render(&visit.frame())
     }))
-}
-
-async fn in_time<T>(reading: impl Future<Output = Result<T, ApiError>>) -> Option<T> {
-    timeout(LISTS_TIMEOUT, reading).await.ok()?.ok()
 }

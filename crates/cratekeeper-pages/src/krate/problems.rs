@@ -62,11 +62,8 @@ pub(crate) fn explanation(problem: &Problem) -> Markup {
 /// Marks a version with each kind of problem that it has.
 pub(crate) fn version_marks(problems: &[Problem]) -> Markup {
     let is_itself = |it: &Problem| it.is_malware() && it.dependency.is_none();
-    if problems.iter().any(is_itself) {
-        marks(problems)
-    } else {
-        marks_with(problems, "depends on malware")
-    }
+    let words = if problems.iter().any(is_itself) { "malware" } else { "depends on malware" };
+    marks_with(problems, words)
 }
 
 /// Marks what has these problems itself, such as a dependency.

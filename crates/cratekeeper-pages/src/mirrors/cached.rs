@@ -38,7 +38,7 @@ pub struct CachedRow {
 
 impl CachedPackages {
     pub(super) fn card(&self, page: &MirrorsPage, now_ms: u64, onward: &Markup) -> Markup {
-        let bytes = page.shown().iter().map(|it| it.stored_bytes).sum();
+        let bytes = page.shown().iter().filter_map(|it| it.status.stored_bytes).sum();
         let noun = if self.total == 1 { "package" } else { "packages" };
         html! {
             section.card #cached {

@@ -1,11 +1,13 @@
 //! The downloads that rules have refused, each with the command that allows it.
 
+use cratekeeper_api::Refusal;
+use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_domain::Format;
 use maud::{Markup, html};
 
 use super::MirrorsPage;
 use crate::formats::tile;
-use crate::moment::ago;
+use crate::moment::{ago, parse_time};
 use crate::package_list::{NAME_BYTES_MAX, VERSION_BYTES_MAX, cut};
 use crate::setup::copyable;
 use crate::words::counted;
@@ -28,20 +30,7 @@ pub struct Refusals {
 #[derive(Debug, Clone)]
 pub struct RefusalRow {
     pub format: Format,
-    /// Address of the page that explains the verdict.
-    pub address: String,
-    pub name: String,
-    pub version: String,
-    /// `None` for a denial, whose name no one has chosen.
-    pub rule: Option<String>,
-    /// True if clients only got a version list without this version.
-    pub is_withheld: bool,
-    /// The people and projects whose names are known, the most recent first.
-    pub clients: Vec<String>,
-    /// True if there are further clients.
-    pub has_other_clients: bool,
-    pub last_ms: u64,
-    pub count: u64,
+    pub refusal: Refusal,
     pub remedy: RefusalRemedy,
 }
 
@@ -102,19 +91,21 @@ impl Refusals {
 
 impl RefusalRow {
     fn about(&self, page: &MirrorsPage, now_ms: u64) -> Markup {
+        let refusal = &self.refusal;
         html! {
             (tile(self.format))
             div.about {
-                a.name href=(self.address) { (cut(&self.name, NAME_BYTES_MAX)) " " (cut(&self.version, VERSION_BYTES_MAX)) }
+                a.name href=(refusal.page) { (cut(&refusal.name, NAME_BYTES_MAX)) " " (cut(&refusal.version, VERSION_BYTES_MAX)) }
                 " " (self.badge())
                 p {
-                    @if let Some(rule) = &self.rule { "Rule “" (cut(rule, NAME_BYTES_MAX)) "”" } @else { "Denied by an administrator" }
+                    // No one has chosen the name of a denial.
+                    @if denied_target(&refusal.rule).is_none() { "Rule “" (cut(&refusal.rule, NAME_BYTES_MAX)) "”" } @else { "Denied by an administrator" }
                     " · "
-                    @if self.is_withheld { "left out of " (counted(self.count, "version list")) } @else { (counted(self.count, "request")) }
+                    @if refusal.withheld { "left out of " (counted(refusal.count, "version list")) } @else { (counted(refusal.count, "request")) }
                     @if page.sees_details { " · " (self.who()) }
                 }
             }
-            (ago(now_ms, self.last_ms))
+            (ago(now_ms, parse_time(&refusal.last_at)))
         }
     }
 
@@ -129,11 +120,11 @@ impl RefusalRow {
     }
 
     fn who(&self) -> String {
-        let first = self.clients.iter().take(NAMED_MAX);
+        let first = self.refusal.clients.iter().filter_map(|it| it.name.as_deref()).take(NAMED_MAX);
         let named: Vec<String> = first.map(|name| cut(name, NAME_BYTES_MAX)).collect();
         if named.is_empty() {
             "anonymous".to_owned()
-        } else if self.has_other_clients || named.len() < self.clients.len() {
+        } else if named.len() < self.refusal.clients.len() + self.refusal.more_clients {
             format!("{} and others", named.join(", "))
         } else {
             named.join(", ")

@@ -1,42 +1,51 @@
 //! What the page Mirrors shows, and to whom.
 
+use cratekeeper_api::{AdvisoryStatus, Refusal, RefusedClient, Upstream, UpstreamFailure};
 use cratekeeper_domain::{Format, Pattern, Policy, Rule};
 
 use super::*;
+use crate::moment::rfc3339;
 use crate::{DownloadsLayer, samples};
 
 const NOW_MS: u64 = Frame::EXAMPLE.now_ms;
 const MINUTE_MS: u64 = 60_000;
 
+fn minutes_ago(minutes: u64) -> String {
+    rfc3339(NOW_MS - minutes * MINUTE_MS)
+}
+
 fn upstream() -> UpstreamRow {
-    UpstreamRow {
+    let status = Upstream {
         name: "npm".to_owned(),
-        format: Format::Npm,
-        is_offline: false,
-        answered_ms: Some(NOW_MS - 2 * MINUTE_MS),
-        failure: None,
-        advisories: AdvisoryState::Read(Some(NOW_MS - 5 * MINUTE_MS)),
-        advisory_failure: None,
-        stored_bytes: 2_500_000,
-        stored_bytes_max: Some(1 << 40),
-        is_full: false,
-    }
+        last_contact: Some(minutes_ago(2)),
+        advisories: Some(AdvisoryStatus {
+            setting: "policy.osv".to_owned(),
+            has_source: true,
+            available: true,
+            read_at: Some(minutes_ago(5)),
+            failure: None,
+        }),
+        stored_bytes: Some(2_500_000),
+        stored_bytes_limit: Some(1 << 40),
+        ..Upstream::default()
+    };
+    UpstreamRow { format: Format::Npm, status }
 }
 
 fn refusal(remedy: RefusalRemedy) -> RefusalRow {
-    RefusalRow {
-        format: Format::Npm,
-        address: "/upstream/npm/is-odd?version=3.0.1".to_owned(),
+    let name = Some("gitlab:shop/api".to_owned());
+    let refusal = Refusal {
+        page: "/upstream/npm/is-odd?version=3.0.1".to_owned(),
         name: "is-odd".to_owned(),
         version: "3.0.1".to_owned(),
-        rule: Some("<b>young".to_owned()),
-        is_withheld: false,
-        clients: vec!["gitlab:shop/api".to_owned()],
-        has_other_clients: true,
-        last_ms: NOW_MS - MINUTE_MS,
+        rule: "<b>young".to_owned(),
+        clients: vec![RefusedClient { kind: "project".to_owned(), name, count: 2 }],
+        more_clients: 1,
+        last_at: minutes_ago(1),
         count: 3,
-        remedy,
-    }
+        ..Refusal::default()
+    };
+    RefusalRow { format: Format::Npm, refusal, remedy }
 }
 
 fn command() -> RefusalRemedy {
@@ -126,16 +135,14 @@ fn only_the_first_command_is_open_and_malware_has_none() {
 #[test]
 fn a_failure_needs_attention_until_it_is_old_and_answers_have_followed() {
     for (failed, answered, needs_attention) in [(10, 2, true), (90, 2, false), (90, 100, true)] {
-        let failing = UpstreamRow {
-            answered_ms: Some(NOW_MS - answered * MINUTE_MS),
-            failure: Some(MirrorFailure {
-                time_ms: NOW_MS - failed * MINUTE_MS,
-                subject: Some("<six>".to_owned()),
-                reason: "its files are on another host: a cause".to_owned(),
-                remedy: "Add it to `hosts`.".to_owned(),
-            }),
-            ..upstream()
-        };
+        let mut failing = upstream();
+        failing.status.last_contact = Some(minutes_ago(answered));
+        failing.status.last_failure = Some(UpstreamFailure {
+            time: minutes_ago(failed),
+            subject: Some("<six>".to_owned()),
+            reason: "its files are on another host: a cause".to_owned(),
+            remedy: "Add it to `hosts`.".to_owned(),
+        });
         let mut page = page(Vec::new());
         page.upstreams = vec![failing.clone()];
         let all = assert_shows(&page, &["No download was refused"]);
@@ -151,7 +158,8 @@ fn a_failure_needs_attention_until_it_is_old_and_answers_have_followed() {
 
 #[test]
 fn idle_upstreams_share_one_line() {
-    let idle = UpstreamRow { answered_ms: None, stored_bytes: 0, ..upstream() };
+    let mut idle = upstream();
+    (idle.status.last_contact, idle.status.stored_bytes) = (None, None);
     let page = MirrorsPage { upstreams: vec![idle.clone(), idle, upstream()], ..page(Vec::new()) };
     assert_shows(&page, &["Works", "No request yet: <a", "</a>, <a"]);
 }

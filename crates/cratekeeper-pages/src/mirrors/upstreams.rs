@@ -1,11 +1,12 @@
 //! Whether each upstream works: its last answer, its last failure, its advisories, and its space.
 
+use cratekeeper_api::{AdvisoryStatus, Upstream, UpstreamFailure};
 use cratekeeper_domain::{Format, format_size};
 use maud::{Markup, html};
 
 use super::{MirrorsPage, mirrors_address};
 use crate::formats::tile;
-use crate::moment::{DAY_MS, ago};
+use crate::moment::{DAY_MS, ago, parse_time};
 use crate::package_list::cut;
 use crate::rows::Row;
 use crate::words::{sentence, with_code, with_commas};
@@ -19,40 +20,8 @@ const TEXT_BYTES_MAX: usize = 600;
 /// An upstream, as the node that answers sees it.
 #[derive(Debug, Clone)]
 pub struct UpstreamRow {
-    pub name: String,
     pub format: Format,
-    pub is_offline: bool,
-    /// Time of the last usable answer since the start of the node.
-    pub answered_ms: Option<u64>,
-    pub failure: Option<MirrorFailure>,
-    pub advisories: AdvisoryState,
-    /// Why the last attempt to read the advisories has failed.
-    pub advisory_failure: Option<MirrorFailure>,
-    pub stored_bytes: u64,
-    pub stored_bytes_max: Option<u64>,
-    /// True if it delivers files without storing them.
-    pub is_full: bool,
-}
-
-#[derive(Debug, Clone)]
-pub struct MirrorFailure {
-    pub time_ms: u64,
-    /// What was requested.
-    pub subject: Option<String>,
-    pub reason: String,
-    pub remedy: String,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum AdvisoryState {
-    /// No source has advisories about this format.
-    Unsupported,
-    /// With the configuration key that is missing.
-    Off(String),
-    /// Builds get no packages until the node has read them.
-    Unread,
-    /// With the time of the last read, if it is known.
-    Read(Option<u64>),
+    pub status: Upstream,
 }
 
 /// Says what needs attention. For all upstreams, this is one line, so that it does not displace the refusals.
@@ -83,31 +52,44 @@ pub(super) fn card(upstreams: &[UpstreamRow], now_ms: u64) -> Markup {
 
 impl UpstreamRow {
     fn link(&self) -> Markup {
-        html! { a href=(mirrors_address(Some(&self.name))) { (self.name) } }
+        html! { a href=(mirrors_address(Some(&self.status.name))) { (self.status.name) } }
     }
 
     /// Returns whether its row would have nothing to report.
     fn is_idle(&self, now_ms: u64) -> bool {
-        let is_unused = self.answered_ms.is_none() && self.stored_bytes == 0;
-        let is_off = self.is_offline || matches!(self.advisories, AdvisoryState::Off(_));
+        let is_unused =
+            self.status.last_contact.is_none() && self.status.stored_bytes.unwrap_or(0) == 0;
+        let is_off =
+            self.status.offline || self.status.advisories.as_ref().is_some_and(|it| !it.available);
         is_unused && !is_off && self.trouble(now_ms).is_none()
     }
 
     /// Returns the last failure, unless answers have followed and it is old.
-    fn current_failure(&self, now_ms: u64) -> Option<&MirrorFailure> {
-        self.failure.as_ref().filter(|failure| {
-            let is_last = self.answered_ms.is_none_or(|time_ms| time_ms < failure.time_ms);
-            is_last || now_ms.saturating_sub(failure.time_ms) < RECENT_MS
+    fn current_failure(&self, now_ms: u64) -> Option<&UpstreamFailure> {
+        self.status.last_failure.as_ref().filter(|failure| {
+            let failed_ms = parse_time(&failure.time);
+            let is_last =
+                self.status.last_contact.as_deref().is_none_or(|it| parse_time(it) < failed_ms);
+            is_last || now_ms.saturating_sub(failed_ms) < RECENT_MS
         })
+    }
+
+    fn advisory_failure(&self) -> Option<&UpstreamFailure> {
+        self.status.advisories.as_ref()?.failure.as_ref()
+    }
+
+    /// Builds get no packages until the node has read them.
+    fn awaits_advisories(&self) -> bool {
+        self.status.advisories.as_ref().is_some_and(|it| it.has_source && !it.available)
     }
 
     /// Names the worst problem in a few words.
     fn trouble(&self, now_ms: u64) -> Option<&'static str> {
         let troubles = [
-            (self.advisories == AdvisoryState::Unread, "No advisories yet"),
+            (self.awaits_advisories(), "No advisories yet"),
             (self.current_failure(now_ms).is_some(), "Request failed"),
-            (self.advisory_failure.is_some(), "Old advisories"),
-            (self.is_full, "Full"),
+            (self.advisory_failure().is_some(), "Old advisories"),
+            (self.status.full, "Full"),
         ];
         let worst = troubles.into_iter().find(|(applies, _)| *applies);
         worst.map(|(_, words)| words)
@@ -116,31 +98,33 @@ impl UpstreamRow {
     fn state(&self, now_ms: u64) -> Markup {
         html! {
             @if let Some(words) = self.trouble(now_ms) { span.state.warn { (words) } }
-            @else if self.is_offline { "Offline" }
-            @else if self.answered_ms.is_some() { span.state.good { "Works" } }
+            @else if self.status.offline { "Offline" }
+            @else if self.status.last_contact.is_some() { span.state.good { "Works" } }
             @else { "No request yet" }
         }
     }
 
     fn row(&self, now_ms: u64) -> Row {
-        let failure = self.current_failure(now_ms).or(self.advisory_failure.as_ref());
+        let failure = self.current_failure(now_ms).or(self.advisory_failure());
         Row {
             picture: tile(self.format),
-            address: mirrors_address(Some(&self.name)),
-            name: html! { (self.name) },
-            after: html! { @if self.stored_bytes > 0 { span.version { (format_size(self.stored_bytes)) } } },
-            text: match failure {
-                Some(failure) => sentence(&cut(failure.headline(), ROW_BYTES_MAX)),
-                None if self.format.facts().mirrors_paths => {
-                    html! { "No rules about age or malware" }
+            address: mirrors_address(Some(&self.status.name)),
+            name: html! { (self.status.name) },
+            after: html! { @if let Some(bytes) = self.status.stored_bytes.filter(|it| *it > 0) { span.version { (format_size(bytes)) } } },
+            text: html! {
+                @match (failure, &self.status.advisories) {
+                    (Some(failure), _) => (sentence(&cut(headline(failure), ROW_BYTES_MAX))),
+                    _ if self.format.facts().mirrors_paths => "No rules about age or malware",
+                    (_, Some(AdvisoryStatus { available: true, read_at: Some(time), .. })) => { "Advisories read " (ago(now_ms, parse_time(time))) }
+                    (_, Some(AdvisoryStatus { available: false, has_source: false, .. })) => "Advisories are off",
+                    _ => {}
                 }
-                None => self.advisories.in_short(now_ms),
             },
             end: html! {
                 span.end {
                     (self.state(now_ms))
-                    @if let Some(failure) = failure { (ago(now_ms, failure.time_ms)) }
-                    @else if let Some(time_ms) = self.answered_ms { span.hidden { ", last answer " } (ago(now_ms, time_ms)) }
+                    @if let Some(failure) = failure { (ago(now_ms, parse_time(&failure.time))) }
+                    @else if let Some(time) = &self.status.last_contact { span.hidden { ", last answer " } (ago(now_ms, parse_time(time))) }
                 }
             },
         }
@@ -148,16 +132,16 @@ impl UpstreamRow {
 
     fn warnings(&self, now_ms: u64) -> Markup {
         html! {
-            @if self.advisories == AdvisoryState::Unread {
+            @if self.awaits_advisories() {
                 p.notice.warn { strong { "The advisories are not read yet." } " Until they are, builds get no packages from this upstream." }
             }
             @if let Some(failure) = self.current_failure(now_ms) {
-                div.notice.warn { p { strong { "A request failed " (ago(now_ms, failure.time_ms)) "." } } (failure.explanation()) }
+                div.notice.warn { p { strong { "A request failed " (ago(now_ms, parse_time(&failure.time))) "." } } (explanation(failure)) }
             }
-            @if let Some(failure) = &self.advisory_failure {
-                div.notice.warn { p { strong { "Reading the advisories failed " (ago(now_ms, failure.time_ms)) "." } } (failure.explanation()) }
+            @if let Some(failure) = self.advisory_failure() {
+                div.notice.warn { p { strong { "Reading the advisories failed " (ago(now_ms, parse_time(&failure.time))) "." } } (explanation(failure)) }
             }
-            @if self.is_full {
+            @if self.status.full {
                 p.notice.warn {
                     strong { "This mirror is full." } " It delivers new files without storing them. Add disk space, or raise "
                     code { "stored_bytes_max" } " of this upstream."
@@ -167,6 +151,7 @@ impl UpstreamRow {
     }
 
     pub(super) fn card(&self, now_ms: u64) -> Markup {
+        let stored_bytes = self.status.stored_bytes.unwrap_or(0);
         html! {
             section.card #upstreams {
                 h2 { "Upstream " small { "As this node sees it" } }
@@ -174,25 +159,25 @@ impl UpstreamRow {
                     div { dt { "State" } dd { (self.state(now_ms)) } }
                     div {
                         dt { "Last answer" }
-                        dd { @if let Some(time_ms) = self.answered_ms { (ago(now_ms, time_ms)) } @else { "None since this node started" } }
+                        dd { @if let Some(time) = &self.status.last_contact { (ago(now_ms, parse_time(time))) } @else { "None since this node started" } }
                     }
                     div {
                         dt { "Last failure" }
                         dd {
-                            @if let Some(failure) = &self.failure {
-                                (ago(now_ms, failure.time_ms))
-                                @if self.current_failure(now_ms).is_none() { (failure.explanation()) }
+                            @if let Some(failure) = &self.status.last_failure {
+                                (ago(now_ms, parse_time(&failure.time)))
+                                @if self.current_failure(now_ms).is_none() { (explanation(failure)) }
                             } @else { "None since this node started" }
                         }
                     }
-                    div { dt { "Advisories" } dd { (self.advisories.words(now_ms)) } }
+                    div { dt { "Advisories" } dd { (self.about_advisories(now_ms)) } }
                     div {
                         dt { "Space" }
                         dd {
-                            (format_size(self.stored_bytes))
-                            @if let Some(bytes_max) = self.stored_bytes_max {
+                            (format_size(stored_bytes))
+                            @if let Some(bytes_max) = self.status.stored_bytes_limit {
                                 " of " (format_size(bytes_max))
-                                progress aria-label="Space used" value=(self.stored_bytes) max=(bytes_max) {}
+                                progress aria-label="Space used" value=(stored_bytes) max=(bytes_max) {}
                             } @else { ", without a limit" }
                         }
                     }
@@ -200,45 +185,31 @@ impl UpstreamRow {
             }
         }
     }
-}
 
-impl MirrorFailure {
-    /// Returns what has failed, without the chain of causes. The page of the upstream has those.
-    fn headline(&self) -> &str {
-        self.reason.split(": ").next().unwrap_or_default()
-    }
-
-    fn explanation(&self) -> Markup {
+    fn about_advisories(&self, now_ms: u64) -> Markup {
         html! {
-            p {
-                @if let Some(subject) = &self.subject { code { (cut(subject, ROW_BYTES_MAX)) } ": " }
-                (sentence(&cut(&self.reason, TEXT_BYTES_MAX)))
+            @match &self.status.advisories {
+                None => "None exist for this format",
+                Some(AdvisoryStatus { available: true, read_at: Some(time), .. }) => { "Read " (ago(now_ms, parse_time(time))) }
+                Some(AdvisoryStatus { available: true, .. }) => "Available",
+                Some(AdvisoryStatus { has_source: true, .. }) => "Not read yet",
+                Some(off) => { "Off, so no malware is known. Set " code { (off.setting) } "." }
             }
-            p { (with_code(&cut(&self.remedy, TEXT_BYTES_MAX))) }
         }
     }
 }
 
-impl AdvisoryState {
-    fn in_short(&self, now_ms: u64) -> Markup {
-        html! {
-            @match self {
-                AdvisoryState::Read(Some(time_ms)) => { "Advisories read " (ago(now_ms, *time_ms)) }
-                AdvisoryState::Off(_) => "Advisories are off",
-                AdvisoryState::Unsupported | AdvisoryState::Unread | AdvisoryState::Read(None) => {}
-            }
-        }
-    }
+/// Returns what has failed, without the chain of causes. The page of the upstream has those.
+fn headline(failure: &UpstreamFailure) -> &str {
+    failure.reason.split(": ").next().unwrap_or_default()
+}
 
-    fn words(&self, now_ms: u64) -> Markup {
-        html! {
-            @match self {
-                AdvisoryState::Unsupported => "None exist for this format",
-                AdvisoryState::Off(key) => { "Off, so no malware is known. Set " code { (key) } "." }
-                AdvisoryState::Unread => "Not read yet",
-                AdvisoryState::Read(None) => "Available",
-                AdvisoryState::Read(Some(time_ms)) => { "Read " (ago(now_ms, *time_ms)) }
-            }
+fn explanation(failure: &UpstreamFailure) -> Markup {
+    html! {
+        p {
+            @if let Some(subject) = &failure.subject { code { (cut(subject, ROW_BYTES_MAX)) } ": " }
+            (sentence(&cut(&failure.reason, TEXT_BYTES_MAX)))
         }
+        p { (with_code(&cut(&failure.remedy, TEXT_BYTES_MAX))) }
     }
 }

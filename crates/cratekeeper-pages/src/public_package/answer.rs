@@ -1,7 +1,7 @@
 //! Says in plain words whether builds can use a version, why not, for how long, what to use instead, and whom to ask.
 
 use cratekeeper_api::mirrored::denied_target;
-use cratekeeper_domain::{AdvisoryKind, Condition, Format, Login, Rule, Severity, Verdict};
+use cratekeeper_domain::{AdvisoryKind, Condition, Format, Login, PublicAdvisory, Rule, Verdict};
 use maud::{Markup, html};
 
 use super::head::{MirroredHead, Part};
@@ -29,7 +29,7 @@ pub struct MirroredAnswer {
     /// Names of all other rules that refuse the version.
     pub other_rules: Vec<String>,
     pub obstacle: Option<Obstacle>,
-    pub problems: Vec<KnownProblem>,
+    pub problems: Vec<PublicAdvisory>,
     /// The warning of its authors.
     pub deprecation: Option<String>,
     /// True if a rule can still refuse its license, which is not known before the first download.
@@ -44,18 +44,6 @@ pub struct MirroredAnswer {
     pub administrators: Vec<Login>,
     /// True if the visitor can run `allow_command`.
     pub may_allow: bool,
-}
-
-/// What an advisory reports.
-#[derive(Debug)]
-pub struct KnownProblem {
-    pub id: String,
-    pub kind: AdvisoryKind,
-    pub severity: Option<Severity>,
-    /// It can be empty.
-    pub summary: String,
-    /// Address of the full report, if its ID does not lead to it.
-    pub url: Option<String>,
 }
 
 impl MirroredAnswer {
@@ -124,11 +112,10 @@ impl MirroredAnswer {
     }
 
     fn about_malware(&self, head: &MirroredHead, row: &MirroredRow) -> Markup {
-        let mut reports = self.problems.iter();
-        let report = reports.find(|it| it.kind == AdvisoryKind::Malicious);
+        let report = self.problems.iter().find(|it| it.is_malware());
         html! {
             p {
-                @if let Some(report) = report { (report.link()) " reports it. " }
+                @if let Some(report) = report { (link(report)) " reports it. " }
                 @match &row.verdict {
                     Verdict::Denied { rule, .. } => { "The " (named_rule(rule)) " blocks all downloads." }
                     Verdict::Hidden { rule, .. } if !keeps_working(head, row) => { "The rule “" (rule) "” holds it back." }
@@ -186,7 +173,7 @@ impl MirroredAnswer {
                     ul {
                         @for problem in self.problems.iter().take(NAMED_MAX) {
                             li {
-                                (problem.link()) " " (problem.badge())
+                                (link(problem)) " " (badge(problem))
                                 @if !problem.summary.is_empty() { p { (cut(&problem.summary, TEXT_BYTES_MAX)) } }
                             }
                         }
@@ -219,22 +206,20 @@ impl MirroredAnswer {
     }
 }
 
-impl KnownProblem {
-    fn link(&self) -> Markup {
-        html! {
-            @if let Some(url) = &self.url { a href=(url) rel="nofollow noopener" { (self.id) } }
-            @else { (advisory(&self.id)) }
-        }
+/// A report without a time is not from OSV.
+fn link(report: &PublicAdvisory) -> Markup {
+    html! {
+        @if report.changed_s > 0 { a href=(report.url()) rel="nofollow noopener" { (report.id) } }
+        @else { (advisory(&report.id)) }
     }
+}
 
-    fn badge(&self) -> Markup {
-        html! {
-            @match (self.kind, self.severity) {
-                (AdvisoryKind::Malicious, _) => { span.badge.bad.malware { "malware" } }
-                (AdvisoryKind::Vulnerable, None) => { span.badge.warn { "vulnerability" } }
-                (AdvisoryKind::Vulnerable, Some(severity)) => { span.badge.warn { "vulnerability, " (severity) } }
-                (kind, _) => { span.badge { (kind.as_str()) } }
-            }
+fn badge(report: &PublicAdvisory) -> Markup {
+    html! {
+        @match report.kind {
+            AdvisoryKind::Malicious => { span.badge.bad.malware { "malware" } }
+            AdvisoryKind::Vulnerable => { span.badge.warn { "vulnerability, " (report.severity.map_or("unrated", |it| it.as_str())) } }
+            kind => { span.badge { (kind.as_str()) } }
         }
     }
 }

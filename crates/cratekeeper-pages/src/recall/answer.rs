@@ -2,12 +2,14 @@
 
 use std::ops::Range;
 
+use cratekeeper_api::{Recall, RecalledRelease};
+use cratekeeper_domain::Rejection;
 use maud::{Markup, html};
 
-use super::release::TEXT_BYTES_MAX;
-use super::{RecallUser, RecalledRow, Remedy, question};
+use super::release::{TEXT_BYTES_MAX, user_row};
+use super::{RecalledRow, Remedy, question};
 use crate::krate::table;
-use crate::moment::{day, minute};
+use crate::moment::{day, minute, parse_time};
 use crate::package::onward;
 use crate::package_list::cut;
 use crate::setup::{copyable, word};
@@ -21,22 +23,12 @@ const COMMAND_BYTES_MAX: usize = 2_000;
 
 #[derive(Debug, Default)]
 pub struct RecallAnswer {
-    pub summary: String,
-    /// What each version is, and which rule refuses it.
-    pub versions: Vec<String>,
+    pub recall: Recall,
     /// Public versions that builds may still download, such as `npm/debug@4.4.2`.
     pub unrefused: Vec<String>,
-    pub first_download_ms: Option<u64>,
-    /// `None` if nothing is recorded.
-    pub recorded_since_ms: Option<u64>,
-    pub users: Vec<RecallUser>,
     pub releases: Vec<RecalledRow>,
     /// Releases that may be affected.
     pub unknown: Vec<RecalledRow>,
-    /// Numbers of further releases, which the answer does not list.
-    pub more_releases: u64,
-    pub more_unknown: u64,
-    pub warnings: Vec<String>,
 }
 
 /// A list in the answer.
@@ -86,18 +78,26 @@ impl RecallPart {
 }
 
 impl RecallAnswer {
+    pub fn new(recall: Recall, unrefused: Vec<String>) -> Result<RecallAnswer, Rejection> {
+        let rows = |all: &[RecalledRelease]| -> Result<Vec<_>, _> {
+            all.iter().map(|it| RecalledRow::of(it, recall.versions.len() > 1)).collect()
+        };
+        let (releases, unknown) = (rows(&recall.releases)?, rows(&recall.unknown)?);
+        Ok(RecallAnswer { recall, unrefused, releases, unknown })
+    }
+
     pub fn count(&self, part: RecallPart) -> usize {
         match part {
-            RecallPart::Versions => self.versions.len(),
-            RecallPart::Users => self.users.len(),
-            RecallPart::Warnings => self.warnings.len(),
+            RecallPart::Versions => self.recall.versions.len(),
+            RecallPart::Users => self.recall.users.len(),
+            RecallPart::Warnings => self.recall.warnings.len(),
             RecallPart::Releases => self.releases.len(),
             RecallPart::Unknown => self.unknown.len(),
         }
     }
 
     fn unknown_total(&self) -> u64 {
-        self.unknown.len() as u64 + self.more_unknown
+        self.unknown.len() as u64 + self.recall.more_unknown
     }
 }
 
@@ -127,9 +127,7 @@ impl RecallPage<'_> {
 
     fn card(&self, part: RecallPart, frame: &Frame<'_>) -> Markup {
         let (content, is_unknown) = match part {
-            RecallPart::Versions => {
-                (html! { h2 { "Versions" } (sentences(self.rows(&self.answer.versions))) }, false)
-            }
+            RecallPart::Versions => (self.versions(), false),
             RecallPart::Users => (self.users(frame.now_ms), false),
             RecallPart::Warnings => (self.warnings(), true),
             RecallPart::Releases => (self.releases(frame.now_ms), false),
@@ -153,11 +151,11 @@ impl RecallPage<'_> {
     /// It is never green, because something is always unknown.
     fn verdict(&self) -> Markup {
         let answer = self.answer;
-        let is_bad = !answer.users.is_empty() || !answer.releases.is_empty();
+        let is_bad = !answer.recall.users.is_empty() || !answer.releases.is_empty();
         html! {
             div.notice.answer.bad[is_bad].warn[!is_bad] {
-                p { strong { (cut(&answer.summary, TEXT_BYTES_MAX)) } }
-                @for text in answer.versions.iter().take(VERSIONS_MAX) { p { (with_code(&cut(text, TEXT_BYTES_MAX))) } }
+                p { strong { (cut(&answer.recall.summary, TEXT_BYTES_MAX)) } }
+                @for it in answer.recall.versions.iter().take(VERSIONS_MAX) { p { (with_code(&cut(&it.text, TEXT_BYTES_MAX))) } }
                 (self.all(RecallPart::Versions, VERSIONS_MAX))
             }
         }
@@ -176,7 +174,7 @@ impl RecallPage<'_> {
                 h2 { "Stop the downloads" }
                 p {
                     "No permanent rule is known to refuse "
-                    @if self.answer.versions.len() == 1 { "it" } @else { (all.len()) " of these versions" }
+                    @if self.answer.recall.versions.len() == 1 { "it" } @else { (all.len()) " of these versions" }
                     ". Without one, builds can get " (if all.len() == 1 { "it" } else { "them" }) ", now or later."
                 }
                 @if self.sees_all {
@@ -189,16 +187,22 @@ impl RecallPage<'_> {
         }
     }
 
+    fn versions(&self) -> Markup {
+        let shown = self.rows(&self.answer.recall.versions);
+        html! { h2 { "Versions" } ul { @for it in shown { li { (with_code(&cut(&it.text, TEXT_BYTES_MAX))) } } } }
+    }
+
     fn users(&self, now_ms: u64) -> Markup {
         let answer = self.answer;
-        let lines = html! { @for user in self.rows(&answer.users) { (user.render(now_ms)) } };
+        let lines =
+            html! { @for user in self.rows(&answer.recall.users) { (user_row(user, now_ms)) } };
         html! {
             h2 { "Who has it" }
-            @if answer.users.is_empty() { p { "The records show no download" @if !self.sees_all { " by your projects" } ". That does not prove that there was none." } }
+            @if answer.recall.users.is_empty() { p { "The records show no download" @if !self.sees_all { " by your projects" } ". That does not prove that there was none." } }
             @else {
                 p {
                     "If it is malware, " b { "replace all tokens and passwords" } " that these projects and computers can read."
-                    @if let Some(time_ms) = answer.first_download_ms { " The first download was on " (minute(time_ms)) "." }
+                    @if let Some(time) = &answer.recall.first_download { " The first download was on " (minute(parse_time(time))) "." }
                 }
                 (table("Projects and people", &["Who", "First seen", "Last seen"], &lines))
             }
@@ -213,10 +217,10 @@ impl RecallPage<'_> {
                 @if self.only.is_none() && !answer.unknown.is_empty() {
                     li { a href="#unknown" { b { (plural(answer.unknown_total(), "release", "releases")) } } " may be affected, too." }
                 }
-                @for text in self.rows(&answer.warnings) { li { (with_code(&cut(text, TEXT_BYTES_MAX))) } }
+                @for it in self.rows(&answer.recall.warnings) { li { (with_code(&cut(&it.text, TEXT_BYTES_MAX))) } }
                 li {
                     "The records show only what came through this registry"
-                    @if let Some(time_ms) = answer.recorded_since_ms { " since " (day(time_ms)) }
+                    @if let Some(time) = &answer.recall.recorded_since { " since " (day(parse_time(time))) }
                     ". Copies from a shared cache or from another registry can be missing."
                 }
             }
@@ -226,9 +230,9 @@ impl RecallPage<'_> {
     fn releases(&self, now_ms: u64) -> Markup {
         let answer = self.answer;
         html! {
-            h2 { "Affected releases " @if !answer.releases.is_empty() { small { (number(answer.releases.len() as u64 + answer.more_releases)) } } }
+            h2 { "Affected releases " @if !answer.releases.is_empty() { small { (number(answer.releases.len() as u64 + answer.recall.more_releases)) } } }
             @if answer.releases.is_empty() { p { "The records lead to none. Read " a href="#warnings" { "what is not known" } " before you rely on that." } }
-            @else { (self.table("Affected releases", &answer.releases, answer.more_releases, now_ms)) }
+            @else { (self.table("Affected releases", &answer.releases, answer.recall.more_releases, now_ms)) }
         }
     }
 
@@ -237,7 +241,7 @@ impl RecallPage<'_> {
         html! {
             h2 { "Releases that may be affected " small { (number(answer.unknown_total())) } }
             p { "The records do not show what they contain. Check their lock files, or build them again." }
-            (self.table("Releases that may be affected", &answer.unknown, answer.more_unknown, now_ms))
+            (self.table("Releases that may be affected", &answer.unknown, answer.recall.more_unknown, now_ms))
         }
     }
 
@@ -246,7 +250,7 @@ impl RecallPage<'_> {
         let lines = html! { @for row in rows { (row.render(now_ms)) } };
         html! {
             div.releases { (table(label, &["Release", "Why", "Published", "State"], &lines)) }
-            @if rows.iter().any(|row| row.is_library) {
+            @if rows.iter().any(|row| row.found.library) {
                 p.muted { "A library was only built with the version, because its users choose their own. That matters for malware, not for vulnerabilities." }
             }
             @if unlisted > 0 { p.state.warn { "The oldest " (number(unlisted)) " are not listed. " code { "cratekeeper recall" } " lists and withdraws all of them." } }
@@ -275,8 +279,4 @@ impl RecallPage<'_> {
             }
         }
     }
-}
-
-fn sentences(texts: &[String]) -> Markup {
-    html! { ul { @for text in texts { li { (with_code(&cut(text, TEXT_BYTES_MAX))) } } } }
 }

@@ -1,11 +1,12 @@
 //! The releases and the people in a recall.
 
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_api::{RecalledRelease, VersionUser};
+use cratekeeper_domain::{Format, PackageId, Rejection};
 use maud::{Markup, html};
 
 use crate::addresses::{encode_value, package_page, version_page};
 use crate::formats::tile;
-use crate::moment::{ago, day_of};
+use crate::moment::{ago, day_of, parse_time};
 use crate::package_list::{NAME_BYTES_MAX, cut};
 use crate::public_package::user_name;
 use crate::words::with_code;
@@ -30,31 +31,7 @@ pub struct Release {
 #[derive(Debug, Clone)]
 pub struct RecalledRow {
     pub release: Release,
-    pub published_ms: Option<u64>,
-    pub why: String,
-    /// The recalled version that `why` is about, if there are several.
-    pub cause: Option<String>,
-    /// True if it was only built with the version.
-    pub is_library: bool,
-    /// Yanked, or for an image blocked.
-    pub is_withdrawn: bool,
-    /// Removed for good.
-    pub is_removed: bool,
-    /// A retention rule has removed it, so it can come back.
-    pub is_restorable: bool,
-    /// The most recent first.
-    pub pulled_by: Vec<RecallUser>,
-}
-
-#[derive(Debug, Clone)]
-pub struct RecallUser {
-    /// A login or a project. `None` stands for all clients without a name.
-    pub name: Option<String>,
-    pub is_project: bool,
-    pub first_ms: u64,
-    pub last_ms: u64,
-    /// False if only an audit has named the version.
-    pub has_downloaded: bool,
+    pub(super) found: RecalledRelease,
 }
 
 impl Release {
@@ -102,25 +79,33 @@ impl Release {
 impl RecalledRow {
     /// Returns a row that says nothing about the release.
     pub fn new(release: Release) -> RecalledRow {
-        RecalledRow {
-            release,
-            published_ms: None,
-            why: String::new(),
-            cause: None,
-            is_library: false,
-            is_withdrawn: false,
-            is_removed: false,
-            is_restorable: false,
-            pulled_by: Vec::new(),
-        }
+        RecalledRow { release, found: RecalledRelease::default() }
+    }
+
+    /// The row names its cause only if the recall has several versions.
+    pub(super) fn of(found: &RecalledRelease, has_several: bool) -> Result<RecalledRow, Rejection> {
+        let version = found.digest.as_ref().unwrap_or(&found.version).clone();
+        let tag = (version != found.version).then(|| found.version.clone());
+        let release = Release { id: PackageId::parse(&found.id)?, version, tag };
+        let cause = found.cause.clone().filter(|_| has_several);
+        Ok(RecalledRow { release, found: RecalledRelease { cause, ..found.clone() } })
+    }
+
+    pub(super) fn is_withdrawn(&self) -> bool {
+        self.found.yanked || self.found.blocked
+    }
+
+    /// What a retention rule has removed can come back, and does not count.
+    pub(super) fn is_removed(&self) -> bool {
+        self.found.removed && !self.found.restorable
     }
 
     pub(super) fn render(&self, now_ms: u64) -> Markup {
         html! {
             tr {
-                th scope="row" { div.release { (self.release.render(!self.is_removed && !self.is_restorable)) } }
+                th scope="row" { div.release { (self.release.render(!self.is_removed() && !self.found.restorable)) } }
                 td { (self.reason(now_ms)) }
-                td { @if let Some(time_ms) = self.published_ms { (ago(now_ms, time_ms)) } }
+                td { (ago(now_ms, parse_time(&self.found.published_at))) }
                 td { (self.state()) }
             }
         }
@@ -128,18 +113,18 @@ impl RecalledRow {
 
     /// Says why it is listed, and who has pulled it.
     pub(super) fn reason(&self, now_ms: u64) -> Markup {
-        let more = self.pulled_by.len().saturating_sub(PULLS_MAX);
+        let more = self.found.pulled_by.len().saturating_sub(PULLS_MAX);
         html! {
-            (with_code(&cut(&self.why, TEXT_BYTES_MAX)))
-            @if let Some(cause) = &self.cause { " " small { "(" (cut(cause, NAME_BYTES_MAX)) ")" } }
-            @if self.is_library { " " span.badge { "library" } }
-            @if !self.pulled_by.is_empty() {
+            (with_code(&cut(&self.found.why, TEXT_BYTES_MAX)))
+            @if let Some(cause) = &self.found.cause { " " small { "(" (cut(cause, NAME_BYTES_MAX)) ")" } }
+            @if self.found.library { " " span.badge { "library" } }
+            @if !self.found.pulled_by.is_empty() {
                 p.pulls {
                     "Pulled by "
-                    @for (place, user) in self.pulled_by.iter().take(PULLS_MAX).enumerate() {
+                    @for (place, user) in self.found.pulled_by.iter().take(PULLS_MAX).enumerate() {
                         @if place > 0 { ", " }
                         b { (cut(user.name.as_deref().unwrap_or("clients without a name"), NAME_BYTES_MAX)) }
-                        " (" (day_of(now_ms, user.last_ms)) ")"
+                        " (" (day_of(now_ms, parse_time(&user.last_day))) ")"
                     }
                     @if more > 0 { " and " (more) " more" }
                 }
@@ -149,25 +134,23 @@ impl RecalledRow {
 
     fn state(&self) -> Markup {
         html! {
-            @if self.is_removed { span.badge { "removed" } }
-            @else if self.is_withdrawn { span.badge { (if self.release.is_image() { "blocked" } else { "yanked" }) } }
-            @else if self.is_restorable { span.badge.bad { "restorable" } }
+            @if self.is_removed() { span.badge { "removed" } }
+            @else if self.is_withdrawn() { span.badge { (if self.release.is_image() { "blocked" } else { "yanked" }) } }
+            @else if self.found.restorable { span.badge.bad { "restorable" } }
             @else { span.badge.bad { "available" } }
         }
     }
 }
 
-impl RecallUser {
-    pub(super) fn render(&self, now_ms: u64) -> Markup {
-        html! {
-            tr {
-                th scope="row" {
-                    (user_name(self.name.as_deref(), self.is_project))
-                    @if !self.has_downloaded { " " small { "named it in an audit" } }
-                }
-                td data-column="First seen" { (day_of(now_ms, self.first_ms)) }
-                td data-column="last seen" { (day_of(now_ms, self.last_ms)) }
+pub(super) fn user_row(user: &VersionUser, now_ms: u64) -> Markup {
+    html! {
+        tr {
+            th scope="row" {
+                (user_name(user.name.as_deref(), user.kind == "project"))
+                @if !user.downloaded { " " small { "named it in an audit" } }
             }
+            td data-column="First seen" { (day_of(now_ms, parse_time(&user.first_day))) }
+            td data-column="last seen" { (day_of(now_ms, parse_time(&user.last_day))) }
         }
     }
 }

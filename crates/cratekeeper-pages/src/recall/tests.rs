@@ -12,7 +12,9 @@ fn row(id: &str, version: &str) -> RecalledRow {
         version: version.to_owned(),
         tag: None,
     };
-    RecalledRow { why: "<ci> downloaded it".to_owned(), ..RecalledRow::new(release) }
+    let mut row = RecalledRow::new(release);
+    row.found.why = "<ci> downloaded it".to_owned();
+    row
 }
 
 fn render(answer: &RecallAnswer, admin: bool) -> String {

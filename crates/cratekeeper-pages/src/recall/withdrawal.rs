@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use cratekeeper_api::ReleaseOutcome::{self, Changed, ChangedEarlier, Impossible, Unchanged};
 use cratekeeper_domain::limits::REASON_CHARS_MAX;
 use maud::{Markup, html};
 
@@ -55,15 +56,8 @@ pub struct WithdrawalPage<'a> {
 #[derive(Debug)]
 pub struct WithdrawalRow {
     pub release: Release,
-    pub outcome: WithdrawalOutcome,
+    pub outcome: ReleaseOutcome,
     pub detail: String,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum WithdrawalOutcome {
-    Failed,
-    Unchanged,
-    Changed,
 }
 
 impl Remedy {
@@ -83,12 +77,12 @@ impl Remedy {
     /// Returns whether it would change this release.
     pub fn changes(self, row: &RecalledRow) -> bool {
         let (is_image, is_available) =
-            (row.release.is_image(), !row.is_withdrawn && !row.is_removed);
+            (row.release.is_image(), !row.is_withdrawn() && !row.is_removed());
         match self {
             Remedy::Yank => !is_image && is_available,
             Remedy::Block => is_image && is_available,
-            Remedy::Unblock => is_image && row.is_withdrawn,
-            Remedy::Undo => row.is_withdrawn,
+            Remedy::Unblock => is_image && row.is_withdrawn(),
+            Remedy::Undo => row.is_withdrawn(),
         }
     }
 
@@ -220,8 +214,7 @@ fn choices(label: &str, rows: &[(RecalledRow, bool)], now_ms: u64) -> Markup {
 impl WithdrawalPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let count = |outcome| self.rows.iter().filter(|it| it.outcome == outcome).count() as u64;
-        let (changed, failed) =
-            (count(WithdrawalOutcome::Changed), count(WithdrawalOutcome::Failed));
+        let (changed, failed) = (count(Changed) + count(ChangedEarlier), count(Impossible));
         let lines =
             html! { @for row in self.rows.iter().take(self.shown) { (row.render(self.remedy)) } };
         let more = self.rows.len().saturating_sub(self.shown) as u64;
@@ -247,7 +240,7 @@ impl WithdrawalPage<'_> {
     }
 
     fn undo(&self) -> Markup {
-        let changed = self.rows.iter().filter(|it| it.outcome == WithdrawalOutcome::Changed);
+        let changed = self.rows.iter().filter(|it| matches!(it.outcome, Changed | ChangedEarlier));
         html! {
             form method="post" action=(self.address) {
                 (form_name(Remedy::Undo.word()))
@@ -266,9 +259,9 @@ impl WithdrawalRow {
                 th scope="row" { div.release { (self.release.render(true)) } }
                 td {
                     @match self.outcome {
-                        WithdrawalOutcome::Failed => { span.badge.bad { "failed" } }
-                        WithdrawalOutcome::Unchanged => { span.badge { "unchanged" } }
-                        WithdrawalOutcome::Changed => { span.badge.good { (remedy.result()) } }
+                        Impossible => { span.badge.bad { "failed" } }
+                        Unchanged => { span.badge { "unchanged" } }
+                        Changed | ChangedEarlier => { span.badge.good { (remedy.result()) } }
                     }
                     " " (with_code(&cut(&self.detail, TEXT_BYTES_MAX)))
                 }

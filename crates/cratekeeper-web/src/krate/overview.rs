@@ -15,7 +15,6 @@ use cratekeeper_services::app::App;
 
 use super::{CratePath, OpenCrate, short_link};
 use crate::admin::administrators_form;
-use crate::audit::complete_verdict;
 use crate::contents_cache::{Inspector, Tarball};
 use crate::form::unknown_change;
 use crate::package::Overview;
@@ -57,9 +56,8 @@ async fn page(
     name: &str,
     version: Option<&str>,
 ) -> Result<String, ApiError> {
-    let mut open = OpenCrate::load(visit, name, version).await?;
-    complete_verdict(visit, &mut open.head).await;
-    let (krate, shown, facts, head) = (open.krate, open.version, open.facts, open.head);
+    let OpenCrate { krate, version: shown, facts, head } =
+        OpenCrate::load(visit, name, version).await?;
     // A version may have been removed because of what its tarball contains.
     let contents = if shown.removed {
         None

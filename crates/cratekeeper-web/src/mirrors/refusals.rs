@@ -4,8 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_api::Refusal;
-use cratekeeper_api::mirrored::denied_target;
-use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_domain::{PublicId, Verdict, Version};
 use cratekeeper_formats::public::PublicVersions;
 use cratekeeper_http::api::refusals::list_for;
@@ -35,7 +33,11 @@ pub(super) async fn list(
     let total = all.refusals.len();
     let (shown, neighbors) = part.of(all.refusals);
 
-    let lists = join_all(shown.iter().map(|it| stored_versions(&visit.app, it))).await;
+    let lookups = shown.iter().map(|refusal| async move {
+        let id = public_id(&visit.app, refusal)?;
+        timeout(VERSIONS_TIMEOUT, stored_versions(&visit.app, &id)).await.ok()?
+    });
+    let lists = join_all(lookups).await;
     let reading = visit.read(move |app, _| {
         let mut rows = Vec::new();
         for (refusal, versions) in shown.into_iter().zip(lists) {
@@ -43,7 +45,10 @@ pub(super) async fn list(
                 Some(id) => of_package(app, &id, versions.as_deref(), &refusal.version)?,
                 None => of_crate(app, &refusal)?,
             };
-            rows.extend(row(app, refusal, verdict));
+            let recorded = refusal.allow_command.clone().map(RefusalRemedy::Command);
+            let remedy = verdict.or(recorded).unwrap_or(RefusalRemedy::Unknown);
+            let format = format_of(app, &refusal.upstream);
+            rows.extend(format.map(|format| RefusalRow { format, refusal, remedy }));
         }
         Ok(Refusals {
             rows,
@@ -60,14 +65,10 @@ fn public_id(app: &App, refusal: &Refusal) -> Option<PublicId> {
 }
 
 /// Sends no request to the upstream.
-async fn stored_versions(app: &App, refusal: &Refusal) -> Option<Arc<PublicVersions>> {
-    let (mirror, id) = (app.mirrors.public_named(&refusal.upstream)?, public_id(app, refusal)?);
-    let reading = async {
-        // Without the advisories, malware would look allowed.
-        app.mirrors.osv.ready(id.format()).await.ok()?;
-        mirror.documents.stored_versions(&id).await.ok()?
-    };
-    timeout(VERSIONS_TIMEOUT, reading).await.ok()?
+pub(crate) async fn stored_versions(app: &App, id: &PublicId) -> Option<Arc<PublicVersions>> {
+    // Without the advisories, malware would look allowed.
+    app.mirrors.osv.ready(id.format()).await.ok()?;
+    app.mirrors.public_named(id.upstream().as_str())?.documents.stored_versions(id).await.ok()?
 }
 
 /// Returns `None` if nothing is known to have changed since the refusal.
@@ -78,8 +79,8 @@ fn of_package(
     version: &str,
 ) -> Result<Option<RefusalRemedy>, ApiError> {
     let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
-    let now_ms = app.cluster.time_ms();
-    let judged = verdicts.judge(versions, version, now_ms);
+    let judge = verdicts.at(versions, app.cluster.time_ms());
+    let judged = judge.explain(version);
     if judged.malicious {
         return Ok(Some(RefusalRemedy::Malware));
     }
@@ -92,10 +93,9 @@ fn of_package(
     // A file can be younger than its version, and some rules only decide when they see a file.
     let mut files = listed.files.iter();
     let is_free = judged.verdict == Verdict::Free
-        && files
-            .all(|file| !verdicts.judge_file(versions, version, &file.name, now_ms).is_refused())
-        && !verdicts.needs_license(versions, version, now_ms)
-        && !verdicts.needs_extensions(versions, version, now_ms);
+        && files.all(|file| !judge.explain_file(version, &file.name).is_refused())
+        && !judge.needs_license(version)
+        && !judge.needs_extensions(version);
     let command = judged.allow_command.map(RefusalRemedy::Command);
     Ok(is_free.then_some(RefusalRemedy::AllowedNow).or(command))
 }
@@ -117,23 +117,4 @@ fn of_crate(app: &App, refusal: &Refusal) -> Result<Option<RefusalRemedy>, ApiEr
     let is_free = known.is_some_and(|it| about.verdict(&it.facts(), now_ms) == Verdict::Free);
     let is_allowed = is_free && !policy.keeps_private(&krate, false, now_ms);
     Ok(is_allowed.then_some(RefusalRemedy::AllowedNow))
-}
-
-fn row(app: &App, refusal: Refusal, current: Option<RefusalRemedy>) -> Option<RefusalRow> {
-    let recorded = refusal.allow_command.map(RefusalRemedy::Command);
-    let named = refusal.clients.iter().filter_map(|it| it.name.clone());
-    let clients: Vec<String> = named.collect();
-    Some(RefusalRow {
-        format: format_of(app, &refusal.upstream)?,
-        address: refusal.page,
-        name: refusal.name,
-        version: refusal.version,
-        rule: Some(refusal.rule).filter(|rule| denied_target(rule).is_none()),
-        is_withheld: refusal.withheld,
-        has_other_clients: clients.len() < refusal.clients.len() + refusal.more_clients,
-        clients,
-        last_ms: parse_rfc3339(&refusal.last_at)?,
-        count: refusal.count,
-        remedy: current.or(recorded).unwrap_or(RefusalRemedy::Unknown),
-    })
 }

@@ -1,11 +1,9 @@
 //! The state of each upstream, and the daily downloads from them.
 
-use cratekeeper_api::{AdvisoryStatus, MirrorDownloadsOfDay, Upstream, UpstreamFailure};
+use cratekeeper_api::MirrorDownloadsOfDay;
 use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_http::api::{mirror_usage, upstreams};
-use cratekeeper_pages::{
-    AdvisoryState, DownloadsChart, DownloadsLayer, MirrorFailure, MirrorUse, UpstreamRow,
-};
+use cratekeeper_pages::{DownloadsChart, DownloadsLayer, MirrorUse, UpstreamRow};
 use cratekeeper_services::app::App;
 
 use super::format_of;
@@ -13,41 +11,8 @@ use crate::visit::Visit;
 
 pub(super) fn list(app: &App, sees_details: bool) -> Vec<UpstreamRow> {
     let all = upstreams::all(app, sees_details).into_iter();
-    all.filter_map(|upstream| row(app, upstream)).collect()
-}
-
-fn row(app: &App, upstream: Upstream) -> Option<UpstreamRow> {
-    Some(UpstreamRow {
-        format: format_of(app, &upstream.name)?,
-        is_offline: upstream.offline,
-        answered_ms: upstream.last_contact.as_deref().and_then(parse_rfc3339),
-        failure: upstream.last_failure.and_then(failure),
-        advisories: upstream.advisories.as_ref().map_or(AdvisoryState::Unsupported, advisories),
-        advisory_failure: upstream.advisories.and_then(|it| failure(it.failure?)),
-        stored_bytes: upstream.stored_bytes.unwrap_or_default(),
-        stored_bytes_max: upstream.stored_bytes_limit,
-        is_full: upstream.full,
-        name: upstream.name,
-    })
-}
-
-fn failure(failure: UpstreamFailure) -> Option<MirrorFailure> {
-    Some(MirrorFailure {
-        time_ms: parse_rfc3339(&failure.time)?,
-        subject: failure.subject,
-        reason: failure.reason,
-        remedy: failure.remedy,
-    })
-}
-
-fn advisories(status: &AdvisoryStatus) -> AdvisoryState {
-    if status.available {
-        AdvisoryState::Read(status.read_at.as_deref().and_then(parse_rfc3339))
-    } else if status.has_source {
-        AdvisoryState::Unread
-    } else {
-        AdvisoryState::Off(status.setting.clone())
-    }
+    all.filter_map(|status| Some(UpstreamRow { format: format_of(app, &status.name)?, status }))
+        .collect()
 }
 
 /// Returns `None` if the downloads cannot be read. The rest of the page is useful without them.

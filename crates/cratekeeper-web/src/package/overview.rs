@@ -42,6 +42,7 @@ impl Overview {
         visit: &Visit,
         inspector: &Arc<Inspector>,
     ) -> Result<String, ApiError> {
+        Box::pin(complete_verdict(visit, &mut self.head)).await;
         self.head.storage.quota = quota_of_package(visit, &self.head.id).await?;
         let inspector = Arc::clone(inspector);
         let setup = setup::of(visit);
@@ -81,9 +82,8 @@ impl Overview {
 pub(super) async fn page(
     visit: &Visit,
     inspector: &Arc<Inspector>,
-    mut open: OpenPackage,
+    open: OpenPackage,
 ) -> Result<String, ApiError> {
-    complete_verdict(visit, &mut open.head).await;
     let id = &open.head.id;
     let mut file = FileAbout {
         language: open.needs.language,

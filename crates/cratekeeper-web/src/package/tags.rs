@@ -22,7 +22,6 @@ use tokio::time::timeout;
 use super::OpenPackage;
 use super::contents::Inside;
 use super::overview::Overview;
-use crate::audit::complete_verdict;
 use crate::contents_cache::Inspector;
 use crate::downloads::pulled_on_ms;
 use crate::visit::Visit;
@@ -74,7 +73,6 @@ pub(super) async fn overview(
     mut open: OpenPackage,
     image: ImageName,
 ) -> Result<String, ApiError> {
-    complete_verdict(visit, &mut open.head).await;
     let inside = describe(&visit.app, inspector, &mut open.head, &image).await?;
     let (app, tag) = (Arc::clone(&visit.app), shown_tag(&open.head));
     let reading = read_blocking(move || {

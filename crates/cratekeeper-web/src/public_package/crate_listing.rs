@@ -16,7 +16,6 @@ use cratekeeper_pages::{MirroredAnswer, MirroredId, MirroredRow, Obstacle, Versi
 use cratekeeper_services::app::App;
 
 use super::listing::{self, Listing};
-use super::package_listing::problem;
 use crate::contents_cache::{Contents, Inspector, Tarball};
 use crate::visit::Visit;
 
@@ -46,7 +45,7 @@ async fn obstacle(
     let Some(mirror) = mirror else {
         return Ok(Some(Obstacle::NoMirror));
     };
-    if app.mirrors.has_advisories && app.cluster.policy()?.advisories_changed_ms.is_none() {
+    if app.mirrors.osv.rustsec.is_awaited() {
         return Ok(Some(Obstacle::UnreadAdvisories));
     }
     let mut all = listing.rows.iter().zip(&listing.tarballs);
@@ -207,7 +206,7 @@ fn answer(
     let can_be_allowed = !is_private && !refused_by.is_empty() && !about.is_malicious(version);
     let rules = refused_by.iter().map(String::as_str);
     let command = exception_command(&format!("{krate}@{version}"), rules);
-    let mut problems = Vec::from_iter(about.affecting(version).map(problem));
+    let mut problems = Vec::from_iter(about.affecting(version).cloned());
     problems.sort_by_key(|it| AdvisoryKind::ALL.iter().position(|kind| *kind == it.kind));
     MirroredAnswer {
         is_private,

@@ -5,9 +5,7 @@ use std::collections::BTreeSet;
 use cratekeeper_cluster::FirstUse;
 use cratekeeper_domain::format::prerelease::is_stable;
 use cratekeeper_domain::format::ranges::line_of;
-use cratekeeper_domain::{
-    AdvisoryKind, Checksum, Format, Policy, PublicAdvisory, Verdict, Version,
-};
+use cratekeeper_domain::{Checksum, Format, Policy, PublicAdvisory, Verdict, Version};
 use cratekeeper_pages::{MirroredAnswer, MirroredFile, MirroredHead, MirroredId, MirroredRow};
 
 use crate::diff::previous;
@@ -173,16 +171,7 @@ pub(super) fn answer(
 }
 
 pub(crate) fn is_malware(advisories: &[PublicAdvisory], version: &str) -> bool {
-    is_reported(advisories, AdvisoryKind::Malicious, version)
-}
-
-pub(super) fn is_reported(
-    advisories: &[PublicAdvisory],
-    kind: AdvisoryKind,
-    version: &str,
-) -> bool {
-    let mut reports = advisories.iter();
-    reports.any(|it| it.kind == kind && it.affects(version))
+    advisories.iter().any(|it| it.is_malware() && it.affects(version))
 }
 
 /// Returns how many rows with these versions fit on a page.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_domain::format::order::is_version;
-use cratekeeper_domain::{AdvisoryKind, Format, PublicAdvisory, PublicId, Verdict};
+use cratekeeper_domain::{AdvisoryKind, Format, PublicId, Verdict};
 use cratekeeper_formats::public::{
     Availability, ListedFile, PublicVersion, PublicVersions, Standings,
 };
@@ -14,11 +14,9 @@ use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Need;
 use cratekeeper_mirror::public::verdicts::{PublicVerdicts, Releases};
-use cratekeeper_pages::{
-    KnownProblem, MirroredAnswer, MirroredFile, MirroredId, MirroredRow, Obstacle,
-};
+use cratekeeper_pages::{MirroredAnswer, MirroredFile, MirroredId, MirroredRow, Obstacle};
 
-use super::listing::{self, Listing, is_malware, is_reported};
+use super::listing::{self, Listing};
 use crate::visit::Visit;
 
 /// `asked` is a version or a tag. With `for_users`, a name that has become private since its use has a listing, too, without versions.
@@ -124,14 +122,15 @@ impl Reader<'_> {
     }
 
     fn row(&self, version: &str, verdict: Verdict, used: &BTreeSet<&str>) -> MirroredRow {
-        let advisories = &self.verdicts.advisories;
+        let has =
+            |kind| self.verdicts.advisories.iter().any(|it| it.kind == kind && it.affects(version));
         MirroredRow {
             version: version.to_owned(),
             published_ms: None,
             license: None,
             verdict,
-            is_malware: is_malware(advisories, version),
-            is_vulnerable: is_reported(advisories, AdvisoryKind::Vulnerable, version),
+            is_malware: has(AdvisoryKind::Malicious),
+            is_vulnerable: has(AdvisoryKind::Vulnerable),
             is_yanked: false,
             in_use: used.contains(version),
             accounts: 0,
@@ -158,8 +157,8 @@ impl Reader<'_> {
                 bytes: file.bytes,
                 published_ms: file.published_ms,
                 verdict: differs.then(|| {
-                    let versions = Some(self.versions);
-                    self.verdicts.judge_file(versions, version, &file.name, self.now_ms).verdict
+                    let judge = self.verdicts.at(Some(self.versions), self.now_ms);
+                    judge.explain_file(version, &file.name).verdict
                 }),
                 is_yanked: file.is_yanked,
                 is_replaced: file.changed.is_some(),
@@ -174,23 +173,24 @@ impl Reader<'_> {
 
     /// Returns malware that the document lacks. Upstreams delete it within hours, but lock files still name it.
     fn deleted(&self, version: &str, used: &BTreeSet<&str>) -> Option<MirroredRow> {
-        let judged = self.verdicts.judge(Some(self.versions), version, self.now_ms);
+        let judged = self.verdicts.at(Some(self.versions), self.now_ms).explain(version);
         (is_version(self.format, version) && judged.malicious)
             .then(|| self.row(version, judged.verdict, used))
     }
 
     fn answer(&self, row: &MirroredRow, standings: &Standings) -> MirroredAnswer {
         let (verdicts, version) = (&self.verdicts, row.version.as_str());
-        let judged = verdicts.judge(Some(self.versions), version, self.now_ms);
+        let judge = verdicts.at(Some(self.versions), self.now_ms);
+        let judged = judge.explain(version);
         let affecting = verdicts.advisories.iter();
         let mut affecting: Vec<_> = affecting.filter(|it| it.affects(version)).collect();
         affecting.sort_by_key(|it| (it.kind == AdvisoryKind::Malicious, it.rating()));
         let listed = self.versions.get(version);
         MirroredAnswer {
             obstacle: listed.and_then(|listed| self.obstacle(listed, row, standings)),
-            problems: affecting.into_iter().rev().map(problem).collect(),
+            problems: affecting.into_iter().rev().cloned().collect(),
             deprecation: listed.and_then(|it| it.deprecated.clone()),
-            needs_license: verdicts.needs_license(Some(self.versions), version, self.now_ms),
+            needs_license: judge.needs_license(version),
             allow_command: judged.allow_command,
             ..listing::answer(&verdicts.policy, &judged.verdict, judged.refused_by)
         }
@@ -217,15 +217,5 @@ impl Reader<'_> {
                 row.verdict == Verdict::Free && *standings.of(&row.version) != Availability::Free;
             has_warning.then_some(Obstacle::YoungParts)
         }
-    }
-}
-
-pub(super) fn problem(advisory: &PublicAdvisory) -> KnownProblem {
-    KnownProblem {
-        id: advisory.id.clone(),
-        kind: advisory.kind,
-        severity: advisory.severity,
-        summary: advisory.summary.clone(),
-        url: (advisory.changed_s > 0).then(|| advisory.url()),
     }
 }

@@ -2,15 +2,15 @@
 
 use axum::body::Body;
 use axum::response::Response;
-use cratekeeper_api::{NamedRelease, ReleaseOutcome, ReleaseReport, Withdrawal, WithdrawalAction};
+use cratekeeper_api::{NamedRelease, ReleaseOutcome, Withdrawal, WithdrawalAction};
 use cratekeeper_domain::PackageId;
 use cratekeeper_domain::limits::REASON_CHARS_MAX;
 use cratekeeper_http::api::withdrawal::{carry_out, new_id};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::PAGE_ROWS_MAX;
 use cratekeeper_pages::{
-    ConfirmWithdrawalPage, RecallAnswer, RecalledRow, Release, Remedy, WithdrawalOutcome,
-    WithdrawalPage, WithdrawalRow,
+    ConfirmWithdrawalPage, RecallAnswer, RecalledRow, Release, Remedy, WithdrawalPage,
+    WithdrawalRow,
 };
 
 use super::Question;
@@ -31,7 +31,7 @@ pub(super) async fn confirm(
     administrator(visit)?;
     let (address, id) = (question.address()?, new_id());
     let answer = question.answer(visit).await?;
-    let unlisted = answer.more_releases + answer.more_unknown;
+    let unlisted = answer.recall.more_releases + answer.recall.more_unknown;
     let rows = choices(answer, remedy);
     Ok(fitting(
         visit,
@@ -140,26 +140,13 @@ async fn withdraw(
     let report = carry_out(&visit.app, visit.caller()?, &withdrawal).await?;
     let mut rows = Vec::new();
     for reported in report.releases {
-        rows.push(row(reported, releases)?);
+        let (id, version) = (PackageId::parse(&reported.id)?, reported.version);
+        let sent = releases.iter().find(|it| it.id == id && it.version == version);
+        let release = sent.cloned().unwrap_or(Release { id, version, tag: None });
+        rows.push(WithdrawalRow { release, outcome: reported.outcome, detail: reported.detail });
     }
-    rows.sort_by_key(|row| row.outcome);
+    rows.sort_by_key(|row| {
+        (row.outcome != ReleaseOutcome::Impossible, row.outcome != ReleaseOutcome::Unchanged)
+    });
     Ok(rows)
-}
-
-fn row(reported: ReleaseReport, releases: &[Release]) -> Result<WithdrawalRow, ApiError> {
-    let id = PackageId::parse(&reported.id)?;
-    let named = releases.iter().find(|it| it.id == id && it.version == reported.version);
-    Ok(WithdrawalRow {
-        release: Release {
-            tag: named.and_then(|it| it.tag.clone()),
-            id,
-            version: reported.version,
-        },
-        outcome: match reported.outcome {
-            ReleaseOutcome::Changed | ReleaseOutcome::ChangedEarlier => WithdrawalOutcome::Changed,
-            ReleaseOutcome::Unchanged => WithdrawalOutcome::Unchanged,
-            ReleaseOutcome::Impossible => WithdrawalOutcome::Failed,
-        },
-        detail: reported.detail,
-    })
 }

@@ -16,9 +16,8 @@ use cratekeeper_pages::{
 };
 use cratekeeper_services::app::App;
 
-use super::listed::{is_reserved, list_mirrored};
-use crate::mirrors::used_last_in;
-use crate::public_package::usability;
+use super::listed::{is_reserved, list_mirrored, usability};
+use crate::mirrors::{stored_versions, used_last_in};
 use crate::visit::Visit;
 
 /// Number of public packages of each format that a search looks at.
@@ -167,6 +166,7 @@ fn list(
     now_ms: u64,
 ) -> Result<Option<ListedPackage>, ApiError> {
     let (cluster, package) = (&app.cluster, id.package());
+    // Strangers publish malware under the private names of others.
     let is_offered = visibility.shows_public(package)
         && must_be_enabled(cluster, id).is_ok()
         && (is_public(cluster, package)? || seems_public(app, visibility, package)?);
@@ -174,25 +174,25 @@ fn list(
         return Ok(None);
     }
     Ok(Some(ListedPackage {
-        usability: usability::of_public(app, visibility, id, now_ms)?,
+        usability: usability(app.listings.public_verdicts(
+            cluster,
+            &app.mirrors.osv,
+            id,
+            now_ms,
+        )?),
         ..ListedPackage::new(PackageOrigin::Public(id.clone()))
     }))
 }
 
 /// Returns the version that new builds get, according to the stored list. Without it, the result only leads to the page of the package.
 async fn latest(visit: &Visit, package: &ListedPackage) -> Option<String> {
-    let PackageOrigin::Public(id) = package.id.clone() else {
-        return None;
+    let id = match &package.id {
+        PackageOrigin::Public(id) if id.format() != Format::Image => id.clone(),
+        _ => return None,
     };
     let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
-    let mirror = visit.app.mirrors.public_named(id.upstream().as_str());
-    let documents = &mirror.filter(|_| id.format() != Format::Image)?.documents;
-    let reading = async {
-        // Without the advisories, malware would look fine.
-        visit.app.mirrors.osv.ready(id.format()).await.ok()?;
-        documents.stored_versions(&id).await.ok()?
-    };
-    let versions = tokio::time::timeout(VERSIONS_TIMEOUT, reading).await.ok()??;
+    let versions =
+        tokio::time::timeout(VERSIONS_TIMEOUT, stored_versions(&app, &id)).await.ok()??;
     let choosing = read_blocking(move || {
         let (cluster, osv) = (&app.cluster, &app.mirrors.osv);
         Ok(app.listings.public_latest(cluster, osv, &id, &versions, now_ms)?)

@@ -10,11 +10,11 @@ use cratekeeper_http::cargo::crates::max_version;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::crates::visible_listed;
 use cratekeeper_http::request::read_blocking::not_prepared;
-use cratekeeper_pages::{ListedPackage, PackageOrigin};
+use cratekeeper_pages::{ListedPackage, PackageOrigin, Usability};
 use cratekeeper_services::app::App;
+use cratekeeper_services::listings::VerdictSummary;
 
 use crate::downloads::recent_of_package;
-use crate::public_package::usability;
 
 /// Returns `None` if the package has changed since a search has returned its name, and no longer belongs into the list.
 pub(super) fn list_found(
@@ -120,8 +120,7 @@ pub(super) fn list_mirrored(
     let Some(listed) = app.listings.mirrored_crate(&app.cluster, &krate)? else {
         return Ok(None);
     };
-    let policy = app.cluster.policy()?;
-    let is_unchecked = app.mirrors.has_advisories && policy.advisories_changed_ms.is_none();
+    let is_unchecked = app.mirrors.osv.rustsec.is_awaited();
     // Without a version, the result has no command.
     let newest = match krate.own_name() {
         Some(name) if is_reserved(app, &name)? => None,
@@ -131,9 +130,19 @@ pub(super) fn list_mirrored(
         name: listed.name.clone(),
         time_ms: newest.as_ref().and_then(|(_, time_ms)| *time_ms),
         version: newest.map(|(version, _)| version),
-        usability: usability::of_verdicts(listed.verdicts),
+        usability: usability(listed.verdicts),
         ..ListedPackage::new(PackageOrigin::Mirrored(krate))
     }))
+}
+
+pub(super) fn usability(verdicts: VerdictSummary) -> Usability {
+    match (verdicts.has_malware, verdicts.has_denied, verdicts.has_usable) {
+        (true, _, false) => Usability::Malware,
+        (true, _, true) => Usability::SomeMalware,
+        (false, true, false) => Usability::Refused,
+        (false, true, true) => Usability::SomeRefused,
+        (false, false, _) => Usability::Usable,
+    }
 }
 
 /// Returns whether a namespace of the company or of a team contains the name of a crate.
