@@ -109,7 +109,6 @@ fn advisories(ids: &[String]) -> Markup {
 mod tests {
     use cratekeeper_domain::FaultyDependency;
 
-    use super::super::samples::version;
     use super::*;
 
     fn problem(fault: Fault) -> Problem {
