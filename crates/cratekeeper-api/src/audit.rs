@@ -62,13 +62,13 @@ pub struct AuditReport {
     pub unchecked: Vec<UncheckedEntry>,
 }
 
-/// A package with findings that have a fix, or that is malware.
+/// A package with findings that are neither folded nor dismissed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct Upgrade {
     pub package: AuditedPackage,
     /// The highest one of `findings`.
     pub severity: String,
-    /// The lowest version that fixes all `findings`. Null for malware without a fix: remove the package.
+    /// The lowest version that fixes all `findings`. Null if one of them has no fix.
     pub fixed_in: Option<String>,
     /// The most severe first.
     pub findings: Vec<Finding>,

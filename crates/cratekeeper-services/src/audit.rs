@@ -5,6 +5,6 @@ pub mod findings;
 pub mod gaps;
 pub mod own;
 pub mod report;
-mod sentences;
+pub(crate) mod sentences;
 mod unchecked;
 pub mod verdict;

@@ -20,6 +20,7 @@ pub struct PackageUse {
 }
 
 /// A version, or a manifest. An index is one release with its platforms.
+#[derive(Default)]
 pub struct UsedRelease {
     /// Version or digest.
     pub name: String,
@@ -85,10 +86,8 @@ fn versions(
     let candidates = available.map(|(name, version)| Candidate {
         release: UsedRelease {
             name: name.clone(),
-            tag: None,
-            is_container: false,
             is_default: default == Some(name),
-            index: None,
+            ..UsedRelease::default()
         },
         order: version.order(),
         is_offered: version.mark == Mark::Usable,

@@ -8,7 +8,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cratekeeper_base::SizedCache;
-use cratekeeper_cluster::{ReadError, VersionSummary};
+use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
     AdvisoryVersion, CRATES_IO, CanonicalName, Choices, CrateName, Dependency, Fault, Format,
     NeededPackage, OwnVersion, PackageId, PackagePart, Policy, Problem, Rule, StreamId,
@@ -24,7 +24,7 @@ use tokio::time::timeout;
 use crate::app::App;
 use crate::audit::findings::{Finding, Fold, advisories_of};
 use crate::audit::gaps::Gap;
-use crate::audit::verdict::{Concern, Dependencies};
+use crate::audit::verdict::{Concern, Dependencies, hash};
 use crate::needs::needs_of;
 
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -52,8 +52,6 @@ type Requirement = (Format, Option<String>, String, String);
 /// Examines own releases. Use it for one request or survey, because it remembers what it has decided. Its functions block for a moment.
 pub struct Examiner<'a> {
     app: &'a App,
-    /// For [`Examiner::problems`]. `None` to look at all crates.
-    visibility: Option<&'a Visibility>,
     policy: Arc<Policy>,
     now_ms: u64,
     /// End of the next rule.
@@ -79,14 +77,10 @@ impl Default for KnownChoices {
 }
 
 impl<'a> Examiner<'a> {
-    pub fn new(
-        app: &'a App,
-        visibility: Option<&'a Visibility>,
-    ) -> Result<Examiner<'a>, ReadError> {
+    pub fn new(app: &'a App) -> Result<Examiner<'a>, ReadError> {
         let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
         Ok(Examiner {
             app,
-            visibility,
             until_ms: policy.next_end_ms(now_ms),
             policy,
             now_ms,
@@ -97,9 +91,13 @@ impl<'a> Examiner<'a> {
     }
 
     /// Returns the problems of a version of a crate, and of what its users need directly.
-    pub fn problems(&mut self, facts: &VersionFacts) -> Result<Vec<Problem>, ReadError> {
+    pub fn problems(
+        &mut self,
+        facts: &VersionFacts,
+        visibility: &Visibility,
+    ) -> Result<Vec<Problem>, ReadError> {
         let dependencies = self.of_crate(facts)?;
-        let visible = dependencies.seen_by(&self.app.cluster, self.visibility)?;
+        let visible = dependencies.seen_by(&self.app.cluster, visibility)?;
         Ok(visible.iter().take(PROBLEMS_MAX).map(|it| it.problem.clone()).collect())
     }
 
@@ -110,7 +108,9 @@ impl<'a> Examiner<'a> {
         version: &str,
     ) -> Result<Dependencies, ReadError> {
         let (cluster, format) = (&self.app.cluster, id.format());
-        if let Some(facts) = crate_facts(self.app, id, version)? {
+        if let (StreamId::Crate(name), Ok(parsed)) = (id.stream(), Version::parse(version))
+            && let Some((_, facts)) = cluster.version(&name, &parsed)?
+        {
             return self.of_crate(&facts);
         }
         if format.facts().is_in_osv
@@ -124,8 +124,10 @@ impl<'a> Examiner<'a> {
     }
 
     fn of_crate(&mut self, facts: &VersionFacts) -> Result<Dependencies, ReadError> {
-        let is_mirrored = needed(facts).any(|it| mirrored_source(self.app, it).is_some());
-        let gap = is_mirrored.then(|| self.gap_of(Format::Crate)).flatten();
+        let needed = facts.dependencies.iter().filter(|dependency| dependency.is_for_users());
+        let sources = needed.clone().filter_map(|it| mirrored_source(self.app, it));
+        let mirrored: Box<[u64]> = sources.map(|(_, krate)| hash(&krate)).collect();
+        let gap = mirrored.first().and_then(|_| self.gap_of(Format::Crate));
 
         let license = license_fault(facts, &self.policy, self.now_ms);
         let mut own = Vec::from_iter(license.map(|fault| Problem::new(None, fault)));
@@ -136,7 +138,7 @@ impl<'a> Examiner<'a> {
         let itself = (Format::Crate, None, facts.name.to_string(), facts.version.to_string());
         let mut concerns = Vec::from_iter(own.into_iter().map(|it| self.concern(&itself, it)));
 
-        for dependency in needed(facts) {
+        for dependency in needed {
             let (registry, name) = (dependency.registry.clone(), dependency.crate_name());
             let key = (Format::Crate, registry, name.to_owned(), dependency.req.clone());
             if !self.decided.contains_key(&key) {
@@ -147,7 +149,7 @@ impl<'a> Examiner<'a> {
             let is_new = |new: &Arc<_>| !concerns.iter().any(|it| Arc::ptr_eq(it, new));
             concerns.extend(self.decided[&key].clone().filter(is_new));
         }
-        Ok(Dependencies { concerns, gap })
+        Ok(Dependencies { concerns, gap, mirrored })
     }
 
     async fn of_needs(
@@ -155,8 +157,8 @@ impl<'a> Examiner<'a> {
         format: Format,
         needs: &[NeededPackage],
     ) -> Result<Dependencies, ReadError> {
-        let mut found =
-            Dependencies { concerns: Vec::new(), gap: needs.first().and(self.gap_of(format)) };
+        let gap = needs.first().and_then(|_| self.gap_of(format));
+        let mut found = Dependencies { gap, ..Dependencies::default() };
         for needed in needs {
             let key = (format, None, needed.name.clone(), needed.versions.clone());
             if !self.decided.contains_key(&key) {
@@ -186,17 +188,14 @@ impl<'a> Examiner<'a> {
         }
 
         // There is no recorded document until a build has requested the package.
-        let mut versions = Vec::new();
-        match timeout(self.patience, Box::pin(mirror.documents.stored_versions(&id))).await {
-            Ok(Ok(Some(known))) => {
-                versions.extend(known.versions.iter().map(|it| it.version.clone()))
-            }
-            Ok(Ok(None)) => {}
-            Ok(Err(_)) | Err(_) => {
-                self.patience = Duration::ZERO;
-                self.unread.insert(needed.name.clone());
-            }
-        }
+        let reading = timeout(self.patience, Box::pin(mirror.documents.stored_versions(&id)));
+        let known = reading.await.ok().and_then(Result::ok).unwrap_or_else(|| {
+            self.patience = Duration::ZERO;
+            self.unread.insert(needed.name.clone());
+            None
+        });
+        let recorded = known.iter().flat_map(|it| &it.versions);
+        let versions = Vec::from_iter(recorded.map(|it| it.version.clone()));
         Ok(requirements::unavoidable(&id, needed, &versions, &advisories))
     }
 
@@ -288,11 +287,12 @@ impl<'a> Examiner<'a> {
         let (cluster, policy, now_ms) = (&self.app.cluster, &self.policy, self.now_ms);
         match source {
             Source::Own(name) => {
-                let versions = cluster.versions(name)?.into_iter().map(own_version);
-                let recorded = match &public {
-                    Some(krate) => cluster.upstream_crate(krate)?,
-                    None => None,
-                };
+                let versions = cluster.versions(name)?.into_iter().map(|it| OwnVersion {
+                    withdrawn: it.yanked || it.removed,
+                    version: it.version,
+                    checksum: it.checksum,
+                });
+                let recorded = public.as_ref().map_or(Ok(None), |it| cluster.upstream_crate(it))?;
                 let public = public.as_ref().zip(recorded.as_ref());
                 Ok(Choices::of_own(versions, public, policy, now_ms))
             }
@@ -322,21 +322,9 @@ pub fn of_needs(
     format: Format,
     needs: &[NeededPackage],
 ) -> Result<Vec<Problem>, ReadError> {
-    let mut examiner = Examiner { patience: PAGE_STORE_TIMEOUT, ..Examiner::new(app, None)? };
+    let mut examiner = Examiner { patience: PAGE_STORE_TIMEOUT, ..Examiner::new(app)? };
     let found = Handle::current().block_on(examiner.of_needs(format, needs))?;
     Ok(found.concerns.iter().map(|it| it.problem.clone()).collect())
-}
-
-/// Returns `None` for other formats.
-pub(crate) fn crate_facts(
-    app: &App,
-    id: &PackageId,
-    version: &str,
-) -> Result<Option<VersionFacts>, ReadError> {
-    let (StreamId::Crate(name), Ok(version)) = (id.stream(), Version::parse(version)) else {
-        return Ok(None);
-    };
-    Ok(app.cluster.version(&name, &version)?.map(|(_, facts)| facts))
 }
 
 /// Returns the mirrored crate from which builds get a dependency. `None` if it comes from this registry, or from one that is not mirrored.
@@ -347,17 +335,4 @@ pub fn mirrored_source<'a>(
     let mirror = app.mirrors.of(dependency.registry.as_deref()?)?;
     let name = dependency.crate_name().to_ascii_lowercase();
     Some((mirror, mirror.krate(&name)?))
-}
-
-pub(crate) fn needed(facts: &VersionFacts) -> impl Iterator<Item = &Dependency> {
-    let dependencies = facts.dependencies.iter();
-    dependencies.filter(|dependency| dependency.is_for_users())
-}
-
-fn own_version(version: VersionSummary) -> OwnVersion {
-    OwnVersion {
-        withdrawn: version.yanked || version.removed,
-        version: version.version,
-        checksum: version.checksum,
-    }
 }

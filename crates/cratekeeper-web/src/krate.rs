@@ -145,7 +145,7 @@ fn head(
     let problems = if version.removed {
         Vec::new()
     } else {
-        Examiner::new(app, Some(visibility))?.problems(facts)?
+        Examiner::new(app)?.problems(facts, visibility)?
     };
     Ok(PackageHead {
         description: facts.description.clone().unwrap_or_default(),

@@ -5,7 +5,7 @@ pub(super) mod choices;
 
 use crate::format::Format;
 use crate::krate::{Dependency, DependencyKind, VersionFacts};
-use crate::mirror::{Condition, CratePolicy, MirroredFacts, PublicFacts, Rule};
+use crate::mirror::{Condition, CratePolicy, MirroredFacts, Rule};
 use crate::state::mirror::policy::Policy;
 
 /// Something that is wrong with a version of an own crate.
@@ -114,21 +114,10 @@ pub fn license_fault(facts: &VersionFacts, policy: &Policy, now_ms: u64) -> Opti
         advisories: Vec::new(),
         parts_of_fixes: Vec::new(),
     };
-    let facts = MirroredFacts {
-        version: &facts.version,
-        published_ms: None,
-        removed: false,
-        license: Some(license),
-        public: PublicFacts::default(),
-    };
-    let refusing = applying.refused_by(&facts, now_ms).into_iter();
-    let mut about_licenses = refusing.filter(|rule| is_about_licenses(policy, rule));
-    about_licenses.next().map(|rule| Fault::License { license: license.to_owned(), rule })
-}
-
-fn is_about_licenses(policy: &Policy, rule: &str) -> bool {
-    let rule = policy.rules.get(rule);
-    rule.is_some_and(Rule::is_about_licenses)
+    let facts = MirroredFacts { license: Some(license), ..choices::unknown(&facts.version) };
+    let mut refusing = applying.refused_by(&facts, now_ms).into_iter();
+    let rule = refusing.find(|name| policy.rules.get(name).is_some_and(Rule::is_about_licenses))?;
+    Some(Fault::License { license: license.to_owned(), rule })
 }
 
 #[cfg(test)]

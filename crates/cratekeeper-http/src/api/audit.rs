@@ -75,7 +75,7 @@ pub fn of_release<'a>(
         let (shared, package, version) =
             (Arc::clone(app), published.clone(), parts[0].release.clone());
         let examining = read_blocking(move || {
-            let mut examiner = Examiner::new(&shared, None)?;
+            let mut examiner = Examiner::new(&shared)?;
             Ok(Handle::current().block_on(examiner.of_release(&package, &version))?)
         });
         let dependencies = examining.await?;

@@ -6,10 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, FaultyCrateList};
 use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{
-    CRATES_IO, CanonicalName, CrateName, Fault, Format, Problem, Rejection, RejectionKind,
-    Visibility,
-};
+use cratekeeper_domain::{CRATES_IO, CanonicalName, CrateName, Fault, Format, Problem, Visibility};
 use cratekeeper_mirror::Coverage;
 use cratekeeper_services::app::App;
 use cratekeeper_services::problems::Examiner;
@@ -20,8 +17,6 @@ use crate::error::ApiError;
 use crate::request::extractors::Admin;
 use crate::request::query::{ListQuery, limit, parameter};
 use crate::request::read_blocking::read_blocking;
-
-const CRATES_AT_ONCE: usize = 1_000;
 
 /// List crates with known problems.
 ///
@@ -51,7 +46,11 @@ pub(crate) async fn list(
     let after_name = wanted("after").map(|after| CrateName::parse(&after));
     let after = after_name.transpose()?.map(|after| after.canonical());
     let kind = wanted("kind");
-    check_kind(kind.as_deref())?;
+    if let Some(other) = kind.as_deref().filter(|kind| !Fault::KINDS.contains(kind)) {
+        let kinds = Fault::KINDS.join(", ");
+        let sentence = format!("invalid `kind` parameter `{other}`: expected one of {kinds}");
+        return Err(ApiError::invalid(sentence));
+    }
 
     let coverage = app.mirrors.osv.coverage(Format::Crate.into(), None, app.cluster.time_ms());
     let is_current = app.mirrors.of(CRATES_IO).is_some() && coverage == Coverage::Current;
@@ -72,49 +71,34 @@ pub(crate) async fn list(
     }))
 }
 
-/// Examines crates in order, until at least so many have a problem. This can take some seconds.
+/// Examines crates in order, until so many have a problem. This can take some seconds.
 fn faulty(
     app: &App,
-    mut after: Option<CanonicalName>,
+    after: Option<CanonicalName>,
     kind: Option<&str>,
     wanted: usize,
 ) -> Result<Vec<api::FaultyCrate>, ApiError> {
     // Without reading limits, everyone sees all crates.
     let everything = Visibility::new(Arc::default(), None);
-    let (mut examiner, mut found) = (Examiner::new(app, None)?, Vec::new());
-    loop {
-        let names = app.cluster.crates(after.as_ref(), CRATES_AT_ONCE, &everything)?;
-        for name in names.iter().map(CrateName::canonical) {
-            let versions = app.cluster.versions(&name)?;
-            let Some(newest) = max_version(&versions) else { continue };
-            let Some((_, facts)) = app.cluster.version(&name, &newest.version)? else { continue };
+    let (mut examiner, mut found) = (Examiner::new(app)?, Vec::new());
+    let names = app.cluster.crates(after.as_ref(), usize::MAX, &everything)?;
+    for name in names.iter().map(CrateName::canonical) {
+        let versions = app.cluster.versions(&name)?;
+        let Some(newest) = max_version(&versions) else { continue };
+        let Some((_, facts)) = app.cluster.version(&name, &newest.version)? else { continue };
 
-            let mut problems = examiner.problems(&facts)?;
-            problems.retain(|problem| kind.is_none_or(|kind| problem.fault.kind() == kind));
-            found.extend((!problems.is_empty()).then(|| api::FaultyCrate {
-                name: facts.name.to_string(),
-                version: facts.version.to_string(),
-                problems: problems.iter().map(problem_to_api).collect(),
-            }));
-        }
-        after = names.last().map(CrateName::canonical);
-        if after.is_none() || wanted <= found.len() {
-            return Ok(found);
+        let mut problems = examiner.problems(&facts, &everything)?;
+        problems.retain(|problem| kind.is_none_or(|kind| problem.fault.kind() == kind));
+        found.extend((!problems.is_empty()).then(|| api::FaultyCrate {
+            name: facts.name.to_string(),
+            version: facts.version.to_string(),
+            problems: problems.iter().map(problem_to_api).collect(),
+        }));
+        if found.len() == wanted {
+            break;
         }
     }
-}
-
-fn check_kind(kind: Option<&str>) -> Result<(), Rejection> {
-    match kind.filter(|kind| !Fault::KINDS.contains(kind)) {
-        None => Ok(()),
-        Some(other) => Err(Rejection::new(
-            RejectionKind::Invalid,
-            format!(
-                "invalid `kind` parameter `{other}`: expected one of {}",
-                Fault::KINDS.join(", ")
-            ),
-        )),
-    }
+    Ok(found)
 }
 
 fn problem_to_api(problem: &Problem) -> api::Problem {

@@ -9,7 +9,7 @@ use cratekeeper_domain::{AdvisoryVersion, Ecosystem, Severity, Visibility};
 use cratekeeper_formats::sbom::{Component, Sbom};
 
 use super::dismissals::{Dismissals, dismissal_to_api};
-use super::findings::{Finding, Fold, advised_version, advisories_of, findings_of};
+use super::findings::{Finding, Fold, advised_version, advisories_of, findings_among, findings_of};
 use super::gaps::{Gap, section_of};
 use super::own::{is_hidden, is_own};
 use super::sentences::{self, Counts};
@@ -95,12 +95,16 @@ pub fn audit(
 
     report.verdict = verdict([], !report.gaps.is_empty(), dismissals);
     let mut rows = Rows { report: &mut report, dismissals, all, all_lack_a_fix: true };
-    let is_dismissed = |finding: &Finding| dismissals.covering(finding).is_some();
     for ((package, ..), component) in &public {
-        let advice = || advised_version(&advisories_of(osv, component), component, is_dismissed);
-        rows.add(package, findings_of(osv, component), advice);
+        let advisories = advisories_of(osv, component);
+        rows.add(package, findings_among(&advisories, component), |remaining| {
+            advised_version(&advisories, component, |finding| {
+                dismissals.covering(finding).is_some()
+                    || remaining.iter().any(|it| it.advisory.id == finding.advisory.id)
+            })
+        });
     }
-    for concern in contents.dependencies.seen_by(&app.cluster, Some(visibility))? {
+    for concern in contents.dependencies.seen_by(&app.cluster, visibility)? {
         rows.add_dependency(concern, &contents.list);
     }
     let all_lack_a_fix = rows.all_lack_a_fix;
@@ -119,11 +123,12 @@ pub fn audit(
 }
 
 impl Rows<'_> {
+    /// `advice` returns the version to upgrade to, if the findings that it gets may remain.
     fn add(
         &mut self,
         package: &AuditedPackage,
         findings: Vec<Finding>,
-        advice: impl FnOnce() -> Option<AdvisoryVersion>,
+        advice: impl Fn(&[Finding]) -> Option<AdvisoryVersion>,
     ) {
         let (report, mut open) = (&mut *self.report, Vec::new());
         report.verdict = report.verdict.max(verdict(&findings, false, self.dismissals));
@@ -141,7 +146,15 @@ impl Rows<'_> {
                 open.push(finding);
             }
         }
-        report.upgrades.extend(upgrade(package, open, advice));
+
+        let mut fix = open.first().and_then(|_| advice(&[]));
+        // A flaw without a fix must not hide the fix of others, so it gets a row of its own.
+        if fix.is_none() && !open.iter().any(Finding::is_malware) {
+            let remaining = Vec::from_iter(open.extract_if(.., |it| it.fix.is_none()));
+            fix = open.first().and_then(|_| advice(&remaining));
+            report.upgrades.extend(upgrade(package, remaining, None));
+        }
+        report.upgrades.extend(upgrade(package, open, fix));
     }
 
     /// Leaves out what a list has shown already.
@@ -157,7 +170,7 @@ impl Rows<'_> {
 
         self.report.packages +=
             u64::from(!new.is_empty() && list.components().all(|it| it.name != package.name));
-        self.add(&package, new, || concern.findings.first()?.fix.clone());
+        self.add(&package, new, |_| concern.findings.first()?.fix.clone());
     }
 }
 
@@ -174,13 +187,13 @@ fn package_of(component: &Component) -> AuditedPackage {
 fn upgrade(
     package: &AuditedPackage,
     mut open: Vec<Finding>,
-    advice: impl FnOnce() -> Option<AdvisoryVersion>,
+    fix: Option<AdvisoryVersion>,
 ) -> Option<Upgrade> {
     open.sort_by_key(|it| Reverse((it.is_malware(), it.advisory.rating())));
     Some(Upgrade {
         package: package.clone(),
         severity: open.first()?.advisory.rating().to_string(),
-        fixed_in: advice().map(|it| it.to_string()),
+        fixed_in: fix.map(|it| it.to_string()),
         findings: open.iter().map(|it| it.to_api(package)).collect(),
     })
 }

@@ -94,6 +94,6 @@ pub(super) fn folded(report: &AuditReport, all_lack_a_fix: bool) -> Option<Strin
     Some(format!("{subject} {reason}"))
 }
 
-pub(super) fn counted(count: u64, one: &str, several: &str) -> String {
+pub(crate) fn counted(count: u64, one: &str, several: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { several })
 }

@@ -1,10 +1,11 @@
 //! The verdict on a release. The audit of one release and the survey of all get it from here.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Problem, Visibility};
+use cratekeeper_domain::{Problem, UpstreamCrateId, Visibility};
 use cratekeeper_formats::sbom::Component;
 
 use super::dismissals::Dismissals;
@@ -17,6 +18,8 @@ use super::own::is_hidden;
 pub struct Dependencies {
     pub(crate) concerns: Vec<Arc<Concern>>,
     pub(crate) gap: Option<Gap>,
+    /// The [`hash`] of each mirrored crate that it needs for more than development.
+    pub(crate) mirrored: Box<[u64]>,
 }
 
 /// A problem as an entry of a list. Only vulnerabilities and malware have findings.
@@ -43,16 +46,20 @@ pub(crate) fn verdict<'a>(
     }
 }
 
+pub(crate) fn hash(krate: &UpstreamCrateId) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(krate)
+}
+
 impl Dependencies {
-    /// Leaves out hidden dependencies, which must look as if they did not exist. `None` sees all.
+    /// Leaves out hidden dependencies, which must look as if they did not exist.
     pub(crate) fn seen_by(
         &self,
         cluster: &Cluster,
-        visibility: Option<&Visibility>,
+        visibility: &Visibility,
     ) -> Result<Vec<&Concern>, ReadError> {
         let mut visible = Vec::new();
         for concern in &self.concerns {
-            if !visibility.map_or(Ok(false), |it| is_hidden(cluster, it, &concern.component))? {
+            if !is_hidden(cluster, visibility, &concern.component)? {
                 visible.push(&**concern);
             }
         }

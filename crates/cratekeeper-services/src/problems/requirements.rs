@@ -3,8 +3,8 @@
 use cratekeeper_domain::format::order::is_version;
 use cratekeeper_domain::format::ranges::Choices;
 use cratekeeper_domain::{
-    AdvisoryKind, AdvisoryVersion, Fault, FaultyDependency, Fit, Format, NeededPackage, Problem,
-    PublicAdvisory, PublicId,
+    AdvisoryVersion, Fault, FaultyDependency, Fit, Format, NeededPackage, Problem, PublicAdvisory,
+    PublicId,
 };
 
 /// Returns the problem of a requirement. It is only about malware if builds cannot avoid that.
@@ -15,8 +15,7 @@ pub(super) fn unavoidable(
     advisories: &[PublicAdvisory],
 ) -> Option<Problem> {
     let mut found = problem(id, needed, recorded, &Vec::from_iter(advisories))?;
-    let malicious =
-        Vec::from_iter(advisories.iter().filter(|it| it.kind == AdvisoryKind::Malicious));
+    let malicious = Vec::from_iter(advisories.iter().filter(|it| it.is_malware()));
     if let Fault::Vulnerable(ids) = &found.fault
         && problem(id, needed, recorded, &malicious).is_some()
     {
@@ -79,7 +78,7 @@ fn exact_version(format: Format, requirement: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::AffectedRange;
+    use cratekeeper_domain::{AdvisoryKind, AffectedRange};
 
     use super::*;
 

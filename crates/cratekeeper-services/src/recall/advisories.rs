@@ -24,7 +24,7 @@ pub(super) fn add_downloaded(
     }
     let mut warnings = Vec::from_iter(gaps(app).map(Warning::Advisories));
 
-    let is_asked = |it: &PublicAdvisory| ids(it).any(|id| question.advisories.contains(id));
+    let is_asked = |it: &PublicAdvisory| it.ids().any(|id| question.advisories.contains(id));
     let mut found = downloaded(app, is_asked, 0)?;
     found.retain(|(package, _)| asker.may_ask_about(package));
     warnings.extend((found.len() > VERSIONS_PER_RECALL_MAX).then_some(Warning::TooManyVersions));
@@ -80,9 +80,4 @@ pub(super) fn downloaded(
         }
     }
     Ok(found)
-}
-
-/// Returns the ID of an advisory, and its aliases.
-pub(super) fn ids(advisory: &PublicAdvisory) -> impl Iterator<Item = &String> {
-    std::iter::once(&advisory.id).chain(&advisory.aliases)
 }

@@ -10,8 +10,6 @@ use cratekeeper_formats::sbom::Component;
 use cratekeeper_mirror::Coverage::{EndOfLife, UnknownRelease};
 
 use super::Asker;
-use super::advisories::ids;
-use super::targets::public::is_malware;
 use super::targets::{Subject, Target, Targets, meant_by};
 use crate::app::App;
 use crate::audit::findings::{Finding, advisories_of, findings_among};
@@ -157,7 +155,7 @@ impl<'a> Search<'a> {
         // Advisories come first among the targets.
         if let Some(Subject::Advisory(_)) = self.targets.first().map(|it| &it.subject) {
             for finding in self.findings(ecosystem, component) {
-                found.extend(ids(&finding.advisory).filter_map(|id| self.asked(id)).flatten());
+                found.extend(finding.advisory.ids().filter_map(|id| self.asked(id)).flatten());
             }
         }
         found
@@ -174,7 +172,7 @@ impl<'a> Search<'a> {
 
     /// Returns the place of the target for an advisory, unless the question is not about it.
     fn place_of(&mut self, malware: &Finding) -> Option<usize> {
-        let asked = ids(&malware.advisory).find_map(|id| self.asked(id)?.first().copied());
+        let asked = malware.advisory.ids().find_map(|id| self.asked(id)?.first().copied());
         let (id, next) = (malware.advisory.id.clone(), self.targets.len() + self.malware.len());
         asked.or_else(|| self.wants_malware.then(|| *self.malware.entry(id).or_insert(next)))
     }
@@ -187,7 +185,7 @@ impl<'a> Search<'a> {
         self.gaps.borrow_mut().entry(source).or_insert_with(gap);
 
         let is_asked = |it: &PublicAdvisory| {
-            (self.wants_malware && is_malware(it)) || ids(it).any(|id| self.asked(id).is_some())
+            (self.wants_malware && it.is_malware()) || it.ids().any(|id| self.asked(id).is_some())
         };
         let read = || advisories_of(osv, component).into_iter().filter(is_asked).collect();
         let mut known = self.advisories.borrow_mut();

@@ -10,6 +10,7 @@ use time::Date;
 
 use super::targets::{Subject, Target};
 use crate::audit::gaps::Gap;
+use crate::audit::sentences::counted;
 
 /// Maximum number of days, versions or advisories in a sentence.
 const NAMED_MAX: usize = 5;
@@ -57,94 +58,66 @@ pub(super) enum Warning {
 
 impl From<Warning> for RecallWarning {
     fn from(warning: Warning) -> RecallWarning {
-        let kind = match warning {
-            Warning::NoMajority => "no_majority",
-            Warning::UnknownVersions(_) | Warning::UnreadDocuments(_) => "unknown_version",
-            Warning::MovedTags(_)
-            | Warning::OwnNames(_)
-            | Warning::Namesakes(_)
-            | Warning::FormerUpstream(_)
-            | Warning::FormerIssuer(_) => "other_name",
-            Warning::Gap(Lack::Node(_) | Lack::PartOfNode(_), _) | Warning::SilentNode(..) => {
-                "node"
-            }
-            Warning::NoStore | Warning::NoRecords | Warning::Gap(..) => "missing_day",
-            Warning::BeforeRecords(..) => "before_records",
-            Warning::UnrecordedUse(_) => "unrecorded_use",
-            Warning::EveryoneReads => "everyone_reads",
-            Warning::PeopleNotRecorded => "people_not_recorded",
-            Warning::Advisories(_) => "no_advisories",
-            Warning::ReadingLimits | Warning::OnlyOwnReleases => "limited",
-            Warning::TooManyReleases(_)
-            | Warning::TooManyUsers
-            | Warning::TooMuchMalware
-            | Warning::TooManyVersions => "too_many",
-            Warning::MissingPulls => "missing_pulls",
-            Warning::UnreadLists(_) | Warning::UnreadDependencies => "unread_lists",
-            Warning::OnlyLists | Warning::Guesses(_) => "only_lists",
+        let (kind, text) = match warning {
+            Warning::NoMajority => ("no_majority", "This node has no contact with a majority, so the newest releases may be missing.".into()),
+            Warning::UnknownVersions(names) => ("unknown_version", format!(
+                "This registry does not know {}. Check the spelling: public packages look like `npm/debug@4.4.2`, and your own like `npm:@acme/ui@1.0.0`.",
+                some_of(&names)
+            )),
+            Warning::MovedTags(names) => ("other_name", format!(
+                "A tag has moved, and this answer is only about its newest content. It has also named {}. Ask about the digest that you mean.",
+                some_of(&names)
+            )),
+            Warning::OwnNames(ids) => ("other_name", format!("Audits count for your own packages with the same names. Also ask about these versions of {}.", some_of(&ids))),
+            Warning::Namesakes(names) => ("other_name", format!(
+                "This answer is not about {}, which clients have downloaded. If you mean that, ask again with this upstream.",
+                some_of(&names)
+            )),
+            Warning::FormerUpstream(name) => ("other_name", format!(
+                "Downloads from the former upstream `{name}` count, because it had a package with the same name. If that was another package, the answer names too many."
+            )),
+            Warning::FormerIssuer(name) => ("other_name", format!("The issuer `{name}` is no longer configured. Its downloads count for the projects with the same paths at all other issuers.")),
+            Warning::NoStore => ("missing_day", "This node cannot read the records of downloads from the store. Ask again when it is available.".into()),
+            Warning::UnreadDocuments(names) => ("unknown_version", format!(
+                "This node cannot read the metadata of {} in time, so it does not know their tags and dates. Ask again, or about fewer versions.",
+                some_of(&names)
+            )),
+            Warning::NoRecords => ("missing_day", "There is no record of downloads. Only those of the last minute are known.".into()),
+            Warning::Gap(lack @ (Lack::Node(_) | Lack::PartOfNode(_)), days) => ("node", gap_text(lack, &some_of(&days))),
+            Warning::Gap(lack, days) => ("missing_day", gap_text(lack, &some_of(&days))),
+            Warning::SilentNode(node, Some(until_ms)) => ("node", format!(
+                "Node {node} has not answered. Downloads through it are missing since {}.",
+                moment(until_ms)
+            )),
+            Warning::SilentNode(node, None) => ("node", format!("Node {node} has not answered. Downloads through it are missing.")),
+            Warning::BeforeRecords(names, since_ms) => ("before_records", format!(
+                "The records begin on {}. Others may have downloaded {} before, and still have it in their caches.",
+                moment(since_ms),
+                some_of(&names)
+            )),
+            Warning::UnrecordedUse(names) => ("unrecorded_use", format!(
+                "The history has a download of {} that no record has. It is not known by whom.",
+                some_of(&names)
+            )),
+            Warning::EveryoneReads => ("everyone_reads", "Some clients have downloaded without a name: with an old token, or with none. While everyone may read, cargo, Maven and containerd send none.".into()),
+            Warning::PeopleNotRecorded => ("people_not_recorded", "Some downloads of people and stored tokens have no name, because `registry.record_people` was false.".into()),
+            Warning::ReadingLimits => ("limited", "Releases of packages that you cannot read are left out. Ask an administrator for the complete answer.".into()),
+            Warning::OnlyOwnReleases => ("limited", "This answer has only the releases of your packages, and no people. The complete one needs the scope `policy`.".into()),
+            Warning::TooManyReleases(since_ms) => ("too_many", format!(
+                "Releases from before {} were not examined, because there are too many since, and no record of downloads is so old. Images built on them may be missing.",
+                moment(since_ms)
+            )),
+            Warning::TooManyUsers => ("too_many", "Too many clients have these versions, so some affected releases are only listed as unknown. Ask about fewer versions.".into()),
+            Warning::TooMuchMalware => ("too_many", "There is too much malware for one answer, so some is left out. Choose a later day.".into()),
+            Warning::MissingPulls => ("missing_pulls", "Some pulls of these images are missing.".into()),
+            Warning::UnreadLists(count) => ("unread_lists", format!("This node has not read {} of contents, so releases may be missing. Ask again in a minute.", counted(count as u64, "list", "lists"))),
+            Warning::UnreadDependencies => ("unread_lists", "Direct dependencies were examined only for the releases that this node knows to be in use. Older or very new ones can depend on malware, too.".into()),
+            Warning::Guesses(ids) => ("only_lists", format!("Lists of {} have guessed names, such as the groups of JARs, so a recall can miss these entries. `cratekeeper audit` names them.", some_of(&ids))),
+            Warning::OnlyLists => ("only_lists", "Releases without a list of contents can also be affected, and so can everything that `cratekeeper audit` reports as not checked.".into()),
+            Warning::Advisories(gap) => ("no_advisories", gap.to_string()),
+            Warning::TooManyVersions => ("too_many", "These advisories affect too many versions for one answer, so some are left out. Ask about fewer advisories.".into()),
         };
-        RecallWarning { kind: kind.to_owned(), text: warning_text(warning) }
-    }
-}
-
-fn warning_text(warning: Warning) -> String {
-    match warning {
-        Warning::NoMajority => "This node has no contact with a majority, so the newest releases may be missing.".into(),
-        Warning::UnknownVersions(names) => format!(
-            "This registry does not know {}. Check the spelling: public packages look like `npm/debug@4.4.2`, and your own like `npm:@acme/ui@1.0.0`.",
-            some_of(&names)
-        ),
-        Warning::MovedTags(names) => format!(
-            "A tag has moved, and this answer is only about its newest content. It has also named {}. Ask about the digest that you mean.",
-            some_of(&names)
-        ),
-        Warning::OwnNames(ids) => format!("Audits count for your own packages with the same names. Also ask about these versions of {}.", some_of(&ids)),
-        Warning::Namesakes(names) => format!(
-            "This answer is not about {}, which clients have downloaded. If you mean that, ask again with this upstream.",
-            some_of(&names)
-        ),
-        Warning::FormerUpstream(name) => format!(
-            "Downloads from the former upstream `{name}` count, because it had a package with the same name. If that was another package, the answer names too many."
-        ),
-        Warning::FormerIssuer(name) => format!("The issuer `{name}` is no longer configured. Its downloads count for the projects with the same paths at all other issuers."),
-        Warning::NoStore => "This node cannot read the records of downloads from the store. Ask again when it is available.".into(),
-        Warning::UnreadDocuments(names) => format!(
-            "This node cannot read the metadata of {} in time, so it does not know their tags and dates. Ask again, or about fewer versions.",
-            some_of(&names)
-        ),
-        Warning::NoRecords => "There is no record of downloads. Only those of the last minute are known.".into(),
-        Warning::Gap(lack, days) => gap_text(lack, &some_of(&days)),
-        Warning::SilentNode(node, Some(until_ms)) => format!(
-            "Node {node} has not answered. Downloads through it are missing since {}.",
-            moment(until_ms)
-        ),
-        Warning::SilentNode(node, None) => format!("Node {node} has not answered. Downloads through it are missing."),
-        Warning::BeforeRecords(names, since_ms) => format!(
-            "The records begin on {}. Others may have downloaded {} before, and still have it in their caches.",
-            moment(since_ms),
-            some_of(&names)
-        ),
-        Warning::UnrecordedUse(names) => format!(
-            "The history has a download of {} that no record has. It is not known by whom.",
-            some_of(&names)
-        ),
-        Warning::EveryoneReads => "Some clients have downloaded without a name: with an old token, or with none. While everyone may read, cargo, Maven and containerd send none.".into(),
-        Warning::PeopleNotRecorded => "Some downloads of people and stored tokens have no name, because `registry.record_people` was false.".into(),
-        Warning::ReadingLimits => "Releases of packages that you cannot read are left out. Ask an administrator for the complete answer.".into(),
-        Warning::OnlyOwnReleases => "This answer has only the releases of your packages, and no people. The complete one needs the scope `policy`.".into(),
-        Warning::TooManyReleases(since_ms) => format!(
-            "Releases from before {} were not examined, because there are too many since, and no record of downloads is so old. Images built on them may be missing.",
-            moment(since_ms)
-        ),
-        Warning::TooManyUsers => "Too many clients have these versions, so some affected releases are only listed as unknown. Ask about fewer versions.".into(),
-        Warning::TooMuchMalware => "There is too much malware for one answer, so some is left out. Choose a later day.".into(),
-        Warning::MissingPulls => "Some pulls of these images are missing.".into(),
-        Warning::UnreadLists(count) => format!("This node has not read {} of contents, so releases may be missing. Ask again in a minute.", counted(count as u64, "list", "lists")),
-        Warning::UnreadDependencies => "Direct dependencies were examined only for the releases that this node knows to be in use. Older or very new ones can depend on malware, too.".into(),
-        Warning::Guesses(ids) => format!("Lists of {} have guessed names, such as the groups of JARs, so a recall can miss these entries. `cratekeeper audit` names them.", some_of(&ids)),
-        Warning::OnlyLists => "Releases without a list of contents can also be affected, and so can everything that `cratekeeper audit` reports as not checked.".into(),
-        Warning::Advisories(gap) => gap.to_string(),
-        Warning::TooManyVersions => "These advisories affect too many versions for one answer, so some are left out. Ask about fewer advisories.".into(),
+        RecallWarning { kind: kind.to_owned(), text }
     }
 }
 
@@ -360,10 +333,6 @@ fn users(recall: &Recall, it: &str) -> String {
     } else {
         format!("No download or audit of {it} is known{ending}.")
     }
-}
-
-fn counted(count: u64, one: &str, several: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { several })
 }
 
 /// Returns `a, b and c`, or the first ones and the number of the others.

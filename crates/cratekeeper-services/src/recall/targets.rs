@@ -103,7 +103,7 @@ impl Target {
         let parts = split_at_upstream(&text).or_else(|| text.split_once(':'));
         Target {
             about: RecalledVersion {
-                id: id.to_string(),
+                id: text.clone(),
                 version: asked.clone(),
                 ..RecalledVersion::default()
             },

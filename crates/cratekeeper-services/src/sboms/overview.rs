@@ -101,14 +101,14 @@ impl Verdicts {
         });
         let gaps = [
             (!self.is_current()).then_some(OUTDATED),
-            self.survey.lacks_downloads.then_some(NO_DOWNLOADS),
+            self.survey.basis.lacks_downloads.then_some(NO_DOWNLOADS),
         ];
         Ok(AuditOverview {
             total: rows.len(),
             packages: rows.into_iter().take(PACKAGES_MAX).map(|(_, row)| row).collect(),
             releases: sums,
             gaps: gaps.into_iter().flatten().map(str::to_owned).collect(),
-            as_of: rfc3339(self.survey.as_of_ms),
+            as_of: rfc3339(self.survey.basis.as_of_ms),
         })
     }
 

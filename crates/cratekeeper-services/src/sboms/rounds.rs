@@ -118,7 +118,7 @@ impl Rounds {
             app.sboms.wants_pass.store(false, Ordering::Relaxed);
             self.find_releases_in_use(app, true).await?;
         } else if (is_requested || self.is_outdated)
-            && self.usage.writes != app.cluster.package_writes()
+            && self.usage.basis.writes != app.cluster.package_writes()
         {
             self.find_releases_in_use(app, false).await?;
         }
@@ -127,7 +127,7 @@ impl Rounds {
         let survey = self.current_survey(app)?;
 
         // Reports about a part of the lists or releases would lack packages.
-        let is_complete = self.unread.is_empty() && !survey.lacks_downloads;
+        let is_complete = self.unread.is_empty() && !survey.basis.lacks_downloads;
         let may_report = is_complete && app.cluster.is_leader() && app.cluster.has_majority();
         if may_report && self.revision > 0 && !self.is_reported {
             self.watch.report(app, &survey).await?;
@@ -145,7 +145,7 @@ impl Rounds {
         }
 
         let age = pass.ended_at.elapsed();
-        let is_stale = age > INTERVAL || self.usage.lacks_downloads;
+        let is_stale = age > INTERVAL || self.usage.basis.lacks_downloads;
         (is_wanted || (self.revision > 0 && is_stale)) && age > pass.duration * PAUSE_FACTOR
     }
 
@@ -242,7 +242,7 @@ impl Rounds {
             if is_pass || usage.packages.get(&id).is_none_or(|it| it.position != position) {
                 let used = releases_in_use(&app.cluster, &id, &uses)?;
                 releases += used.in_use.len() + used.not_in_use;
-                usage.packages.insert(id, UsedPackage { position, used, ..UsedPackage::default() });
+                usage.packages.insert(id, UsedPackage { position, used, dependencies: Vec::new() });
                 // A node that stops can end the pass only here.
                 yield_now().await;
             }
@@ -251,14 +251,14 @@ impl Rounds {
         if usage.packages.keys().any(|id| id.image().is_some()) {
             usage.workers = Workers::running(app).await;
         }
-        usage.writes = writes;
+        usage.basis.writes = writes;
         usage.prune_platforms();
         let lacks_downloads = uses.unknown == Some(UnknownUses::UnreadRecords);
-        usage.lacks_downloads |= lacks_downloads;
+        usage.basis.lacks_downloads |= lacks_downloads;
 
         if is_pass {
             usage.examine(app).await?;
-            (usage.as_of_ms, usage.sequence, usage.lacks_downloads) =
+            (usage.basis.as_of_ms, usage.basis.sequence, usage.basis.lacks_downloads) =
                 (as_of_ms, sequence, lacks_downloads);
             self.last_pass = Some(Pass {
                 ended_at: Instant::now(),

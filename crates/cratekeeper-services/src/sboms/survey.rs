@@ -1,13 +1,10 @@
 //! The findings and gaps of all releases in use at one moment, before dismissals and reading limits apply.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{
-    AdvisoryVersion, ContentDigest, ImageName, PackageId, StreamId, UpstreamCrateId,
-};
+use cratekeeper_domain::{AdvisoryVersion, ContentDigest, ImageName, PackageId, StreamId};
 use cratekeeper_formats::sbom::Component;
 use tokio::task::yield_now;
 
@@ -19,7 +16,7 @@ use crate::audit::own::is_own;
 use crate::audit::verdict::Dependencies;
 use crate::in_use::{PackageUse, UsedRelease};
 use crate::platforms::ResolvedRelease;
-use crate::problems::{Examiner, crate_facts, mirrored_source, needed};
+use crate::problems::Examiner;
 use crate::sbom_workers::Workers;
 
 const UNREAD: &str = "This node has not read a list of contents yet, or cannot read it. If this lasts, its log has the cause.";
@@ -30,26 +27,29 @@ pub(super) struct Usage {
     pub(super) packages: BTreeMap<PackageId, UsedPackage>,
     /// By the digest of their index, without attestations.
     pub(super) platforms: HashMap<ContentDigest, Vec<ResolvedRelease>>,
+    pub(super) workers: Workers,
+    pub(super) basis: Basis,
+}
+
+/// The state of the registry that the releases in use are from.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Basis {
     /// What [`advisories_and_policy`] returned before the dependencies were examined.
     examined_with: Option<(u64, u64)>,
     /// What `Cluster::package_writes` returned before the packages were read.
     pub(super) writes: u64,
-    pub(super) workers: Workers,
     /// The newest event when the last pass began.
     pub(super) sequence: u64,
     pub(super) as_of_ms: u64,
     pub(super) lacks_downloads: bool,
 }
 
-#[derive(Default)]
 pub(super) struct UsedPackage {
     /// Position of its stream before it was read.
     pub(super) position: u64,
     pub(super) used: PackageUse,
     /// Those of each release in use that has been examined.
     pub(super) dependencies: Vec<Arc<Dependencies>>,
-    /// Hashes of the mirrored crates that its newest version needs for more than development.
-    pub(super) mirrored: Arc<[u64]>,
 }
 
 /// By the number of each component in use.
@@ -74,20 +74,15 @@ pub(super) struct Survey {
     pub(super) affected: Vec<Comparison>,
     /// The advisories that the lists need.
     pub(super) sections: BTreeMap<Section, SectionState>,
-    pub(super) writes: u64,
-    examined_with: Option<(u64, u64)>,
-    pub(super) sequence: u64,
     /// Revision of the lists.
     pub(super) revision: u64,
-    pub(super) as_of_ms: u64,
-    pub(super) lacks_downloads: bool,
+    pub(super) basis: Basis,
 }
 
 pub(super) struct SurveyedPackage {
     pub(super) id: PackageId,
     /// Positions of its stream, and of that of its lists.
     positions: (u64, u64),
-    pub(super) mirrored: Arc<[u64]>,
     /// The newest first.
     pub(super) releases: Vec<SurveyedRelease>,
     pub(super) not_in_use: usize,
@@ -117,14 +112,6 @@ pub(super) struct SectionState {
 type SharedFindings =
     BTreeMap<(String, String, Option<AdvisoryVersion>, Option<Fold>), Arc<Finding>>;
 
-/// The lists of a release that the index has.
-struct ReleaseLists<'a> {
-    release: &'a UsedRelease,
-    lists: Vec<&'a IndexedList>,
-    /// A sentence about the first gap that they leave.
-    gap: Option<String>,
-}
-
 impl Usage {
     pub(super) fn indexes(&self) -> impl Iterator<Item = (ImageName, ContentDigest)> {
         self.packages.iter().flat_map(|(id, UsedPackage { used, .. })| {
@@ -143,19 +130,13 @@ impl Usage {
     /// Examines the direct dependencies of new releases. If advisories or policy have changed, it examines all.
     pub(super) async fn examine(&mut self, app: &App) -> Result<(), ReadError> {
         let now = advisories_and_policy(app)?;
-        if self.examined_with.replace(now) != Some(now) {
+        if self.basis.examined_with.replace(now) != Some(now) {
             self.packages.values_mut().for_each(|package| package.dependencies.clear());
         }
 
-        let mut examiner = Examiner::new(app, None)?;
+        let mut examiner = Examiner::new(app)?;
         for (id, package) in &mut self.packages {
             for release in &package.used.in_use[package.dependencies.len()..] {
-                if release.is_default
-                    && let Some(facts) = crate_facts(app, id, &release.name)?
-                {
-                    let sources = needed(&facts).filter_map(|it| mirrored_source(app, it));
-                    package.mirrored = sources.map(|(_, krate)| hash(&krate)).collect();
-                }
                 package.dependencies.push(Arc::new(examiner.of_release(id, &release.name).await?));
                 yield_now().await;
             }
@@ -180,13 +161,14 @@ impl Usage {
         parts
     }
 
+    /// Returns the lists of a release that the index has, and a sentence about the first gap that they leave.
     fn lists_of<'a>(
         &self,
         app: &App,
         index: &'a Index,
         id: &PackageId,
-        release: &'a UsedRelease,
-    ) -> Result<ReleaseLists<'a>, ReadError> {
+        release: &UsedRelease,
+    ) -> Result<(Vec<&'a IndexedList>, Option<String>), ReadError> {
         let mut lists = Vec::new();
         let mut gap: Option<String> = None;
         for (part, is_container) in self.parts_of(release) {
@@ -213,38 +195,15 @@ impl Usage {
             let components = Vec::from_iter(numbers.map(|number| &**index.component(number)));
             gap = Gap::of_guesses(components.into_iter()).map(|it| it.to_string());
         }
-        Ok(ReleaseLists { release, lists, gap })
-    }
-}
-
-impl ReleaseLists<'_> {
-    /// `positions` has the position in [`Survey::affected`] for the number of each component.
-    fn into_surveyed(
-        self,
-        dependencies: &Arc<Dependencies>,
-        positions: &[Option<u32>],
-        sections: &BTreeMap<Section, SectionState>,
-    ) -> SurveyedRelease {
-        let numbers = self.lists.iter().flat_map(|list| list.numbers());
-        let affected = BTreeSet::from_iter(numbers.filter_map(|number| positions[number]));
-
-        let mut needed = self.lists.iter().flat_map(|list| &list.sections);
-        let of_advisories = needed.find_map(|section| sections.get(section)?.gap.as_ref());
-        let release = self.release;
-        SurveyedRelease {
-            name: release.tag.as_ref().unwrap_or(&release.name).clone(),
-            version: release.name.clone(),
-            is_default: release.is_default,
-            dependencies: Arc::clone(dependencies),
-            affected: affected.into_iter().collect(),
-            gap: self
-                .gap
-                .or_else(|| of_advisories.or(dependencies.gap.as_ref()).map(Gap::to_string)),
-        }
+        Ok((lists, gap))
     }
 }
 
 impl SurveyedPackage {
+    pub(super) fn default_release(&self) -> Option<&SurveyedRelease> {
+        self.releases.iter().find(|it| it.is_default)
+    }
+
     pub(super) fn is_unchanged(&self, app: &App) -> Result<bool, ReadError> {
         let of_lists = app.cluster.position(&StreamId::Sbom(self.id.clone()))?;
         Ok(self.positions == (app.cluster.position(&self.id.stream())?, of_lists))
@@ -260,27 +219,31 @@ impl Survey {
         comparisons: &mut Comparisons,
     ) -> Result<Survey, ReadError> {
         let index = app.sboms.index.read();
-        let (mut contents, mut packages) = (Vec::new(), Vec::new());
-        for (id, UsedPackage { position, used, mirrored, .. }) in &usage.packages {
-            packages.push(SurveyedPackage {
-                id: id.clone(),
-                positions: (*position, app.cluster.position(&StreamId::Sbom(id.clone()))?),
-                mirrored: Arc::clone(mirrored),
-                releases: Vec::new(),
-                not_in_use: used.not_in_use,
-            });
-            for release in &used.in_use {
-                contents.push(usage.lists_of(app, &index, id, release)?);
-            }
-        }
-
-        let mut sections = BTreeMap::new();
+        let (mut packages, mut contents, mut sections) = (Vec::new(), Vec::new(), BTreeMap::new());
         let mut is_used = vec![false; index.end()];
-        for list in contents.iter().flat_map(|release| &release.lists) {
-            list.numbers().for_each(|number| is_used[number] = true);
-            for &section in &list.sections {
-                sections.entry(section).or_insert_with(|| state_of(app, section));
+        for (id, UsedPackage { position, used, dependencies }) in &usage.packages {
+            let positions = (*position, app.cluster.position(&StreamId::Sbom(id.clone()))?);
+            let mut releases = Vec::with_capacity(used.in_use.len());
+            for (release, direct) in used.in_use.iter().zip(dependencies) {
+                let (lists, mut gap) = usage.lists_of(app, &index, id, release)?;
+                lists.iter().flat_map(|it| it.numbers()).for_each(|number| is_used[number] = true);
+                for &section in lists.iter().flat_map(|list| &list.sections) {
+                    let state = sections.entry(section).or_insert_with(|| state_of(app, section));
+                    gap = gap.or_else(|| state.gap.as_ref().map(Gap::to_string));
+                }
+
+                contents.push(lists);
+                releases.push(SurveyedRelease {
+                    name: release.tag.as_ref().unwrap_or(&release.name).clone(),
+                    version: release.name.clone(),
+                    is_default: release.is_default,
+                    dependencies: Arc::clone(direct),
+                    affected: Box::default(),
+                    gap: gap.or_else(|| direct.gap.as_ref().map(Gap::to_string)),
+                });
             }
+            let not_in_use = used.not_in_use;
+            packages.push(SurveyedPackage { id: id.clone(), positions, releases, not_in_use });
         }
         compare(app, &index, &is_used, &sections, comparisons);
 
@@ -296,29 +259,16 @@ impl Survey {
             }
         }
 
-        let mut remaining = contents.into_iter();
-        for (package, used) in packages.iter_mut().zip(usage.packages.values()) {
-            let releases = used.dependencies.iter().zip(remaining.by_ref());
-            package.releases.extend(
-                releases.map(|(needs, lists)| lists.into_surveyed(needs, &positions, &sections)),
-            );
+        for (release, lists) in packages.iter_mut().flat_map(|it| &mut it.releases).zip(contents) {
+            let found = lists.iter().flat_map(|list| list.numbers()).filter_map(|it| positions[it]);
+            release.affected = BTreeSet::from_iter(found).into_iter().collect();
         }
-        Ok(Survey {
-            number: app.sboms.survey.read().number + 1,
-            writes: usage.writes,
-            examined_with: usage.examined_with,
-            sequence: usage.sequence,
-            packages,
-            affected,
-            sections,
-            revision,
-            as_of_ms: usage.as_of_ms,
-            lacks_downloads: usage.lacks_downloads,
-        })
+        let number = app.sboms.survey.read().number + 1;
+        Ok(Survey { number, packages, affected, sections, revision, basis: usage.basis })
     }
 
     pub(super) fn has_current_advisories(&self, app: &App) -> bool {
-        advisories_and_policy(app).is_ok_and(|now| self.examined_with == Some(now))
+        advisories_and_policy(app).is_ok_and(|now| self.basis.examined_with == Some(now))
             && (self.sections.iter()).all(|(section, state)| state_of(app, *section) == *state)
     }
 }
@@ -326,10 +276,6 @@ impl Survey {
 /// Returns the revisions of what decides about direct dependencies.
 fn advisories_and_policy(app: &App) -> Result<(u64, u64), ReadError> {
     Ok((app.mirrors.osv.revision(), app.cluster.policy_sequence()?))
-}
-
-pub(super) fn hash(krate: &UpstreamCrateId) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::new().hash_one(krate)
 }
 
 /// The gap comes first, so advisories that arrive in between never make a release look clean.

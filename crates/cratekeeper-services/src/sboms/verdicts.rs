@@ -8,10 +8,11 @@ use cratekeeper_domain::{
     CanonicalName, CrateName, PackageId, Problem, Tag, UpstreamCrateId, Visibility,
 };
 
-use super::survey::{Survey, SurveyedPackage, SurveyedRelease, hash};
+use super::survey::{Survey, SurveyedPackage, SurveyedRelease};
 use crate::app::App;
 use crate::audit::dismissals::Dismissals;
-use crate::audit::verdict::{Concern, verdict};
+use crate::audit::gaps::Gap;
+use crate::audit::verdict::{Concern, hash, verdict};
 
 /// From this age on, the releases in use count as a gap.
 const AGE_MAX_MS: u64 = 10 * 60 * 1000;
@@ -32,7 +33,7 @@ impl Verdicts {
     /// Waits only if something has changed and a round is quick.
     pub async fn recent(app: &Arc<App>, visibility: Visibility) -> Verdicts {
         let last = Verdicts::last(app, visibility);
-        if last.is_current() && last.survey.sequence == *app.cluster.sequence().borrow() {
+        if last.is_current() && last.survey.basis.sequence == *app.cluster.sequence().borrow() {
             return last;
         }
         app.sboms.wait_for_quick_round().await;
@@ -49,7 +50,7 @@ impl Verdicts {
 
     fn last(app: &Arc<App>, visibility: Visibility) -> Verdicts {
         let survey = Arc::clone(&app.sboms.survey.read());
-        let is_old = survey.as_of_ms + AGE_MAX_MS < app.cluster.time_ms();
+        let is_old = survey.basis.as_of_ms + AGE_MAX_MS < app.cluster.time_ms();
         let is_outdated = is_old || !survey.has_current_advisories(app);
         let revision = app.cluster.sboms_revision().unwrap_or(u64::MAX);
         Verdicts { app: Arc::clone(app), visibility, survey, is_outdated, revision, writes: 0 }
@@ -58,7 +59,7 @@ impl Verdicts {
     pub fn is_current(&self) -> bool {
         !self.is_outdated
             && self.revision <= self.survey.revision
-            && self.writes <= self.survey.writes
+            && self.writes <= self.survey.basis.writes
     }
 
     /// Returns a number that grows with each survey.
@@ -115,8 +116,8 @@ impl Verdicts {
 
     /// Returns the problems of the newest release that do not change its verdict: yanks, licenses and refusals.
     pub fn problems(&self, id: &PackageId) -> Result<Vec<Problem>, ReadError> {
-        let mut releases = self.package(id).into_iter().flat_map(|package| &package.releases);
-        let concerns = releases.find(|it| it.is_default).map(|it| self.concerns(it)).transpose()?;
+        let newest = self.package(id).and_then(SurveyedPackage::default_release);
+        let concerns = newest.map(|it| self.concerns(it)).transpose()?;
         let others = concerns.into_iter().flatten().filter(|it| it.findings.is_empty());
         Ok(others.map(|it| it.problem.clone()).collect())
     }
@@ -125,14 +126,18 @@ impl Verdicts {
     pub fn users_of(&self, krate: &UpstreamCrateId) -> Result<Vec<CanonicalName>, ReadError> {
         self.require_survey()?;
         let wanted = hash(krate);
-        let users = self.survey.packages.iter().filter(|it| it.mirrored.contains(&wanted));
+        let is_user = |release: &SurveyedRelease| release.dependencies.mirrored.contains(&wanted);
+        let users =
+            self.survey.packages.iter().filter(|it| it.default_release().is_some_and(is_user));
         Ok(users.flat_map(|it| CrateName::parse(it.id.name())).map(|it| it.canonical()).collect())
     }
 
-    /// Returns whether the survey lacks versions that the reader can see.
+    /// Returns whether the survey lacks the dependencies of versions that the reader can see.
     pub(crate) fn lacks_versions(&self) -> bool {
+        let is_unread = |it: &SurveyedRelease| it.dependencies.gap == Some(Gap::Dependencies);
+        let packages = self.survey.packages.iter().filter(|it| it.id.image().is_none());
         let mut partial =
-            self.survey.packages.iter().filter(|it| it.not_in_use > 0 && it.id.image().is_none());
+            packages.filter(|it| it.not_in_use > 0 || it.releases.iter().any(is_unread));
         let is_visible =
             |id| self.app.cluster.can_see_package(&self.visibility, id).unwrap_or(true);
         !self.is_current() || partial.any(|it| is_visible(&it.id))
@@ -155,7 +160,7 @@ impl Verdicts {
         &self,
         release: &'a SurveyedRelease,
     ) -> Result<Vec<&'a Concern>, ReadError> {
-        release.dependencies.seen_by(&self.app.cluster, Some(&self.visibility))
+        release.dependencies.seen_by(&self.app.cluster, &self.visibility)
     }
 
     fn package(&self, id: &PackageId) -> Option<&SurveyedPackage> {

@@ -57,12 +57,12 @@ fn rows(
     let downloads = app.downloads.of(&krate.name.id());
     let canonical = krate.name.canonical();
     let mut rows = Vec::with_capacity(versions.len());
-    let mut examiner = Examiner::new(app, Some(visibility))?;
+    let mut examiner = Examiner::new(app)?;
     for version in versions {
         let about = describe(app, krate, version)?;
         let published = app.cluster.version(&canonical, &version.version)?;
         let usable = published.as_ref().filter(|_| about.mark == Mark::Usable);
-        let problems = usable.map(|(_, facts)| examiner.problems(facts));
+        let problems = usable.map(|(_, facts)| examiner.problems(facts, visibility));
         rows.push(VersionRow {
             downloads: recent_of(&downloads, &about.version),
             about,

@@ -61,29 +61,20 @@ impl Choices {
         now_ms: u64,
     ) -> Choices {
         let judge = Judge::new(krate, is_on_crates_io, policy, now_ms);
-        let Some(recorded) = recorded else {
-            return judge.unrecorded();
-        };
-        let mut versions = Vec::with_capacity(recorded.versions.len());
+        let mut versions = Vec::with_capacity(recorded.map_or(0, |it| it.versions.len()));
         // Only a download shows the license. Until then, a version has that of the next one, because builds download the newest.
         let mut license = None;
-        for known in recorded.versions.values().rev() {
+        for known in recorded.iter().flat_map(|it| it.versions.values().rev()) {
             license = known.license.as_deref().or(license);
             let facts = MirroredFacts { license, ..known.facts() };
-            let fault = judge.fault(&facts, known.line.yanked);
-            let is_withdrawn = fault == Some(Fault::Withdrawn);
-            versions.push(Choice {
-                version: known.line.version.clone(),
-                fault: if is_withdrawn {
-                    Some(withdrawn(judge.vulnerable(&facts)))
-                } else {
-                    fault.map(Box::new)
-                },
-                is_withdrawn,
-            });
+            versions.push(judge.choice(&facts, known.line.yanked));
         }
         versions.reverse();
-        Choices { versions, fixes: judge.fixes(), is_mirrored: true, unrecorded: Vec::new() }
+
+        // Exceptions for single versions do not matter if no build has needed one.
+        let open = judge.open(&unknown(&Version::FIRST)).into_iter();
+        let unrecorded = open.filter(|_| recorded.is_none()).cloned().collect();
+        Choices { versions, fixes: judge.fixes(), is_mirrored: true, unrecorded }
     }
 
     /// `public` is the crate with the same name on crates.io. Its advisories are about the own versions that are copies.
@@ -102,22 +93,14 @@ impl Choices {
             is_copy.then(|| judge.vulnerable(&original.facts()))?
         };
         let choice = |own: OwnVersion| Choice {
-            fault: if own.withdrawn {
-                Some(withdrawn(copied_fault(&own)))
-            } else {
-                copied_fault(&own).map(Box::new)
-            },
+            fault: copied_fault(&own).or(own.withdrawn.then_some(Fault::Withdrawn)).map(Box::new),
             version: own.version,
             is_withdrawn: own.withdrawn,
         };
         let mut versions: Vec<Choice> = versions.into_iter().map(choice).collect();
         versions.sort_by(|one, other| one.version.cmp(&other.version));
-        Choices {
-            versions,
-            fixes: judge.map(|(judge, _)| judge.fixes()).unwrap_or_default(),
-            is_mirrored: false,
-            unrecorded: Vec::new(),
-        }
+        let fixes = judge.map(|(judge, _)| judge.fixes()).unwrap_or_default();
+        Choices { versions, fixes, ..Choices::default() }
     }
 
     /// Returns the problem of a dependency if no version that matches is without a fault. Other versions do not matter, because new builds
@@ -228,17 +211,19 @@ impl<'a> Judge<'a> {
         }
     }
 
-    fn fault(&self, facts: &MirroredFacts<'_>, yanked: bool) -> Option<Fault> {
+    fn choice(&self, facts: &MirroredFacts<'_>, yanked: bool) -> Choice {
         // New builds can soon use a version that is too young today.
         let facts = MirroredFacts { published_ms: None, ..*facts };
         let refusing = match self.policy.verdict(&facts, self.now_ms) {
             Verdict::Free => None,
             Verdict::Hidden { rule, .. } | Verdict::Denied { rule, .. } => Some(rule),
         };
-        if yanked || (facts.removed && refusing.is_some()) {
-            return Some(Fault::Withdrawn);
-        }
-        self.vulnerable(&facts).or_else(|| Some(self.refused(refusing?, &facts)))
+
+        // A yank is the usual fate of a version with an advisory, and lock files still select it.
+        let is_withdrawn = yanked || (facts.removed && refusing.is_some());
+        let fault = (self.vulnerable(&facts).or(is_withdrawn.then_some(Fault::Withdrawn)))
+            .or_else(|| Some(self.refused(refusing?, &facts)));
+        Choice { version: facts.version.clone(), fault: fault.map(Box::new), is_withdrawn }
     }
 
     fn vulnerable(&self, facts: &MirroredFacts<'_>) -> Option<Fault> {
@@ -271,26 +256,16 @@ impl<'a> Judge<'a> {
         let named = open.flat_map(PublicAdvisory::fixes);
         let mut fixes = Vec::from_iter(named.filter_map(|it| Version::parse(&it.to_string()).ok()));
         // Versions before a vulnerability do not fix it.
-        fixes.retain(|it| *it != Version::FIRST && self.fault(&unknown(it), false).is_none());
+        fixes
+            .retain(|it| *it != Version::FIRST && self.choice(&unknown(it), false).fault.is_none());
         fixes.sort();
         fixes.dedup();
         fixes
     }
-
-    fn unrecorded(&self) -> Choices {
-        // Exceptions for single versions do not matter, because no build has needed one.
-        let open = self.open(&unknown(&Version::FIRST)).into_iter();
-        Choices {
-            unrecorded: open.cloned().collect(),
-            fixes: self.fixes(),
-            is_mirrored: true,
-            ..Choices::default()
-        }
-    }
 }
 
 /// What is known about a version that is not recorded.
-fn unknown(version: &Version) -> MirroredFacts<'_> {
+pub(super) fn unknown(version: &Version) -> MirroredFacts<'_> {
     MirroredFacts {
         version,
         published_ms: None,
@@ -298,11 +273,6 @@ fn unknown(version: &Version) -> MirroredFacts<'_> {
         license: None,
         public: PublicFacts::default(),
     }
-}
-
-/// Returns the fault of a yanked or removed version. That is the usual fate of malware, and lock files still select it.
-fn withdrawn(reported: Option<Fault>) -> Box<Fault> {
-    Box::new(reported.filter(|it| matches!(it, Fault::Malware(_))).unwrap_or(Fault::Withdrawn))
 }
 
 /// Returns the fault of a version that these advisories affect.
@@ -493,6 +463,8 @@ mod tests {
         let versions = ["1.0.0!", "1.1.0!", "2.0.0!", "2.0.1"];
         assert_eq!(problem(&versions, "^1", &policy), "withdrawn, then 2.0.1");
         assert_eq!(problem(&versions, "^2", &policy), "fine");
+        // A yank does not end a vulnerability.
+        assert_eq!(problem(&["0.3.0!"], "^0.3", &policy), "A-1, then 0.4.2");
     }
 
     #[test]

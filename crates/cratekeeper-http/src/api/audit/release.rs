@@ -36,10 +36,8 @@ pub(super) async fn contents(
         }
 
         let (mut gaps, mut names_system) = (Vec::new(), false);
-        for origin in SbomOrigin::ALL {
-            let Some(object) = sboms.of(origin).map(|stored| stored.list) else {
-                continue;
-            };
+        for (origin, stored) in sboms.lists() {
+            let object = stored.list;
             let packages = loaded.entry(origin).or_default();
             let outcome = match read.get(&(object.checksum, origin)) {
                 Some(known) => known.clone(),

@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
-    AdvisoryKind, Event, FirstDownload, Format, PublicAdvisory, PublicEvent, PublicFile, PublicId,
-    PublicPackage, StreamId,
+    Event, FirstDownload, Format, PublicEvent, PublicFile, PublicId, PublicPackage, StreamId,
 };
 use cratekeeper_formats::public::PublicVersions;
 use cratekeeper_mirror::FailureKind;
@@ -75,7 +74,7 @@ pub(super) fn find(
     let reports = reports(app, id, &verdicts.recorded)?;
     let mut advisories = verdicts.advisories.iter();
     // Only an advisory about all versions affects a text that is none.
-    let everything = advisories.find(|it| is_malware(it) && it.affects(""));
+    let everything = advisories.find(|it| it.is_malware() && it.affects(""));
     let used = verdicts.recorded.used_versions();
     let of_version = |asked: &VersionFilter| {
         let typed = asked.as_deref();
@@ -93,7 +92,7 @@ pub(super) fn find(
         let own = versions.filter(|it| target.includes(&it.version));
         target.published_ms = own.map(|it| it.published_ms).min().flatten();
         if let Some(version) = known.or(typed).or(everything.map(|_| "0.0.0")) {
-            let judged = verdicts.judge(listed, version, app.cluster.time_ms());
+            let judged = verdicts.at(listed, app.cluster.time_ms()).explain(version);
             (target.about.malware, target.about.advisories) = (judged.malicious, judged.advisories);
             target.note_verdict(judged.verdict);
         }
@@ -112,10 +111,6 @@ pub(super) fn find(
         target
     };
     Ok(asked.iter().map(of_version).collect())
-}
-
-pub(in crate::recall) fn is_malware(advisory: &PublicAdvisory) -> bool {
-    advisory.kind == AdvisoryKind::Malicious
 }
 
 fn add_spellings(target: &mut Target, typed: &str, used: &BTreeSet<&str>) {
