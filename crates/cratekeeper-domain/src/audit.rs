@@ -63,8 +63,10 @@ pub struct FindingsReport {
 }
 
 /// The only advisory that a report is about.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Webhooks send it as JSON.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct ReportSubject {
+    #[serde(rename = "id")]
     pub advisory: String,
     /// `high`, `critical`, `unrated` or `malware`.
     pub severity: String,

@@ -14,7 +14,7 @@ const RECORD: &str = "advisories.json";
 const REMEDY: &str =
     "Check `policy.advisories`, and whether the leader can reach it. It tries again automatically.";
 
-pub struct AdvisoryReading {
+pub(crate) struct AdvisoryReading {
     records: RecordStore,
     last: Mutex<Attempt>,
 }

@@ -34,13 +34,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use advisories::FirstAdvisories;
-pub use advisories::record_advisories;
-use advisory_reading::AdvisoryReading;
 use checks::Checks;
 pub use checks::{FRESH_FOR, UPDATE_FRESH_FOR};
-use cratekeeper_api::AdvisoryStatus;
-use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, CommandOutcome, ExecuteError, Request};
 use cratekeeper_domain::{
     Actor, CRATES_IO, Checksum, Command, Format, PublicId, UpstreamCrateId, UpstreamName,
@@ -82,11 +77,7 @@ pub struct Mirrors {
     public: Vec<Arc<PublicMirror>>,
     /// The cluster has reached the feature level for mirrors, which never falls.
     pub are_supported: AtomicBool,
-    pub advisories: FirstAdvisories,
-    /// True if this node has a source of advisories.
-    pub has_advisories: bool,
-    pub advisory_reading: Arc<AdvisoryReading>,
-    /// The advisories about public packages.
+    /// The advisories about crates and public packages.
     pub osv: Arc<Osv>,
     pub uses: Uses,
     pub past_policy: PastPolicy,
@@ -158,9 +149,6 @@ impl Mirrors {
             by_name: mirrors.collect(),
             public: public.collect(),
             are_supported: AtomicBool::new(false),
-            advisories: FirstAdvisories::new(osv.has_rustsec),
-            has_advisories: osv.has_rustsec,
-            advisory_reading: Arc::clone(&osv.rustsec_reading),
             osv: Arc::new(osv),
             uses: Uses::new(cluster.clone()),
             past_policy: PastPolicy::default(),
@@ -252,27 +240,6 @@ impl Mirrors {
         };
         let meant = self.all().filter(is_meant);
         meant.min_by_key(|mirror| mirror.name.as_str() != "crates-io")
-    }
-
-    /// Returns what this node knows about the advisories for a format. `None` if no one publishes any.
-    pub fn advisory_status(&self, cluster: &Cluster, format: Format) -> Option<AdvisoryStatus> {
-        let of_osv = self.osv.status(format);
-        let has_only_osv = !self.has_advisories && of_osv.as_ref().is_some_and(|it| it.available);
-        if format != Format::Crate || has_only_osv {
-            return of_osv;
-        }
-        let policy = cluster.policy().ok();
-        let changed_ms = policy.and_then(|it| it.advisories_changed_ms);
-        let attempt = self.advisory_reading.last();
-        // A failure of OSV must not look like the reason why the mirror waits.
-        let is_serving = changed_ms.is_some() || !self.has_advisories;
-        Some(AdvisoryStatus {
-            setting: "policy.advisories".to_owned(),
-            has_source: self.has_advisories,
-            available: changed_ms.is_some(),
-            read_at: (attempt.read_ms.max(changed_ms)).map(|ms| rfc3339(ms / 1000 * 1000)),
-            failure: attempt.failure.or(of_osv.filter(|_| is_serving).and_then(|it| it.failure)),
-        })
     }
 
     /// Repeats checks that no client may request, and records uses and used space. Returns only if there are no mirrors.

@@ -19,28 +19,32 @@ use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Ecosystem, Format, PublicAdvisory, PublicId};
 use cratekeeper_store::Store;
-use cratekeeper_upstream::OsvSource;
+use cratekeeper_upstream::{AdvisorySource, OsvSource};
 use ecosystem_list::EcosystemList;
-use futures::future::BoxFuture;
-use futures::future::{join, join_all};
+use futures::future::{BoxFuture, join, join_all};
+use tokio::time::{Instant, sleep};
 
 use super::failure::MirrorFailure;
-use crate::advisory_reading::AdvisoryReading;
+use crate::advisories::RustSec;
+
+/// Time after the start of a node in which requests wait for the first advisories. cargo gives up after 30 seconds.
+const FIRST_TIMEOUT: Duration = Duration::from_secs(20);
+/// How often a waiting request looks for them.
+const FIRST_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 pub struct Osv {
     lists: Vec<EcosystemList>,
     /// Its policy joins both sources for crates.
     cluster: Cluster,
-    /// Whether `policy.advisories` is set.
-    pub(crate) has_rustsec: bool,
-    pub(crate) rustsec_reading: Arc<AdvisoryReading>,
+    pub rustsec: RustSec,
+    started: Instant,
 }
 
 impl Osv {
     /// Rules use the formats that have a source or an upstream. All other lists stay empty until a list of contents names them.
     pub fn new(
         sources: &[OsvSource],
-        has_rustsec: bool,
+        rustsec: Option<AdvisorySource>,
         mirrored: impl Iterator<Item = Format>,
         cluster: &Cluster,
         store: &Store,
@@ -57,8 +61,8 @@ impl Osv {
         Osv {
             lists: lists.collect(),
             cluster: cluster.clone(),
-            has_rustsec,
-            rustsec_reading: Arc::new(AdvisoryReading::new(store.mirror_records())),
+            rustsec: RustSec::new(rustsec, cluster, store),
+            started: Instant::now(),
         }
     }
 
@@ -66,11 +70,9 @@ impl Osv {
         self.about_name(id.format(), id.name())
     }
 
-    /// The name must not be that of an own package: strangers publish malware under the private names of others.
+    /// The name must not be that of an own package: strangers publish malware under the private names of others. Crates need
+    /// [`Osv::about_component`].
     pub fn about_name(&self, format: Format, name: &str) -> Vec<PublicAdvisory> {
-        if format == Format::Crate {
-            return self.about_component(format.into(), None, name);
-        }
         let list = self.find(format.into()).and_then(EcosystemList::list);
         list.map(|it| it.about(format, name)).unwrap_or_default()
     }
@@ -105,27 +107,44 @@ impl Osv {
         self.of(format).is_some_and(EcosystemList::has_source)
     }
 
-    /// Returns `None` for a format without advisories.
-    pub(crate) fn status(&self, format: Format) -> Option<AdvisoryStatus> {
-        let ecosystem = self.of(format)?;
+    /// Returns what this node knows about the advisories for a mirrored format. `None` if no one publishes any.
+    pub fn status(&self, format: Format) -> Option<AdvisoryStatus> {
+        let (ecosystem, changed_ms) = (self.of(format)?, self.rustsec.changed_ms());
+        let (has_rustsec, attempt) = (self.rustsec.source.is_some(), self.rustsec.reading.last());
         let known = ecosystem.known.borrow();
+        let time = |time_ms: u64| rfc3339(time_ms / 1000 * 1000);
+        if format != Format::Crate || (!has_rustsec && known.list.is_some()) {
+            return Some(AdvisoryStatus {
+                setting: "policy.osv".to_owned(),
+                has_source: ecosystem.has_source(),
+                available: known.list.is_some(),
+                read_at: (known.status.read_ms > 0).then(|| time(known.status.read_ms)),
+                failure: known.failure.clone(),
+            });
+        }
+
+        // A failure of OSV must not look like the reason why the mirror waits.
+        let of_osv = known.failure.clone().filter(|_| changed_ms.is_some() || !has_rustsec);
         Some(AdvisoryStatus {
-            setting: "policy.osv".to_owned(),
-            has_source: ecosystem.has_source(),
-            available: known.list.is_some(),
-            read_at: (known.read_ms > 0).then(|| rfc3339(known.read_ms / 1000 * 1000)),
-            failure: known.failure.clone(),
+            setting: "policy.advisories".to_owned(),
+            has_source: has_rustsec,
+            available: changed_ms.is_some(),
+            read_at: attempt.read_ms.max(changed_ms).map(time),
+            failure: attempt.failure.or(of_osv),
         })
     }
 
     /// Waits until malware of this format can be recognized, but only in the first seconds after the start.
-    pub fn ready(&self, format: Format) -> BoxFuture<'_, Result<(), MirrorFailure>> {
-        Box::pin(async move {
-            match self.of(format) {
-                Some(ecosystem) => ecosystem.ready().await,
-                None => Ok(()),
+    pub async fn ready(&self, format: Format) -> Result<(), MirrorFailure> {
+        while self.of(format).is_some_and(|it| !it.is_ready())
+            || (format == Format::Crate && self.rustsec.is_awaited())
+        {
+            if self.started.elapsed() > FIRST_TIMEOUT {
+                return Err(MirrorFailure::without_advisories());
             }
-        })
+            sleep(FIRST_CHECK_INTERVAL).await;
+        }
+        Ok(())
     }
 
     /// Keeps the lists current. Never returns.
@@ -135,12 +154,7 @@ impl Osv {
             for list in &self.lists {
                 tasks.push(join(list.maintain(&spool_dir), self.keep_measuring(list)));
             }
-            let following = async {
-                if self.has_rustsec {
-                    self.rustsec_reading.keep_following().await;
-                }
-            };
-            join(join_all(tasks), following).await;
+            join_all(tasks).await;
         })
     }
 
@@ -163,7 +177,7 @@ impl Osv {
                     .iter()
                     .filter(|it| it.is_required() || (it.turn.is_none() && it.revision() > 0))
             };
-            let read_ms = all().map(|it| it.known.borrow().read_ms).min();
+            let read_ms = all().map(|it| it.known.borrow().status.read_ms).min();
             let newest_s = all().map(|it| it.list().map_or(0, |list| list.newest_s())).min();
             let read = Duration::from_millis(read_ms.unwrap_or(0));
             metrics::gauge!("cratekeeper_osv_read_timestamp_seconds").set(read.as_secs_f64());

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use cratekeeper_cluster::Cluster;
 use futures::future::BoxFuture;
 
 use crate::Mirrors;
@@ -14,21 +13,16 @@ impl Mirrors {
     /// `may_ask`, it sends no request to the upstream.
     pub fn problem<'a>(
         &'a self,
-        cluster: &'a Cluster,
         name: &'a str,
         may_ask: bool,
     ) -> BoxFuture<'a, Option<&'static str>> {
         Box::pin(async move {
-            let (has_advisories, upstream, space) = if let Some(mirror) = self.get(name) {
-                let waited = self.advisories.wait(cluster).await;
-                (waited.unwrap_or(false), &mirror.upstream, mirror.space())
-            } else {
-                let mirror = self.public_named(name)?;
-                let waited = self.osv.ready(mirror.upstream.format()).await;
-                (waited.is_ok(), &mirror.upstream, mirror.files.space())
+            let (upstream, space) = match self.get(name) {
+                Some(mirror) => (&mirror.upstream, mirror.space()),
+                None => self.public_named(name).map(|it| (&it.upstream, it.files.space()))?,
             };
 
-            if !has_advisories {
+            if self.osv.ready(upstream.format()).await.is_err() {
                 return Some("it has not read its advisories yet, so it cannot recognize malware");
             }
             // A mirror with cached files is useful in an outage, too.

@@ -29,7 +29,7 @@ use cratekeeper_domain::{TokenId, TokenText};
 use cratekeeper_downloads::{DownloadedBy, Downloads};
 use cratekeeper_http::limits::IMAGE_UPLOADS_MAX;
 use cratekeeper_http::routes::index_file_at_once;
-use cratekeeper_mirror::{DiskSpace, Mirrors, Osv, record_advisories};
+use cratekeeper_mirror::{DiskSpace, Mirrors, Osv};
 use cratekeeper_services::app::{App, ReadAccess};
 use cratekeeper_services::backup::{BackupStatusCache, run_scheduled_backups};
 use cratekeeper_services::cached_packages::CachedPackages;
@@ -375,8 +375,8 @@ fn new_app(
 
 fn known_advisories(settings: &Settings, cluster: &Cluster, store: &Store) -> Osv {
     let formats = settings.upstreams.values().map(Upstream::format);
-    let has_rustsec = settings.advisories.is_some();
-    Osv::new(&settings.osv, has_rustsec, formats, cluster, store, &settings.data_dir)
+    let rustsec = settings.advisories.clone();
+    Osv::new(&settings.osv, rustsec, formats, cluster, store, &settings.data_dir)
 }
 
 /// Starts the tasks that wait in a `LeaderSchedule`.
@@ -387,14 +387,14 @@ fn start_leader_tasks(app: &Arc<App>, settings: &Settings) -> Vec<Task> {
         keep_running("retention", app, sweep::retention::keep_applying),
         keep_running("quotas", app, keep_warning),
         keep_running("advisory_watch", app, advisory_watch::watch),
+        keep_running(
+            "advisories",
+            app,
+            |it| async move { it.mirrors.osv.rustsec.maintain().await },
+        ),
     ];
     tasks.extend(settings.backup.clone().map(|backup| {
         keep_running("backups", app, move |app| run_scheduled_backups(app, backup.clone()))
-    }));
-    tasks.extend(settings.advisories.clone().map(|source| {
-        let reading = Arc::clone(&app.mirrors.advisory_reading);
-        let record = move |cluster| record_advisories(source.clone(), cluster, reading.clone());
-        keep_running("advisories", &app.cluster, record)
     }));
     tasks
 }

@@ -69,11 +69,6 @@ impl AdvisoryKind {
             _ => AdvisoryKind::Notice,
         }
     }
-
-    /// Returns whether versions with such an advisory endanger those who use them. All others only give advice.
-    pub fn is_vulnerability(self) -> bool {
-        matches!(self, AdvisoryKind::Malicious | AdvisoryKind::Vulnerable)
-    }
 }
 
 /// The advisories that a rule is about: all of a kind, or a single one.

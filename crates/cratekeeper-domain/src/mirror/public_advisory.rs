@@ -90,6 +90,33 @@ impl std::fmt::Display for Severity {
 }
 
 impl PublicAdvisory {
+    /// Creates an advisory without versions. It is about a vulnerability, unless its ID is one of malware.
+    fn new(ecosystem: Ecosystem, id: &str, severity: Option<Severity>) -> PublicAdvisory {
+        let is_malware = id.starts_with("MAL-");
+        PublicAdvisory {
+            ecosystem,
+            id: id.to_owned(),
+            changed_s: 0,
+            aliases: Vec::new(),
+            kind: if is_malware { AdvisoryKind::Malicious } else { AdvisoryKind::Vulnerable },
+            severity: if is_malware { Some(Severity::Critical) } else { severity },
+            is_unimportant: false,
+            summary: String::new(),
+            weaknesses: Vec::new(),
+            ranges: Vec::new(),
+        }
+    }
+
+    /// Malware stays malware, and is critical. A note is important only with a rating, so set that first.
+    fn set_kind(&mut self, kind: AdvisoryKind) {
+        if self.is_malware() || kind == AdvisoryKind::Malicious {
+            (self.kind, self.severity) = (AdvisoryKind::Malicious, Some(Severity::Critical));
+        } else {
+            self.kind = kind;
+        }
+        self.is_unimportant = kind != AdvisoryKind::Vulnerable && self.severity.is_none();
+    }
+
     /// Rebuilds a lost advisory about one version from its ID, and from the rule that has denied the version because of it. That rule matches again.
     pub fn reconstruct(
         format: Format,
@@ -97,33 +124,17 @@ impl PublicAdvisory {
         version: &str,
         rule: Option<&Rule>,
     ) -> PublicAdvisory {
-        let pattern = rule.and_then(Rule::advisory);
-        let is_malware = id.starts_with("MAL-")
-            || pattern == Some(&AdvisoryPattern::Kind(AdvisoryKind::Malicious));
-        let (kind, severity) = if is_malware {
-            (AdvisoryKind::Malicious, Severity::Critical)
-        } else {
-            let least = rule.and_then(Rule::severity);
-            (AdvisoryKind::Vulnerable, least.unwrap_or(Severity::Low))
-        };
-        let aliases = match pattern {
-            Some(AdvisoryPattern::Id(named)) if named != id => vec![named.clone()],
-            _ => Vec::new(),
-        };
+        let least = rule.and_then(Rule::severity).unwrap_or(Severity::Low);
+        let mut advisory = PublicAdvisory::new(format.into(), id, Some(least));
+        advisory.summary.push_str("This registry has lost the details of this advisory.");
+        advisory.ranges.extend(AdvisoryVersion::parse(format, version).map(AffectedRange::only));
 
-        let affected = AdvisoryVersion::parse(format, version).map(AffectedRange::only);
-        PublicAdvisory {
-            ecosystem: format.into(),
-            id: id.to_owned(),
-            changed_s: 0,
-            aliases,
-            kind,
-            severity: Some(severity),
-            is_unimportant: false,
-            summary: "This registry has lost the details of this advisory.".to_owned(),
-            weaknesses: Vec::new(),
-            ranges: Vec::from_iter(affected),
+        match rule.and_then(Rule::advisory) {
+            Some(AdvisoryPattern::Kind(kind)) => advisory.set_kind(*kind),
+            Some(AdvisoryPattern::Id(named)) if named != id => advisory.aliases.push(named.clone()),
+            _ => {}
         }
+        advisory
     }
 
     /// Returns the severity for rules and audits. A report without a rating counts as high.

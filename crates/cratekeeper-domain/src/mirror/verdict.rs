@@ -180,8 +180,13 @@ impl<'a, V: Display + PartialEq + ?Sized> PackagePolicy<'a, V> {
 
     /// Returns whether an advisory calls a version malware.
     pub fn is_malicious(&self, version: &V) -> bool {
-        let mut advisories = self.advisories.iter();
-        advisories.any(|it| it.is_malware() && it.affects(&version.to_string()))
+        self.malware_report(version).is_some()
+    }
+
+    /// Returns the ID of such an advisory.
+    pub fn malware_report(&self, version: &V) -> Option<&'a str> {
+        let mut malware = self.advisories.iter().copied().filter(|it| it.is_malware());
+        malware.find(|it| it.affects(&version.to_string())).map(|it| it.id.as_str())
     }
 
     /// Returns the IDs of the advisories that affect a version.

@@ -37,8 +37,8 @@ pub(super) async fn explain(
     }
     let known = verdicts.known_version(versions.as_deref(), &path.version);
     let version = known.ok_or_else(not_recorded)?;
-    let now_ms = app.cluster.time_ms();
-    let judged = verdicts.judge(versions.as_deref(), version, now_ms);
+    let judge = verdicts.at(versions.as_deref(), app.cluster.time_ms());
+    let judged = judge.explain(version);
 
     let mut parts = Vec::new();
     if let Some(listed) = &versions
@@ -63,9 +63,10 @@ pub(super) async fn explain(
     let changed = files.iter().find_map(|it| it.changed.as_ref());
     let is_python = id.format() == Format::Pypi;
     let names_files = id.format() != Format::Image && !id.format().facts().has_one_file_per_version;
-    let with_verdicts = files.iter().filter(|_| names_files).map(|file| {
-        file_to_api(file, verdicts.judge_file(versions.as_deref(), version, &file.name, now_ms))
-    });
+    let with_verdicts = files
+        .iter()
+        .filter(|_| names_files)
+        .map(|file| file_to_api(file, judge.explain_file(version, &file.name)));
 
     let (verdict, rule, until) = verdict_to_api(judged.verdict);
     Ok(MirroredVersion {

@@ -69,7 +69,7 @@ async fn upstreams(app: &App, may_ask: bool) -> Vec<SetupUpstream> {
     // No client is connected to a mirror of plain files.
     for upstream in upstreams.iter_mut().filter(|it| it.format != Format::File.word()) {
         checks.push(async {
-            let problem = app.mirrors.problem(&app.cluster, &upstream.name, may_ask).await;
+            let problem = app.mirrors.problem(&upstream.name, may_ask).await;
             upstream.problem = problem.map(str::to_owned);
         });
     }

@@ -84,7 +84,7 @@ fn crates_to_api(mirror: &Mirror, app: &App) -> Upstream {
         source: mirror.lock_source(),
         full: mirror.is_full(),
         last_failure: mirror.measures.last_failure(),
-        advisories: app.mirrors.advisory_status(&app.cluster, Format::Crate),
+        advisories: app.mirrors.osv.status(Format::Crate),
         ..state_to_api(&mirror.name, mirror.is_offline(), &mirror.health(), mirror.space())
     }
 }
@@ -109,7 +109,7 @@ fn public_to_api(mirror: &PublicMirror, app: &App) -> Upstream {
         full: mirror.files.is_full(),
         index,
         last_failure: mirror.measures.last_failure(),
-        advisories: app.mirrors.advisory_status(&app.cluster, upstream.format()),
+        advisories: app.mirrors.osv.status(upstream.format()),
         ..state_to_api(
             &mirror.name,
             upstream.is_offline(),

@@ -43,13 +43,14 @@ pub async fn mirror<'a>(
     if !app.mirrors.are_supported.load(Ordering::Relaxed) {
         check_level(app)?;
     }
-    if !app.mirrors.advisories.wait(&app.cluster).await? {
+    // After a start, this waits for RustSec and for the list that the cluster already has, but never for OSV.
+    if app.mirrors.osv.ready(Format::Crate).await.is_err() {
+        // A node that cannot read its state reports that instead.
+        app.cluster.policy()?;
         return Err(ApiError::unavailable(
             "this registry has not read its advisories yet, so it does not know which crates are malware. If this lasts, its operator must run `cratekeeper config check --online`",
         ));
     }
-    // After a start, this waits for the list that the cluster already has, but never for OSV.
-    app.mirrors.osv.ready(Format::Crate).await?;
     Ok(mirror)
 }
 

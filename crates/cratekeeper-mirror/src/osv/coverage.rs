@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cratekeeper_domain::limits::DAY_MS;
+use cratekeeper_domain::limits::{ADVISORIES_PER_EVENT_MAX, DAY_MS};
 use cratekeeper_domain::{Distribution, Ecosystem, Format, Policy, PublicAdvisory};
 
 use super::Osv;
@@ -81,19 +81,23 @@ impl Osv {
     }
 
     fn rustsec_coverage(&self, now_ms: u64) -> Coverage {
-        let attempt = self.rustsec_reading.last();
+        let attempt = self.rustsec.reading.last();
         let Ok(policy) = self.cluster.policy() else {
             return Coverage::FirstReading;
         };
-        let changed_ms = match policy.advisories_changed_ms {
+        // The first reading is recorded in parts, and more can follow a full one.
+        let (recorded, has_source) = (policy.advisories.recorded(), self.rustsec.source.is_some());
+        let is_first = has_source && attempt.read_ms.is_none();
+        let is_partial = is_first && recorded.len().is_multiple_of(ADVISORIES_PER_EVENT_MAX);
+        let changed_ms = match policy.advisories_changed_ms.filter(|_| !is_partial) {
             Some(changed_ms) => changed_ms,
-            None if !self.has_rustsec => return Coverage::NoSource,
+            None if !has_source => return Coverage::NoSource,
             None if attempt.failure.is_some() => return Coverage::Failed,
             None => return Coverage::FirstReading,
         };
 
         // The dates of the reports reveal an old copy or bundle. Release 0.5.0 has recorded none.
-        let dates = policy.advisories.recorded().values().map(|it| it.reported_s);
+        let dates = recorded.values().map(|it| it.reported_s);
         let newest_s = dates.filter(|date_s| (1..=now_ms / 1000).contains(date_s)).max();
         let copy_ms = renewed_ms(Format::Crate.into(), newest_s.unwrap_or(changed_ms / 1000));
         let read_ms = attempt.read_ms.map_or(copy_ms, |read_ms| read_ms.min(copy_ms));
@@ -118,11 +122,11 @@ impl Osv {
         let newest_s = self.lists.iter().filter_map(|it| Some(it.list()?.newest_s())).max();
 
         let known = kept.known.borrow();
-        let is_unread = known.list.is_none() || known.current_ms == 0;
+        let is_unread = known.list.is_none() || known.status.current_ms() == 0;
         let list = match &known.list {
             _ if !known.has_looked => return Coverage::FirstReading,
             _ if is_unread && kept.has_source() => {
-                let has_failed = known.has_failed || known.failure.is_some();
+                let has_failed = known.status.has_failed || known.failure.is_some();
                 return if has_failed { Coverage::Failed } else { Coverage::FirstReading };
             }
             None => return Coverage::NoSource,
@@ -131,7 +135,7 @@ impl Osv {
 
         let database_ms = newest_s.unwrap_or(0).saturating_mul(1000);
         let folder_ms = renewed_ms(ecosystem, list.newest_s());
-        let read_ms = known.current_ms.min(database_ms).min(folder_ms);
+        let read_ms = known.status.current_ms().min(database_ms).min(folder_ms);
         match release {
             Some(release) if !list.covers(release) => Coverage::UnknownRelease,
             Some(release) if release.has_ended(now_ms) => Coverage::EndOfLife,

@@ -12,12 +12,10 @@ use cratekeeper_domain::{AdvisoryTimes, Ecosystem, Format, PublicAdvisories};
 use cratekeeper_store::{RecordStore, RecordStoreError, Store};
 use cratekeeper_upstream::OsvSource;
 use tokio::sync::{Mutex, watch};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::reader::{Reader, report_failure};
 use super::record::{Record, Status};
-use crate::advisories::FIRST_TIMEOUT;
-use crate::failure::MirrorFailure;
 
 /// How often a node looks for a later list in the store. It reads a few bytes for that.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(10);
@@ -37,24 +35,22 @@ pub(super) struct EcosystemList {
     pub(super) record: Record,
     copy: Record,
     pub(super) known: watch::Sender<AdvisoryState>,
-    started: Instant,
     cluster: Cluster,
 }
 
+#[derive(Default)]
 pub(super) struct AdvisoryState {
     pub(super) list: Option<PublicAdvisories>,
     /// The reports of that list. Few requests need them, and collecting them unpacks all of it.
     reports: OnceLock<AdvisoryTimes>,
     /// Whether the node has looked for a list on its disk and in the store.
     pub(super) has_looked: bool,
-    /// When the source was last read, as far as this list shows: by the clock of the reader, and when this node learned of it.
-    pub(super) read_ms: u64,
-    pub(super) advanced: Instant,
+    /// What the reader has announced about this list.
+    pub(super) status: Status,
+    /// When this node learned of the last reading, or began to look for one.
+    pub(super) advanced: Option<Instant>,
     /// Why this node could not read the source since then.
     pub(super) failure: Option<UpstreamFailure>,
-    /// As in [`Status`].
-    pub(super) current_ms: u64,
-    pub(super) has_failed: bool,
 }
 
 impl EcosystemList {
@@ -67,7 +63,6 @@ impl EcosystemList {
         store: &Store,
         data_dir: &Path,
     ) -> EcosystemList {
-        let started = Instant::now();
         let folder = match ecosystem {
             Ecosystem::Package(Format::Npm) => "osv".to_owned(),
             _ => format!("osv-{}", ecosystem.as_str()),
@@ -78,17 +73,7 @@ impl EcosystemList {
             turn,
             record: Record(store.advisory_records(ecosystem)),
             copy: Record(RecordStore::directory(data_dir.join(folder))),
-            known: watch::Sender::new(AdvisoryState {
-                list: None,
-                reports: OnceLock::new(),
-                has_looked: false,
-                read_ms: 0,
-                advanced: started,
-                failure: None,
-                current_ms: 0,
-                has_failed: false,
-            }),
-            started,
+            known: watch::Sender::default(),
             cluster: cluster.clone(),
         }
     }
@@ -108,19 +93,10 @@ impl EcosystemList {
         self.has_source() && self.turn.is_none() && self.ecosystem != Format::Crate.into()
     }
 
-    /// Waits until malware can be recognized, but only in the first seconds after the start. Without a source, there may never be a list.
-    pub(super) async fn ready(&self) -> Result<(), MirrorFailure> {
-        let is_ready =
-            |it: &AdvisoryState| it.has_looked && (it.list.is_some() || !self.is_required());
-        if is_ready(&self.known.borrow()) {
-            return Ok(());
-        }
-        let mut changes = self.known.subscribe();
-        let waiting = async { changes.wait_for(is_ready).await.is_ok() };
-        match timeout_at(self.started + FIRST_TIMEOUT, waiting).await {
-            Ok(true) => Ok(()),
-            Ok(false) | Err(_) => Err(MirrorFailure::without_advisories()),
-        }
+    /// Returns whether malware can be recognized. Without a source, there may never be a list.
+    pub(super) fn is_ready(&self) -> bool {
+        let known = self.known.borrow();
+        known.has_looked && (known.list.is_some() || !self.is_required())
     }
 
     /// Keeps the list current, once rules or audits need it. Never returns.
@@ -143,7 +119,7 @@ impl EcosystemList {
     }
 
     async fn start(&self) {
-        self.known.send_modify(|known| known.advanced = Instant::now());
+        self.known.send_modify(|known| known.advanced = Some(Instant::now()));
         match self.copy.list().await {
             Ok(stored) => _ = stored.list.map(|list| self.replace(&list)),
             Err(error) => {
@@ -176,7 +152,7 @@ impl EcosystemList {
     /// Audits also wait for the time of the first reading, which is recorded after its list.
     fn is_awaited(&self) -> bool {
         let known = self.known.borrow();
-        (known.list.is_none() || known.current_ms == 0) && !known.has_failed
+        (known.list.is_none() || known.status.current_ms() == 0) && !known.status.has_failed
     }
 
     /// Loads the recorded list if it is later. Returns false if the record lacks the list that it announces.
@@ -232,11 +208,10 @@ impl EcosystemList {
 
     pub(super) fn note_status(&self, status: &Status) {
         self.known.send_modify(|known| {
-            (known.current_ms, known.has_failed) = (status.current_ms(), status.has_failed);
-            if known.read_ms != status.read_ms {
-                (known.read_ms, known.advanced) = (status.read_ms, Instant::now());
-                known.failure = None;
+            if known.status.read_ms != status.read_ms {
+                (known.advanced, known.failure) = (Some(Instant::now()), None);
             }
+            known.status = *status;
         });
     }
 }

@@ -100,7 +100,7 @@ impl<'a> Reader<'a> {
             None if self.ecosystem.is_required() => FIRST_LEADER_TIMEOUT,
             Some(_) | None => LEADER_TIMEOUT,
         };
-        known.advanced.elapsed() > limit
+        known.advanced.is_some_and(|at| at.elapsed() > limit)
     }
 
     /// Records what the source has and the list lacks.

@@ -12,7 +12,7 @@ const STATUS: &str = "advisories.json";
 pub(super) struct Record(pub(super) RecordStore);
 
 /// It is written after the list.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Status {
     pub(super) revision: u64,

@@ -81,7 +81,7 @@ fn newest<'a>(
 ) -> Option<(&'a str, Verdict)> {
     let present = document.listed().filter(|it| !verdicts.recorded.removed.contains(*it));
     preferred(present).into_iter().find_map(|version| {
-        let judged = verdicts.judge(Some(&document.versions), version, now_ms);
+        let judged = verdicts.at(Some(&document.versions), now_ms).explain(version);
         (!judged.malicious).then_some((version, judged.verdict))
     })
 }

@@ -88,8 +88,8 @@ impl PublicUses<'_> {
             };
             let affected = verdicts.unreported();
             let versions = self.versions(&id, &verdicts, &affected);
-            let report = |version| verdicts.report(versions.as_deref(), version, now_ms);
-            reports.extend(affected.into_iter().map(report));
+            let judge = verdicts.at(versions.as_deref(), now_ms);
+            reports.extend(affected.into_iter().map(|version| judge.report(version)));
         }
         reports.sort_by_key(|it| it.rule.is_none());
         Ok(reports)

@@ -14,11 +14,11 @@ use std::sync::Arc;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::RELEASE_SPREAD_MS;
 use cratekeeper_domain::{
-    Effect, FetchedFile, Format, MirroredFacts, Policy, PublicAdvisory, PublicFile, PublicId,
-    PublicPackage, PublicPolicy, ReportedVersion, Verdict, names_version,
+    FetchedFile, Format, MirroredFacts, Policy, PublicAdvisory, PublicFile, PublicId,
+    PublicPackage, PublicPolicy, Verdict, names_version,
 };
 use cratekeeper_formats::public::{Availability, PublicVersions, Standings};
-use judge::Judge;
+pub use judge::Judge;
 pub(super) use permits::Permits;
 pub use releases::{Relations, Releases};
 
@@ -181,73 +181,11 @@ impl PublicVerdicts {
         (standings, changes_ms.into_iter().min())
     }
 
-    /// Returns whether [`PublicVerdicts::check_file`] needs the versions of the document for a file that it has allowed before.
+    /// Returns whether [`Judge::check_file`] needs the versions of the document for a file that it has allowed before.
     pub fn needs_versions(&self, version: &str) -> bool {
         let mut files = self.recorded.files.values();
         files.all(|file| file.version != version)
             || self.policy.about_public(&self.id, []).needs_document()
-    }
-
-    /// Returns whether the verdict on a version depends on its license, which only its files reveal.
-    pub fn needs_license(
-        &self,
-        versions: Option<&PublicVersions>,
-        version: &str,
-        now_ms: u64,
-    ) -> bool {
-        let judge = self.at(versions, now_ms);
-        judge.policy.needs_license(&judge.version_named(version).facts, now_ms)
-    }
-
-    /// Returns whether a version in use is denied only because none of its files names a license.
-    pub fn lacks_only_license(
-        &self,
-        versions: Option<&PublicVersions>,
-        version: &str,
-        now_ms: u64,
-    ) -> bool {
-        let judge = self.at(versions, now_ms);
-        let mut facts = judge.version_named(version).facts;
-        let license = facts.license.take();
-        license.is_some_and(str::is_empty)
-            && judge.policy.needs_license(&facts, now_ms)
-            && !matches!(judge.policy.verdict(&facts, now_ms), Verdict::Denied { .. })
-    }
-
-    /// Returns whether a version of a gem would be denied if it had extensions, which only its file reveals.
-    pub fn needs_extensions(
-        &self,
-        versions: Option<&PublicVersions>,
-        version: &str,
-        now_ms: u64,
-    ) -> bool {
-        if !self.id.format().facts().scripts_are_in_files {
-            return false;
-        }
-        let judge = self.at(versions, now_ms);
-        let mut facts = judge.version_named(version).facts;
-        facts.public.has_install_scripts = true;
-        matches!(judge.policy.verdict(&facts, now_ms), Verdict::Denied { .. })
-    }
-
-    /// Fails if a rule refuses a file. Without `versions`, it counts as old.
-    pub fn check_file(
-        &self,
-        versions: Option<&PublicVersions>,
-        version: &str,
-        file: &str,
-        measures: &Measures,
-        now_ms: u64,
-    ) -> Result<(), MirrorFailure> {
-        let judge = self.at(versions, now_ms);
-        let subject = judge.file_named(version, file);
-        if let Some(refusal) = judge.refusal(&subject)
-            && let Some(message) = refusal.of_download()
-        {
-            return Err(MirrorFailure::by_policy(message, refusal.refused_version()));
-        }
-        note_watched(&self.id, &judge.policy, &subject.facts, measures, now_ms);
-        Ok(())
     }
 
     /// Returns those of the `named` versions that no client can get.
@@ -262,39 +200,6 @@ impl PublicVerdicts {
             let refusal = judge.refusal(&judge.version_named(version))?;
             (!refusal.spares_file()).then(|| refusal.refused_version())
         })
-    }
-
-    /// Explains the verdict on a version, which need not be in the document.
-    pub fn judge(
-        &self,
-        versions: Option<&PublicVersions>,
-        version: &str,
-        now_ms: u64,
-    ) -> ExplainedVerdict {
-        let judge = self.at(versions, now_ms);
-        judge.explain(&judge.version_named(version))
-    }
-
-    /// Explains the verdict on one file of a version.
-    pub fn judge_file(
-        &self,
-        versions: Option<&PublicVersions>,
-        version: &str,
-        file: &str,
-        now_ms: u64,
-    ) -> ExplainedVerdict {
-        let judge = self.at(versions, now_ms);
-        judge.explain(&judge.file_named(version, file))
-    }
-
-    /// Returns what rules know about one file of a version.
-    pub fn file_facts<'a>(
-        &'a self,
-        versions: Option<&'a PublicVersions>,
-        version: &'a str,
-        file: &str,
-    ) -> MirroredFacts<'a, str> {
-        self.at(versions, 0).file_named(version, file).facts
     }
 
     /// Returns only the verdict on each version of the document, in its order.
@@ -326,33 +231,8 @@ impl PublicVerdicts {
         used.filter(has_news).collect()
     }
 
-    /// Returns what the history must learn about one of them.
-    pub(super) fn report(
-        &self,
-        versions: Option<&PublicVersions>,
-        version: &str,
-        now_ms: u64,
-    ) -> ReportedVersion {
-        let judge = self.at(versions, now_ms);
-        let facts = judge.version_named(version).facts;
-        let advisories = self.advisories.iter();
-        let earlier = advisories.filter(|it| self.recorded.has_report(version, &it.id));
-        let earlier_policy = self.policy.about_public(&self.id, earlier);
-        let before = earlier_policy.refused_by(&facts, now_ms);
-        let denies = |name: &String| {
-            let rule = self.policy.rule(name);
-            rule.is_some_and(|it| it.effect == Effect::Deny)
-        };
-        let mut refusing = judge.policy.refused_by(&facts, now_ms).into_iter();
-        ReportedVersion {
-            package: self.id.clone(),
-            version: version.to_owned(),
-            advisories: judge.policy.advisories(version).map(str::to_owned).collect(),
-            rule: refusing.find(|name| denies(name) && !before.contains(name)),
-        }
-    }
-
-    fn at<'a>(&'a self, versions: Option<&'a PublicVersions>, now_ms: u64) -> Judge<'a> {
+    /// Prepares questions about single versions and files. Without `versions`, they count as old.
+    pub fn at<'a>(&'a self, versions: Option<&'a PublicVersions>, now_ms: u64) -> Judge<'a> {
         Judge::new(self, versions, now_ms)
     }
 }

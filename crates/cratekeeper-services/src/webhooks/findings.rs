@@ -2,7 +2,7 @@
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::page_address::package_page;
-use cratekeeper_domain::{Access, FindingsEvent, PackageId};
+use cratekeeper_domain::{Access, FindingsEvent, PackageId, ReportSubject};
 use serde::Serialize;
 
 use super::Webhook;
@@ -15,20 +15,12 @@ const PACKAGES_MAX: usize = 10;
 #[derive(Serialize)]
 pub(super) struct FindingsData {
     /// `None` in a summary of many.
-    advisory: Option<AdvisoryData>,
+    advisory: Option<ReportSubject>,
     packages: Vec<PackageData>,
     /// Number of all affected packages.
     total: usize,
     url: String,
     sequence: u64,
-}
-
-#[derive(Serialize)]
-struct AdvisoryData {
-    id: String,
-    severity: String,
-    component: String,
-    fixed_in: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -66,14 +58,8 @@ impl FindingsData {
             releases: affected.releases,
             advisories: affected.advisories,
         });
-        let advisory = report.subject.clone().map(|subject| AdvisoryData {
-            id: subject.advisory,
-            severity: subject.severity,
-            component: subject.component,
-            fixed_in: subject.fixed_in,
-        });
         Ok((!selected.is_empty()).then(|| FindingsData {
-            advisory,
+            advisory: report.subject.clone(),
             packages: packages.collect(),
             total: selected.len(),
             url: format!("{public_url}/vulnerabilities"),
@@ -90,16 +76,9 @@ impl FindingsData {
     pub(super) fn lines(&self) -> Vec<Line> {
         let link = |text: &str, url: &str| Link { text: text.to_owned(), url: url.to_owned() };
         let (title, text) = match &self.advisory {
-            Some(advisory) => {
-                let fix = advisory
-                    .fixed_in
-                    .as_ref()
-                    .map(|it| format!(", fixed in {it}"))
-                    .unwrap_or_default();
-                (
-                    advisory.id.as_str(),
-                    format!(" ({}) in {}{fix}", advisory.severity, advisory.component),
-                )
+            Some(ReportSubject { advisory, severity, component, fixed_in }) => {
+                let fix = fixed_in.as_ref().map_or(String::new(), |it| format!(", fixed in {it}"));
+                (advisory.as_str(), format!(" ({severity}) in {component}{fix}"))
             }
             None => ("New vulnerabilities", " with a high severity found".to_owned()),
         };

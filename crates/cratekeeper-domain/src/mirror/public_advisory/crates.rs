@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use super::range::{AffectedRange, End};
-use super::{AdvisoryVersion, PublicAdvisories, PublicAdvisory, Severity, twins};
+use super::{AdvisoryVersion, PublicAdvisories, PublicAdvisory, twins};
 use crate::format::Format;
 use crate::krate::{Requirement, Version};
 use crate::mirror::advisory::{Advisory, AdvisoryKind};
@@ -96,21 +96,10 @@ impl Eq for CrateAdvisories {}
 
 impl From<&Advisory> for PublicAdvisory {
     fn from(advisory: &Advisory) -> PublicAdvisory {
-        let kind = advisory.kind;
-        PublicAdvisory {
-            ecosystem: Format::Crate.into(),
-            id: advisory.id.clone(),
-            changed_s: 0,
-            aliases: Vec::new(),
-            kind,
-            severity: (kind == AdvisoryKind::Malicious)
-                .then_some(Severity::Critical)
-                .or(advisory.severity),
-            is_unimportant: !kind.is_vulnerability() && advisory.severity.is_none(),
-            summary: String::new(),
-            weaknesses: Vec::new(),
-            ranges: affected_ranges(advisory),
-        }
+        let mut public = PublicAdvisory::new(Format::Crate.into(), &advisory.id, advisory.severity);
+        public.set_kind(advisory.kind);
+        public.ranges = affected_ranges(advisory);
+        public
     }
 }
 

@@ -207,8 +207,7 @@ impl AdvisoryTimes {
 
     /// Returns whether the list has an earlier state of a report.
     pub fn has_older(&self, report: &ChangedReport) -> bool {
-        let found = self.0.binary_search_by_key(&hash(&report.id), |it| it.0);
-        found.is_ok() && self.lacks(report)
+        self.contains(&report.id) && self.lacks(report)
     }
 }
 

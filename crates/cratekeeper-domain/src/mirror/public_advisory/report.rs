@@ -187,9 +187,7 @@ impl Json {
             return invalid("it names no version of a package");
         }
         for advisory in by_package.values_mut().filter(|it| self.describes_malware(it)) {
-            (advisory.kind, advisory.severity) =
-                (AdvisoryKind::Malicious, Some(Severity::Critical));
-            advisory.is_unimportant = false;
+            advisory.set_kind(AdvisoryKind::Malicious);
         }
         Ok(by_package)
     }
@@ -225,15 +223,10 @@ impl Json {
 
         if general.ecosystem.format().is_some() {
             if items(&database.categories).any(|it| it == "malicious") {
-                advisory.kind = AdvisoryKind::Malicious;
-                advisory.severity = Some(Severity::Critical);
-            } else if let Some(word) = database.informational.as_str()
-                && !general.is_malware()
-            {
-                advisory.kind = AdvisoryKind::of_note(word);
+                advisory.set_kind(AdvisoryKind::Malicious);
+            } else if let Some(word) = database.informational.as_str() {
+                advisory.set_kind(AdvisoryKind::of_note(word));
             }
-            advisory.is_unimportant =
-                database.informational.is_string() && advisory.severity.is_none();
         } else {
             let is_kernel = affected.package.as_ref().is_some_and(|it| it.name == "linux");
             advisory.is_unimportant = is_unimportant || is_kernel;
@@ -261,27 +254,21 @@ impl Json {
         let cwe_ids = specific.and_then(|it| it.cwe_ids.as_array());
         let weaknesses = || cwe_ids.into_iter().flatten().filter_map(Value::as_str);
         let rating = specific.and_then(|it| it.severity.as_str());
-        let is_malware = self.id.starts_with("MAL-") || weaknesses().any(|it| it == MALICIOUS_CODE);
-        let (kind, severity) = if is_malware {
-            (AdvisoryKind::Malicious, Some(Severity::Critical))
-        } else {
-            let severity = rating.and_then(|it| Severity::parse(&it.to_lowercase()).ok());
-            (AdvisoryKind::Vulnerable, severity)
-        };
+        let severity = rating.and_then(|it| Severity::parse(&it.to_lowercase()).ok());
         let letters = self.summary.as_deref().unwrap_or_default().trim().chars();
         let on_one_line = letters.map(|letter| if letter.is_control() { ' ' } else { letter });
-        PublicAdvisory {
-            ecosystem,
-            id: self.id.clone(),
+
+        let mut advisory = PublicAdvisory {
             changed_s,
             aliases: valid_ids(self.aliases.iter().flatten().map(String::as_str)),
-            kind,
-            severity,
-            is_unimportant: false,
             summary: on_one_line.take(OSV_SUMMARY_CHARS_MAX).collect(),
             weaknesses: valid_ids(weaknesses()),
-            ranges: Vec::new(),
+            ..PublicAdvisory::new(ecosystem, &self.id, severity)
+        };
+        if weaknesses().any(|it| it == MALICIOUS_CODE) {
+            advisory.set_kind(AdvisoryKind::Malicious);
         }
+        advisory
     }
 }
 

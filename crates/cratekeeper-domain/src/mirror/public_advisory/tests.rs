@@ -350,3 +350,14 @@ fn a_report_of_go_gets_the_rating_of_its_twin() {
     let found = in_ecosystem(Format::Go, "example.net/kit", &reports);
     assert_eq!(Vec::from_iter(found.iter().map(PublicAdvisory::rating)), [Severity::Low]);
 }
+
+#[test]
+fn a_report_with_two_twins_joins_the_more_severe_one() {
+    let mut reports = ["GHSA-1", "GHSA-2", "GO-2026-1"].map(|id| malware(id, EARLY, ""));
+    reports[0]["database_specific"] = json!({"severity": "LOW"});
+    reports[1]["database_specific"] = json!({"severity": "CRITICAL"});
+    reports[2]["aliases"] = json!(["GHSA-1", "GHSA-2"]);
+    let found = in_ecosystem(Format::Go, "example.net/kit", &reports);
+    let joined = found.iter().find(|it| it.is_named("GO-2026-1")).unwrap();
+    assert_eq!(joined.rating(), Severity::Critical);
+}

@@ -42,10 +42,10 @@ fn join_if(
     for twin in advisories {
         // Malware stays apart from vulnerabilities, so that accepting one never accepts more than its report says.
         let keys = Vec::from_iter(twin.ids().map(|id| (twin.is_malware(), id.clone())));
-        let shared = keys
-            .iter()
-            .filter_map(|key| places.get(key).copied())
-            .find(|place| may_join(&joined[*place], &twin));
+        let sharing = keys.iter().filter_map(|key| places.get(key).copied());
+        let candidates = sharing.filter(|place| may_join(&joined[*place], &twin));
+        // Versions that only the twin names must not get the lower of two ratings.
+        let shared = candidates.min_by_key(|place| Reverse(joined[*place].rating()));
         let original = joined.iter().position(|it| it.id == twin.id);
         let place = original.or(shared).unwrap_or(joined.len());
         match joined.get_mut(place) {

@@ -20,6 +20,7 @@ pub struct AdvisoryUpdate {
     batch_bytes: usize,
 }
 
+#[derive(Default)]
 struct Waiting {
     modified_s: u64,
     lines: Box<str>,
@@ -98,13 +99,8 @@ impl AdvisoryUpdate {
         if other.is_some_and(|other| other.modified_s > report.modified_s) {
             return Ok(());
         }
-        let waiting = Waiting {
-            modified_s: report.modified_s,
-            lines: lines_of(report).into(),
-            known_bytes: 0,
-            differs: false,
-            is_outdated: false,
-        };
+        let lines = lines_of(report).into();
+        let waiting = Waiting { modified_s: report.modified_s, lines, ..Waiting::default() };
         self.batch_bytes += waiting.lines.len();
         self.batch.insert(report.id.as_str().into(), waiting);
         if self.batch_bytes >= BATCH_BYTES {

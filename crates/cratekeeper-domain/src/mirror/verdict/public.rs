@@ -66,13 +66,6 @@ impl<'a> PublicPolicy<'a> {
         };
         has_effect(Effect::Deny) || has_effect(Effect::Allow)
     }
-
-    /// Returns the ID of an advisory that calls the version malware.
-    pub fn malware_report(&self, version: &str) -> Option<&'a str> {
-        let mut advisories = self.advisories.iter().copied();
-        let found = advisories.find(|it| it.is_malware() && it.affects(version));
-        found.map(|advisory| advisory.id.as_str())
-    }
 }
 
 /// Returns the facts of a version, as if it were the last part of its release.

@@ -145,7 +145,7 @@ impl Hit<'_> {
     }
 
     fn detailed(&self, findings: Vec<Value>) -> Value {
-        let ids = || [&self.advisory.id].into_iter().chain(&self.advisory.aliases);
+        let ids = || self.advisory.ids();
         let cves: Vec<&String> = ids().filter(|id| id.starts_with("CVE-")).collect();
         let of_github = ids().find(|id| id.starts_with("GHSA-"));
         let patched = self.range.fix().map(|fix| format!(">={fix}"));

@@ -85,7 +85,7 @@ async fn denied_versions(
     let verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, id)?;
     let mut versions = BTreeSet::from_iter(files.iter().map(|file| file.version.clone()));
     versions.retain(|version| {
-        let judged = verdicts.judge(listed.as_deref(), version, app.cluster.time_ms());
+        let judged = verdicts.at(listed.as_deref(), app.cluster.time_ms()).explain(version);
         matches!(judged.verdict, Verdict::Denied { .. })
     });
     Ok(versions)

@@ -205,7 +205,7 @@ impl<'a> FirstDownloads<'a> {
         for file in versions.iter().filter_map(|it| first.get(it.as_str())) {
             // The age of a package depends on which of its versions are removed.
             verdicts.recorded.removed = history.removed_at(file.first_used_ms);
-            let mut facts = verdicts.file_facts(document, &file.version, &file.name);
+            let mut facts = verdicts.at(document, 0).file_facts(&file.version, &file.name);
             if let Some(earlier) = kept.get(&file.version) {
                 (facts.published_ms, facts.public) = *earlier;
             }

@@ -142,14 +142,16 @@ async fn versions_for_rules(
 ) -> Result<(Option<Arc<PublicVersions>>, bool), MirrorFailure> {
     let versions = any_versions(mirror, id, &known.name).await?;
     let (document, version) = (versions.as_deref(), &known.version);
-    if verdicts.needs_extensions(document, version, now_ms(mirror)) {
+    if id.format().facts().scripts_are_in_files
+        && verdicts.at(document, now_ms(mirror)).needs_extensions(version)
+    {
         // The node that fetched the file has added them to the record.
         let newest = mirror.documents.stored(id, Reload::Always).await?;
         return Ok((newest.map(|it| Arc::clone(&it.versions)).or(versions), true));
     }
     // The rule can be younger than the first use, or the record was lost.
     if document.is_some_and(|it| may_be_new(mirror, id, &verdicts.policy, it)) {
-        let verdict = verdicts.judge(document, version, now_ms(mirror)).verdict;
+        let verdict = verdicts.at(document, now_ms(mirror)).explain(version).verdict;
         if matches!(verdict, Verdict::Denied { .. }) {
             mirror.documents.date_package(id).await?;
             return Ok((any_versions(mirror, id, &known.name).await?, false));
@@ -199,8 +201,8 @@ async fn allow_new(
     // Old lock files can have another name for the file.
     let known = mirror.files.known(id, &file.name)?;
     let needs_content = || {
-        verdicts.needs_license(document, version, now_ms(mirror))
-            || verdicts.needs_extensions(document, version, now_ms(mirror))
+        let judge = verdicts.at(document, now_ms(mirror));
+        judge.needs_license(version) || judge.needs_extensions(version)
     };
     if purpose == Purpose::Download && needs_content() {
         if id.format() == Format::Maven && !file.name.ends_with(".pom") {
@@ -277,13 +279,13 @@ async fn check(
     (version, file): (&str, &str),
 ) -> Result<(), MirrorFailure> {
     let mut checked =
-        verdicts.check_file(versions, version, file, &mirror.measures, now_ms(mirror));
+        verdicts.at(versions, now_ms(mirror)).check_file(version, file, &mirror.measures);
 
     // With a lock file, a client can request the part of a security fix before the fix.
     if let Some(listed) = versions.filter(|_| checked.is_err() && id.format() == Format::Npm) {
         let releases = Releases::new(mirror, &app.mirrors.osv);
         verdicts.relations = releases.exemptions(id, listed).await;
-        checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms(mirror));
+        checked = verdicts.at(versions, now_ms(mirror)).check_file(version, file, &mirror.measures);
         // Clients retry after a fault, but leave out an optional package after a refusal.
         if let Some(failure) = verdicts.relations.failure.take()
             && checked.is_err()
@@ -295,11 +297,11 @@ async fn check(
     // A JAR can have been stored without its POM before there was a rule about licenses.
     if checked.is_err()
         && id.format() == Format::Maven
-        && verdicts.lacks_only_license(versions, version, now_ms(mirror))
+        && verdicts.at(versions, now_ms(mirror)).lacks_only_license(version)
         && let Some(pom) = Box::pin(examine_pom(mirror, id, version)).await?
     {
         verdicts.note_file(pom, now_ms(mirror));
-        checked = verdicts.check_file(versions, version, file, &mirror.measures, now_ms(mirror));
+        checked = verdicts.at(versions, now_ms(mirror)).check_file(version, file, &mirror.measures);
     }
 
     checked.inspect_err(|_| mirror.measures.refusals.deny.increment(1))

@@ -88,10 +88,10 @@ async fn apply_rules(
     let app = &request.app;
     let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());
     let verdicts = PublicVerdicts::with_only(policy, &app.mirrors.osv, id, None, now_ms);
-    let Err(refusal) = verdicts.check_file(None, "", id.name(), &mirror.measures, now_ms) else {
+    let Err(refusal) = verdicts.at(None, now_ms).check_file("", id.name(), &mirror.measures) else {
         return Ok(());
     };
-    let verdict = verdicts.judge(None, "", now_ms).verdict;
+    let verdict = verdicts.at(None, now_ms).explain("").verdict;
     if matches!(verdict, Verdict::Hidden { .. }) && (!is_new || mirror.has_changing(id).await) {
         return Ok(());
     }

@@ -82,7 +82,7 @@ impl<'a> Rules<'a> {
         let (mut free, mut in_use) = (Vec::new(), Vec::new());
         for digest in digests {
             let versions = self.known.versions_for(digest);
-            let judged = self.on(digest)?.judge(Some(&versions), digest, self.now_ms);
+            let judged = self.on(digest)?.at(Some(&versions), self.now_ms).explain(digest);
             match judged.verdict {
                 Verdict::Free => free.push(digest),
                 Verdict::Hidden { .. } if judged.in_use => in_use.push(digest),
@@ -176,7 +176,7 @@ impl<'a> Rules<'a> {
 
     fn check(&self, version: &str) -> Result<(), MirrorFailure> {
         let (versions, measures) = (self.known.versions_for(version), &self.mirror.measures);
-        self.on(version)?.check_file(Some(&versions), version, version, measures, self.now_ms)
+        self.on(version)?.at(Some(&versions), self.now_ms).check_file(version, version, measures)
     }
 
     /// An image can have thousands of files, so this reads only the one that shows whether a version is in use: its own manifest.

@@ -4,15 +4,19 @@ use std::collections::BTreeMap;
 
 use cratekeeper_domain::format::prerelease::is_preview;
 use cratekeeper_domain::limits::RELEASE_SPREAD_MS;
-use cratekeeper_domain::{Format, MirroredFacts, PublicFacts, PublicPolicy, Verdict};
+use cratekeeper_domain::{
+    Effect, Format, MirroredFacts, PublicFacts, PublicPolicy, ReportedVersion, Verdict,
+};
 use cratekeeper_formats::public::{Availability, ListedFile, PublicVersion, PublicVersions};
 
 use super::platforms::Platforms;
 use super::texts::{self, Refusal};
-use super::{ExplainedVerdict, PublicVerdicts};
+use super::{ExplainedVerdict, PublicVerdicts, note_watched};
+use crate::failure::MirrorFailure;
+use crate::measures::Measures;
 
 /// What all verdicts of one call share.
-pub(super) struct Judge<'a> {
+pub struct Judge<'a> {
     verdicts: &'a PublicVerdicts,
     pub(super) policy: PublicPolicy<'a>,
     versions: Option<&'a PublicVersions>,
@@ -75,6 +79,78 @@ impl<'a> Judge<'a> {
             attested_ms: attested.map(first_attestation_ms).min(),
             attested_release_ms: releases.map(first_attestation_ms).min(),
             now_ms,
+        }
+    }
+
+    /// Returns whether the verdict on a version depends on its license, which only its files reveal.
+    pub fn needs_license(&self, version: &'a str) -> bool {
+        self.policy.needs_license(&self.version_named(version).facts, self.now_ms)
+    }
+
+    /// Returns whether a version in use is denied only because none of its files names a license.
+    pub fn lacks_only_license(&self, version: &'a str) -> bool {
+        let mut facts = self.version_named(version).facts;
+        let license = facts.license.take();
+        license.is_some_and(str::is_empty)
+            && self.policy.needs_license(&facts, self.now_ms)
+            && !matches!(self.policy.verdict(&facts, self.now_ms), Verdict::Denied { .. })
+    }
+
+    /// Returns whether a version of a gem would be denied if it had extensions, which only its file reveals.
+    pub fn needs_extensions(&self, version: &'a str) -> bool {
+        if !self.verdicts.id.format().facts().scripts_are_in_files {
+            return false;
+        }
+        let mut facts = self.version_named(version).facts;
+        facts.public.has_install_scripts = true;
+        matches!(self.policy.verdict(&facts, self.now_ms), Verdict::Denied { .. })
+    }
+
+    /// Fails if a rule refuses a file.
+    pub fn check_file(
+        &self,
+        version: &'a str,
+        file: &str,
+        measures: &Measures,
+    ) -> Result<(), MirrorFailure> {
+        let subject = self.file_named(version, file);
+        if let Some(refusal) = self.refusal(&subject)
+            && let Some(message) = refusal.of_download()
+        {
+            return Err(MirrorFailure::by_policy(message, refusal.refused_version()));
+        }
+        note_watched(&self.verdicts.id, &self.policy, &subject.facts, measures, self.now_ms);
+        Ok(())
+    }
+
+    /// Explains the verdict on a version, which need not be in the document.
+    pub fn explain(&self, version: &'a str) -> ExplainedVerdict {
+        self.explanation(&self.version_named(version))
+    }
+
+    /// Explains the verdict on one file of a version.
+    pub fn explain_file(&self, version: &'a str, file: &str) -> ExplainedVerdict {
+        self.explanation(&self.file_named(version, file))
+    }
+
+    /// Returns what rules know about one file of a version.
+    pub fn file_facts(&self, version: &'a str, file: &str) -> MirroredFacts<'a, str> {
+        self.file_named(version, file).facts
+    }
+
+    /// Returns what the history must learn about a version from [`PublicVerdicts::unreported`].
+    pub(in crate::public) fn report(&self, version: &'a str) -> ReportedVersion {
+        let facts = self.version_named(version).facts;
+        let PublicVerdicts { id, policy, recorded, advisories, .. } = self.verdicts;
+        let earlier = advisories.iter().filter(|it| recorded.has_report(version, &it.id));
+        let before = policy.about_public(id, earlier).refused_by(&facts, self.now_ms);
+        let denies = |name: &String| policy.rule(name).is_some_and(|it| it.effect == Effect::Deny);
+        let mut refusing = self.policy.refused_by(&facts, self.now_ms).into_iter();
+        ReportedVersion {
+            package: id.clone(),
+            version: version.to_owned(),
+            advisories: self.policy.advisories(version).map(str::to_owned).collect(),
+            rule: refusing.find(|name| denies(name) && !before.contains(name)),
         }
     }
 
@@ -228,7 +304,7 @@ impl<'a> Judge<'a> {
         }
     }
 
-    pub(super) fn explain(&self, subject: &Subject<'a>) -> ExplainedVerdict {
+    fn explanation(&self, subject: &Subject<'a>) -> ExplainedVerdict {
         let (policy, facts) = (&self.policy, &subject.facts);
         let refusal = self.refusal(subject);
         let matching = policy.matching(facts, self.now_ms);

@@ -1,5 +1,5 @@
 //! Allows the download of a stored file without the store, and usually without the database. Each result is used only while everything that it
-//! depends on is unchanged. Whatever is refused or unknown here is left to [`PublicVerdicts::check_file`].
+//! depends on is unchanged. Whatever is refused or unknown here is left to [`super::Judge::check_file`].
 
 use std::ops::Range;
 use std::sync::Arc;

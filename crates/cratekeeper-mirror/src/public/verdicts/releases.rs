@@ -235,7 +235,7 @@ impl<'a> Releases<'a> {
     ) -> Result<ExplainedVerdict, MirrorFailure> {
         let mut verdicts = PublicVerdicts::read(&self.mirror.prober.cluster, self.osv, &part.id)?;
         verdicts.relations = relations;
-        Ok(verdicts.judge(Some(&part.versions), version, self.now_ms))
+        Ok(verdicts.at(Some(&part.versions), self.now_ms).explain(version))
     }
 }
 

@@ -145,7 +145,8 @@ fn a_young_version_is_deprecated_for_an_hour_before_it_is_free() {
     let deprecated = Availability::Early(warning.to_owned());
     assert_eq!(package.standing("1.0.0", 22), (deprecated, Some(23)));
     assert_eq!(package.standing("1.0.0", 23), (Availability::Free, None));
-    let judged = package.verdicts.judge(Some(&package.versions), "1.0.0", NOW_MS + 22 * HOUR_MS);
+    let judged =
+        package.verdicts.at(Some(&package.versions), NOW_MS + 22 * HOUR_MS).explain("1.0.0");
     assert_eq!(judged.verdict, Verdict::Free);
 }
 
@@ -269,7 +270,7 @@ fn a_version_in_use_needs_its_document_only_for_some_rules() {
     package.download("1.0.0");
     package.add_rule("a", Effect::Deny, &[only("ISC")]);
     assert!(!package.verdicts.needs_versions("1.0.0"));
-    let judged = package.verdicts.judge(None, "1.0.0", NOW_MS);
+    let judged = package.verdicts.at(None, NOW_MS).explain("1.0.0");
     assert_eq!(judged.refused_by, ["a"]);
     package.add_rule("b", Effect::Deny, &[Condition::InstallScripts]);
     assert!(package.verdicts.needs_versions("1.0.0"));
@@ -308,7 +309,7 @@ fn a_report_names_a_rule_only_if_that_newly_denies_the_version() {
         package.advise(id, severity, "*");
         let verdicts = &mut package.verdicts;
         assert_eq!(verdicts.unreported(), ["1.0.0"]);
-        let reported = verdicts.report(None, "1.0.0", NOW_MS);
+        let reported = verdicts.at(None, NOW_MS).report("1.0.0");
         assert_eq!(reported.rule.as_deref(), rule, "{id}");
         let known = &mut verdicts.recorded.reported;
         known.insert(reported.version, reported.advisories);

@@ -35,8 +35,6 @@ impl<T> TimedFact<T> {
 pub struct PolicyHistory {
     /// By the canonical name of the crate.
     advisories: BTreeMap<String, Vec<TimedFact<(Advisory, PublicAdvisory)>>>,
-    /// That name and the place of the current state, by ID.
-    current: BTreeMap<String, (String, usize)>,
     parts_of_fixes: BTreeMap<UpstreamCrateId, BTreeMap<Version, u64>>,
     /// True if a bundle was imported.
     pub has_imports: bool,
@@ -47,17 +45,14 @@ impl PolicyHistory {
     pub fn fold(&mut self, recorded: &RecordedEvent) {
         match &recorded.event {
             Event::Policy(PolicyEvent::AdvisoriesRead { changed, gone }) => {
-                for id in gone.iter().chain(changed.iter().map(|it| &it.id)) {
-                    if let Some((name, place)) = self.current.remove(id) {
-                        let states = self.advisories.entry(name).or_default();
-                        states[place].until_ms = Some(recorded.time_ms);
-                    }
+                let ended = BTreeSet::from_iter(gone.iter().chain(changed.iter().map(|it| &it.id)));
+                let all = self.advisories.values_mut().flatten();
+                for state in all.filter(|it| ended.contains(&it.value.0.id)) {
+                    state.until_ms.get_or_insert(recorded.time_ms);
                 }
                 for advisory in changed {
                     let name = advisory.package.as_str().to_owned();
-                    let states = self.advisories.entry(name.clone()).or_default();
-                    self.current.insert(advisory.id.clone(), (name, states.len()));
-                    states.push(TimedFact {
+                    self.advisories.entry(name).or_default().push(TimedFact {
                         value: (advisory.clone(), advisory.into()),
                         from_ms: recorded.time_ms,
                         until_ms: None,

@@ -81,8 +81,9 @@ fn extracts_have_all_facts_about_files_in_use() {
         let history = HistoryExtract::of(&verdicts);
         let document = DocumentExtract::of(&verdicts, &versions, false);
         for file in verdicts.recorded.files.values() {
-            let whole =
-                |listed| format!("{:?}", verdicts.file_facts(listed, &file.version, &file.name));
+            let whole = |listed| {
+                format!("{:?}", verdicts.at(listed, 0).file_facts(&file.version, &file.name))
+            };
             assert_eq!(format!("{:?}", history.facts(file)), whole(None));
 
             let is_probed = verdicts.id.format().facts().is_probed;

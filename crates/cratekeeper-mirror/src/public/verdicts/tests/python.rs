@@ -137,7 +137,8 @@ fn ranges_and_exceptions_follow_the_order_of_python() {
 #[test]
 fn a_license_is_unknown_until_a_download_and_then_must_be_allowed() {
     let mut package = Package::python(&[("1.0", 50), ("1.1", 50)]);
-    let needs_license = |it: &Package| it.verdicts.needs_license(Some(&it.versions), "1.0", NOW_MS);
+    let needs_license =
+        |it: &Package| it.verdicts.at(Some(&it.versions), NOW_MS).needs_license("1.0");
     package.add_rule("all formats", Effect::Deny, &[only("ISC")]);
     assert!(!needs_license(&package));
     package.add_rule("python", Effect::Deny, &[named("pypi:*"), only("MIT")]);
