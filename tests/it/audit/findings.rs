@@ -61,6 +61,7 @@ async fn advice_and_ratings_follow_all_that_reports_say() {
         flaw("A-4", "empty", "0.9.0", Some("0.9.0")),
         flaw("A-5", "rated", "0", Some("2.0.0")).field("severity", cvss),
         flaw("A-6", "unfixed", "0", None),
+        flaw("A-7", "rated", "0", None),
         flaw("RUSTSEC-1", "evil", "0", None).field("summary", removal),
     ] {
         osv.add(report);
@@ -77,6 +78,7 @@ async fn advice_and_ratings_follow_all_that_reports_say() {
         "critical rated 2.0.0",
         "high again 1.2.0",
         "high bound 1.0.1",
+        "high rated -",
         "high unfixed -",
     ];
     assert_eq!(
