@@ -1,5 +1,6 @@
 //! Every command in the documentation runs as written against real nodes, or the page states why it is not run.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
@@ -78,14 +79,16 @@ fn every_test_in_the_table_of_threats_exists() {
     for directory in ["crates", "tests"] {
         read_sources(&workspace().join(directory), &mut sources);
     }
+    let functions =
+        BTreeSet::from_iter(sources.split("fn ").filter_map(|it| Some(it.split_once('(')?.0)));
+
     let mut named = 0;
     for row in table.lines().filter(|line| line.starts_with("| ")) {
         let tests = row.rsplit('|').nth(1).expect("a row has three cells");
         let tests: Vec<&str> = tests.split('`').skip(1).step_by(2).collect();
         assert!(!tests.is_empty(), "no test for {row}");
         for test in &tests {
-            let there = sources.contains(&format!("fn {test}("));
-            assert!(there, "there is no test `{test}`");
+            assert!(functions.contains(test), "there is no test `{test}`");
         }
         named += 1;
     }
