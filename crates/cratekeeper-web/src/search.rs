@@ -55,7 +55,7 @@ async fn page(visit: &Visit, inspector: &Arc<Inspector>) -> Result<String, ApiEr
     for package in results.exact_matches(text) {
         exact::complete(visit, inspector, package).await?;
         // The card can be about another version than the row.
-        add_verdicts(&Verdicts::recent(&visit.app, visit.visibility()).await, [package]);
+        add_verdicts(&Verdicts::for_search(&visit.app, visit.visibility()).await, [package]);
     }
     let mut owners = match (format, number) {
         (None, 1) => people::find(visit, &named, &owned)?,

@@ -40,6 +40,14 @@ impl Verdicts {
         Verdicts { revision: last.revision, ..Verdicts::last(app, last.visibility) }
     }
 
+    /// Like [`Verdicts::recent`]. But without advisories and lists, nothing is checked, so a search starts no round.
+    pub async fn for_search(app: &Arc<App>, visibility: Visibility) -> Verdicts {
+        if app.mirrors.osv.revision() == 0 && matches!(app.cluster.sboms_revision(), Ok(0)) {
+            return Verdicts::last(app, visibility);
+        }
+        Verdicts::recent(app, visibility).await
+    }
+
     /// Always waits a moment for a round, because downloads are not events.
     pub async fn fresh(app: &Arc<App>, visibility: Visibility) -> Verdicts {
         let last = Verdicts::last(app, visibility);

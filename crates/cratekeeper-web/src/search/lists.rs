@@ -75,7 +75,7 @@ pub(super) async fn page_of(
     });
 
     let mut found = looking.await?;
-    add_verdicts(&Verdicts::recent(&visit.app, visit.visibility()).await, &mut found.packages);
+    add_verdicts(&Verdicts::for_search(&visit.app, visit.visibility()).await, &mut found.packages);
     Ok(found)
 }
 
