@@ -99,7 +99,9 @@ pub async fn keep_delivering(app: Arc<App>, webhook: Arc<Webhook>) {
     }
     loop {
         let mut pause = LEADER_CHECK_INTERVAL;
+        // A node leads before it has founded the cluster. A position from then would belong to no history, and be dropped later.
         if leads(&app.cluster)
+            && app.cluster.history().is_ok_and(|head| !head.history.is_empty())
             && let Err(End::Failed(error)) = deliver(&app, &webhook).await
         {
             tracing::warn!(
