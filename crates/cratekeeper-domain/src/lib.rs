@@ -114,5 +114,5 @@ pub use state::{
     ReplayedUpdate, ReplayedVersion, RuleCost, VersionOrigin,
 };
 pub use text_file::{decode_text, is_binary, is_hidden, tidy_pem};
-pub use timestamp::{day_of, start_of_day, utc_date, utc_seconds};
+pub use timestamp::{day_of, parse_rfc3339, start_of_day, utc_date, utc_seconds};
 pub use withdrawal::{WithdrawalId, validate_reason};

@@ -41,7 +41,7 @@ pub fn utc_seconds(time_ms: u64) -> String {
 }
 
 /// Returns the milliseconds since the Unix epoch.
-pub(crate) fn parse_rfc3339(text: &str) -> Option<u64> {
+pub fn parse_rfc3339(text: &str) -> Option<u64> {
     let time = OffsetDateTime::parse(text, &Rfc3339).ok()?;
     u64::try_from(time.unix_timestamp_nanos() / 1_000_000).ok()
 }

@@ -1,9 +1,9 @@
 //! Times as people read them: the day, or how long ago it was if that is at most three weeks.
 
+use cratekeeper_domain::{parse_rfc3339, utc_seconds};
 use maud::{Markup, html};
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
-use time::format_description::well_known::Rfc3339;
 use time::macros::format_description;
 
 use crate::words::counted;
@@ -16,9 +16,7 @@ pub(crate) const DAY_MS: u64 = 1000 * DAY;
 
 /// Returns the milliseconds of a time or a day in an answer of the API. This node has written it, so it is valid.
 pub(crate) fn parse_time(text: &str) -> u64 {
-    let parse = |text: &str| OffsetDateTime::parse(text, &Rfc3339);
-    let time = parse(text).or_else(|_| parse(&format!("{text}T00:00:00Z")));
-    time.map_or(0, |it| u64::try_from(it.unix_timestamp_nanos() / 1_000_000).unwrap_or(0))
+    parse_rfc3339(text).or_else(|| parse_rfc3339(&format!("{text}T00:00:00Z"))).unwrap_or(0)
 }
 
 /// Shows a past time, such as `5 minutes ago` or `Nov 21, 2026`.
@@ -67,14 +65,9 @@ pub(crate) fn exact(time_ms: u64) -> String {
     formatted(time_ms, format)
 }
 
-/// Formats a time like `2026-11-21T12:00:00Z`.
-pub(crate) fn rfc3339(time_ms: u64) -> String {
-    exact(time_ms).replace(' ', "T").replace("TUTC", "Z")
-}
-
 /// A text for a time, with the exact time for programs and for those who point at it.
 fn moment(time_ms: u64, text: &str) -> Markup {
-    html! { time datetime=(rfc3339(time_ms)) title=(exact(time_ms)) { (text) } }
+    html! { time datetime=(utc_seconds(time_ms)) title=(exact(time_ms)) { (text) } }
 }
 
 fn formatted(time_ms: u64, format: &[BorrowedFormatItem<'_>]) -> String {

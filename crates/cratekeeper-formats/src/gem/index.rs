@@ -1,11 +1,9 @@
 //! The index of gems, in the compact form that Bundler and `gem` read.
 
 use cratekeeper_domain::format::gem::{is_prerelease, split};
-use cratekeeper_domain::{Mark, PublishedFile};
+use cratekeeper_domain::{Mark, PublishedFile, utc_seconds};
 use md5::{Digest, Md5};
 use serde_json::{Value, json};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use super::specification::Facts;
 use crate::package::PackageListing;
@@ -68,14 +66,6 @@ fn facts_of(gem: &PackageListing<'_>, file: &PublishedFile) -> Facts {
     let facts = gem.facts.get(&file.sequence);
     let facts = facts.and_then(|facts| serde_json::from_slice(facts).ok());
     facts.unwrap_or_default()
-}
-
-/// Formats a time like `2026-12-22T10:15:00Z`.
-pub(super) fn utc_seconds(time_ms: u64) -> String {
-    let seconds = i64::try_from(time_ms / 1000).unwrap_or(i64::MAX);
-    let time = OffsetDateTime::from_unix_timestamp(seconds).ok();
-    let time = time.and_then(|time| time.format(&Rfc3339).ok());
-    time.unwrap_or_default()
 }
 
 /// Returns the line of a gem in the list of all gems, or nothing if it has no version. The checksum tells clients whether they know

@@ -6,10 +6,10 @@ pub mod names;
 
 use std::collections::BTreeSet;
 
-use cratekeeper_domain::Rejection;
+use cratekeeper_domain::{Rejection, utc_seconds};
 use serde_json::Value;
 
-use super::index::{release, utc_seconds};
+use super::index::release;
 use super::marshal::PublishedGem;
 use crate::public::{Inventory, InventoryFile, InventoryVersion, Standings, invalid};
 pub use examined::{GemInspection, examine};

@@ -1,11 +1,11 @@
 //! `/admin/history`: everything that happened in the registry, newest first.
 
-use cratekeeper_domain::{CrateName, Job, RecordedEvent, Token};
+use cratekeeper_domain::{CrateName, Job, RecordedEvent, Token, utc_seconds};
 use maud::{Markup, html};
 
 use super::event_details::details;
 use crate::event_sentence::{Names, event_sentence, is_first_publish, is_part_of_publish};
-use crate::moment::{DAY_MS, day, exact, rfc3339};
+use crate::moment::{DAY_MS, day, exact};
 use crate::pipelines::run;
 use crate::{Frame, HistoryFilter, Neighbors};
 
@@ -88,7 +88,7 @@ impl ListedEvent {
         let minutes = recorded.time_ms % DAY_MS / 60_000;
         html! {
             li {
-                time datetime=(rfc3339(recorded.time_ms)) { (format!("{:02}:{:02}", minutes / 60, minutes % 60)) }
+                time datetime=(utc_seconds(recorded.time_ms)) { (format!("{:02}:{:02}", minutes / 60, minutes % 60)) }
                 p {
                     (event_sentence(recorded, names))
                     @if is_first_publish { ", the first version" }

@@ -1,17 +1,16 @@
 //! What the page Mirrors shows, and to whom.
 
 use cratekeeper_api::{AdvisoryStatus, Refusal, RefusedClient, Upstream, UpstreamFailure};
-use cratekeeper_domain::{Format, Pattern, Policy, Rule};
+use cratekeeper_domain::{Format, Pattern, Policy, Rule, utc_seconds};
 
 use super::*;
-use crate::moment::rfc3339;
 use crate::{DownloadsLayer, samples};
 
 const NOW_MS: u64 = Frame::EXAMPLE.now_ms;
 const MINUTE_MS: u64 = 60_000;
 
 fn minutes_ago(minutes: u64) -> String {
-    rfc3339(NOW_MS - minutes * MINUTE_MS)
+    utc_seconds(NOW_MS - minutes * MINUTE_MS)
 }
 
 fn upstream() -> UpstreamRow {

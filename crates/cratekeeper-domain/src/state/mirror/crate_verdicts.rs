@@ -118,16 +118,13 @@ fn earlier(one: Option<u64>, other: Option<u64>) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use time::OffsetDateTime;
-    use time::format_description::well_known::Rfc3339;
 
     use super::*;
     use crate::test_registry::version;
     use crate::{FirstSeen, PackedLines, UpstreamEvent, parse_upstream_file};
 
     fn ms(time: &str) -> u64 {
-        let time = OffsetDateTime::parse(time, &Rfc3339).unwrap();
-        u64::try_from(time.unix_timestamp_nanos() / 1_000_000).unwrap()
+        crate::parse_rfc3339(time).unwrap()
     }
 
     fn line(version: &str, pubtime: &str, yanked: bool) -> String {

@@ -128,9 +128,6 @@ fn is_project(
 mod tests {
     use std::convert::Infallible;
 
-    use time::OffsetDateTime;
-    use time::format_description::well_known::Rfc3339;
-
     use super::*;
     use crate::limits::DAY_MS;
     use crate::{
@@ -153,11 +150,7 @@ mod tests {
     fn add(files: &mut Files, name: &str, versions: &[Release<'_>]) {
         let mut file = String::new();
         for (version, hours, needs) in versions {
-            let seconds = (NOW_MS - hours * HOUR_MS) / 1000;
-            let time = OffsetDateTime::from_unix_timestamp(i64::try_from(seconds).unwrap())
-                .unwrap()
-                .format(&Rfc3339)
-                .unwrap();
+            let time = crate::utc_seconds(NOW_MS - hours * HOUR_MS);
             let deps = needs
                 .iter()
                 .map(|(name, req)| format!(r#"{{"name":"{name}","req":"{req}"}}"#))

@@ -2,8 +2,7 @@
 
 use cratekeeper_domain::format::gem::split;
 use cratekeeper_domain::limits::VERSION_CHARS_MAX;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
+use cratekeeper_domain::parse_rfc3339;
 
 use crate::gem::specification::{Facts, is_plain};
 use crate::public::Integrity;
@@ -41,8 +40,7 @@ impl<'a> Line<'a> {
     }
 
     pub(super) fn created_ms(&self) -> Option<u64> {
-        let time = OffsetDateTime::parse(self.field("created_at")?, &Rfc3339).ok()?;
-        u64::try_from(time.unix_timestamp_nanos() / 1_000_000).ok()
+        parse_rfc3339(self.field("created_at")?)
     }
 
     pub(super) fn facts(&self) -> Facts {

@@ -4,11 +4,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
 
-use cratekeeper_domain::Rejection;
 use cratekeeper_domain::limits::{PUBLIC_TAGS_MAX, TAG_CHARS_MAX, UPSTREAM_VERSIONS_MAX};
+use cratekeeper_domain::{Rejection, parse_rfc3339};
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use super::entry::Entry;
 use super::fields::{Fields, next_name, text};
@@ -94,8 +92,7 @@ fn tags<'a>(listed: &Fields<'a>, versions: &[Entry<'a>]) -> BTreeMap<&'a str, Co
 
 /// Parses the JSON of a time.
 pub(super) fn unix_ms(json: &str) -> Option<u64> {
-    let time = OffsetDateTime::parse(&text(json)?, &Rfc3339).ok()?;
-    u64::try_from(time.unix_timestamp_nanos() / 1_000_000).ok()
+    parse_rfc3339(&text(json)?)
 }
 
 impl<'a> PublicDocument<'a> {
