@@ -235,6 +235,21 @@ impl PublicVerdicts {
     pub fn at<'a>(&'a self, versions: Option<&'a PublicVersions>, now_ms: u64) -> Judge<'a> {
         Judge::new(self, versions, now_ms)
     }
+
+    /// Returns whether a version of a gem would be denied if it had extensions, which only its file reveals.
+    pub fn needs_extensions(
+        &self,
+        versions: Option<&PublicVersions>,
+        version: &str,
+        now_ms: u64,
+    ) -> bool {
+        self.id.format().facts().scripts_are_in_files && {
+            let judge = self.at(versions, now_ms);
+            let mut facts = judge.version_named(version).facts;
+            facts.public.has_install_scripts = true;
+            matches!(judge.policy.verdict(&facts, now_ms), Verdict::Denied { .. })
+        }
+    }
 }
 
 /// Returns whether the upstream can delete one file of a version. Only the document shows that.

@@ -95,7 +95,7 @@ fn of_package(
     let is_free = judged.verdict == Verdict::Free
         && files.all(|file| !judge.explain_file(version, &file.name).is_refused())
         && !judge.needs_license(version)
-        && !judge.needs_extensions(version);
+        && !verdicts.needs_extensions(versions, version, app.cluster.time_ms());
     let command = judged.allow_command.map(RefusalRemedy::Command);
     Ok(is_free.then_some(RefusalRemedy::AllowedNow).or(command))
 }

@@ -142,9 +142,7 @@ async fn versions_for_rules(
 ) -> Result<(Option<Arc<PublicVersions>>, bool), MirrorFailure> {
     let versions = any_versions(mirror, id, &known.name).await?;
     let (document, version) = (versions.as_deref(), &known.version);
-    if id.format().facts().scripts_are_in_files
-        && verdicts.at(document, now_ms(mirror)).needs_extensions(version)
-    {
+    if verdicts.needs_extensions(document, version, now_ms(mirror)) {
         // The node that fetched the file has added them to the record.
         let newest = mirror.documents.stored(id, Reload::Always).await?;
         return Ok((newest.map(|it| Arc::clone(&it.versions)).or(versions), true));
@@ -201,8 +199,8 @@ async fn allow_new(
     // Old lock files can have another name for the file.
     let known = mirror.files.known(id, &file.name)?;
     let needs_content = || {
-        let judge = verdicts.at(document, now_ms(mirror));
-        judge.needs_license(version) || judge.needs_extensions(version)
+        verdicts.at(document, now_ms(mirror)).needs_license(version)
+            || verdicts.needs_extensions(document, version, now_ms(mirror))
     };
     if purpose == Purpose::Download && needs_content() {
         if id.format() == Format::Maven && !file.name.ends_with(".pom") {

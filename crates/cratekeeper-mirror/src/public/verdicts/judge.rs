@@ -96,16 +96,6 @@ impl<'a> Judge<'a> {
             && !matches!(self.policy.verdict(&facts, self.now_ms), Verdict::Denied { .. })
     }
 
-    /// Returns whether a version of a gem would be denied if it had extensions, which only its file reveals.
-    pub fn needs_extensions(&self, version: &'a str) -> bool {
-        if !self.verdicts.id.format().facts().scripts_are_in_files {
-            return false;
-        }
-        let mut facts = self.version_named(version).facts;
-        facts.public.has_install_scripts = true;
-        matches!(self.policy.verdict(&facts, self.now_ms), Verdict::Denied { .. })
-    }
-
     /// Fails if a rule refuses a file.
     pub fn check_file(
         &self,
