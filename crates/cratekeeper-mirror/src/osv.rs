@@ -103,10 +103,6 @@ impl Osv {
         self.lists.iter().any(EcosystemList::has_source)
     }
 
-    pub fn has_source_for(&self, format: Format) -> bool {
-        self.of(format).is_some_and(EcosystemList::has_source)
-    }
-
     /// Returns what this node knows about the advisories for a mirrored format. `None` if no one publishes any.
     pub fn status(&self, format: Format) -> Option<AdvisoryStatus> {
         let (ecosystem, changed_ms) = (self.of(format)?, self.rustsec.changed_ms());

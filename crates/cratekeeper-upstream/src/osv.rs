@@ -144,12 +144,7 @@ impl OsvSource {
         spool_dir: &'a Path,
     ) -> BoxFuture<'a, Result<Option<OsvReading>, Fault>> {
         Box::pin(async move {
-            match &self.origin {
-                Origin::Archive(_) => Err(Fault::Missing),
-                Origin::Host(host) => {
-                    changes::read(host, known, AdvisoryTimes::lacks, seen, spool_dir).await
-                }
-            }
+            changes::read(self.host()?, known, AdvisoryTimes::lacks, seen, spool_dir).await
         })
     }
 
@@ -161,12 +156,13 @@ impl OsvSource {
         spool_dir: &'a Path,
     ) -> BoxFuture<'a, Result<Option<OsvReading>, Fault>> {
         Box::pin(async move {
-            let Origin::Host(host) = &self.origin else {
-                return Err(Fault::Missing);
-            };
-            let emptied = host.with_folder(EMPTIED);
+            let emptied = self.host()?.with_folder(EMPTIED);
             changes::read(&emptied, known, AdvisoryTimes::has_older, seen, spool_dir).await
         })
+    }
+
+    fn host(&self) -> Result<&Host, Fault> {
+        if let Origin::Host(host) = &self.origin { Ok(host) } else { Err(Fault::Missing) }
     }
 }
 

@@ -54,6 +54,16 @@ async fn advice_and_ratings_follow_all_that_reports_say() {
     let cvss =
         json!([{"type": "CVSS_V3", "score": "CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:H/A:H"}]);
     let removal = "`evil` was removed from crates.io for malicious code";
+    let hijack = |id: &str, name: &str, versions: &[&str]| {
+        let ranges = json!([{"type": "SEMVER", "events": [{"introduced": versions[0]}]}]);
+        let package = json!({"ecosystem": "npm", "name": name});
+        flaw(id, name, "0", None)
+            .field(
+                "affected",
+                json!([{"package": package, "ranges": ranges, "versions": versions}]),
+            )
+            .field("details", "It was taken over, and a new malicious release made")
+    };
     for report in [
         flaw("A-1", "again", "0", Some("1.1.0")),
         flaw("A-2", "again", "1.0.5", Some("1.2.0")),
@@ -62,24 +72,31 @@ async fn advice_and_ratings_follow_all_that_reports_say() {
         flaw("A-5", "rated", "0", Some("2.0.0")).field("severity", cvss),
         flaw("A-6", "unfixed", "0", None),
         flaw("A-7", "rated", "0", None),
+        flaw("A-8", "unfixed", "0", Some("1.1.0")),
+        flaw("MAL-1", "unfixed", "1.1.0", None),
+        hijack("PYSEC-1", "taken", &["1.0.0"]),
+        hijack("PYSEC-2", "empty", &["0.9.0"]),
+        hijack("PYSEC-3", "vague", &["0.9.0", "1.0.0"]),
         flaw("RUSTSEC-1", "evil", "0", None).field("summary", removal),
     ] {
         osv.add(report);
     }
     let registry = Registry::start_on(Setup::nodes(1), osv).await;
 
-    let urls = ["again", "bound", "empty", "evil", "rated", "unfixed"]
+    let urls = ["again", "bound", "empty", "evil", "rated", "taken", "unfixed", "vague"]
         .map(|it| format!("pkg:npm/{it}@1.0.0"));
     let report =
         audit_file(&registry.cluster.admin(), "all=true", &urls.each_ref().map(String::as_str))
             .await;
     let expected = [
         "critical evil -",
+        "critical taken -",
         "critical rated 2.0.0",
         "high again 1.2.0",
         "high bound 1.0.1",
         "high rated -",
         "high unfixed -",
+        "high vague -",
     ];
     assert_eq!(
         (upgrades(&report).join(", "), &report["folded_count"]),
@@ -96,7 +113,8 @@ async fn noise_is_folded(admin: &Client) {
         "pkg:deb/debian/linux-libc-dev@6.1-1?distro=debian-99&upstream=linux",
     ];
     let report = audit_file(admin, "", &urls).await;
-    let expected = ["critical evil -", "high openssl 3.0.15-1", "high lodash 4.18.0"];
+    let expected =
+        ["critical evil -", "critical taken -", "high openssl 3.0.15-1", "high lodash 4.18.0"];
     assert_eq!(upgrades(&report), expected);
     let summary = "5 packages; 1 is malware; 2 upgrades fix 3 vulnerabilities";
     assert_eq!(report["summary"], summary);

@@ -66,6 +66,7 @@ async fn assert_accounted_for(registry: &Registry, kinds: &[InputKind], dice: &m
 
     let doubts = Vec::from_iter(outcomes.iter().filter(|it| ![CHECKED, PROJECT].contains(&it.0)));
     let must_fail = doubts.iter().any(|it| it.0 == "guessed_name")
+        || files.contains(&"requirements.txt")
         || kinds.iter().any(|(.., forms)| forms.iter().all(|it| it.0 != CHECKED));
     if must_fail || doubts.len() <= 3 {
         assert_eq!(report["gaps"] != json!([]), must_fail, "{files:?}: {report}");
@@ -87,11 +88,15 @@ async fn partial_files_are_named_and_their_gaps_can_be_accepted() {
     let registry = start().await;
     let admin = registry.cluster.admin();
     let python = registry.write("requirements.txt", "flask==3.0.3\n");
+    let partial = audit(&registry, &[&python]).await;
+    assert_eq!(outcome(&partial, &python), "no_indirect_dependencies");
+    assert_eq!(partial["verdict"], "unchecked");
+
+    registry.write(&python, "flask==3.0.3\n    # via -r requirements.in\n");
     let go = registry.write("go.sum", "a.example/b v1.0.0 h1:a=\n");
     let leaf = registry.write("Cargo.lock", "version = 4\n");
     let report = audit(&registry, &[&python, &go, &leaf, "--fail-on=low"]).await;
     assert_eq!(outcome(&report, &leaf), "empty_file");
-    assert_eq!(outcome(&report, &python), "no_indirect_dependencies");
     assert_eq!(outcome(&report, &go), "no_standard_library");
     assert_eq!(
         report["summary"],
@@ -105,6 +110,13 @@ async fn partial_files_are_named_and_their_gaps_can_be_accepted() {
     registry.run(&["audit", &gradle]).await.says(&["--write-verification-metadata"]);
     let capitals = audit_file(&admin, "", &["pkg:npm/Entry00@1.0.0"]).await;
     assert_eq!(outcome(&capitals, "Entry00"), CHECKED);
+
+    // This is how 0.5.0 sends a lock file in which one package has an unusual URL.
+    let mut old = cyclonedx(&["pkg:npm/harmless@1.0.0"]);
+    let dropped = json!({"name": "cratekeeper:entries-without-url", "value": "1"});
+    old["metadata"] = json!({"properties": [dropped]});
+    registry.upload(RELEASE, &old).await;
+    assert_eq!(audit(&registry, &[RELEASE]).await["verdict"], "unchecked");
 
     // She owns no package.
     let alice = admin.publisher("alice").await;
@@ -154,14 +166,15 @@ async fn the_worker_marks_guesses_and_what_other_packages_contain() {
     assert_eq!(outcomes, [CHECKED, "guessed_name", "unreadable"], "{report}");
     let recall = registry.succeeds(&["recall", "CVE-2022-46337"]).await;
     assert!(recall.contains("have guessed names"), "{recall}");
-    assert_eq!(report["gaps"][0]["kind"], "unchecked_entries", "{report}");
+    assert_eq!(report["gaps"][1]["kind"], "unchecked_entries", "{report}");
     assert_eq!(report["folded"][0]["package"]["part_of"], "gosu", "{report}");
     let table = registry.succeeds(&["audit", "image:shop/api@1"]).await;
     assert!(table.contains("entry03 (in agent)") && !table.contains("entry02"), "{table}");
 
     registry.upload("image:shop/api@1", &cyclonedx(&["pkg:maven/org.a/entry01@1.0.0"])).await;
     let settled = settled_audit(&admin, "image:shop/api", "1").await;
-    assert_eq!((outcome(&settled, "entry01"), &settled["gaps"]), (CHECKED, &json!([])));
+    assert_eq!((outcome(&settled, "entry01"), &settled["gaps"][1]), (CHECKED, &Value::Null));
+    assert!(settled["gaps"][0].to_string().contains("cannot read a Java archive"), "{settled}");
 }
 
 /// Returns a layer in which the application, Debian and another vendor have JARs. One of them does not state its group.

@@ -53,7 +53,7 @@ async fn audits_send_no_private_name() {
         for expected in ["A flaw in left-pad", "high", "<1.0.1", FLAW] {
             assert!(report.contains(expected), "{audit}: {report}");
         }
-        assert!(!report.contains("secret"), "{audit}: {report}");
+        assert!(!report.contains("secret") && !report.contains("7 days"), "{audit}: {report}");
     }
     assert!(!upstream.has_seen("secret") && !upstream.has_seen("security"));
     assert_eq!(osv.requests(), ["/npm/all.zip", "/%5BEMPTY%5D/modified_id.csv"]);
@@ -62,6 +62,7 @@ async fn audits_send_no_private_name() {
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_audit_fix_installs_the_fix() {
     let (upstream, osv) = (NpmUpstream::start().await, database().await);
+    osv.backdate("npm");
     upstream.add(&NpmPackage::new("left-pad", "1.0.0"));
     upstream.add(&NpmPackage::new("left-pad", "1.0.1"));
     let setup = mirroring_npm(1, &upstream).set("policy.osv", osv.url());
@@ -73,8 +74,9 @@ async fn npm_audit_fix_installs_the_fix() {
     write_app(&alice, &json!({}));
     let output = alice.ok("cd app && npm install --audit left-pad@1.0.0").await.stdout;
     assert!(output.contains("1 high severity vulnerability"), "{output}");
-    let fixed = alice.ok("cd app && npm audit fix --audit").await.stdout;
+    let fixed = alice.ok("cd app && npm audit fix --audit 2>&1").await.stdout;
     assert!(fixed.contains("found 0 vulnerabilities"), "{fixed}");
+    assert!(fixed.contains("have not been updated for more than 7 days"), "{fixed}");
     assert_eq!(installed(&alice, "left-pad"), "1.0.1");
 }
 

@@ -62,8 +62,16 @@ async fn only_a_withdrawal_makes_malware_available_again() {
     becomes(&admin, &marker, 200).await;
     assert!(!osv.requests().concat().contains("MAL-2026-3"));
     becomes(&admin, &bad, 200).await;
-    let archives = osv.requests().into_iter().filter(|path| path.ends_with(".zip"));
-    assert_eq!(archives.count(), 1, "a restart needs only the changes");
+    let archives = || osv.requests().iter().filter(|path| path.ends_with(".zip")).count();
+    assert_eq!(archives(), 1, "a restart needs only the changes");
+
+    // An upgrade needs all reports again. Release 0.5.0 has no such field.
+    cluster.nodes[0].kill();
+    let path = cluster.scratch.path().join("tarballs/public/advisories.json");
+    let status = || fs::read_to_string(&path).expect("a record");
+    fs::write(&path, status().replace("parser_version", "unknown")).expect("it is writable");
+    cluster.nodes[0].start_and_wait().await;
+    wait_until("the archive is read again", async || archives() == 2).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

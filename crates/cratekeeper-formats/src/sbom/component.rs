@@ -91,7 +91,10 @@ impl Component {
     }
 
     pub fn is_file(&self) -> bool {
-        self.doubt >= Some(Doubt::NoIndirectDependencies)
+        use Doubt::{EmptyFile, NoIndirectDependencies, NoStandardLibrary, OldList, UncheckedFile};
+        let of_files =
+            [NoIndirectDependencies, NoStandardLibrary, EmptyFile, UncheckedFile, OldList];
+        self.doubt.is_some_and(|it| of_files.contains(&it))
     }
 
     /// Returns its format, if this registry has packages of its kind.

@@ -27,12 +27,11 @@ pub enum Doubt {
     /// The input does not state the group of a JAR, or the source of a distribution's package.
     GuessedName,
     Unreadable,
-    /// This and all that follow concern an entire file.
     NoIndirectDependencies,
     NoStandardLibrary,
     EmptyFile,
     UncheckedFile,
-    /// 0.5.0 has dropped the names of many entries, which can be npm packages with unusual URLs.
+    /// 0.5.0 has dropped the names of entries, which can be npm packages with unusual URLs.
     OldList,
 }
 
@@ -127,7 +126,8 @@ impl Sbom {
     pub(super) fn infer_doubts(&mut self) {
         let is_image =
             !self.systems.is_empty() || self.components().any(|it| it.name.ends_with(":jrt-fs"));
-        if !is_image && self.nameless > SINGLE_ENTRIES_MAX {
+        let has_npm = self.components().any(|it| it.kind == "npm");
+        if !is_image && self.nameless > if has_npm { 0 } else { SINGLE_ENTRIES_MAX } {
             self.add(Component::of_file("0.5.0", Doubt::OldList), []);
         }
 

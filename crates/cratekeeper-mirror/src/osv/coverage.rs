@@ -22,10 +22,8 @@ pub enum Coverage {
     NoSource,
     /// No attempt to read them has succeeded.
     Failed,
-    /// They were last read over 7 days ago, or their copy is that old. The time is 0 if it is unknown.
-    Outdated {
-        read_ms: u64,
-    },
+    /// They were last read over 7 days ago, or their copy is that old.
+    Outdated,
     /// The release of the distribution is unknown, or no advisory is about it.
     UnknownRelease,
     EndOfLife,
@@ -102,7 +100,7 @@ impl Osv {
         let copy_ms = renewed_ms(Format::Crate.into(), newest_s.unwrap_or(changed_ms / 1000));
         let read_ms = attempt.read_ms.map_or(copy_ms, |read_ms| read_ms.min(copy_ms));
         let is_outdated = now_ms.saturating_sub(read_ms) > AGE_MS_MAX;
-        if is_outdated { Coverage::Outdated { read_ms } } else { Coverage::Current }
+        if is_outdated { Coverage::Outdated } else { Coverage::Current }
     }
 
     fn osv_coverage(
@@ -139,7 +137,7 @@ impl Osv {
         match release {
             Some(release) if !list.covers(release) => Coverage::UnknownRelease,
             Some(release) if release.has_ended(now_ms) => Coverage::EndOfLife,
-            _ if now_ms.saturating_sub(read_ms) > AGE_MS_MAX => Coverage::Outdated { read_ms },
+            _ if now_ms.saturating_sub(read_ms) > AGE_MS_MAX => Coverage::Outdated,
             _ => Coverage::Current,
         }
     }

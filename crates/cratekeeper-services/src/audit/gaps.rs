@@ -10,6 +10,7 @@ use cratekeeper_mirror::{Coverage, Osv};
 
 /// Maximum number of guesses that the list of a build can leave open, such as the JAR of the application itself.
 const OPEN_GUESSES_MAX: usize = 3;
+const JAVA_ARCHIVES: [&str; 5] = [".jar", ".war", ".ear", ".hpi", ".jpi"];
 
 /// Something that was not checked. It displays as sentences, which name no package that could be hidden. The origin of a list is `None` for a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,6 +30,8 @@ pub enum Gap {
     /// Most entries of this type are unchecked.
     UncheckedKind(String),
     UncheckedFile(String),
+    PartialFile(String),
+    UnreadableArchive,
     OldList,
     GuessedGroups,
     GuessedSources,
@@ -78,13 +81,17 @@ impl Gap {
             }
         }
 
-        let marked = |doubt| list.components().find(|it| it.doubt == Some(doubt));
-        gaps.extend(marked(Doubt::OldList).map(|_| Gap::OldList));
+        let marked = |doubt| list.components().filter(move |it| it.doubt == Some(doubt));
+        let file = |doubt| marked(doubt).next().map(|it| it.name.clone());
+        gaps.extend(file(Doubt::OldList).map(|_| Gap::OldList));
+        // Unlike other single entries, these two can stand for any number of packages.
+        gaps.extend(file(Doubt::NoIndirectDependencies).map(Gap::PartialFile));
+        let is_archive = |it: &Component| JAVA_ARCHIVES.iter().any(|end| it.name.ends_with(end));
+        gaps.extend(marked(Doubt::Unreadable).any(is_archive).then_some(Gap::UnreadableArchive));
         // One such gap is enough, because the notes of an audit name all entries.
         if gaps.is_empty() {
-            let file = marked(Doubt::UncheckedFile).map(|it| Gap::UncheckedFile(it.name.clone()));
             let kind = list.unchecked_kinds().pop().map(|it| Gap::UncheckedKind(it.to_owned()));
-            gaps.extend(kind.or(file));
+            gaps.extend(kind.or(file(Doubt::UncheckedFile).map(Gap::UncheckedFile)));
         }
         gaps
     }
@@ -146,6 +153,8 @@ impl Gap {
             Gap::UncheckedKind(kind) if kind.is_empty() => ("unchecked_entries", "Most entries of a list have no package URL, or come from no registry.".to_owned()),
             Gap::UncheckedKind(kind) => ("unchecked_entries", format!("Most `{kind}` packages of a list lack an exact version or a supported ecosystem.")),
             Gap::UncheckedFile(name) => ("unchecked_entries", format!("`{name}` is empty, or most of its packages of one type cannot be checked.")),
+            Gap::PartialFile(name) => ("unchecked_entries", format!("`{name}` can lack indirect dependencies. Pass a lock file instead, or the output of `uv pip compile`.")),
+            Gap::UnreadableArchive => ("unchecked_entries", "syft cannot read a Java archive in the image. Repair or remove that file.".to_owned()),
             Gap::OldList => ("unchecked_entries", "Cratekeeper 0.5.0 has left entries out of a list. Send its files again with a newer CLI.".to_owned()),
             Gap::GuessedGroups => ("unchecked_entries", "The groups of some JARs are guessed, or were listed by Cratekeeper 0.5.0. Add the SBOM that Maven or Gradle writes, with `cratekeeper sbom upload` or as another file. JARs that no build names need a dismissal of `unchecked`.".to_owned()),
             Gap::GuessedSources => ("unchecked_entries", "A list names no source packages, which the advisories of distributions are about. Create it with syft or trivy.".to_owned()),
@@ -157,7 +166,7 @@ impl Gap {
                     Coverage::Current | Coverage::FirstReading => ("not_read", format!("The registry is reading the advisories of {ecosystem} for the first time.")),
                     Coverage::Failed => ("not_read", format!("The registry cannot read the advisories of {ecosystem}. The log of the leader has the cause.")),
                     Coverage::NoSource => ("no_source", format!("The registry has no advisories of {ecosystem}. Ask its operator to set `policy.osv`, or to import a bundle.")),
-                    Coverage::Outdated { .. } => ("outdated", format!("The advisories of {ecosystem} have not been updated for more than 7 days.")),
+                    Coverage::Outdated => ("outdated", format!("The advisories of {ecosystem} have not been updated for more than 7 days.")),
                     Coverage::UnknownRelease => ("no_advisories", format!("The database has no advisories about {release}.")),
                     Coverage::EndOfLife => ("end_of_life", format!("{release} is past its end of life, so new vulnerabilities get no advisories. Use a newer base image.")),
                 }

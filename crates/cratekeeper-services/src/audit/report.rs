@@ -150,8 +150,11 @@ impl Rows<'_> {
         let mut fix = open.first().and_then(|_| advice(&[]));
         // A flaw without a fix must not hide the fix of others, so it gets a row of its own.
         if fix.is_none() && !open.iter().any(Finding::is_malware) {
-            let remaining = Vec::from_iter(open.extract_if(.., |it| it.fix.is_none()));
+            let mut remaining = Vec::from_iter(open.extract_if(.., |it| it.fix.is_none()));
             fix = open.first().and_then(|_| advice(&remaining));
+            if fix.is_none() {
+                open.append(&mut remaining);
+            }
             report.upgrades.extend(upgrade(package, remaining, None));
         }
         report.upgrades.extend(upgrade(package, open, fix));

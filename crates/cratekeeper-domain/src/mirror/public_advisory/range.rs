@@ -1,9 +1,10 @@
-//! Ranges of versions that an advisory affects.
+//! Ranges of versions that an advisory affects, and how they follow from the events in a report.
 
 use std::fmt;
 
-use super::version::AdvisoryVersion;
+use serde::Deserialize;
 
+use super::version::AdvisoryVersion;
 use crate::format::Ecosystem;
 
 /// Versions without a gap. It displays as npm writes ranges, such as `>=1.2.0 <1.2.5`.
@@ -108,4 +109,99 @@ impl fmt::Display for AffectedRange {
             (Some(first), End::Last(last)) => write!(f, ">={first} <={last}"),
         }
     }
+}
+
+#[derive(Deserialize)]
+pub(super) struct ReportedRange {
+    #[serde(rename = "type")]
+    pub(super) kind: String,
+    events: Option<Vec<RangeEvent>>,
+}
+
+#[derive(Deserialize)]
+struct RangeEvent {
+    introduced: Option<String>,
+    fixed: Option<String>,
+    last_affected: Option<String>,
+}
+
+/// What happens at a version. The order matters if it has several events: a range can begin where another was fixed, and end where it begins.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Step {
+    Fixed,
+    Introduced,
+    LastAffected,
+}
+
+impl ReportedRange {
+    /// Events can have any order, and describe several ranges. An invalid version makes a range larger, never smaller.
+    pub(super) fn split(&self, ecosystem: Ecosystem, open_end: &End) -> Vec<AffectedRange> {
+        let bound = |text: &str| AdvisoryVersion::bound(ecosystem, text);
+        let mut steps: Vec<(Option<AdvisoryVersion>, Step)> = Vec::new();
+        for event in self.events.iter().flatten() {
+            if let Some(text) = &event.introduced {
+                let first = bound(text).filter(|_| text != "0");
+                steps.push((first, Step::Introduced));
+            }
+            let ends = [(&event.fixed, Step::Fixed), (&event.last_affected, Step::LastAffected)];
+            for (text, step) in ends {
+                if let Some(version) = text.as_deref().and_then(bound) {
+                    steps.push((Some(version), step));
+                }
+            }
+        }
+        steps.sort();
+        if ecosystem == Ecosystem::Alpine {
+            extend_to_last_fix(&mut steps);
+        }
+
+        let (mut ranges, mut begun) = (Vec::new(), None);
+        for (place, step) in steps.iter().enumerate() {
+            let end = match step.clone() {
+                (Some(fix), Step::Fixed) => End::Fixed(fix),
+                (Some(last), Step::LastAffected) => End::Last(last),
+                (Some(first), _) if is_empty_range(&steps, place, ranges.last()) => {
+                    begun = Some(Some(first.clone()));
+                    End::Fixed(first)
+                }
+                (first, _) => {
+                    begun.get_or_insert(first);
+                    continue;
+                }
+            };
+            ranges.extend(begun.take().map(|first| AffectedRange { first, end }));
+        }
+        let end = open_end.clone();
+        ranges.extend(begun.map(|first| AffectedRange { first, end }));
+        ranges
+    }
+}
+
+/// Returns whether a beginning belongs to a fix in the same version: that fix has not ended the previous range, and no other end follows.
+fn is_empty_range(
+    steps: &[(Option<AdvisoryVersion>, Step)],
+    place: usize,
+    previous: Option<&AffectedRange>,
+) -> bool {
+    let version = steps[place].0.as_ref();
+    steps[..place].last().is_some_and(|it| it.0.as_ref() == version && it.1 == Step::Fixed)
+        && previous.and_then(AffectedRange::fix) != version
+        && steps.get(place + 1).is_none_or(|it| it.1 == Step::Introduced)
+}
+
+/// Alpine can list several fixes of one flaw, and only the last is sure to be complete. OSV adds one beginning from NVD, where it can belong to a
+/// later branch than a fix. The steps must be sorted.
+fn extend_to_last_fix(steps: &mut Vec<(Option<AdvisoryVersion>, Step)>) {
+    let beginnings = steps.iter().filter(|it| it.1 == Step::Introduced).count();
+    let last_fix = steps.iter().rposition(|it| it.1 == Step::Fixed);
+    let (1, Some(place)) = (beginnings, last_fix) else {
+        return;
+    };
+
+    let first = match &steps[0] {
+        (version, Step::Introduced) => version.clone(),
+        _ => None,
+    };
+    let fix = steps.swap_remove(place);
+    *steps = vec![(first, Step::Introduced), fix];
 }

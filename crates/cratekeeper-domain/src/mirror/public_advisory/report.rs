@@ -7,7 +7,7 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::range::{AffectedRange, End};
+use super::range::{AffectedRange, End, ReportedRange};
 use super::version::AdvisoryVersion;
 use super::{PublicAdvisory, Severity, cve_in, is_cve, rating};
 use crate::format::names::canonical;
@@ -23,6 +23,8 @@ use crate::rejection::{Rejection, invalid, shown};
 const MALICIOUS_CODE: &str = "CWE-506";
 /// Databases of languages. They report malware without a mark, but with fixed phrases.
 const UNMARKED_PREFIXES: [&str; 3] = ["RUSTSEC-", "GO-", "PYSEC-"];
+/// How PyPA describes a hijacked project.
+const HIJACK: &str = "a new malicious release";
 /// Source packages with the prefix `linux-` that are not a flavor of the kernel.
 const NOT_KERNELS: [&str; 5] = ["atm", "base", "firmware", "ftpd", "pam"];
 
@@ -90,7 +92,7 @@ struct Json {
 #[derive(Deserialize)]
 struct Affected {
     package: Option<Package>,
-    ranges: Option<Vec<Range>>,
+    ranges: Option<Vec<ReportedRange>>,
     versions: Option<Vec<String>>,
     #[serde(default)]
     severity: Value,
@@ -102,20 +104,6 @@ struct Affected {
 struct Package {
     ecosystem: String,
     name: String,
-}
-
-#[derive(Deserialize)]
-struct Range {
-    #[serde(rename = "type")]
-    kind: String,
-    events: Option<Vec<RangeEvent>>,
-}
-
-#[derive(Deserialize)]
-struct RangeEvent {
-    introduced: Option<String>,
-    fixed: Option<String>,
-    last_affected: Option<String>,
 }
 
 /// Each database chooses the types of these fields.
@@ -174,7 +162,10 @@ impl Json {
                 }
                 let entry = by_package.entry(name);
                 let advisory = entry.or_insert_with(|| self.specialize(general, affected));
-                advisory.ranges.extend(affected.ranges(ecosystem)?);
+                match self.hijacked_release(ecosystem, affected) {
+                    Some(version) => advisory.ranges.push(AffectedRange::only(version)),
+                    None => advisory.ranges.extend(affected.ranges(ecosystem)?),
+                }
             }
         }
 
@@ -192,12 +183,23 @@ impl Json {
         Ok(by_package)
     }
 
+    /// Returns the malicious version, if the report lists no other. Longer lists can be computed from the open range.
+    fn hijacked_release(
+        &self,
+        ecosystem: Ecosystem,
+        affected: &Affected,
+    ) -> Option<AdvisoryVersion> {
+        let is_hijack = self.id.starts_with("PYSEC-") && self.details.as_str()?.contains(HIJACK);
+        let listed = affected.versions.as_ref().filter(|all| is_hijack && all.len() == 1)?;
+        AdvisoryVersion::parse(ecosystem, listed.first()?)
+    }
+
     /// Single words are not enough: many ordinary flaws let an attacker run "malicious code".
     fn describes_malware(&self, advisory: &PublicAdvisory) -> bool {
         let (summary, details) = (&advisory.summary, self.details.as_str().unwrap_or_default());
         // PyPA often leaves the range of a hijacked project open, although its later versions are harmless.
         let is_bounded = advisory.ranges.iter().all(|it| it.end != End::Open);
-        let infections = ["execution backdoor", "contained obfuscated, malicious code"];
+        let infections = ["execution backdoor", "contained obfuscated, malicious code", HIJACK];
         UNMARKED_PREFIXES.iter().any(|prefix| self.id.starts_with(prefix))
             && (summary.starts_with("Malicious code in ")
                 || (summary.contains("removed from crates.io") && summary.contains("malicious"))
@@ -336,87 +338,6 @@ impl Affected {
         });
         end.unwrap_or(End::Open)
     }
-}
-
-/// What happens at a version. The order matters if it has several events: a range can begin where another was fixed, and end where it begins.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Step {
-    Fixed,
-    Introduced,
-    LastAffected,
-}
-
-impl Range {
-    /// Events can have any order, and describe several ranges. An invalid version makes a range larger, never smaller.
-    fn split(&self, ecosystem: Ecosystem, open_end: &End) -> Vec<AffectedRange> {
-        let bound = |text: &str| AdvisoryVersion::bound(ecosystem, text);
-        let mut steps: Vec<(Option<AdvisoryVersion>, Step)> = Vec::new();
-        for event in self.events.iter().flatten() {
-            if let Some(text) = &event.introduced {
-                let first = bound(text).filter(|_| text != "0");
-                steps.push((first, Step::Introduced));
-            }
-            let ends = [(&event.fixed, Step::Fixed), (&event.last_affected, Step::LastAffected)];
-            for (text, step) in ends {
-                if let Some(version) = text.as_deref().and_then(bound) {
-                    steps.push((Some(version), step));
-                }
-            }
-        }
-        steps.sort();
-        if ecosystem == Ecosystem::Alpine {
-            extend_to_last_fix(&mut steps);
-        }
-
-        let (mut ranges, mut begun) = (Vec::new(), None);
-        for (place, step) in steps.iter().enumerate() {
-            let end = match step.clone() {
-                (Some(fix), Step::Fixed) => End::Fixed(fix),
-                (Some(last), Step::LastAffected) => End::Last(last),
-                (Some(first), _) if is_empty_range(&steps, place, ranges.last()) => {
-                    begun = Some(Some(first.clone()));
-                    End::Fixed(first)
-                }
-                (first, _) => {
-                    begun.get_or_insert(first);
-                    continue;
-                }
-            };
-            ranges.extend(begun.take().map(|first| AffectedRange { first, end }));
-        }
-        let end = open_end.clone();
-        ranges.extend(begun.map(|first| AffectedRange { first, end }));
-        ranges
-    }
-}
-
-/// Returns whether a beginning belongs to a fix in the same version: that fix has not ended the previous range, and no other end follows.
-fn is_empty_range(
-    steps: &[(Option<AdvisoryVersion>, Step)],
-    place: usize,
-    previous: Option<&AffectedRange>,
-) -> bool {
-    let version = steps[place].0.as_ref();
-    steps[..place].last().is_some_and(|it| it.0.as_ref() == version && it.1 == Step::Fixed)
-        && previous.and_then(AffectedRange::fix) != version
-        && steps.get(place + 1).is_none_or(|it| it.1 == Step::Introduced)
-}
-
-/// Alpine can list several fixes of one flaw, and only the last is sure to be complete. OSV adds one beginning from NVD, where it can belong to a
-/// later branch than a fix. The steps must be sorted.
-fn extend_to_last_fix(steps: &mut Vec<(Option<AdvisoryVersion>, Step)>) {
-    let beginnings = steps.iter().filter(|it| it.1 == Step::Introduced).count();
-    let last_fix = steps.iter().rposition(|it| it.1 == Step::Fixed);
-    let (1, Some(place)) = (beginnings, last_fix) else {
-        return;
-    };
-
-    let first = match &steps[0] {
-        (version, Step::Introduced) => version.clone(),
-        _ => None,
-    };
-    let fix = steps.swap_remove(place);
-    *steps = vec![(first, Step::Introduced), fix];
 }
 
 /// Reports also name packages that are invalid today. It is enough that the name fits into a line of the list.

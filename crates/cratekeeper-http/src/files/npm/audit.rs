@@ -12,12 +12,12 @@ use cratekeeper_formats::npm;
 use cratekeeper_formats::npm::audit::{Audit, Findings, Shape};
 use cratekeeper_mirror::public::owner::{deciding_id, is_public};
 use cratekeeper_services::app::App;
-use http::HeaderValue;
+use cratekeeper_services::audit::gaps::Gap;
 use http::header::CONTENT_TYPE;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::JSON_TYPE;
-use crate::error::ApiError;
+use crate::error::{ApiError, NPM_NOTICE};
 use crate::files::request::PackageRequest;
 use crate::limits::{AUDITS_BYTES_MAX, AUDITS_MAX};
 use crate::request::body::IncomingBody;
@@ -47,12 +47,15 @@ async fn audit(
     let (bytes, memory) = receive(body).await?;
     let osv = &request.app.mirrors.osv;
     // pnpm repeats a request for a minute after a 503, and does not show the reason of a 404.
-    if !osv.has_source_for(Format::Npm) {
+    if !osv.status(Format::Npm).is_some_and(|it| it.has_source) {
         return Err(ApiError::forbidden(
             "cannot audit: this registry has no source of advisories about npm. Ask its administrator to set policy.osv, and an upstream for npm",
         ));
     }
     osv.ready(Format::Npm).await?;
+    let gap = Gap::of_advisories(osv, Format::Npm.into(), None, request.app.cluster.time_ms());
+    let notice = gap.filter(|it| !it.is_pending()).map(|it| [(NPM_NOTICE, it.to_string())]);
+
     let turn = AUDITS.acquire().await;
     let answering = spawn_blocking(move || {
         // Held until the work is finished, even if the client has disconnected.
@@ -61,7 +64,7 @@ async fn audit(
     });
     let answered = answering.await;
     let json = answered.map_err(|fault| ApiError::broken("the audit failed", fault))??;
-    Ok(([(CONTENT_TYPE, HeaderValue::from_static(JSON_TYPE))], json).into_response())
+    Ok((notice, [(CONTENT_TYPE, JSON_TYPE)], json).into_response())
 }
 
 /// Returns the body, or its beginning if it is too large. npm does not announce its size, so each piece reserves its own memory.
