@@ -26,6 +26,25 @@ const RETRIED_WITHIN: Duration = Duration::from_secs(90);
 const FOUR_DAYS: i64 = 4 * 24 * 60 * 60;
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_position_from_before_the_founding_loses_no_event() {
+    let mut receiver = WebhookReceiver::start().await;
+    let mut cluster = Setup::nodes(1).set("webhook.ci", receiver.settings()).start().await;
+    receiver.kill();
+    cluster.admin().publish(&Package::new("anvils", "1.0.0")).await.expect_ok("a crate");
+    cluster.nodes[0].kill();
+
+    // Only release 0.5.0 stores such a position.
+    let path = cluster.scratch.path().join("tarballs/webhooks/ci");
+    let mut position: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    assert_ne!(std::mem::replace(&mut position["history"], json!("")), "");
+    std::fs::write(&path, position.to_string()).unwrap();
+
+    receiver.restart().await;
+    cluster.nodes[0].start_and_wait().await;
+    wait_until("the event arrives", async || !receiver.accepted().is_empty()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn webhooks_lose_no_event() {
     let mut receiver = WebhookReceiver::start().await;
     let setup = Setup::nodes(3).balanced();

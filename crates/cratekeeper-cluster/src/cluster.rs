@@ -14,13 +14,14 @@ mod version_log;
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use access::limited;
 use bytes::Bytes;
 use cratekeeper_domain::{
-    Account, Actor, CanonicalName, CrateName, Login, Policy, PublicAdvisories, RecordedEvent,
-    SearchQuery, StoredDocs, StreamId, StreamState, TokenHash, TokenId, UpstreamCrate,
-    UpstreamCrateId, Version, VersionFacts, Visibility,
+    Account, Actor, CanonicalName, Command, CrateName, Login, Policy, PublicAdvisories,
+    RecordedEvent, SearchQuery, StoredDocs, StreamId, StreamState, TokenHash, TokenId,
+    UpstreamCrate, UpstreamCrateId, Version, VersionFacts, Visibility,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -63,6 +64,16 @@ impl Cluster {
         deadline: Instant,
     ) -> BoxFuture<'_, Result<CommandOutcome, ExecuteError>> {
         self.node.execute(request, deadline).boxed()
+    }
+
+    /// Executes a command that no client has sent. If it is sent again, the leader decides again.
+    pub fn execute_within(
+        &self,
+        actor: Actor,
+        command: Command,
+        limit: Duration,
+    ) -> BoxFuture<'_, Result<CommandOutcome, ExecuteError>> {
+        self.execute(Request::new(actor, command), Instant::now() + limit)
     }
 
     /// Returns the rejection that `execute` would return, as far as this node can confirm it. Use this to reject a request before anything

@@ -259,6 +259,9 @@ impl Feature {
 
     /// Records of changing files that name an object. An older node could not read them, and would delete the objects.
     pub const CHANGING_OBJECTS: Feature = Feature::at(22, "this needs");
+
+    /// Reports about crates that only OSV denies. An older leader would send no webhook for them.
+    pub const OSV_REFUSALS: Feature = Feature::at(22, "this needs");
 }
 
 impl Feature {

@@ -14,7 +14,6 @@ use cratekeeper_store::Store;
 use cratekeeper_upstream::AdvisorySource;
 
 use super::advisory_reading::AdvisoryReading;
-use super::execute;
 
 const READ_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// Time until the next attempt after a failure.
@@ -136,7 +135,7 @@ impl RustSec {
 
     async fn record(&self, changed: Vec<Advisory>, gone: Vec<String>) -> Result<(), String> {
         let command = PolicyCommand::RecordAdvisories { changed, gone }.into();
-        let executed = execute(&self.cluster, Actor::default(), command, RECORD_TIMEOUT).await;
+        let executed = self.cluster.execute_within(Actor::default(), command, RECORD_TIMEOUT).await;
         executed.map(drop).map_err(|error| with_causes(&error))
     }
 }

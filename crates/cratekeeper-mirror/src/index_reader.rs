@@ -17,7 +17,6 @@ use cratekeeper_upstream::{IndexAnswer, Upstream};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use super::execute;
 use super::failure::MirrorFailure;
 use super::measures::{Anomaly, Measures, What};
 use super::open_retractions::OpenRetractions;
@@ -253,7 +252,7 @@ impl IndexReader {
         command: UpstreamCommand,
     ) -> Result<CommandOutcome, MirrorFailure> {
         let (by, command) = (Actor::default(), command.into());
-        let executed = execute(&self.cluster, by, command, RECORD_TIMEOUT).await;
+        let executed = self.cluster.execute_within(by, command, RECORD_TIMEOUT).await;
         executed.map_err(|error| match error {
             // The crate was published here while the upstream was asked for the name.
             ExecuteError::Rejected(rejection) if rejection.kind == RejectionKind::Forbidden => {

@@ -36,10 +36,10 @@ use std::time::Duration;
 
 use checks::Checks;
 pub use checks::{FRESH_FOR, UPDATE_FRESH_FOR};
-use cratekeeper_cluster::{Cluster, CommandOutcome, ExecuteError, Request};
+use cratekeeper_cluster::{Cluster, ExecuteError};
 use cratekeeper_domain::{
-    Actor, CRATES_IO, Checksum, Command, Format, PublicId, UpstreamCrateId, UpstreamName,
-    index_path, parse_upstream_file,
+    CRATES_IO, Checksum, Format, PublicId, UpstreamCrateId, UpstreamName, index_path,
+    parse_upstream_file,
 };
 use cratekeeper_store::Store;
 use cratekeeper_upstream::{Health, IndexAnswer, Upstream};
@@ -52,7 +52,7 @@ pub use index_reader::is_private;
 use index_reader::{IndexReader, Names};
 use measures::Measures;
 pub use measures::Origin;
-pub use newly_refused::{newly_refused, refused_by_osv};
+pub use newly_refused::{refused_by_osv, reported_by_osv};
 pub use osv::{Coverage, Osv};
 use parking_lot::Mutex;
 use past_policy::PastPolicy;
@@ -62,7 +62,6 @@ pub use refused_version::RefusedVersion;
 pub use stored_bytes::Space;
 use stored_bytes::{SHARE_INTERVAL, StoredBytes};
 use storing::StoreScheduler;
-use tokio::time::Instant;
 use uses::Uses;
 pub use verified::has_license;
 
@@ -283,17 +282,6 @@ impl Mirrors {
             tokio::time::sleep(SHARE_INTERVAL).await;
         }
     }
-}
-
-/// Executes a command that no client has sent. If it is sent again, the leader decides again.
-async fn execute(
-    cluster: &Cluster,
-    actor: Actor,
-    command: Command,
-    within: Duration,
-) -> Result<CommandOutcome, ExecuteError> {
-    let request = Request::new(actor, command);
-    cluster.execute(request, Instant::now() + within).await
 }
 
 impl Mirror {

@@ -9,7 +9,6 @@ use cratekeeper_domain::{Actor, UpstreamCommand};
 use cratekeeper_store::spool::{Spool, SpooledFile};
 use futures::TryStreamExt;
 
-use super::execute;
 use super::fetches::{Fetcher, MirroredTarball};
 
 const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,7 +22,7 @@ impl Fetcher {
             license,
         };
         let (by, command) = (Actor::default(), command.into());
-        let recorded = execute(&self.cluster, by, command, RECORD_TIMEOUT).await;
+        let recorded = self.cluster.execute_within(by, command, RECORD_TIMEOUT).await;
         if let Err(error) = recorded {
             let error = with_causes(&error);
             tracing::warn!(%tarball, error, "cannot record the license of a mirrored version; a download that needs it tries again");

@@ -3,23 +3,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cratekeeper_api::{NewlyRefused, ReplayReport};
-use cratekeeper_cluster::{Cluster, ReadError};
+use cratekeeper_cluster::{Cluster, FirstUse, ReadError};
 use cratekeeper_domain::{
-    CrateVerdicts, PRIVATE_NAMES, Policy, PublicAdvisories, UpstreamCrate, UpstreamCrateId,
-    Verdict, Version,
+    CrateVerdicts, PRIVATE_NAMES, PackageId, Pattern, Policy, PublicAdvisories, UpstreamCrate,
+    UpstreamCrateId, Verdict, Version,
 };
 
-/// Returns the versions of these crates that are in use, and that only the second policy refuses. Lists up to `listed_max` of them. Reads the
+/// Returns the versions of the crates in `patterns` that are in use, and that only the second policy refuses. Lists up to `listed_max` of them. Reads the
 /// events of each crate that the change concerns, so it blocks for a while if there are thousands.
-pub fn newly_refused(
+pub(crate) fn newly_refused(
     cluster: &Cluster,
-    crates: &[UpstreamCrateId],
+    patterns: &[Pattern],
     [current, new]: [&Policy; 2],
     now_ms: u64,
     listed_max: usize,
 ) -> Result<ReplayReport, ReadError> {
     let mut replayed = ReplayReport { refused: Vec::new(), total: 0, past: None };
-    for krate in crates.iter().filter(|it| current.differs_about(new, it)) {
+    let crates = cluster.used_crates()?;
+    for krate in crates.iter().filter(|it| includes(patterns, it) && current.differs_about(new, it))
+    {
         let Some(recorded) = cluster.upstream_crate(krate)? else {
             continue;
         };
@@ -29,42 +31,62 @@ pub fn newly_refused(
         if after.is_empty() {
             continue;
         }
-        let uses = cluster.uses(krate)?;
-        for (version, rule) in after {
-            let users = uses.iter().filter(|first| first.version == *version);
-            let users: BTreeSet<_> = users.map(|first| first.login.as_ref()).collect();
-            if users.is_empty() {
-                continue;
-            }
-            replayed.total += 1;
-            if replayed.refused.len() < listed_max {
-                replayed.refused.push(NewlyRefused {
-                    upstream: krate.upstream().to_string(),
-                    name: recorded.name().unwrap_or_default().to_owned(),
-                    version: version.to_string(),
-                    rule,
-                    logins: users.into_iter().flatten().map(ToString::to_string).collect(),
-                });
-            }
+        let (uses, name) = (cluster.uses(krate)?, recorded.name().unwrap_or_default());
+        after.retain(|version, _| uses.iter().any(|first| first.version == **version));
+        replayed.total += after.len();
+        for (version, rule) in after.iter().take(listed_max - replayed.refused.len()) {
+            replayed.refused.push(with_users(krate, [name, &version.to_string(), rule], &uses));
         }
     }
     Ok(replayed)
 }
 
-/// Returns the versions in use that only the advisories of OSV deny, so that no event of the policy reports them. The keys, such as
-/// `crates-io/evil@1.0.0 (malware)`, stand for them and their rules among the reported findings.
-pub fn refused_by_osv(
-    cluster: &Cluster,
-    crates: &[UpstreamCrateId],
-) -> Result<BTreeMap<String, NewlyRefused>, ReadError> {
+/// Returns the versions in use that only the advisories of OSV deny, so that no event of the policy reports them. Keys such as
+/// `crates-io/evil@1.0.0 (malware)` stand for them and their rules among the reported findings.
+pub fn refused_by_osv(cluster: &Cluster) -> Result<Vec<String>, ReadError> {
     let policy = cluster.policy()?;
     let mut without = Policy::clone(&policy);
     without.advisories.set_osv(PublicAdvisories::default());
 
-    let found = newly_refused(cluster, crates, [&without, &policy], cluster.time_ms(), usize::MAX)?;
+    let found = newly_refused(cluster, &[], [&without, &policy], cluster.time_ms(), usize::MAX)?;
     let key =
         |it: &NewlyRefused| format!("{}/{}@{} ({})", it.upstream, it.name, it.version, it.rule);
-    Ok(found.refused.into_iter().map(|it| (key(&it), it)).collect())
+    Ok(found.refused.iter().map(key).collect())
+}
+
+/// Returns the versions that these keys stand for. It needs no advisories, because a new leader may not have them yet.
+pub fn reported_by_osv(
+    cluster: &Cluster,
+    patterns: &[Pattern],
+    keys: &[String],
+) -> Result<ReplayReport, ReadError> {
+    let mut refused = Vec::new();
+    let reported = keys.iter().filter_map(|key| parse_key(key));
+    for (krate, texts) in reported.filter(|(krate, _)| includes(patterns, krate)) {
+        refused.push(with_users(&krate, texts, &cluster.uses(&krate)?));
+    }
+    Ok(ReplayReport { total: refused.len(), refused, past: None })
+}
+
+/// Returns the crate, and its name as written, the version and the rule.
+fn parse_key(key: &str) -> Option<(UpstreamCrateId, [&str; 3])> {
+    let (id, rest) = key.split_once('@')?;
+    let (version, rule) = rest.strip_suffix(')')?.split_once(" (")?;
+    let krate = UpstreamCrateId::parse(&id.to_ascii_lowercase()).ok()?;
+    Some((krate, [id.split_once('/')?.1, version, rule]))
+}
+
+fn with_users(krate: &UpstreamCrateId, texts: [&str; 3], uses: &[FirstUse]) -> NewlyRefused {
+    let [name, version, rule] = texts.map(str::to_owned);
+    let of_version = uses.iter().filter(|first| first.version.to_string() == version);
+    let users = BTreeSet::from_iter(of_version.filter_map(|first| first.login.as_ref()));
+    let logins = users.iter().map(ToString::to_string).collect();
+    NewlyRefused { upstream: krate.upstream().to_string(), name, version, rule, logins }
+}
+
+fn includes(patterns: &[Pattern], krate: &UpstreamCrateId) -> bool {
+    let id = PackageId::parse(krate.lower_name());
+    patterns.is_empty() || id.is_ok_and(|id| patterns.iter().any(|it| it.matches(&id)))
 }
 
 /// Returns the versions that cannot be downloaded, each with the reason.

@@ -12,7 +12,6 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
-use super::execute;
 use super::recent::Recent;
 
 /// Time in which uses are collected for one command. Together with the command, this takes less than a second.
@@ -80,7 +79,7 @@ impl Uses {
             };
             let versions = uses.iter().map(|first| first.version.clone());
             let command = RecordUses(versions.collect()).into();
-            execute(&self.cluster, by, command, RECORD_TIMEOUT).await?;
+            self.cluster.execute_within(by, command, RECORD_TIMEOUT).await?;
             self.seen.lock().recorded(&uses);
         }
     }

@@ -15,7 +15,7 @@ use axum::extract::{FromRequestParts, Path};
 use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{BundleContents, BundlePosition, ExportablePackage};
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_cluster::{Cluster, CommandOutcome, ReadError, Request};
+use cratekeeper_cluster::{Cluster, CommandOutcome, ReadError};
 use cratekeeper_domain::{
     Actor, Checksum, Feature, PolicyCommand, PolicyEvent, PublicCommand, PublicId, Rejection,
     RejectionKind, StreamId, UpstreamName, shown,
@@ -27,7 +27,6 @@ use http::Uri;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::request::Parts;
 use serde::Deserialize;
-use tokio::time::Instant;
 
 use crate::error::ApiError;
 use crate::request::body::IncomingBody;
@@ -256,9 +255,8 @@ fn must_match(received: Checksum, expected: Checksum) -> Result<(), ApiError> {
 
 /// Executes a command in the name of the registry, as a mirror does.
 async fn execute(app: &App, command: PublicCommand) -> Result<CommandOutcome, ApiError> {
-    let request = Request::new(Actor::default(), command);
-    let deadline = Instant::now() + app.settings.publish_deadline;
-    Ok(app.cluster.execute(request, deadline).await?)
+    let limit = app.settings.publish_deadline;
+    Ok(app.cluster.execute_within(Actor::default(), command.into(), limit).await?)
 }
 
 fn binary(body: impl Into<Body>) -> Response {

@@ -9,7 +9,6 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, ReplayReport};
 use cratekeeper_base::timestamp::now_ms;
-use cratekeeper_mirror::newly_refused;
 use cratekeeper_services::app::App;
 use http::Uri;
 
@@ -51,18 +50,10 @@ pub(crate) async fn replay(
     let since = parameter(uri.query(), "since");
     let since_ms = since.map(|it| past::parse_since(&it, now_ms())).transpose()?;
     let replayed = read_blocking(move || {
-        let crates = app.cluster.used_crates()?;
         let (proposed, now_ms) = (Arc::new(proposed), now_ms());
+        let policies = [&current, &proposed];
         let mut replayed =
-            newly_refused(&app.cluster, &crates, [&current, &proposed], now_ms, LIST_ITEMS_MAX)?;
-        let (packages, policies) = (app.cluster.public_packages()?, [&current, &proposed]);
-        app.public_uses().add_newly_refused(
-            &mut replayed,
-            &packages,
-            policies,
-            now_ms,
-            LIST_ITEMS_MAX,
-        )?;
+            app.public_uses().newly_refused(&[], policies, now_ms, LIST_ITEMS_MAX)?;
         if let Some(since_ms) = since_ms {
             replayed.past = Some(past::replay(&app, policies, since_ms..now_ms)?);
         }

@@ -13,7 +13,6 @@ use cratekeeper_formats::public::PublicVersions;
 use super::PublicMirror;
 use super::documents::Need;
 use super::owner::must_be_public;
-use crate::execute;
 use crate::failure::FailureKind;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
@@ -37,7 +36,8 @@ impl PublicMirror {
                 continue;
             }
             let command = PublicCommand::CleanPublicFiles(files).into();
-            let executed = execute(cluster, Actor::default(), command, COMMAND_TIMEOUT).await?;
+            let executed =
+                cluster.execute_within(Actor::default(), command, COMMAND_TIMEOUT).await?;
             for event in &executed.events {
                 if let Event::Public(PublicEvent::PublicFileStored { file }) = event {
                     self.files.has_cleaned(file.bytes);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cratekeeper_api::{NewlyRefused, ReplayReport};
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Policy, PublicId, ReportedVersion, Rule};
+use cratekeeper_domain::{Pattern, Policy, PublicId, ReportedVersion, Rule};
 use cratekeeper_downloads::{DownloadedBy, Users};
 use cratekeeper_formats::public::PublicVersions;
 use tokio::runtime::Handle;
@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use super::owner::is_public;
 use super::verdicts::PublicVerdicts;
 use crate::Mirrors;
+use crate::newly_refused::newly_refused;
 
 /// Where the facts about public packages and their users are.
 pub struct PublicUses<'a> {
@@ -33,16 +34,20 @@ pub struct DeniedVersion {
 }
 
 impl PublicUses<'_> {
-    /// Adds the versions of these packages that only the second policy refuses, until `replayed` lists `listed_max`.
-    pub fn add_newly_refused(
+    /// Returns the versions of crates and packages that only the second policy refuses, and lists up to `listed_max`. No patterns mean all names.
+    pub fn newly_refused(
         &self,
-        replayed: &mut ReplayReport,
-        packages: &[PublicId],
+        patterns: &[Pattern],
         [current, new]: [&Arc<Policy>; 2],
         now_ms: u64,
         listed_max: usize,
-    ) -> Result<(), ReadError> {
-        let mut refused = Vec::new();
+    ) -> Result<ReplayReport, ReadError> {
+        let mut replayed =
+            newly_refused(self.cluster, patterns, [current, new], now_ms, listed_max)?;
+
+        let (mut packages, mut refused) = (self.cluster.public_packages()?, Vec::new());
+        packages
+            .retain(|id| patterns.is_empty() || patterns.iter().any(|it| it.matches(id.package())));
         // Most changes concern few packages, and reading a document takes long.
         let is_concerned =
             |id: &&PublicId| !current.about_public(id, []).has_rules_of(&new.about_public(id, []));
@@ -59,7 +64,7 @@ impl PublicUses<'_> {
         let added = self.listed(refused, space);
         replayed.total += added.total;
         replayed.refused.extend(added.refused);
-        Ok(())
+        Ok(replayed)
     }
 
     /// Returns a version that the upstream has removed, if it is in use and refused for that reason. Malware has had its message before.
@@ -93,14 +98,6 @@ impl PublicUses<'_> {
         }
         reports.sort_by_key(|it| it.rule.is_none());
         Ok(reports)
-    }
-
-    /// Counts the versions, and finds the users of the first ones.
-    pub fn listed(&self, mut denied: Vec<DeniedVersion>, listed_max: usize) -> ReplayReport {
-        let total = denied.len();
-        denied.truncate(listed_max);
-        let refused = self.with_users(denied);
-        ReplayReport { refused, total, past: None }
     }
 
     /// Returns `None` if the name is ours now, or if its upstream is gone.
@@ -154,12 +151,15 @@ impl PublicUses<'_> {
         Ok(denied.collect())
     }
 
-    fn with_users(&self, denied: Vec<DeniedVersion>) -> Vec<NewlyRefused> {
+    /// Counts the versions, and finds the users of the first ones.
+    pub fn listed(&self, mut denied: Vec<DeniedVersion>, listed_max: usize) -> ReplayReport {
+        let total = denied.len();
+        denied.truncate(listed_max);
         if denied.is_empty() {
-            return Vec::new();
+            return ReplayReport { refused: Vec::new(), total, past: None };
         }
-        let versions: Vec<(&PublicId, &str)> =
-            denied.iter().map(|it| (&it.id, &*it.version)).collect();
+
+        let versions = Vec::from_iter(denied.iter().map(|it| (&it.id, &*it.version)));
         let searching = self.downloaded_by.downloaders_of(&versions);
         let found = Handle::current().block_on(timeout(self.users_wait_max, searching));
         let users = found.unwrap_or_else(|_| vec![Users::new(); denied.len()]);
@@ -173,6 +173,7 @@ impl PublicUses<'_> {
                 logins: named.map(|user| user.as_str().to_owned()).collect(),
             }
         };
-        denied.into_iter().zip(users).map(to_api).collect()
+        let refused = denied.into_iter().zip(users).map(to_api).collect();
+        ReplayReport { refused, total, past: None }
     }
 }

@@ -10,7 +10,6 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-use crate::execute;
 use crate::stored_bytes::StoredBytes;
 use crate::uses::{RECORD_TIMEOUT, keep_recording, waiting_uses};
 
@@ -65,7 +64,7 @@ impl Uses {
             }
             let command = PublicCommand::RecordPublicFiles(files.clone()).into();
             let executed =
-                execute(&self.cluster, Actor::default(), command, RECORD_TIMEOUT).await?;
+                self.cluster.execute_within(Actor::default(), command, RECORD_TIMEOUT).await?;
             let mut applied = self.cluster.sequence();
             let applying = applied.wait_for(|sequence| *sequence >= executed.sequence);
             if timeout(RECORD_TIMEOUT, applying).await.is_err() {

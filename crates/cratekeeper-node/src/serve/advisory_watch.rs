@@ -4,15 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::timestamp::now_ms;
-use cratekeeper_base::with_causes;
-use cratekeeper_cluster::{LeaderSchedule, ReadError, Request};
+use cratekeeper_base::{spawn_blocking, with_causes};
+use cratekeeper_cluster::{LeaderSchedule, ReadError};
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
-use cratekeeper_domain::{Actor, AuditCommand, Command, FindingsReport, PublicCommand};
+use cratekeeper_domain::{Actor, AuditCommand, Command, Feature, FindingsReport, PublicCommand};
 use cratekeeper_mirror::refused_by_osv;
 use cratekeeper_services::app::App;
-use tokio::time::Instant;
 
 /// Time until the next comparison if the advisories stay the same. The use of a version can be recorded after its advisory has arrived.
 const INTERVAL: Duration = Duration::from_secs(5 * 60);
@@ -44,9 +42,7 @@ pub(super) async fn watch(app: Arc<App>) {
 async fn record(app: &Arc<App>) -> anyhow::Result<()> {
     let reading = Arc::clone(app);
     for command in spawn_blocking(move || unreported(&reading)).await?? {
-        let request = Request::new(Actor::default(), command);
-        let deadline = Instant::now() + COMMAND_TIMEOUT;
-        app.cluster.execute(request, deadline).await?;
+        app.cluster.execute_within(Actor::default(), command, COMMAND_TIMEOUT).await?;
     }
     Ok(())
 }
@@ -58,8 +54,9 @@ fn unreported(app: &App) -> Result<Vec<Command>, ReadError> {
     }
 
     let known = app.cluster.reported_findings()?;
-    let refused = refused_by_osv(&app.cluster, &app.cluster.used_crates()?)?.into_keys();
-    let new = Vec::from_iter(refused.filter(|key| !known.advisories.contains(key)));
+    let may_report = app.cluster.feature_level()? >= Feature::OSV_REFUSALS.level;
+    let mut new = refused_by_osv(&app.cluster)?;
+    new.retain(|key| may_report && !known.advisories.contains(key));
     for some in new.chunks(PUBLIC_REPORTS_PER_COMMAND_MAX) {
         let report = FindingsReport { advisories: some.to_vec(), ..FindingsReport::default() };
         commands.push(AuditCommand::ReportFindings(Box::new(report)).into());

@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use cratekeeper_base::random_bytes;
 use cratekeeper_base::with_causes;
-use cratekeeper_cluster::{Cluster, Request};
+use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{AccountCommand, Actor, IssueToken, Login, Scope, TokenId, TokenText};
-use tokio::time::Instant;
 
 const FILE_NAME: &str = "new-admin-token";
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(25);
@@ -37,9 +36,8 @@ pub(crate) async fn issue(cluster: &Cluster, data_dir: &Path, login: &str) -> Re
         crates: Vec::new(),
         expires_at_ms: None,
     });
-    let request = Request::new(Actor::default(), command);
     cluster
-        .execute(request, Instant::now() + RECOVERY_TIMEOUT)
+        .execute_within(Actor::default(), command.into(), RECOVERY_TIMEOUT)
         .await
         .map_err(|error| with_causes(&error))?;
     tracing::warn!(%login, "issued a new administrator's token on this node, as requested with `token recover`");

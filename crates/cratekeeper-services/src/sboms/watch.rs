@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::time::Duration;
 
-use cratekeeper_cluster::{ReadError, Request};
+use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::{REPORTED_ADVISORIES_MAX, REPORTED_PACKAGES_MAX};
 use cratekeeper_domain::{
     Actor, AffectedPackage, AuditCommand, Ecosystem, FindingsReport, ReportSubject,
@@ -56,10 +56,8 @@ impl Watch {
     pub(super) async fn report(&mut self, app: &App, survey: &Survey) -> anyhow::Result<()> {
         let known = app.cluster.reported_findings()?;
         let mut new = unreported(survey, &known);
-        let mut revisions = BTreeMap::new();
-        for ((ecosystem, _), state) in &survey.sections {
-            revisions.insert(*ecosystem, state.revision);
-        }
+        let sections = survey.sections.iter();
+        let revisions = sections.map(|((ecosystem, _), it)| (*ecosystem, it.revision)).collect();
 
         let is_over = self.period_began_at.is_none_or(|at| at.elapsed() > PERIOD);
         let has_backlog = is_over && !self.deferred.is_empty();
@@ -74,9 +72,7 @@ impl Watch {
         for report in reports_about(app, survey, &new, &known, has_backlog)? {
             let is_message = !report.packages.is_empty();
             let command = AuditCommand::ReportFindings(Box::new(report));
-            let request = Request::new(Actor::default(), command);
-            let deadline = Instant::now() + COMMAND_TIMEOUT;
-            app.cluster.execute(request, deadline).await?;
+            app.cluster.execute_within(Actor::default(), command.into(), COMMAND_TIMEOUT).await?;
 
             // After a backlog, the next period has only a summary, too.
             if is_message {
@@ -124,12 +120,8 @@ fn reports_about(
     known: &ReportedFindings,
     must_sum_up: bool,
 ) -> Result<Vec<FindingsReport>, ReadError> {
-    let mut first_compared: BTreeSet<Ecosystem> = BTreeSet::new();
-    for ((ecosystem, _), state) in &survey.sections {
-        if state.revision > 0 && !known.ecosystems.contains(ecosystem) {
-            first_compared.insert(*ecosystem);
-        }
-    }
+    let read = survey.sections.iter().filter(|(_, state)| state.revision > 0);
+    let first_compared = &BTreeSet::from_iter(read.map(|(key, _)| key.0)) - &known.ecosystems;
 
     let Impact { report, examples } = impact_of(app, survey, new)?;
     let mut concerned = examples.values().filter_map(|it| it.component.ecosystem());

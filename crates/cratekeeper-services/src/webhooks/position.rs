@@ -88,6 +88,10 @@ impl Position {
         let head = cluster.history()?;
         let sequence = match stored {
             Some(stored) if stored.history == head.history => return Ok(stored),
+            // Release 0.5.0 could store a position before the cluster was founded.
+            Some(stored) if stored.history.is_empty() => {
+                restored_at(cluster, &head.history)?.unwrap_or(stored.sequence.min(head.sequence))
+            }
             // Its sequence now belongs to another event.
             Some(_) => restored_at(cluster, &head.history)?.unwrap_or(head.sequence),
             None => head.sequence,

@@ -5,11 +5,9 @@ use std::sync::Arc;
 use cratekeeper_api::{NewlyRefused, ReplayReport};
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::limits::PUBLIC_REPORTS_PER_COMMAND_MAX;
-use cratekeeper_domain::{
-    Event, FindingsEvent, PackageId, PublicEvent, RecordedEvent, StreamId, UpstreamCrateId,
-};
+use cratekeeper_domain::{Event, FindingsEvent, PublicEvent, RecordedEvent, StreamId};
 use cratekeeper_mirror::public::newly_refused::{DeniedVersion, PublicUses};
-use cratekeeper_mirror::{newly_refused, refused_by_osv};
+use cratekeeper_mirror::reported_by_osv;
 use serde::Serialize;
 
 use super::Webhook;
@@ -58,10 +56,7 @@ pub(super) fn refused_by(
             public_uses(app).removed(id, version, recorded.time_ms)?
         }
         (_, Event::Findings(FindingsEvent::FindingsReported(report))) => {
-            let mut all = refused_by_osv(&app.cluster, &followed_crates(app, webhook)?)?;
-            let refused =
-                Vec::from_iter(report.advisories.iter().filter_map(|key| all.remove(key)));
-            ReplayReport { total: refused.len(), refused, past: None }
+            reported_by_osv(&app.cluster, &webhook.packages, &report.advisories)?
         }
         (_, event) => {
             // The last event stands for the whole change. A new policy can replace a rule by others, and a worm infects hundreds of packages.
@@ -69,9 +64,17 @@ pub(super) fn refused_by(
             if next.iter().any(|next| next.request == recorded.request) {
                 return Ok(None);
             }
-            match event {
-                Event::Public(_) => refused_by_advisories(app, webhook, recorded)?,
-                _ => refused_by_policy(app, webhook, recorded)?,
+            if let Event::Public(_) = event {
+                refused_by_advisories(app, webhook, recorded)?
+            } else {
+                let policies = app.mirrors.past_policy.around(&app.cluster, recorded)?;
+                let (patterns, time_ms) = (&webhook.packages, recorded.time_ms);
+                public_uses(app).newly_refused(
+                    patterns,
+                    policies.each_ref(),
+                    time_ms,
+                    RECALLED_MAX,
+                )?
             }
         }
     };
@@ -114,35 +117,4 @@ fn refused_by_advisories(
         _ => None,
     });
     Ok(public_uses(app).listed(denied.collect(), RECALLED_MAX))
-}
-
-/// Reads the events of all mirrored crates in use that the change concerns.
-fn refused_by_policy(
-    app: &App,
-    webhook: &Webhook,
-    last: &RecordedEvent,
-) -> Result<ReplayReport, ReadError> {
-    let (cluster, time_ms) = (&app.cluster, last.time_ms);
-    let crates = followed_crates(app, webhook)?;
-    let mut packages = cluster.public_packages()?;
-    packages.retain(|id| webhook.includes(id.package()));
-    let [before, after] = app.mirrors.past_policy.around(cluster, last)?;
-    let mut replayed = newly_refused(cluster, &crates, [&before, &after], time_ms, RECALLED_MAX)?;
-    public_uses(app).add_newly_refused(
-        &mut replayed,
-        &packages,
-        [&before, &after],
-        time_ms,
-        RECALLED_MAX,
-    )?;
-    Ok(replayed)
-}
-
-fn followed_crates(app: &App, webhook: &Webhook) -> Result<Vec<UpstreamCrateId>, ReadError> {
-    let mut crates = app.cluster.used_crates()?;
-    crates.retain(|krate| {
-        let id = PackageId::parse(krate.lower_name());
-        webhook.packages.is_empty() || id.is_ok_and(|id| webhook.includes(&id))
-    });
-    Ok(crates)
 }

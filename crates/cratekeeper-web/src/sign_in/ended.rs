@@ -5,13 +5,11 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::State;
-use cratekeeper_cluster::Request;
 use cratekeeper_domain::{AccountCommand, Actor, IdentityHash};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_identity::IdentityFault;
 use cratekeeper_services::app::App;
 use http::HeaderMap;
-use tokio::time::Instant;
 
 use super::no_provider;
 use super::returned::find_account;
@@ -36,9 +34,7 @@ pub(crate) async fn end_sessions(
     let (_, account) = find_account(&app, &IdentityHash::of(&issuer, &subject)).await?;
     if let Some(account) = account {
         let command = AccountCommand::EndSessions { login: account.login.clone() };
-        let request = Request::new(Actor::default(), command);
-        let deadline = Instant::now() + TIMEOUT;
-        app.cluster.execute(request, deadline).await?;
+        app.cluster.execute_within(Actor::default(), command.into(), TIMEOUT).await?;
     }
     Ok(())
 }

@@ -21,7 +21,6 @@ use super::record::{Answers, Document, Record};
 use super::records::Records;
 use super::removals::Evidence;
 use super::retractions::{LastingRetractions, Retractions};
-use crate::execute;
 use crate::failure::MirrorFailure;
 use crate::measures::{Anomaly, Measures, What};
 use crate::public::owner::{confirm_public, must_be_public, pass_barrier};
@@ -322,7 +321,7 @@ impl Checker {
             removed: lasting.removed,
             restored: lasting.restored,
         };
-        match execute(&self.cluster, Actor::default(), command.into(), RECORD_TIMEOUT).await {
+        match self.cluster.execute_within(Actor::default(), command.into(), RECORD_TIMEOUT).await {
             // Another node has recorded the same before.
             Ok(executed) if executed.events.is_empty() => {}
             Ok(_) => {

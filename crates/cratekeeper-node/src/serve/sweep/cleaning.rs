@@ -4,9 +4,8 @@
 use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_cluster::{Cluster, Request};
+use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Actor, ImageChange};
-use tokio::time::Instant;
 
 use super::Timer;
 
@@ -28,10 +27,8 @@ pub(super) async fn clean(cluster: &Cluster, now_ms: u64, timer: &mut Timer) -> 
         for blobs in blobs.chunks(BLOBS_PER_COMMAND_MAX) {
             found += blobs.len();
             let blobs = blobs.to_vec();
-            let command = ImageChange::Clean { blobs }.of(image.clone());
-            let request = Request::new(Actor::default(), command);
-            let deadline = Instant::now() + COMMAND_TIMEOUT;
-            cluster.execute(request, deadline).await?;
+            let command = ImageChange::Clean { blobs }.of(image.clone()).into();
+            cluster.execute_within(Actor::default(), command, COMMAND_TIMEOUT).await?;
         }
     }
     if found >= BLOBS_PER_CLEANING_MAX {
