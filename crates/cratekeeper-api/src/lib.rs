@@ -101,7 +101,9 @@ pub use policy_past::{LeftOut, Past, PastAttack, PastProject, PastRule};
 pub use probe::{PROBE_ANSWER, PROBE_NAME};
 pub use problems::{FaultyCrate, FaultyCrateList, FaultyDependency, Problem};
 pub use publish::{PackedVersion, PublishResponse, Warnings};
-pub use recall::{Recall, RecallQuestion, RecallWarning, RecalledRelease, RecalledVersion};
+pub use recall::{
+    BlindSpot, Recall, RecallQuestion, RecallWarning, RecalledRelease, RecalledVersion,
+};
 pub use refusals::{Refusal, RefusalList, RefusedClient};
 pub use restores::{KeepRequest, KeptRelease, Restoration, RestoredDependency};
 pub use retention::{

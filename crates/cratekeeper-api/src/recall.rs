@@ -135,6 +135,15 @@ pub struct RecallWarning {
     pub text: String,
 }
 
+/// A project or login that has published in the last week, but has downloaded nothing for two weeks.
+#[derive(Debug, Default)]
+pub struct BlindSpot {
+    pub publisher: String,
+    /// IDs, in order.
+    pub packages: Vec<String>,
+    pub last_release_ms: u64,
+}
+
 impl RecalledVersion {
     /// Returns the text with which a question names it, such as `npm/debug@4.4.2`.
     pub fn name(&self) -> String {

@@ -29,6 +29,31 @@ pub enum WithdrawalAction {
     Unblock,
 }
 
+impl WithdrawalAction {
+    /// Returns its name in addresses and forms.
+    pub fn word(self) -> &'static str {
+        match self {
+            WithdrawalAction::Yank => "yank",
+            WithdrawalAction::Block => "block",
+            WithdrawalAction::Unblock => "unblock",
+            WithdrawalAction::Undo => "undo",
+        }
+    }
+
+    pub fn result(self) -> &'static str {
+        match self {
+            WithdrawalAction::Yank => "yanked",
+            WithdrawalAction::Block => "blocked",
+            WithdrawalAction::Unblock => "unblocked",
+            WithdrawalAction::Undo => "restored",
+        }
+    }
+
+    pub fn withdraws(self) -> bool {
+        matches!(self, WithdrawalAction::Yank | WithdrawalAction::Block)
+    }
+}
+
 /// A version of a package, or a manifest of an image.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -97,8 +97,8 @@ pub use public_package::{
 };
 pub use readme::Readme;
 pub use recall::{
-    BlindSpot, ConfirmWithdrawalPage, RECALL_OF_MALWARE, RecallAnswer, RecallPage, RecallPart,
-    RecallStartPage, RecalledRow, Release, Remedy, WithdrawalPage, WithdrawalRow, recall_address,
+    ConfirmWithdrawalPage, RECALL_OF_MALWARE, REMEDIES, RecallAnswer, RecallPage, RecallPart,
+    RecallStartPage, RecalledRow, Release, WithdrawalPage, WithdrawalRow, recall_address,
 };
 pub use refused_form::{RefusedForm, explains};
 pub use repository_files::RepositoryFiles;

@@ -10,8 +10,8 @@ mod withdrawal;
 pub use answer::{RecallAnswer, RecallPage, RecallPart};
 use maud::{Markup, html};
 pub use release::{RecalledRow, Release};
-pub use start::{BlindSpot, RecallStartPage};
-pub use withdrawal::{ConfirmWithdrawalPage, Remedy, WithdrawalPage, WithdrawalRow};
+pub use start::RecallStartPage;
+pub use withdrawal::{ConfirmWithdrawalPage, REMEDIES, WithdrawalPage, WithdrawalRow};
 
 use crate::addresses::encode_value;
 use crate::words::sentence;

@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use answer::Answer;
 pub use asker::Asker;
-pub use blind_spots::{BlindSpot, blind_spots};
+pub use blind_spots::blind_spots;
 use bytes::Bytes;
 use cratekeeper_api::{Recall, RecallQuestion, RecallWarning};
 use cratekeeper_cluster::{DownloadersOfNodes, ReadError};

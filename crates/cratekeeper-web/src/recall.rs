@@ -16,7 +16,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::PAGE_ROWS_MAX;
 use cratekeeper_http::request::query::{parameter, parameters};
 use cratekeeper_pages::{
-    BlindSpot, RECALL_OF_MALWARE, RecallAnswer, RecallPage, RecallPart, RecallStartPage, Remedy,
+    RECALL_OF_MALWARE, REMEDIES, RecallAnswer, RecallPage, RecallPart, RecallStartPage,
     recall_address,
 };
 use http::Uri;
@@ -38,14 +38,13 @@ const EVER: &str = "1970-01-01";
 
 /// What the address of the page asks.
 struct Question {
+    /// Without any, it is about all known malware.
     versions: Vec<String>,
-    /// True if it is about all known malware instead.
-    is_about_malware: bool,
 }
 
 pub(super) async fn show(visit: Visit, Extension(known): Extension<Arc<KnownMalware>>) -> Response {
     let question = Question::of(&visit.uri);
-    if question.versions.is_empty() && !question.is_about_malware {
+    if question.versions.is_empty() && parameter(visit.uri.query(), "malware").is_none() {
         return visit.answer(Box::pin(start(&visit, &known)).await);
     }
     match Box::pin(page(&visit, &question)).await {
@@ -69,16 +68,11 @@ fn beginning(text: &str) -> String {
 impl Question {
     fn of(uri: &Uri) -> Question {
         let typed: Vec<String> = parameters(uri.query(), "version").collect();
-        let words = typed.iter().flat_map(|it| words(it));
-        let versions: Vec<String> = words.map(str::to_owned).collect();
-        Question {
-            is_about_malware: versions.is_empty() && parameter(uri.query(), "malware").is_some(),
-            versions,
-        }
+        Question { versions: typed.iter().flat_map(|it| words(it)).map(str::to_owned).collect() }
     }
 
     fn address(&self) -> Result<String, ApiError> {
-        if self.is_about_malware {
+        if self.versions.is_empty() {
             return Ok(RECALL_OF_MALWARE.to_owned());
         }
         recall_address(&self.versions).ok_or_else(|| {
@@ -91,7 +85,7 @@ impl Question {
     async fn answer(&self, visit: &Visit) -> Result<RecallAnswer, ApiError> {
         let question = RecallQuestion {
             versions: self.versions.clone(),
-            malware_since: self.is_about_malware.then(|| EVER.to_owned()),
+            malware_since: self.versions.is_empty().then(|| EVER.to_owned()),
         };
         let recall = ask(&visit.app, visit.caller()?, &question).await?;
         let reading = visit.read(move |app, visibility| {
@@ -105,9 +99,7 @@ impl Question {
 async fn page(visit: &Visit, question: &Question) -> Result<String, ApiError> {
     let (sees_all, address) = (sees_logins(visit.caller()?), question.address()?);
     let confirmed = visit.parameter("confirm");
-    if let Some(remedy) =
-        Remedy::OFFERED.into_iter().find(|it| confirmed.as_deref() == Some(it.word()))
-    {
+    if let Some(remedy) = REMEDIES.into_iter().find(|it| confirmed.as_deref() == Some(it.word())) {
         return withdrawal::confirm(visit, question, remedy).await;
     }
     let (answer, typed) = (question.answer(visit).await?, question.versions.join("\n"));
@@ -152,12 +144,7 @@ async fn start(visit: &Visit, known: &Arc<KnownMalware>) -> Result<String, ApiEr
     let lacks_advisories = (mirrors.all_public())
         .any(|it| mirrors.osv.lacks_list(it.upstream.format()))
         || (mirrors.of(CRATES_IO).is_some() && !mirrors.osv.has_list(Format::Crate));
-    let row = |spot: cratekeeper_services::recall::BlindSpot| BlindSpot {
-        publisher: spot.publisher,
-        packages: spot.packages,
-        last_release_ms: spot.last_release_ms,
-    };
-    let spots = spots.ok().and_then(Result::ok).map(|all| Vec::from_iter(all.into_iter().map(row)));
+    let spots = spots.ok().and_then(Result::ok);
     let total = spots.as_ref().map_or(0, Vec::len);
     let skipped = skipped_rows(&visit.uri, "page", PAGE_ROWS_MAX).min(total.saturating_sub(1));
     Ok(page_that_fits(PAGE_ROWS_MAX, |rows| {

@@ -32,12 +32,7 @@ impl Outcomes {
     }
 
     pub(super) fn add(&mut self, action: WithdrawalAction, name: &str, report: ReleaseReport) {
-        let verb = match action {
-            WithdrawalAction::Yank => "yanked",
-            WithdrawalAction::Block => "blocked",
-            WithdrawalAction::Undo => "restored",
-            WithdrawalAction::Unblock => "unblocked",
-        };
+        let verb = action.result();
         let (word, remark) = match report.outcome {
             ReleaseOutcome::Changed => (verb, String::new()),
             ReleaseOutcome::ChangedEarlier => (verb, " (earlier in this recall)".to_owned()),

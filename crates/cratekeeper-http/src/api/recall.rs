@@ -5,10 +5,10 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{RawQuery, State};
 use axum::response::{IntoResponse, Response};
-use cratekeeper_api::{Recall, RecallQuestion};
+use cratekeeper_api::{BlindSpot, Recall, RecallQuestion};
 use cratekeeper_domain::{Role, Scope};
 use cratekeeper_services::app::App;
-use cratekeeper_services::recall::{self, Asker, BlindSpot, Limits};
+use cratekeeper_services::recall::{self, Asker, Limits};
 use http::header::CONTENT_TYPE;
 
 use crate::error::ApiError;

@@ -71,7 +71,7 @@ pub async fn carry_out(
         action: withdrawal.action,
         reason: withdrawal.reason.trim(),
     };
-    if let WithdrawalAction::Yank | WithdrawalAction::Block = work.action {
+    if work.action.withdraws() {
         validate_reason(work.reason)?;
     }
     let packages = by_package(&withdrawal.releases)?;

@@ -2,12 +2,13 @@
 
 use std::ops::Range;
 
-use cratekeeper_api::{Recall, RecalledRelease};
+use cratekeeper_api::{Recall, RecalledRelease, WithdrawalAction};
 use cratekeeper_domain::Rejection;
 use maud::{Markup, html};
 
 use super::release::{TEXT_BYTES_MAX, user_row};
-use super::{RecalledRow, Remedy, question};
+use super::withdrawal::describe;
+use super::{REMEDIES, RecalledRow, question};
 use crate::krate::table;
 use crate::moment::{day, minute, parse_time};
 use crate::package::onward;
@@ -260,9 +261,8 @@ impl RecallPage<'_> {
     /// Offers each remedy that would change a release.
     fn remedies(&self, frame: &Frame<'_>) -> Markup {
         let all = self.answer.releases.iter().chain(&self.answer.unknown);
-        let offered = Remedy::OFFERED.into_iter();
-        let useful: Vec<Remedy> =
-            offered.filter(|remedy| all.clone().any(|row| remedy.changes(row))).collect();
+        let mut useful = Vec::from(REMEDIES);
+        useful.retain(|remedy| all.clone().any(|row| row.is_changed_by(*remedy)));
         html! {
             @if !useful.is_empty() {
                 section.card #withdraw {
@@ -270,8 +270,9 @@ impl RecallPage<'_> {
                     @if frame.administers() {
                         div.remedies {
                             @for remedy in useful {
-                                a.button.main[remedy == Remedy::Yank] href={ (self.address) "&confirm=" (remedy.word()) } { (remedy.title()) "…" }
-                                p { (remedy.effect()) }
+                                @let (title, effect) = describe(remedy);
+                                a.button.main[remedy == WithdrawalAction::Yank] href={ (self.address) "&confirm=" (remedy.word()) } { (title) "…" }
+                                p { (effect) }
                             }
                         }
                     } @else { p { "Administrators can yank or block them here. Owners can also yank a version under " b { "Versions" } " of its package." } }

@@ -1,5 +1,6 @@
 //! The recall before a question: known malware, and the projects about which an answer could say nothing.
 
+use cratekeeper_api::BlindSpot;
 use maud::{Markup, html};
 
 use super::{RECALL_OF_MALWARE, question};
@@ -29,14 +30,6 @@ pub struct RecallStartPage<'a> {
     /// `None` if they cannot be read.
     pub blind_spots: Option<&'a [BlindSpot]>,
     pub neighbors: Neighbors,
-}
-
-/// A project or a person that publishes without any known download.
-#[derive(Debug)]
-pub struct BlindSpot {
-    pub publisher: String,
-    pub packages: Vec<String>,
-    pub last_release_ms: u64,
 }
 
 impl RecallStartPage<'_> {
@@ -73,7 +66,7 @@ impl RecallStartPage<'_> {
 
     fn blind_spots_card(&self, now_ms: u64) -> Markup {
         let rows = self.blind_spots.unwrap_or_default();
-        let lines = html! { @for row in rows { (row.render(now_ms)) } };
+        let lines = html! { @for row in rows { (blind_spot_row(row, now_ms)) } };
         html! {
             section.card.verdicts.unknown[self.blind_spots.is_none_or(|it| !it.is_empty())] {
                 h2 { "Publishers without known downloads " small { "Releases of the last 7 days" } }
@@ -89,17 +82,15 @@ impl RecallStartPage<'_> {
     }
 }
 
-impl BlindSpot {
-    fn render(&self, now_ms: u64) -> Markup {
-        let named = self.packages.iter().take(PACKAGES_MAX);
-        let named: Vec<String> = named.map(|it| cut(it, NAME_BYTES_MAX)).collect();
-        let more = self.packages.len() - named.len();
-        html! {
-            tr {
-                th scope="row" { (cut(&self.publisher, PUBLISHER_BYTES_MAX)) }
-                td { (named.join(", ")) @if more > 0 { " and " (more) " more" } }
-                td { (ago(now_ms, self.last_release_ms)) }
-            }
+fn blind_spot_row(spot: &BlindSpot, now_ms: u64) -> Markup {
+    let named = spot.packages.iter().take(PACKAGES_MAX);
+    let named: Vec<String> = named.map(|it| cut(it, NAME_BYTES_MAX)).collect();
+    let more = spot.packages.len() - named.len();
+    html! {
+        tr {
+            th scope="row" { (cut(&spot.publisher, PUBLISHER_BYTES_MAX)) }
+            td { (named.join(", ")) @if more > 0 { " and " (more) " more" } }
+            td { (ago(now_ms, spot.last_release_ms)) }
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use cratekeeper_api::ReleaseOutcome::{self, Changed, ChangedEarlier, Impossible, Unchanged};
+use cratekeeper_api::WithdrawalAction::{self, Block, Unblock, Undo, Yank};
 use cratekeeper_domain::limits::REASON_CHARS_MAX;
 use maud::{Markup, html};
 
@@ -14,20 +15,14 @@ use crate::package_list::cut;
 use crate::refused_form::form_name;
 use crate::words::{counted, number, plural, sentence, with_code};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Remedy {
-    Yank,
-    Block,
-    Unblock,
-    /// Restores what one withdrawal has changed.
-    Undo,
-}
+/// The actions that an answer can lead to.
+pub const REMEDIES: [WithdrawalAction; 3] = [Yank, Block, Unblock];
 
 #[derive(Debug, Clone, Copy)]
 pub struct ConfirmWithdrawalPage<'a> {
     /// That of the answer.
     pub address: &'a str,
-    pub remedy: Remedy,
+    pub remedy: WithdrawalAction,
     /// Names the withdrawal, so that sending the form again continues it.
     pub id: &'a str,
     /// Each with whether it is chosen at first. Those come first.
@@ -45,7 +40,7 @@ pub struct ConfirmWithdrawalPage<'a> {
 pub struct WithdrawalPage<'a> {
     /// That of the answer.
     pub address: &'a str,
-    pub remedy: Remedy,
+    pub remedy: WithdrawalAction,
     pub id: &'a str,
     /// Those that have not changed come first.
     pub rows: &'a [WithdrawalRow],
@@ -60,72 +55,39 @@ pub struct WithdrawalRow {
     pub detail: String,
 }
 
-impl Remedy {
-    /// Those that an answer can lead to.
-    pub const OFFERED: [Remedy; 3] = [Remedy::Yank, Remedy::Block, Remedy::Unblock];
-
-    /// Returns its name in addresses and forms.
-    pub fn word(self) -> &'static str {
-        match self {
-            Remedy::Yank => "yank",
-            Remedy::Block => "block",
-            Remedy::Unblock => "unblock",
-            Remedy::Undo => "undo",
-        }
-    }
-
-    /// Returns whether it would change this release.
-    pub fn changes(self, row: &RecalledRow) -> bool {
+impl RecalledRow {
+    /// Returns whether a remedy would change this release.
+    pub fn is_changed_by(&self, remedy: WithdrawalAction) -> bool {
         let (is_image, is_available) =
-            (row.release.is_image(), !row.is_withdrawn() && !row.is_removed());
-        match self {
-            Remedy::Yank => !is_image && is_available,
-            Remedy::Block => is_image && is_available,
-            Remedy::Unblock => is_image && row.is_withdrawn(),
-            Remedy::Undo => row.is_withdrawn(),
+            (self.release.is_image(), !self.is_withdrawn() && !self.is_removed());
+        match remedy {
+            Yank => !is_image && is_available,
+            Block => is_image && is_available,
+            Unblock => is_image && self.is_withdrawn(),
+            Undo => self.is_withdrawn(),
         }
     }
+}
 
-    pub(super) fn title(self) -> &'static str {
-        match self {
-            Remedy::Yank => "Yank versions",
-            Remedy::Block => "Block images",
-            Remedy::Unblock => "Unblock images",
-            Remedy::Undo => "Restore releases",
-        }
-    }
-
-    pub(super) fn effect(self) -> &'static str {
-        match self {
-            Remedy::Yank => "New builds avoid them. Images stay as they are.",
-            Remedy::Block => {
-                "No one can pull them. Running containers continue, but cannot start on another machine."
-            }
-            Remedy::Unblock => "Everyone who can read them can pull them again.",
-            Remedy::Undo => "They become as they were before this withdrawal.",
-        }
-    }
-
-    fn result(self) -> &'static str {
-        match self {
-            Remedy::Yank => "yanked",
-            Remedy::Block => "blocked",
-            Remedy::Unblock => "unblocked",
-            Remedy::Undo => "restored",
-        }
-    }
-
-    fn withdraws(self) -> bool {
-        matches!(self, Remedy::Yank | Remedy::Block)
+/// Returns the title of a remedy, and its effect.
+pub(super) fn describe(remedy: WithdrawalAction) -> (&'static str, &'static str) {
+    match remedy {
+        Yank => ("Yank versions", "New builds avoid them. Images stay as they are."),
+        Block => (
+            "Block images",
+            "No one can pull them. Running containers continue, but cannot start on another machine.",
+        ),
+        Unblock => ("Unblock images", "Everyone who can read them can pull them again."),
+        Undo => ("Restore releases", "They become as they were before this withdrawal."),
     }
 }
 
 impl ConfirmWithdrawalPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let title = self.remedy.title();
+        let (title, effect) = describe(self.remedy);
         let content = html! {
             h1 { (title) }
-            p.lead { (self.remedy.effect()) @if self.remedy.withdraws() { " You can undo this on the next page." } }
+            p.lead { (effect) @if self.remedy.withdraws() { " You can undo this on the next page." } }
             @if let Some(error) = self.error { p.notice.bad role="alert" tabindex="-1" autofocus { (sentence(error)) } }
             @if self.unlisted > 0 {
                 p.notice.warn {
@@ -180,7 +142,7 @@ impl ConfirmWithdrawalPage<'_> {
             formats.into_iter().filter_map(|it| Some((it.facts().title, it.facts().yank_effect?)));
         html! {
             section.card.decision {
-                @if self.remedy == Remedy::Yank { ul { @for (format, effect) in effects { li { b { (format) ": " } (with_code(effect)) } } } }
+                @if self.remedy == Yank { ul { @for (format, effect) in effects { li { b { (format) ": " } (with_code(effect)) } } } }
                 @if self.remedy.withdraws() {
                     label {
                         b { "Reason" }
@@ -188,10 +150,10 @@ impl ConfirmWithdrawalPage<'_> {
                         small { "Clients and the history show it, for example the number of your incident." }
                     }
                 }
-                @if self.remedy == Remedy::Block {
+                @if self.remedy == Block {
                     label.consent { input type="checkbox" required; "Deployments that use these images may fail" }
                 }
-                p { button.main { (self.remedy.title()) } " " a.button href=(self.address) { "Cancel" } }
+                p { button.main { (describe(self.remedy).0) } " " a.button href=(self.address) { "Cancel" } }
             }
         }
     }
@@ -219,7 +181,7 @@ impl WithdrawalPage<'_> {
             html! { @for row in self.rows.iter().take(self.shown) { (row.render(self.remedy)) } };
         let more = self.rows.len().saturating_sub(self.shown) as u64;
         let content = html! {
-            h1 { (self.remedy.title()) }
+            h1 { (describe(self.remedy).0) }
             div.notice.done.good[failed == 0].warn[failed > 0] role="status" tabindex="-1" autofocus {
                 p {
                     strong { (plural(changed, "release is", "releases are")) " " (self.remedy.result()) "." }
@@ -236,14 +198,14 @@ impl WithdrawalPage<'_> {
                 p.back { a href=(self.address) { "Back to the answer" } }
             }
         };
-        frame.document(self.remedy.title(), &content)
+        frame.document(describe(self.remedy).0, &content)
     }
 
     fn undo(&self) -> Markup {
         let changed = self.rows.iter().filter(|it| matches!(it.outcome, Changed | ChangedEarlier));
         html! {
             form method="post" action=(self.address) {
-                (form_name(Remedy::Undo.word()))
+                (form_name(Undo.word()))
                 input type="hidden" name="id" value=(self.id);
                 @for row in changed { input type="hidden" name="release" value=(row.release.value()); }
                 button { "Undo" }
@@ -253,7 +215,7 @@ impl WithdrawalPage<'_> {
 }
 
 impl WithdrawalRow {
-    fn render(&self, remedy: Remedy) -> Markup {
+    fn render(&self, remedy: WithdrawalAction) -> Markup {
         html! {
             tr {
                 th scope="row" { div.release { (self.release.render(true)) } }

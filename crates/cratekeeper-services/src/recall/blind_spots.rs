@@ -1,9 +1,10 @@
 //! Finds the publishers without any known download. After an attack, a recall could only list their releases as unknown.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use cratekeeper_api::BlindSpot;
 use cratekeeper_domain::Publisher;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_downloads::{Line, Part, Scope};
@@ -17,14 +18,6 @@ use crate::app::App;
 /// Number of days before today whose releases count.
 const DAYS: u64 = 7;
 
-/// A project or login that has published in the last week, but has downloaded nothing for two weeks.
-pub struct BlindSpot {
-    pub publisher: String,
-    /// IDs, in order.
-    pub packages: Vec<String>,
-    pub last_release_ms: u64,
-}
-
 /// Returns those that the asker may see, in order.
 pub async fn blind_spots(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallError> {
     let (shared, own) = (Arc::clone(app), asker.clone());
@@ -36,7 +29,7 @@ async fn find(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallErro
     let (nodes, _) = ask_nodes(app).await?;
     let since_day = today().saturating_sub(DAYS);
     let mut spots = blocking(app, move |app| {
-        let mut published: BTreeMap<String, (BTreeSet<_>, u64)> = BTreeMap::new();
+        let mut published: BTreeMap<String, BlindSpot> = BTreeMap::new();
         let (releases, _) = releases_since(app, since_day * DAY_MS, &ListEvidence::default())?;
         for release in releases.iter() {
             let name = match release.publisher.clone() {
@@ -44,21 +37,15 @@ async fn find(app: &Arc<App>, asker: Asker) -> Result<Vec<BlindSpot>, RecallErro
                 Publisher::Login(name) if asker.sees_people() => name,
                 Publisher::Login(_) | Publisher::Unknown => continue,
             };
-            let is_known = |it: &(BTreeSet<_>, u64)| it.0.contains(release.package);
-            if published.get(&name).is_some_and(is_known)
-                || asker.lists(&app.cluster, release.package)?
-            {
-                let (packages, last_ms) = published.entry(name).or_default();
-                packages.insert(release.package.clone());
-                *last_ms = release.published_ms;
+            let spot = published.entry(name.clone()).or_default();
+            match spot.packages.binary_search_by(|it| it.as_str().cmp(release.package.as_str())) {
+                Ok(_) => {}
+                Err(_) if !asker.lists(&app.cluster, release.package)? => continue,
+                Err(place) => spot.packages.insert(place, release.package.to_string()),
             }
+            (spot.publisher, spot.last_release_ms) = (name, release.published_ms);
         }
-        let spots = published.into_iter().map(|(publisher, it)| BlindSpot {
-            publisher,
-            packages: it.0.iter().map(ToString::to_string).collect(),
-            last_release_ms: it.1,
-        });
-        Ok(spots.collect::<Vec<_>>())
+        Ok(Vec::from_iter(published.into_values().filter(|it| !it.packages.is_empty())))
     })
     .await?;
     let publishers = spots.iter().map(|it| it.publisher.clone()).collect();

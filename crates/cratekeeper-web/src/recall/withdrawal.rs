@@ -9,7 +9,7 @@ use cratekeeper_http::api::withdrawal::{carry_out, new_id};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::PAGE_ROWS_MAX;
 use cratekeeper_pages::{
-    ConfirmWithdrawalPage, RecallAnswer, RecalledRow, Release, Remedy, WithdrawalPage,
+    ConfirmWithdrawalPage, REMEDIES, RecallAnswer, RecalledRow, Release, WithdrawalPage,
     WithdrawalRow,
 };
 
@@ -26,7 +26,7 @@ type Choices = Vec<(RecalledRow, bool)>;
 pub(super) async fn confirm(
     visit: &Visit,
     question: &Question,
-    remedy: Remedy,
+    remedy: WithdrawalAction,
 ) -> Result<String, ApiError> {
     administrator(visit)?;
     let (address, id) = (question.address()?, new_id());
@@ -48,10 +48,10 @@ pub(super) async fn confirm(
     ))
 }
 
-fn choices(answer: RecallAnswer, remedy: Remedy) -> Choices {
+fn choices(answer: RecallAnswer, remedy: WithdrawalAction) -> Choices {
     let affected = answer.releases.into_iter().map(|row| (row, true));
     let all = affected.chain(answer.unknown.into_iter().map(|row| (row, false)));
-    all.filter(|(row, _)| remedy.changes(row)).collect()
+    all.filter(|(row, _)| row.is_changed_by(remedy)).collect()
 }
 
 /// Renders the page with as many of its rows as fit.
@@ -72,7 +72,7 @@ pub(crate) async fn change(visit: Visit, body: Body) -> Response {
 }
 
 async fn execute(visit: &Visit, question: &Question, form: &Form) -> Result<Response, ApiError> {
-    let mut remedies = Remedy::OFFERED.into_iter().chain([Remedy::Undo]);
+    let mut remedies = REMEDIES.into_iter().chain([WithdrawalAction::Undo]);
     let remedy = remedies.find(|it| it.word() == form.text("change")).ok_or_else(unknown_change)?;
     let named: Option<Vec<Release>> = form.texts("release").map(Release::parse).collect();
     let releases = named.filter(|it| it.len() <= PAGE_ROWS_MAX).ok_or_else(unknown_change)?;
@@ -118,7 +118,7 @@ async fn execute(visit: &Visit, question: &Question, form: &Form) -> Result<Resp
 /// Returns what has happened to each release, the failures first.
 async fn withdraw(
     visit: &Visit,
-    remedy: Remedy,
+    remedy: WithdrawalAction,
     releases: &[Release],
     form: &Form,
 ) -> Result<Vec<WithdrawalRow>, ApiError> {
@@ -128,12 +128,7 @@ async fn withdraw(
     };
     let withdrawal = Withdrawal {
         id: form.text("id").to_owned(),
-        action: match remedy {
-            Remedy::Yank => WithdrawalAction::Yank,
-            Remedy::Block => WithdrawalAction::Block,
-            Remedy::Unblock => WithdrawalAction::Unblock,
-            Remedy::Undo => WithdrawalAction::Undo,
-        },
+        action: remedy,
         reason: form.text("reason").trim().to_owned(),
         releases: releases.iter().map(named).collect(),
     };

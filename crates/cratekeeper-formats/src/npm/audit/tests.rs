@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use cratekeeper_domain::{AdvisoryKind, AffectedRange, Format, PublicAdvisory, Severity};
+use cratekeeper_domain::{AffectedRange, Format, PublicAdvisory};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use insta::assert_snapshot;
@@ -12,16 +12,10 @@ use super::*;
 
 fn answer(shape: Shape, request: &Value, ranges: [&str; 2]) -> Value {
     let advisory = PublicAdvisory {
-        ecosystem: Format::Npm.into(),
-        is_unimportant: false,
-        changed_s: 0,
-        id: "GHSA-1".to_owned(),
         aliases: vec!["CVE-2026-1".to_owned()],
-        kind: AdvisoryKind::Vulnerable,
-        severity: Some(Severity::Low),
         summary: "A flaw".to_owned(),
-        weaknesses: Vec::new(),
         ranges: ranges.map(|it| AffectedRange::parse_stored(Format::Npm, it).unwrap()).into(),
+        ..PublicAdvisory::reconstruct(Format::Npm, "GHSA-1", "", None)
     };
     let audit = Audit::parse(shape, &gzip(request.to_string().as_bytes())).unwrap();
     let mut findings = Findings::new(&audit);

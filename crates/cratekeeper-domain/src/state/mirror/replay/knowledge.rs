@@ -248,21 +248,13 @@ fn latest_read_ms(advisory: &PublicAdvisory) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{AdvisoryKind, AffectedRange, Format};
+    use crate::{AffectedRange, Format};
 
     #[test]
     fn a_fix_is_known_only_after_the_next_export_was_read() {
         let advisory = PublicAdvisory {
-            ecosystem: Format::Npm.into(),
-            is_unimportant: false,
-            id: "GHSA-1".to_owned(),
-            changed_s: 0,
-            aliases: Vec::new(),
-            kind: AdvisoryKind::Vulnerable,
-            severity: None,
-            summary: String::new(),
-            weaknesses: Vec::new(),
             ranges: vec![AffectedRange::parse_stored(Format::Npm, "!1.0.1").unwrap()],
+            ..PublicAdvisory::reconstruct(Format::Npm, "GHSA-1", "", None)
         };
         let history = PublicHistory::new(BTreeMap::new(), u64::MAX);
         let since_ms = history.known_since_ms(&advisory, "1.0.1");
