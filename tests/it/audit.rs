@@ -12,6 +12,7 @@ mod osv_scanner;
 mod overview;
 mod real_tools;
 mod recalls;
+mod surveys;
 mod uploads;
 pub(crate) mod verdicts;
 mod worker;

@@ -11,18 +11,18 @@ use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{
     AdvisoryVersion, CRATES_IO, CanonicalName, Choices, CrateName, Dependency, Fault, Format,
-    NeededPackage, OwnVersion, PackageId, PackagePart, Policy, Problem, Rule, StreamId,
+    NeededPackage, OwnVersion, PackageId, PackagePart, Policy, Problem, PublicId, Rule, StreamId,
     UpstreamCrateId, Version, VersionFacts, Visibility, license_fault,
 };
 use cratekeeper_formats::sbom::Component;
-use cratekeeper_mirror::Mirror;
+use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::is_public;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
 use crate::app::App;
-use crate::audit::findings::{Finding, Fold, advisories_of};
+use crate::audit::findings::{Finding, advisories_of};
 use crate::audit::gaps::Gap;
 use crate::audit::verdict::{Concern, Dependencies, hash};
 use crate::needs::needs_of;
@@ -30,8 +30,8 @@ use crate::needs::needs_of;
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for the page of one package. Without an answer, it shows only the problems that are certain.
 const PAGE_STORE_TIMEOUT: Duration = Duration::from_millis(200);
-/// Maximum number of problems of a version that pages list.
-const PROBLEMS_MAX: usize = 50;
+/// Maximum number of problems of a version that answers list.
+pub(crate) const PROBLEMS_MAX: usize = 50;
 /// Maximum memory for the versions of crates on which others depend. This is enough for thousands of crates.
 const CHOICES_BYTES_MAX: usize = 32 << 20;
 
@@ -62,12 +62,6 @@ pub struct Examiner<'a> {
     patience: Duration,
     /// The names of the packages whose versions the store has not returned.
     unread: HashSet<String>,
-}
-
-/// Where builds get a dependency from.
-enum Source<'a> {
-    Own(CanonicalName),
-    Mirrored(&'a Mirror, UpstreamCrateId),
 }
 
 impl Default for KnownChoices {
@@ -125,15 +119,16 @@ impl<'a> Examiner<'a> {
 
     fn of_crate(&mut self, facts: &VersionFacts) -> Result<Dependencies, ReadError> {
         let needed = facts.dependencies.iter().filter(|dependency| dependency.is_for_users());
-        let sources = needed.clone().filter_map(|it| mirrored_source(self.app, it));
-        let mirrored: Box<[u64]> = sources.map(|(_, krate)| hash(&krate)).collect();
-        let gap = mirrored.first().and_then(|_| self.gap_of(Format::Crate));
+        let mut sources = Vec::from_iter(needed.clone().filter_map(|it| source_of(self.app, it)));
+        let mirrored = sources.iter().find(|it| matches!(it, StreamId::Upstream(_)));
+        let gap = mirrored.and_then(|_| self.gap_of(Format::Crate));
 
         let license = license_fault(facts, &self.policy, self.now_ms);
         let mut own = Vec::from_iter(license.map(|fault| Problem::new(None, fault)));
         let name = facts.name.canonical();
-        if self.public_namesake(&name)?.is_some() {
-            own.extend(self.choices(&Source::Own(name))?.problem_in(&facts.version));
+        if let Some(original) = self.public_namesake(&name)? {
+            sources.push(StreamId::Upstream(original));
+            own.extend(self.choices(&StreamId::Crate(name))?.problem_in(&facts.version));
         }
         let itself = (Format::Crate, None, facts.name.to_string(), facts.version.to_string());
         let mut concerns = Vec::from_iter(own.into_iter().map(|it| self.concern(&itself, it)));
@@ -149,7 +144,7 @@ impl<'a> Examiner<'a> {
             let is_new = |new: &Arc<_>| !concerns.iter().any(|it| Arc::ptr_eq(it, new));
             concerns.extend(self.decided[&key].clone().filter(is_new));
         }
-        Ok(Dependencies { concerns, gap, mirrored })
+        Ok(Dependencies { concerns, gap, streams: sources.iter().map(hash).collect() })
     }
 
     async fn of_needs(
@@ -157,38 +152,39 @@ impl<'a> Examiner<'a> {
         format: Format,
         needs: &[NeededPackage],
     ) -> Result<Dependencies, ReadError> {
-        let gap = needs.first().and_then(|_| self.gap_of(format));
-        let mut found = Dependencies { gap, ..Dependencies::default() };
+        let mut gap = needs.first().and_then(|_| self.gap_of(format));
+        let (app, mut concerns, mut streams) = (self.app, Vec::new(), Vec::new());
         for needed in needs {
+            let Some((mirror, id)) = app.mirrors.public_id(format, &needed.name) else { continue };
             let key = (format, None, needed.name.clone(), needed.versions.clone());
             if !self.decided.contains_key(&key) {
-                let problem = self.public_problem(format, needed).await?;
+                let problem = self.public_problem(mirror, &id, needed).await?;
                 self.decided.insert(key.clone(), problem.map(|it| self.concern(&key, it)));
             }
-            found.concerns.extend(self.decided[&key].clone());
+            concerns.extend(self.decided[&key].clone());
+            // An own package can take the name.
+            streams.extend([id.package().stream(), StreamId::Public(id)].iter().map(hash));
             if self.unread.contains(&needed.name) {
-                found.gap = Some(Gap::Dependencies);
+                gap = Some(Gap::Dependencies);
             }
         }
-        Ok(found)
+        Ok(Dependencies { concerns, gap, streams: streams.into() })
     }
 
     async fn public_problem(
         &mut self,
-        format: Format,
+        mirror: &PublicMirror,
+        id: &PublicId,
         needed: &NeededPackage,
     ) -> Result<Option<Problem>, ReadError> {
-        let Some((mirror, id)) = self.app.mirrors.public_id(format, &needed.name) else {
-            return Ok(None);
-        };
-        let advisories = self.app.mirrors.osv.about(&id);
+        let advisories = self.app.mirrors.osv.about(id);
         // Strangers publish malware under the private names of others.
         if advisories.is_empty() || !is_public(&self.app.cluster, id.package())? {
             return Ok(None);
         }
 
         // There is no recorded document until a build has requested the package.
-        let reading = timeout(self.patience, Box::pin(mirror.documents.stored_versions(&id)));
+        let reading = timeout(self.patience, Box::pin(mirror.documents.stored_versions(id)));
         let known = reading.await.ok().and_then(Result::ok).unwrap_or_else(|| {
             self.patience = Duration::ZERO;
             self.unread.insert(needed.name.clone());
@@ -196,7 +192,7 @@ impl<'a> Examiner<'a> {
         });
         let recorded = known.iter().flat_map(|it| &it.versions);
         let versions = Vec::from_iter(recorded.map(|it| it.version.clone()));
-        Ok(requirements::unavoidable(&id, needed, &versions, &advisories))
+        Ok(requirements::unavoidable(id, needed, &versions, &advisories))
     }
 
     fn gap_of(&self, format: Format) -> Option<Gap> {
@@ -212,12 +208,11 @@ impl<'a> Examiner<'a> {
         let mut findings = Vec::new();
         if let Fault::Vulnerable(ids) | Fault::Malware(ids) = &problem.fault {
             let all = advisories_of(&self.app.mirrors.osv, &component).into_iter();
-            let named = all.filter(|advisory| ids.contains(&advisory.id));
+            // An audit joins more twins than a rule, so a report can have become an alias.
+            let named = all.filter(|advisory| advisory.ids().any(|id| ids.contains(id)));
             let fix = problem.fixed_in.as_ref().and_then(|it| AdvisoryVersion::parse(*format, it));
             findings.extend(named.map(|advisory| {
-                let fold = (advisory.is_unimportant && !advisory.is_malware())
-                    .then_some(Fold::Unimportant);
-                Arc::new(Finding { advisory, fix: fix.clone(), fold })
+                Arc::new(Finding { fix: fix.clone(), ..Finding::new(&advisory, &component, None) })
             }));
         }
         // Builds can avoid malware that is only in some of the versions.
@@ -225,22 +220,13 @@ impl<'a> Examiner<'a> {
         Arc::new(Concern { problem, component, findings })
     }
 
-    /// Returns `None` for a crate of an unknown registry.
-    fn source(&self, dependency: &Dependency) -> Option<Source<'a>> {
-        if dependency.registry.is_some() {
-            let (mirror, krate) = mirrored_source(self.app, dependency)?;
-            return Some(Source::Mirrored(mirror, krate));
-        }
-        Some(Source::Own(CrateName::parse(dependency.crate_name()).ok()?.canonical()))
-    }
-
     fn problem_of(&self, dependency: &Dependency) -> Result<Option<Problem>, ReadError> {
-        let Some(source) = &self.source(dependency) else {
+        let Some(source) = &source_of(self.app, dependency) else {
             return Ok(None);
         };
         let choices = self.choices(source)?;
         let problem = choices.problem_of(dependency);
-        let (None, Source::Own(name)) = (&problem, source) else {
+        let (None, StreamId::Crate(name)) = (&problem, source) else {
             return Ok(problem);
         };
         // The license of an own crate is in its manifest, which is read only if it matters.
@@ -255,38 +241,38 @@ impl<'a> Examiner<'a> {
         Ok(fault.map(|fault| Problem::new(Some(dependency), fault)))
     }
 
-    fn choices(&self, source: &Source<'_>) -> Result<Arc<Choices>, ReadError> {
-        let (stream, public) = match source {
-            Source::Own(name) => (StreamId::Crate(name.clone()), self.public_namesake(name)?),
-            Source::Mirrored(_, krate) => (StreamId::Upstream(krate.clone()), None),
+    fn choices(&self, stream: &StreamId) -> Result<Arc<Choices>, ReadError> {
+        let public = match stream {
+            StreamId::Crate(name) => self.public_namesake(name)?,
+            _ => None,
         };
         // This comes first, so that the next call notices what is written from now on.
-        let mut position = self.app.cluster.position(&stream)?;
+        let mut position = self.app.cluster.position(stream)?;
         if let Some(public) = &public {
             // Both only grow, and so does their sum.
             position += self.app.cluster.position(&StreamId::Upstream(public.clone()))?;
         }
         let (validity, policy) = ((position, self.until_ms), Arc::downgrade(&self.policy));
-        let known = self.app.known_choices.0.lock().get(&stream);
+        let known = self.app.known_choices.0.lock().get(stream);
         if let Some(known) = known.filter(|it| it.validity == validity && it.policy.ptr_eq(&policy))
         {
             return Ok(known.choices);
         }
 
-        let choices = Arc::new(self.examine(source, public)?);
+        let choices = Arc::new(self.examine(stream, public)?);
         let cached = CachedChoices { choices: Arc::clone(&choices), validity, policy };
-        self.app.known_choices.0.lock().insert(stream, cached, choices.bytes());
+        self.app.known_choices.0.lock().insert(stream.clone(), cached, choices.bytes());
         Ok(choices)
     }
 
     fn examine(
         &self,
-        source: &Source<'_>,
+        stream: &StreamId,
         public: Option<UpstreamCrateId>,
     ) -> Result<Choices, ReadError> {
         let (cluster, policy, now_ms) = (&self.app.cluster, &self.policy, self.now_ms);
-        match source {
-            Source::Own(name) => {
+        match stream {
+            StreamId::Crate(name) => {
                 let versions = cluster.versions(name)?.into_iter().map(|it| OwnVersion {
                     withdrawn: it.yanked || it.removed,
                     version: it.version,
@@ -296,11 +282,14 @@ impl<'a> Examiner<'a> {
                 let public = public.as_ref().zip(recorded.as_ref());
                 Ok(Choices::of_own(versions, public, policy, now_ms))
             }
-            Source::Mirrored(mirror, krate) => {
+            StreamId::Upstream(krate) => {
                 let recorded = cluster.upstream_crate(krate)?;
-                let is_on_crates_io = mirror.lock_source().ends_with(CRATES_IO);
+                let mirror = self.app.mirrors.get(krate.upstream().as_str());
+                let is_on_crates_io =
+                    mirror.is_some_and(|it| it.lock_source().ends_with(CRATES_IO));
                 Ok(Choices::of_mirrored(krate, recorded.as_ref(), is_on_crates_io, policy, now_ms))
             }
+            _ => Ok(Choices::default()),
         }
     }
 
@@ -327,12 +316,11 @@ pub fn of_needs(
     Ok(found.concerns.iter().map(|it| it.problem.clone()).collect())
 }
 
-/// Returns the mirrored crate from which builds get a dependency. `None` if it comes from this registry, or from one that is not mirrored.
-pub fn mirrored_source<'a>(
-    app: &'a App,
-    dependency: &Dependency,
-) -> Option<(&'a Mirror, UpstreamCrateId)> {
-    let mirror = app.mirrors.of(dependency.registry.as_deref()?)?;
+/// Returns the stream of the crate from which builds get a dependency. `None` if its registry is not mirrored.
+pub fn source_of(app: &App, dependency: &Dependency) -> Option<StreamId> {
     let name = dependency.crate_name().to_ascii_lowercase();
-    Some((mirror, mirror.krate(&name)?))
+    Some(match &dependency.registry {
+        Some(registry) => StreamId::Upstream(app.mirrors.of(registry)?.krate(&name)?),
+        None => StreamId::Crate(CrateName::parse(&name).ok()?.canonical()),
+    })
 }

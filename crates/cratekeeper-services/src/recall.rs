@@ -51,7 +51,7 @@ use crate::app::App;
 use crate::compute::compute;
 use crate::sboms::Verdicts;
 
-/// Time for the leader and the other nodes. After it, the answer names what is missing.
+/// Time for the leader and the other nodes, and for the survey. After it, the answer names what is missing.
 const NODES_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, thiserror::Error)]
@@ -122,7 +122,10 @@ async fn examine(
         more_warnings.extend(survey.lacks_versions().then_some(Warning::UnreadDependencies));
         more_warnings.extend(malware::add(app, since, &nodes, &asker, &mut asked).await?);
     } else if let Some(visibility) = asker.visibility().filter(|_| !asked.advisories.is_empty()) {
-        verdicts = Some(Verdicts::recent(app, visibility.clone()).await);
+        let (found, is_exact) =
+            Verdicts::within(app, visibility.clone(), Some(NODES_TIMEOUT)).await;
+        more_warnings.extend((!is_exact).then_some(Warning::UnreadDependencies));
+        verdicts = Some(found);
     }
     let (malware_since, own) = (asked.malware_since, asker.clone());
     let naming = move |app: &App| {

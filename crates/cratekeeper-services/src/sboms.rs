@@ -9,7 +9,7 @@ mod verdicts;
 mod watch;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::RwLock;
@@ -23,7 +23,7 @@ pub use rounds::keep_current;
 use survey::Survey;
 pub use verdicts::Verdicts;
 
-/// With up to this many releases, a round is so cheap that every request gets a complete one.
+/// With up to this many releases, reading all is so cheap that every overview gets a pass.
 const SMALL_RELEASES_MAX: usize = 1_000;
 /// How long a request waits for a round, in a large and in a small registry.
 const WAIT_MAX: Duration = Duration::from_secs(1);
@@ -40,6 +40,8 @@ pub struct Sboms {
     served: Sender<u64>,
     /// The last revision of the lists of which this node has tried to read all.
     indexed: Sender<u64>,
+    /// The newest event that the survey includes.
+    followed: AtomicU64,
     has_many_lists: AtomicBool,
     /// A request has asked for a pass since the last one.
     wants_pass: AtomicBool,
@@ -53,35 +55,26 @@ impl Sboms {
         if *self.indexed.borrow() < revision {
             // This wakes the thread, but is not a request.
             self.requested.send_modify(|_| {});
-            self.wait_until(&self.indexed, revision).await;
+            wait_until(&self.indexed, revision, self.patience()).await;
         }
     }
 
-    /// Waits a moment for a round that begins after this call.
-    async fn wait_for_round(&self) {
+    /// Waits for a round that begins after this call, and returns whether it has ended in time.
+    async fn wait_for_round(&self, limit: Duration) -> bool {
         let mut ticket = 0;
         self.requested.send_modify(|count| {
             *count += 1;
             ticket = *count;
         });
-        self.wait_until(&self.served, ticket).await;
+        wait_until(&self.served, ticket, limit).await
     }
 
-    /// Like `wait_for_round`, but neither waits for a slow pass nor shortens the pause after it.
-    async fn wait_for_quick_round(&self) {
-        if self.is_slow.load(Ordering::Relaxed) {
-            self.wants_pass.store(true, Ordering::Relaxed);
-        } else if timeout(PAGE_WAIT_MAX, self.wait_for_round()).await.is_err() {
-            self.is_slow.store(true, Ordering::Relaxed);
-        }
+    fn patience(&self) -> Duration {
+        if self.has_many_lists.load(Ordering::Relaxed) { WAIT_MAX } else { SMALL_WAIT_MAX }
     }
+}
 
-    /// A timeout is not an error, because answers report what is missing.
-    async fn wait_until(&self, progress: &Sender<u64>, wanted: u64) {
-        let is_large = self.has_many_lists.load(Ordering::Relaxed);
-        let wait = if is_large { WAIT_MAX } else { SMALL_WAIT_MAX };
-        let mut changes = progress.subscribe();
-        let reaching = changes.wait_for(|reached| wanted <= *reached);
-        let _is_late = timeout(wait, reaching).await.is_err();
-    }
+/// A timeout is not an error, because answers report what is missing.
+async fn wait_until(progress: &Sender<u64>, wanted: u64, limit: Duration) -> bool {
+    timeout(limit, progress.subscribe().wait_for(|reached| wanted <= *reached)).await.is_ok()
 }

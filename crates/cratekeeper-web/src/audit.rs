@@ -27,13 +27,17 @@ use super::visit::Visit;
 
 const ROWS_MAX: usize = 50;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
-/// Time for which the head of a page waits for an audit.
+/// Time for which a page waits for audits.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns the verdict of the release that a page shows. `None` if the survey is outdated, or the release is not in use.
 pub(crate) async fn verdict_of(visit: &Visit, head: &PackageHead) -> Option<ReleaseVerdict> {
     let release = head.version().filter(|_| head.is_available())?;
-    Verdicts::recent(&visit.app, visit.visibility()).await.current(&head.id, release).ok()?
+    let verdicts = Verdicts::recent(&visit.app, visit.visibility()).await;
+    verdicts
+        .of(&head.id, release)
+        .ok()
+        .and_then(|(verdict, is_current)| is_current.then_some(verdict))
 }
 
 /// Audits a release that has no verdict yet. Only pages with an install command are worth that work.
@@ -47,7 +51,7 @@ pub(crate) async fn complete_verdict(visit: &Visit, head: &mut PackageHead) {
         Ok(Ok(audit)) => audit.verdict,
         // A slow store must not end a warning.
         _ if head.problems.iter().any(Problem::is_malware) => ReleaseVerdict::Malware,
-        _ => Verdicts::recent(app, visibility).await.of(id, release).unwrap_or_default(),
+        _ => Verdicts::last(app, visibility).of(id, release).unwrap_or_default().0,
     });
 }
 
@@ -58,8 +62,25 @@ pub(crate) fn add_verdicts<'a>(
 ) {
     for package in packages {
         let release = package.own().zip(package.version.as_deref());
-        package.verdict = release.map(|(id, it)| verdicts.of(id, it).unwrap_or_default());
+        package.verdict = release.map(|(id, it)| verdicts.of(id, it).unwrap_or_default().0);
     }
+}
+
+/// Like [`add_verdicts`], but audits what the last survey lacks. Waiting for the next one would read all versions of the changed packages.
+pub(crate) async fn audit_listed(visit: &Visit, packages: &mut [ListedPackage]) {
+    let verdicts = Verdicts::last(&visit.app, visit.visibility());
+    add_verdicts(&verdicts, &mut *packages);
+    let auditing = async {
+        for package in packages {
+            if let Some((id, release)) = package.own().zip(package.version.as_deref())
+                && !matches!(verdicts.of(id, release), Ok((_, true)))
+            {
+                let audit = of_release(&visit.app, &visit.visibility(), id, release, false).await;
+                package.verdict = audit.ok().map(|it| it.verdict).or(package.verdict);
+            }
+        }
+    };
+    let _is_late = timeout(AUDIT_TIMEOUT, auditing).await.is_err();
 }
 
 pub(crate) async fn of_crate(

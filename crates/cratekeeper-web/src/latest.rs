@@ -96,11 +96,7 @@ impl<T: Send + Sync + 'static> Latest<T> {
             return Some(recent(value, false));
         }
         let stand_in = self.known_if(Known::stands_in);
-        let since = self.state.lock().reading_since;
-        let patience = match stand_in {
-            Some(_) => Duration::ZERO,
-            None => PATIENCE.saturating_sub(since.map_or(Duration::ZERO, |it| it.elapsed())),
-        };
+        let patience = if stand_in.is_some() { Duration::ZERO } else { self.patience() };
         match timeout(patience, self.current(changes, read)).await {
             Ok(Ok(value)) => return Some(recent(value, false)),
             Ok(Err(error)) => {
@@ -112,13 +108,13 @@ impl<T: Send + Sync + 'static> Latest<T> {
         Some(recent(self.known_if(Known::is_usable)?, stand_in.is_none()))
     }
 
-    /// Like [`Latest::recent`], but always waits for a moment, and marks every older value as outdated.
+    /// Like [`Latest::recent`], but also waits for a slow value, and marks every older value as outdated.
     pub(super) async fn exact(
         &self,
         changes: u64,
         read: impl Future<Output = Result<T, ApiError>> + Send + 'static,
     ) -> Option<Recent<T>> {
-        match timeout(PATIENCE, self.current(changes, read)).await {
+        match timeout(self.patience(), self.current(changes, read)).await {
             Ok(Ok(value)) => Some(Recent { value, is_outdated: false }),
             _ => Some(Recent { value: self.last()?, is_outdated: true }),
         }
@@ -127,6 +123,10 @@ impl<T: Send + Sync + 'static> Latest<T> {
     /// Returns the value that was read last, however old.
     pub(super) fn last(&self) -> Option<Arc<T>> {
         self.known_if(|_| true)
+    }
+
+    fn patience(&self) -> Duration {
+        self.state.lock().reading_since.map_or(PATIENCE, |it| PATIENCE.saturating_sub(it.elapsed()))
     }
 
     fn known_if(&self, fits: impl Fn(&Known<T>) -> bool) -> Option<Arc<T>> {

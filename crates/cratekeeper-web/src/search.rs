@@ -18,13 +18,12 @@ use cratekeeper_http::request::paging::page_number;
 use cratekeeper_pages::{
     Elsewhere, Frame, PackageList, SearchPage, limit_query, search_address, split_format,
 };
-use cratekeeper_services::sboms::Verdicts;
 pub(super) use elsewhere::list_cached;
 pub(super) use listed::list_own;
 use lists::{PACKAGES_PER_PAGE, page_of, unusable};
 pub(super) use lists::{find, list_packages, served};
 
-use super::audit::add_verdicts;
+use super::audit::audit_listed;
 use super::contents_cache::Inspector;
 use super::setup;
 use super::visit::Visit;
@@ -54,9 +53,9 @@ async fn page(visit: &Visit, inspector: &Arc<Inspector>) -> Result<String, ApiEr
     let mut results = found.into_list(&address, number);
     for package in results.exact_matches(text) {
         exact::complete(visit, inspector, package).await?;
-        // The card can be about another version than the row.
-        add_verdicts(&Verdicts::for_search(&visit.app, visit.visibility()).await, [package]);
     }
+    // This comes last, because a card can be about another version than its row.
+    audit_listed(visit, &mut results.packages).await;
     let mut owners = match (format, number) {
         (None, 1) => people::find(visit, &named, &owned)?,
         _ => Vec::new(),

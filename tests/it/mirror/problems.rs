@@ -78,6 +78,10 @@ async fn advisories_yanks_and_rules_concern_own_crates() {
     alice.delete(yank).await.expect_ok("a yank");
     let expected = ["anvils: withdrawn", "old-car: vulnerable"];
     assert_eq!(listed(&admin).await, expected);
+    let first = admin.get("/api/v1/problems?limit=1").await.json();
+    let last = admin.get("/api/v1/problems?limit=1&after=anvils").await.json();
+    assert_eq!([&first["next"], &last["crates"][0]["name"]], ["anvils", "old-car"]);
+    assert!(last["next"].is_null(), "{last}");
     hidden_crates_have_no_problems(&cluster, &alice).await;
     let unyank = "/api/v1/crates/secret-ore/1.0.0/unyank";
     let unyanked = alice.send(Method::PUT, unyank, None).await;

@@ -1,7 +1,8 @@
 //! Search and other lists cost the same however long the past of a package is, and still show each change at once.
 
 use cratekeeper_tests::{
-    Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, Package, Visitor, wait_until,
+    Client, Cluster, NO_TOKEN, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Package, Visitor,
+    wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -9,6 +10,7 @@ use serde_json::{Value, json};
 use super::all_formats::{FORMATS, id, serving_all_formats};
 use super::names::versions::published;
 use super::rows::Work;
+use crate::audit::cyclonedx;
 use crate::public::{mirroring_npm, set_rules, use_version};
 
 /// Number of versions that make a package large.
@@ -23,8 +25,12 @@ const ACCOUNTS: u64 = 40;
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_read_only_what_they_show() {
     let setup = serving_all_formats(1).set("node.folded_crates_max", FOLDED_MAX as i64);
-    let cluster = setup.start().await;
-    let admin = cluster.admin();
+    let osv = OsvDatabase::start().await;
+    osv.add(OsvReport::malware("MAL-2026-1", "worm", &[]));
+    let cluster = setup.set("policy.osv", osv.url()).start().await;
+    let (admin, list) = (cluster.admin(), cyclonedx(&["pkg:npm/worm@1.0.0"]));
+    let has_advisories = async || admin.post("/api/v1/audit", &list).await.text().contains("MAL-");
+    wait_until("the node has advisories", has_advisories).await;
 
     let small = rows_after_a_publish(&cluster, "small", 2).await;
     let large = rows_after_a_publish(&cluster, "large", VERSIONS).await;

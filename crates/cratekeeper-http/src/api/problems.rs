@@ -1,22 +1,23 @@
 //! `/api/v1/problems`: all own crates with a known problem.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, FaultyCrateList};
 use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{CRATES_IO, CanonicalName, CrateName, Fault, Format, Problem, Visibility};
+use cratekeeper_domain::{CRATES_IO, CrateName, Fault, Format, Problem, Visibility};
 use cratekeeper_mirror::Coverage;
 use cratekeeper_services::app::App;
-use cratekeeper_services::problems::Examiner;
+use cratekeeper_services::sboms::Verdicts;
 use http::Uri;
 
-use crate::cargo::crates::max_version;
 use crate::error::ApiError;
 use crate::request::extractors::Admin;
 use crate::request::query::{ListQuery, limit, parameter};
-use crate::request::read_blocking::read_blocking;
+
+const SURVEY_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// List crates with known problems.
 ///
@@ -61,44 +62,26 @@ pub(crate) async fn list(
         .max(Some(policy.advisories.osv_revision()))
         .filter(|_| is_current);
 
-    let mut crates = read_blocking(move || faulty(&app, after, kind.as_deref(), limit + 1)).await?;
-    let has_more = crates.len() > limit;
-    crates.truncate(limit);
+    // Without reading limits, everyone sees all crates.
+    let everything = Visibility::new(Arc::default(), None);
+    let (verdicts, true) = Verdicts::within(&app, everything, Some(SURVEY_TIMEOUT)).await else {
+        return Err(ApiError::unavailable("this node has not examined all crates yet; try again"));
+    };
+    let remaining = verdicts.crate_problems().filter(|(name, ..)| after < Some(name.canonical()));
+    let mut faulty = remaining.filter_map(|(name, version, mut problems)| {
+        problems.retain(|problem| kind.as_ref().is_none_or(|it| it == problem.fault.kind()));
+        (!problems.is_empty()).then(|| api::FaultyCrate {
+            name: name.to_string(),
+            version: version.to_owned(),
+            problems: problems.into_iter().map(problem_to_api).collect(),
+        })
+    });
+    let crates = Vec::from_iter(faulty.by_ref().take(limit));
     Ok(Json(FaultyCrateList {
-        next: crates.last().filter(|_| has_more).map(|krate| krate.name.clone()),
+        next: faulty.next().and(crates.last()).map(|krate| krate.name.clone()),
         crates,
         advisories_changed_at: advisories_ms.map(rfc3339),
     }))
-}
-
-/// Examines crates in order, until so many have a problem. This can take some seconds.
-fn faulty(
-    app: &App,
-    after: Option<CanonicalName>,
-    kind: Option<&str>,
-    wanted: usize,
-) -> Result<Vec<api::FaultyCrate>, ApiError> {
-    // Without reading limits, everyone sees all crates.
-    let everything = Visibility::new(Arc::default(), None);
-    let (mut examiner, mut found) = (Examiner::new(app)?, Vec::new());
-    let names = app.cluster.crates(after.as_ref(), usize::MAX, &everything)?;
-    for name in names.iter().map(CrateName::canonical) {
-        let versions = app.cluster.versions(&name)?;
-        let Some(newest) = max_version(&versions) else { continue };
-        let Some((_, facts)) = app.cluster.version(&name, &newest.version)? else { continue };
-
-        let mut problems = examiner.problems(&facts, &everything)?;
-        problems.retain(|problem| kind.is_none_or(|kind| problem.fault.kind() == kind));
-        found.extend((!problems.is_empty()).then(|| api::FaultyCrate {
-            name: facts.name.to_string(),
-            version: facts.version.to_string(),
-            problems: problems.iter().map(problem_to_api).collect(),
-        }));
-        if found.len() == wanted {
-            break;
-        }
-    }
-    Ok(found)
 }
 
 fn problem_to_api(problem: &Problem) -> api::Problem {

@@ -38,10 +38,9 @@ impl Dismissals {
 
     /// Returns a dismissal that names one of the IDs of a finding.
     pub fn covering(&self, finding: &Finding) -> Option<&RecordedDismissal> {
-        let ids = || std::iter::once(&finding.advisory.id).chain(&finding.advisory.aliases);
-        self.0.iter().find(|recorded| {
-            (recorded.as_administrator || !finding.is_malware())
-                && ids().any(|id| id.eq_ignore_ascii_case(&recorded.dismissal.advisory))
+        self.0.iter().find(|it| {
+            (it.as_administrator || !finding.is_malware())
+                && finding.advisory.ids().any(|id| id.eq_ignore_ascii_case(&it.dismissal.advisory))
         })
     }
 

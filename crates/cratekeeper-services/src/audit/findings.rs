@@ -83,7 +83,7 @@ pub(super) fn advised_version(
 }
 
 impl Finding {
-    fn new(
+    pub(crate) fn new(
         advisory: &PublicAdvisory,
         component: &Component,
         version: Option<&AdvisoryVersion>,

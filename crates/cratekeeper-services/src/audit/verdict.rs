@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Problem, UpstreamCrateId, Visibility};
+use cratekeeper_domain::{Problem, StreamId, Visibility};
 use cratekeeper_formats::sbom::Component;
 
 use super::dismissals::Dismissals;
@@ -18,8 +18,8 @@ use super::own::is_hidden;
 pub struct Dependencies {
     pub(crate) concerns: Vec<Arc<Concern>>,
     pub(crate) gap: Option<Gap>,
-    /// The [`hash`] of each mirrored crate that it needs for more than development.
-    pub(crate) mirrored: Box<[u64]>,
+    /// The [`hash`] of the stream of each package that it needs for more than development.
+    pub(crate) streams: Box<[u64]>,
 }
 
 /// A problem as an entry of a list. Only vulnerabilities and malware have findings.
@@ -46,8 +46,8 @@ pub(crate) fn verdict<'a>(
     }
 }
 
-pub(crate) fn hash(krate: &UpstreamCrateId) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::new().hash_one(krate)
+pub(crate) fn hash(stream: &StreamId) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(stream)
 }
 
 impl Dependencies {

@@ -78,23 +78,15 @@ fn exact_version(format: Format, requirement: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use cratekeeper_domain::{AdvisoryKind, AffectedRange};
+    use cratekeeper_domain::AffectedRange;
 
     use super::*;
 
     /// `range` is written as [`AffectedRange::parse_stored`] expects it.
     fn has_problem(requirement: &str, recorded: &[&str], range: &str) -> bool {
         let advisory = PublicAdvisory {
-            ecosystem: Format::Npm.into(),
-            is_unimportant: false,
-            changed_s: 0,
-            id: "MAL-2026-1".to_owned(),
-            aliases: Vec::new(),
-            kind: AdvisoryKind::Malicious,
-            severity: None,
-            summary: String::new(),
-            weaknesses: Vec::new(),
             ranges: vec![AffectedRange::parse_stored(Format::Npm, range).unwrap()],
+            ..PublicAdvisory::reconstruct(Format::Npm, "MAL-2026-1", "", None)
         };
         let needed = NeededPackage {
             name: "ms".to_owned(),

@@ -1,7 +1,6 @@
 //! Finds the releases whose lists of contents name a version of the question, or one that an advisory of it affects. For malware, direct
 //! dependencies count, too.
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
 use cratekeeper_cluster::ReadError;
@@ -49,9 +48,9 @@ struct Search<'a> {
     wants_malware: bool,
     /// The places of further targets: the advisories about malware that no other one stands for.
     malware: HashMap<String, usize>,
-    /// The advisories of the question about each name so far, and what their sources lacked before that.
-    advisories: RefCell<HashMap<(Source, String), Vec<PublicAdvisory>>>,
-    gaps: RefCell<BTreeMap<Source, Option<Gap>>>,
+    /// The advisories of the question about each name so far, and what their sources lacked before that. A filtered `Vec` would keep its capacity.
+    advisories: HashMap<(Source, String), Box<[PublicAdvisory]>>,
+    gaps: BTreeMap<Source, Option<Gap>>,
 }
 
 impl ListEvidence {
@@ -77,12 +76,9 @@ impl ListEvidence {
                 if !concerned.contains_key(component) {
                     concerned.insert(component, search.concerned(asker, component)?);
                 }
-                if let Some(place) = concerned[component].first() {
-                    let entry = Entry {
-                        target: *place,
-                        component: describe(component),
-                        is_dependency: false,
-                    };
+                if let Some(&target) = concerned[component].first() {
+                    let entry =
+                        Entry { target, component: describe(component), is_dependency: false };
                     evidence.add(&mention.package, &mention.release, entry);
                 }
             }
@@ -104,7 +100,7 @@ impl ListEvidence {
         for package in mentions.with_guesses.iter().filter(|_| may_be_guessed) {
             evidence.with_guesses.extend(asker.lists(cluster, package)?.then(|| package.clone()));
         }
-        let gaps = search.gaps.take().into_values().flatten();
+        let gaps = search.gaps.into_values().flatten();
         evidence.gaps = Vec::from_iter(gaps.filter(|gap| may_learn(asker, gap)));
 
         let added = BTreeMap::from_iter(search.malware.into_iter().map(|(id, place)| (place, id)));
@@ -132,23 +128,19 @@ impl<'a> Search<'a> {
         for (place, target) in targets.iter().enumerate() {
             places.entry(target.subject.clone()).or_default().push(place);
         }
-        Search {
-            app,
-            targets,
-            places,
-            wants_malware,
-            malware: HashMap::new(),
-            advisories: RefCell::default(),
-            gaps: RefCell::default(),
-        }
+        let (malware, advisories, gaps) = Default::default();
+        Search { app, targets, places, wants_malware, malware, advisories, gaps }
     }
 
     /// Returns the places of the targets that a component fits. A package of a distribution also has the name of its source.
-    fn meant(&self, component: &Component) -> Vec<usize> {
+    fn meant(&mut self, component: &Component) -> Vec<usize> {
         let Some(ecosystem) = component.ecosystem() else {
             return Vec::new();
         };
-        let names = [&component.name].into_iter().chain(&component.source_name);
+        let has_packages =
+            self.targets.last().is_some_and(|it| matches!(it.subject, Subject::Package(..)));
+        let names =
+            [&component.name].into_iter().chain(&component.source_name).filter(|_| has_packages);
         let by_name = names.filter_map(|it| self.places.get(&Subject::package(ecosystem, it)));
         let mut found = Vec::from_iter(by_name.flatten().copied());
         found.retain(|place| has_version(&self.targets[*place], component));
@@ -165,8 +157,8 @@ impl<'a> Search<'a> {
         self.places.get(&Subject::Advisory(id.to_owned()))
     }
 
-    fn malware_in(&self, component: &Component) -> Option<Finding> {
-        let ecosystem = component.ecosystem().filter(|_| self.wants_malware)?;
+    fn malware_in(&mut self, component: &Component) -> Option<Finding> {
+        let ecosystem = self.wants_malware.then(|| component.ecosystem())??;
         self.findings(ecosystem, component).into_iter().find(Finding::is_malware)
     }
 
@@ -178,18 +170,17 @@ impl<'a> Search<'a> {
     }
 
     /// Returns those findings of an audit that the question is about.
-    fn findings(&self, ecosystem: Ecosystem, component: &Component) -> Vec<Finding> {
+    fn findings(&mut self, ecosystem: Ecosystem, component: &Component) -> Vec<Finding> {
         let (osv, name) = (&self.app.mirrors.osv, component.advisory_name());
         let source @ (_, release) = (ecosystem, component.distribution());
         let gap = || Gap::of_advisories(osv, ecosystem, release, self.app.cluster.time_ms());
-        self.gaps.borrow_mut().entry(source).or_insert_with(gap);
+        self.gaps.entry(source).or_insert_with(gap);
 
-        let is_asked = |it: &PublicAdvisory| {
-            (self.wants_malware && it.is_malware()) || it.ids().any(|id| self.asked(id).is_some())
-        };
+        let is_named = |id: &String| self.places.contains_key(&Subject::Advisory(id.clone()));
+        let is_asked =
+            |it: &PublicAdvisory| (self.wants_malware && it.is_malware()) || it.ids().any(is_named);
         let read = || advisories_of(osv, component).into_iter().filter(is_asked).collect();
-        let mut known = self.advisories.borrow_mut();
-        match &known.entry((source, name.to_owned())).or_insert_with(read)[..] {
+        match &self.advisories.entry((source, name.to_owned())).or_insert_with(read)[..] {
             [] => Vec::new(),
             advisories => findings_among(advisories, component),
         }

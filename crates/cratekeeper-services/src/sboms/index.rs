@@ -62,7 +62,7 @@ impl Sboms {
     pub fn releases_with(
         &self,
         cluster: &Cluster,
-        is_wanted: impl Fn(&Component) -> bool,
+        mut is_wanted: impl FnMut(&Component) -> bool,
     ) -> Result<Mentions, ReadError> {
         let rows = cluster.all_sboms()?;
         let index = self.index.read();

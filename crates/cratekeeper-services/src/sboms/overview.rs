@@ -69,7 +69,7 @@ impl Verdicts {
                 continue;
             }
 
-            let (worst, mut row) = summarize(self, package, query.all)?;
+            let (ranks, mut row) = summarize(self, package, query.all)?;
             sums.in_use += row.releases.in_use;
             sums.affected += row.releases.affected;
             sums.unchecked += row.releases.unchecked;
@@ -79,18 +79,16 @@ impl Verdicts {
             let problems = self.problems(&package.id)?;
             row.problems = problems.len();
             let unchecked = row.releases.unchecked + row.releases.unchecked_dismissed;
-            let is_vulnerable = row.worst.iter().any(|it| it.severity != "malware");
-            let verdicts = [
-                Some(row.verdict),
-                is_vulnerable.then_some(ReleaseVerdict::Vulnerable),
-                (unchecked > 0).then_some(ReleaseVerdict::Unchecked),
-            ];
-            let of_problems = problems.iter().map(|it| it.fault.kind());
-            let mut kinds =
-                verdicts.into_iter().flatten().map(ReleaseVerdict::as_str).chain(of_problems);
+            let worst = ranks.first().copied();
+            let has_kind = |kind: &str| match kind {
+                "vulnerable" if ranks.iter().any(|(is_malware, _)| !is_malware) => true,
+                "unchecked" if unchecked > 0 => true,
+                _ if kind == row.verdict.as_str() => true,
+                _ => problems.iter().any(|it| it.fault.kind() == kind),
+            };
             if row.vulnerabilities + row.folded + row.dismissed + row.problems + unchecked > 0
                 && worst >= query.severity.map(|lowest| (false, lowest))
-                && query.kind.as_ref().is_none_or(|wanted| kinds.any(|kind| kind == wanted))
+                && query.kind.as_deref().is_none_or(has_kind)
             {
                 rows.push((worst, row));
             }
@@ -120,12 +118,12 @@ impl Verdicts {
     }
 }
 
-/// Returns the highest rank of the findings of a package, and its row.
+/// Returns the ranks of the findings of a package, the highest first, and its row.
 fn summarize<'a>(
     verdicts: &'a Verdicts,
     package: &'a SurveyedPackage,
     all: bool,
-) -> Result<(Option<Rank>, PackageOverview), ReadError> {
+) -> Result<(Vec<Rank>, PackageOverview), ReadError> {
     let dismissals = &Dismissals::of(&verdicts.app.cluster, &package.id)?;
     let mut row = PackageOverview { package: package.id.to_string(), ..PackageOverview::default() };
     row.releases.in_use = package.releases.len();
@@ -181,7 +179,7 @@ fn summarize<'a>(
     counted.sort_unstable_by_key(|it| Reverse((it.rank(), it.advisory())));
     row.vulnerabilities = counted.len();
     row.worst = Vec::from_iter(counted.iter().take(DETAILS_MAX).map(|it| it.to_api()));
-    Ok((counted.first().map(|it| it.rank()), row))
+    Ok((counted.iter().map(|it| it.rank()).collect(), row))
 }
 
 fn add_gaps(row: &mut PackageOverview, package: &SurveyedPackage, dismissals: &Dismissals) {

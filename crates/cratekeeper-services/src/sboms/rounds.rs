@@ -30,7 +30,7 @@ const TICK: Duration = Duration::from_secs(1);
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The releases in use are valid for this many times as long as it took to find them.
 const PAUSE_FACTOR: u32 = 20;
-/// After a longer pass, pages do not wait for the next one.
+/// After a longer pass, pages do not wait for a round.
 const SLOW_PASS: Duration = Duration::from_millis(200);
 /// Maximum numbers of objects that a round reads, and that it reads at the same time.
 const READS_PER_ROUND_MAX: usize = 1_000;
@@ -65,7 +65,9 @@ struct Pass {
 pub fn keep_current(app: Arc<App>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut requests = app.sboms.requested.subscribe();
-        while *requests.borrow() == 0 && !app.cluster.sboms_revision().is_ok_and(|it| it > 0) {
+        while !app.sboms.wants_pass.load(Ordering::Relaxed)
+            && !app.cluster.sboms_revision().is_ok_and(|it| it > 0)
+        {
             let _idle = timeout(TICK, requests.changed()).await;
         }
 
@@ -109,22 +111,25 @@ impl Rounds {
             app.sboms.indexed.send_replace(self.revision);
         }
 
-        let is_wanted =
-            app.sboms.wants_pass.fetch_or(is_requested, Ordering::Relaxed) || is_requested;
-        if self.revision == 0 && !is_wanted {
+        let is_wanted = app.sboms.wants_pass.load(Ordering::Relaxed);
+        let newest = *app.cluster.sequence().borrow();
+        if self.revision == 0 && !is_wanted && !is_requested {
             return Ok(());
         }
         if self.is_pass_due(is_requested, is_wanted) {
             app.sboms.wants_pass.store(false, Ordering::Relaxed);
             self.find_releases_in_use(app, true).await?;
-        } else if (is_requested || self.is_outdated)
-            && self.usage.basis.writes != app.cluster.package_writes()
-        {
-            self.find_releases_in_use(app, false).await?;
+            self.usage.sequence = newest;
+        } else if is_requested || self.is_outdated {
+            if self.usage.basis.writes != app.cluster.package_writes() {
+                self.find_releases_in_use(app, false).await?;
+            }
+            self.is_outdated |= self.usage.follow(app, newest)?;
         }
         self.usage.examine(app).await?;
         self.read_indexes(app).await;
         let survey = self.current_survey(app)?;
+        app.sboms.followed.store(self.usage.sequence, Ordering::Release);
 
         // Reports about a part of the lists or releases would lack packages.
         let is_complete = self.unread.is_empty() && !survey.basis.lacks_downloads;
@@ -140,7 +145,7 @@ impl Rounds {
         let Some(pass) = &self.last_pass else {
             return true;
         };
-        if pass.has_few_releases && (is_requested || self.is_outdated) {
+        if pass.has_few_releases && ((is_requested && is_wanted) || self.is_outdated) {
             return true;
         }
 
@@ -226,8 +231,7 @@ impl Rounds {
     /// A pass reads all packages, for their downloads and dependencies. Between passes, this reads only those that have changed.
     async fn find_releases_in_use(&mut self, app: &App, is_pass: bool) -> Result<(), ReadError> {
         let began_at = Instant::now();
-        let (as_of_ms, sequence) = (app.cluster.time_ms(), *app.cluster.sequence().borrow());
-        let writes = app.cluster.package_writes();
+        let (as_of_ms, writes) = (app.cluster.time_ms(), app.cluster.package_writes());
         let uses = app.downloads.last_uses(&app.cluster).await;
         // Without reading limits, everyone sees all packages.
         let everything = Visibility::new(Arc::default(), None);
@@ -258,8 +262,7 @@ impl Rounds {
 
         if is_pass {
             usage.examine(app).await?;
-            (usage.basis.as_of_ms, usage.basis.sequence, usage.basis.lacks_downloads) =
-                (as_of_ms, sequence, lacks_downloads);
+            (usage.basis.as_of_ms, usage.basis.lacks_downloads) = (as_of_ms, lacks_downloads);
             self.last_pass = Some(Pass {
                 ended_at: Instant::now(),
                 duration: began_at.elapsed(),

@@ -13,13 +13,15 @@ use crate::app::App;
 use crate::audit::findings::{Finding, Fold, advisories_of, findings_among};
 use crate::audit::gaps::{Gap, section_of};
 use crate::audit::own::is_own;
-use crate::audit::verdict::Dependencies;
+use crate::audit::verdict::{Dependencies, hash};
 use crate::in_use::{PackageUse, UsedRelease};
 use crate::platforms::ResolvedRelease;
 use crate::problems::Examiner;
 use crate::sbom_workers::Workers;
 
 const UNREAD: &str = "This node has not read a list of contents yet, or cannot read it. If this lasts, its log has the cause.";
+/// With this many new events, it is cheaper to examine all dependencies again.
+const FOLLOWED_MAX: usize = 1_000;
 
 /// The releases in use.
 #[derive(Default)]
@@ -28,6 +30,8 @@ pub(super) struct Usage {
     /// By the digest of their index, without attestations.
     pub(super) platforms: HashMap<ContentDigest, Vec<ResolvedRelease>>,
     pub(super) workers: Workers,
+    /// The newest event that the dependencies include.
+    pub(super) sequence: u64,
     pub(super) basis: Basis,
 }
 
@@ -35,11 +39,9 @@ pub(super) struct Usage {
 #[derive(Clone, Copy, Default)]
 pub(super) struct Basis {
     /// What [`advisories_and_policy`] returned before the dependencies were examined.
-    examined_with: Option<(u64, u64)>,
+    examined_with: Option<(u64, u64, Option<u64>)>,
     /// What `Cluster::package_writes` returned before the packages were read.
     pub(super) writes: u64,
-    /// The newest event when the last pass began.
-    pub(super) sequence: u64,
     pub(super) as_of_ms: u64,
     pub(super) lacks_downloads: bool,
 }
@@ -125,6 +127,23 @@ impl Usage {
         self.platforms.retain(|digest, parts| {
             used.contains(digest) && !parts.is_empty() && parts.iter().all(|it| it.is_present)
         });
+    }
+
+    /// Forgets the dependencies that the events up to `newest` can have changed. Returns whether there are any.
+    pub(super) fn follow(&mut self, app: &App, newest: u64) -> Result<bool, ReadError> {
+        let events = app.cluster.events(self.sequence, FOLLOWED_MAX)?;
+        let changed: HashSet<u64> = events.iter().map(|it| hash(&it.stream)).collect();
+        // Namespaces decide which names are public.
+        let concerns_all =
+            events.len() == FOLLOWED_MAX || changed.contains(&hash(&StreamId::Access));
+        for package in self.packages.values_mut() {
+            let mut needed = package.dependencies.iter().flat_map(|it| &it.streams);
+            if concerns_all || needed.any(|it| changed.contains(it)) {
+                package.dependencies.clear();
+            }
+        }
+        self.sequence = newest;
+        Ok(self.packages.values().any(|it| it.dependencies.len() < it.used.in_use.len()))
     }
 
     /// Examines the direct dependencies of new releases. If advisories or policy have changed, it examines all.
@@ -273,17 +292,17 @@ impl Survey {
     }
 }
 
-/// Returns the revisions of what decides about direct dependencies.
-fn advisories_and_policy(app: &App) -> Result<(u64, u64), ReadError> {
-    Ok((app.mirrors.osv.revision(), app.cluster.policy_sequence()?))
+/// Returns the revisions of what decides about direct dependencies, and the end of the next rule.
+fn advisories_and_policy(app: &App) -> Result<(u64, u64, Option<u64>), ReadError> {
+    let until_ms = app.cluster.policy()?.next_end_ms(app.cluster.time_ms());
+    Ok((app.mirrors.osv.revision(), app.cluster.policy_sequence()?, until_ms))
 }
 
 /// The gap comes first, so advisories that arrive in between never make a release look clean.
 fn state_of(app: &App, (ecosystem, distribution): Section) -> SectionState {
     let osv = &app.mirrors.osv;
     let gap = Gap::of_advisories(osv, ecosystem, distribution, app.cluster.time_ms());
-    let revision = osv.revision_of(ecosystem);
-    SectionState { revision, gap }
+    SectionState { revision: osv.revision_of(ecosystem), gap }
 }
 
 fn compare(
@@ -318,12 +337,8 @@ fn compare(
         for number in numbers {
             let component = Arc::clone(index.component(number));
             let found = findings_among(&advisories, &component).into_iter();
-            let comparison = Comparison {
-                findings: found.map(|finding| share(finding, &mut shared)).collect(),
-                component,
-                revision,
-            };
-            comparisons.insert(number, comparison);
+            let findings = found.map(|finding| share(finding, &mut shared)).collect();
+            comparisons.insert(number, Comparison { component, revision, findings });
         }
     }
 }

@@ -1,21 +1,25 @@
 //! The last survey as one reader sees it. If it is outdated, it calls nothing clean.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use cratekeeper_api::ReleaseVerdict;
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{
-    CanonicalName, CrateName, PackageId, Problem, Tag, UpstreamCrateId, Visibility,
-};
+use cratekeeper_domain::{CanonicalName, CrateName, PackageId, Problem, StreamId, Tag, Visibility};
 
+use super::PAGE_WAIT_MAX;
 use super::survey::{Survey, SurveyedPackage, SurveyedRelease};
 use crate::app::App;
 use crate::audit::dismissals::Dismissals;
 use crate::audit::gaps::Gap;
 use crate::audit::verdict::{Concern, hash, verdict};
+use crate::problems::PROBLEMS_MAX;
 
 /// From this age on, the releases in use count as a gap.
 const AGE_MAX_MS: u64 = 10 * 60 * 1000;
+/// From this age on, a reader causes a pass in the background.
+const RENEWAL_AGE_MS: u64 = 60 * 1000;
 
 pub struct Verdicts {
     pub(super) app: Arc<App>,
@@ -32,34 +36,48 @@ pub struct Verdicts {
 impl Verdicts {
     /// Waits only if something has changed and a round is quick.
     pub async fn recent(app: &Arc<App>, visibility: Visibility) -> Verdicts {
-        let last = Verdicts::last(app, visibility);
-        if last.is_current() && last.survey.basis.sequence == *app.cluster.sequence().borrow() {
-            return last;
+        let (sboms, is_slow) = (&app.sboms, app.sboms.is_slow.load(Ordering::Relaxed));
+        let (verdicts, is_exact) =
+            Verdicts::within(app, visibility, (!is_slow).then_some(PAGE_WAIT_MAX)).await;
+        if !is_exact {
+            sboms.wants_pass.store(true, Ordering::Relaxed);
+            sboms.is_slow.store(true, Ordering::Relaxed);
         }
-        app.sboms.wait_for_quick_round().await;
-        Verdicts { revision: last.revision, ..Verdicts::last(app, last.visibility) }
+        verdicts
     }
 
-    /// Like [`Verdicts::recent`]. But without advisories and lists, nothing is checked, so a search starts no round.
-    pub async fn for_search(app: &Arc<App>, visibility: Visibility) -> Verdicts {
-        if app.mirrors.osv.revision() == 0 && matches!(app.cluster.sboms_revision(), Ok(0)) {
-            return Verdicts::last(app, visibility);
-        }
-        Verdicts::recent(app, visibility).await
+    /// Waits so long for a round if something has changed. Also returns whether the result includes all events.
+    pub async fn within(
+        app: &Arc<App>,
+        visibility: Visibility,
+        limit: Option<Duration>,
+    ) -> (Verdicts, bool) {
+        let sequence = *app.cluster.sequence().borrow();
+        let has_events = || sequence <= app.sboms.followed.load(Ordering::Acquire);
+        let (had_events, last) = (has_events(), Verdicts::last(app, visibility));
+        let is_exact = match limit {
+            _ if had_events && last.is_current() => return (last, true),
+            Some(limit) => app.sboms.wait_for_round(limit).await && has_events(),
+            None => false,
+        };
+        (Verdicts { revision: last.revision, ..Verdicts::last(app, last.visibility) }, is_exact)
     }
 
-    /// Always waits a moment for a round, because downloads are not events.
+    /// Always waits a moment for a pass, because downloads are not events.
     pub async fn fresh(app: &Arc<App>, visibility: Visibility) -> Verdicts {
         let last = Verdicts::last(app, visibility);
         let writes = app.cluster.package_writes();
-        app.sboms.wait_for_round().await;
+        app.sboms.wants_pass.store(true, Ordering::Relaxed);
+        app.sboms.wait_for_round(app.sboms.patience()).await;
         Verdicts { revision: last.revision, writes, ..Verdicts::last(app, last.visibility) }
     }
 
-    fn last(app: &Arc<App>, visibility: Visibility) -> Verdicts {
+    /// Never waits, and reads no package.
+    pub fn last(app: &Arc<App>, visibility: Visibility) -> Verdicts {
         let survey = Arc::clone(&app.sboms.survey.read());
-        let is_old = survey.basis.as_of_ms + AGE_MAX_MS < app.cluster.time_ms();
-        let is_outdated = is_old || !survey.has_current_advisories(app);
+        let age_ms = app.cluster.time_ms().saturating_sub(survey.basis.as_of_ms);
+        let is_outdated = age_ms > AGE_MAX_MS || !survey.has_current_advisories(app);
+        app.sboms.wants_pass.fetch_or(is_outdated || age_ms > RENEWAL_AGE_MS, Ordering::Relaxed);
         let revision = app.cluster.sboms_revision().unwrap_or(u64::MAX);
         Verdicts { app: Arc::clone(app), visibility, survey, is_outdated, revision, writes: 0 }
     }
@@ -80,26 +98,8 @@ impl Verdicts {
         if self.survey.number == 0 { Err(ReadError::NotReady) } else { Ok(()) }
     }
 
-    /// Returns the verdict on a version, a tag or a digest of a package that the reader can see.
-    pub fn of(&self, id: &PackageId, release: &str) -> Result<ReleaseVerdict, ReadError> {
-        Ok(self.find(id, release)?.unwrap_or_default().0)
-    }
-
-    /// Like [`Verdicts::of`], but returns `None` if an audit of the release may know more.
-    pub fn current(
-        &self,
-        id: &PackageId,
-        release: &str,
-    ) -> Result<Option<ReleaseVerdict>, ReadError> {
-        Ok(self.find(id, release)?.and_then(|(verdict, is_current)| is_current.then_some(verdict)))
-    }
-
-    /// Also returns whether the verdict is current.
-    fn find(
-        &self,
-        id: &PackageId,
-        name: &str,
-    ) -> Result<Option<(ReleaseVerdict, bool)>, ReadError> {
+    /// Returns the verdict on a version, a tag or a digest of a package that the reader can see. The flag is false if an audit may know more.
+    pub fn of(&self, id: &PackageId, name: &str) -> Result<(ReleaseVerdict, bool), ReadError> {
         let cluster = &self.app.cluster;
         // A tag can have moved since the survey.
         let version = match (id.image(), Tag::parse(name)) {
@@ -108,10 +108,9 @@ impl Verdicts {
             }
             _ => Some(name.to_owned()),
         };
-        let Some((package, version)) = self.package(id).zip(version) else { return Ok(None) };
-        let Some(release) = package.releases.iter().find(|it| it.version == version) else {
-            return Ok(None);
-        };
+        let is_meant = |it: &&SurveyedRelease| Some(&it.version) == version.as_ref();
+        let found = self.package(id).and_then(|it| Some((it, it.releases.iter().find(is_meant)?)));
+        let Some((package, release)) = found else { return Ok((ReleaseVerdict::Unchecked, false)) };
 
         let is_current = !self.is_outdated && package.is_unchanged(&self.app)?;
         let has_gaps = release.gap.is_some() || !is_current;
@@ -119,7 +118,7 @@ impl Verdicts {
             release.affected.iter().flat_map(|it| &*self.survey.affected[*it as usize].findings);
         let direct = self.concerns(release)?.into_iter().flat_map(|it| &it.findings);
         let findings = listed.chain(direct).map(Arc::as_ref);
-        Ok(Some((verdict(findings, has_gaps, &Dismissals::of(cluster, id)?), is_current)))
+        Ok((verdict(findings, has_gaps, &Dismissals::of(cluster, id)?), is_current))
     }
 
     /// Returns the problems of the newest release that do not change its verdict: yanks, licenses and refusals.
@@ -131,13 +130,25 @@ impl Verdicts {
     }
 
     /// Returns the crates whose newest version needs a mirrored crate for more than development, including hidden ones.
-    pub fn users_of(&self, krate: &UpstreamCrateId) -> Result<Vec<CanonicalName>, ReadError> {
+    pub fn users_of(&self, krate: &StreamId) -> Result<Vec<(CanonicalName, String)>, ReadError> {
         self.require_survey()?;
         let wanted = hash(krate);
-        let is_user = |release: &SurveyedRelease| release.dependencies.mirrored.contains(&wanted);
-        let users =
-            self.survey.packages.iter().filter(|it| it.default_release().is_some_and(is_user));
-        Ok(users.flat_map(|it| CrateName::parse(it.id.name())).map(|it| it.canonical()).collect())
+        let users = self.crates().filter(|(_, it)| it.dependencies.streams.contains(&wanted));
+        Ok(users.map(|(name, release)| (name.canonical(), release.version.clone())).collect())
+    }
+
+    /// Returns the problems of the newest version of all crates, including hidden ones.
+    pub fn crate_problems(&self) -> impl Iterator<Item = (CrateName, &str, Vec<&Problem>)> {
+        self.crates().map(|(name, release)| {
+            let concerns = release.dependencies.concerns.iter().take(PROBLEMS_MAX);
+            (name, release.version.as_str(), concerns.map(|it| &it.problem).collect())
+        })
+    }
+
+    /// Returns the newest versions, in the order of canonical names. The IDs of other formats are not names of crates.
+    fn crates(&self) -> impl Iterator<Item = (CrateName, &SurveyedRelease)> {
+        let packages = self.survey.packages.iter();
+        packages.filter_map(|it| CrateName::parse(it.id.as_str()).ok().zip(it.default_release()))
     }
 
     /// Returns whether the survey lacks the dependencies of versions that the reader can see.

@@ -9,7 +9,7 @@ use cratekeeper_domain::{
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{DependenciesPage, DependencyRow, DependencySource, need_of_crate};
 use cratekeeper_services::app::App;
-use cratekeeper_services::problems::mirrored_source;
+use cratekeeper_services::problems::source_of;
 
 use super::{CratePath, OpenCrate, find};
 use crate::list_parts::part_that_fits;
@@ -66,7 +66,7 @@ fn source(app: &App, dependency: &Dependency) -> Result<DependencySource, ReadEr
         return Ok(id.map_or(DependencySource::Unknown, DependencySource::Here));
     };
     // A mirrored crate only has a page after a build has used it through this registry.
-    if let Some((_, krate)) = mirrored_source(app, dependency)
+    if let Some(StreamId::Upstream(krate)) = source_of(app, dependency)
         && app.cluster.position(&StreamId::Upstream(krate.clone()))? > 0
     {
         return Ok(DependencySource::Mirrored(krate));

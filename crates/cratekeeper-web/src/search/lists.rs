@@ -9,10 +9,9 @@ use cratekeeper_http::request::paging::page_number;
 use cratekeeper_http::request::read_blocking::not_prepared;
 use cratekeeper_pages::{ListedPackage, Matches, Neighbors, PackageList};
 use cratekeeper_services::app::App;
-use cratekeeper_services::sboms::Verdicts;
 
 use super::listed::list_found;
-use crate::audit::add_verdicts;
+use crate::audit::audit_listed;
 use crate::visit::Visit;
 
 pub(super) const PACKAGES_PER_PAGE: usize = 20;
@@ -49,7 +48,8 @@ pub(crate) async fn find(
     address: &str,
 ) -> Result<PackageList, ApiError> {
     let page = page_number(visit.uri.query(), PACKAGES_PER_PAGE);
-    let found = page_of(visit, query, None, page).await?;
+    let mut found = page_of(visit, query, None, page).await?;
+    audit_listed(visit, &mut found.packages).await;
     Ok(found.into_list(address, page))
 }
 
@@ -73,10 +73,7 @@ pub(super) async fn page_of(
             ..search(app, visibility, narrowed, skip, PACKAGES_PER_PAGE)?
         })
     });
-
-    let mut found = looking.await?;
-    add_verdicts(&Verdicts::for_search(&visit.app, visit.visibility()).await, &mut found.packages);
-    Ok(found)
+    looking.await
 }
 
 /// Returns the best matches of all formats, after the first `skip`. Looks at all packages, so it blocks for a while.
