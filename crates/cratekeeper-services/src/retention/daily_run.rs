@@ -1,6 +1,6 @@
-//! The daily run: restores what is needed, retires what is due, and expires what can no longer be restored.
+//! The daily run: deletes the marked releases whose day has come, marks what is due, and removes the marks that no longer count.
 //!
-//! The pass only proposes. Each package is planned again right before its removals, with the last downloads of all nodes, and the leader rejects
+//! The pass only proposes. Each package is planned again right before its changes, with the last downloads of all nodes, and the leader rejects
 //! the commands if it has changed since.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,24 +11,24 @@ use anyhow::{Context, bail, ensure};
 use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_cluster::{ExecuteError, Request};
 use cratekeeper_domain::limits::{
-    DAY_MS, RELEASE_TAGS_PER_COMMAND_MAX, RELEASES_PER_COMMAND_MAX, REMOVALS_PER_DAY_MAX,
+    RELEASE_TAGS_PER_COMMAND_MAX, RELEASES_PER_COMMAND_MAX, REMOVALS_PER_DAY_MAX,
     RESTORABLE_DAYS_MIN,
 };
 use cratekeeper_domain::{
-    Actor, Command, DueRelease, Format, PackageId, PlanPosition, RejectionKind, ReleaseChange,
-    RuleSummary, RunSummary, StorageCommand, day_of,
+    Actor, Command, DueRelease, Format, PackageId, RejectionKind, ReleaseChange, RuleSummary,
+    RunSummary, StorageCommand, day_of,
 };
+use cratekeeper_downloads::LastUses;
 use cratekeeper_formats::retention::{Fate, ReleaseFacts, Unit, date};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep};
 
-use super::basis::Basis;
-use super::dependencies::Release;
+use super::basis::{Action, Basis};
+use super::dependencies::{Departure, Departures, Protection};
 use super::inventory::Inventory;
-use super::protection::Protection;
-use super::restore::restore_all;
-use super::survey::{Work, survey};
+use super::restore::unhide_all;
+use super::survey::{Forecast, Step, survey};
 use crate::app::App;
 use crate::own_thread::on_own_thread;
 
@@ -36,31 +36,34 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of plans for a package that keeps changing. It then waits for the next run.
 const ATTEMPTS_MAX: usize = 10;
 
-/// The releases of one package that can go after those of all earlier steps: dependents go before their dependencies.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Step {
-    order: u32,
-    package: PackageId,
-    releases: usize,
-}
-
 struct DailyRun<'a> {
-    app: &'a Arc<App>,
-    basis: Arc<Basis>,
-    work: Work,
+    app: &'a App,
+    basis: &'a Basis,
+    forecast: &'a Forecast,
+    /// The versions of file packages that the pass has proposed.
+    versions: &'a Departures,
     protection: Protection,
     summary: RunSummary,
-    /// Number of releases that may still go today.
+    /// Number of releases that may still be marked today.
     allowance: usize,
+    /// Packages that have lost a release.
+    reduced: BTreeSet<PackageId>,
 }
+
+/// The releases of one command, each with the space that it frees.
+type Batch = Vec<(DueRelease, u64)>;
 
 /// Does the run of a day. The caller must be the leader, and the store must belong to its history. After a failure, another call does the rest.
 pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
     let node = Arc::clone(app);
     let running = async move {
         let app = &node;
+        if trusts_calendar(&app.downloads.recording(&app.cluster), today) {
+            unhide_all(app).await?;
+        }
+
         let turn = app.retention.turn.lock().await;
-        let (basis, forecast, mut work) = survey(app, None).await?;
+        let (basis, forecast, work) = survey(app, None).await?;
         *app.retention.forecast.lock() = Some(Arc::clone(&forecast));
         drop(turn);
         if let Some(why) = &basis.uses.unknown {
@@ -68,15 +71,21 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
         }
         ensure!(basis.uses.today == today, "the day has changed");
 
-        let run = DailyRun {
+        let (scheduled, scheduled_bytes) = work.marked_today;
+        let earlier = std::mem::take(&mut *app.retention.unreported.lock());
+        let mut run = DailyRun {
             app,
-            basis,
-            protection: Protection::new(forecast.sequence, &mut work),
-            summary: RunSummary { day: today, ..RunSummary::default() },
-            allowance: REMOVALS_PER_DAY_MAX.saturating_sub(work.retired_today),
-            work,
+            basis: &basis,
+            forecast: &forecast,
+            versions: &work.versions,
+            protection: work.protection,
+            summary: RunSummary { day: today, scheduled, scheduled_bytes, postponed: 0, ..earlier },
+            allowance: REMOVALS_PER_DAY_MAX.saturating_sub(usize::try_from(scheduled)?),
+            reduced: BTreeSet::new(),
         };
-        let summary = run.execute_all().boxed().await?;
+        let result = run.execute_all(&work.steps, &work.to_unmark).boxed().await;
+        let summary = run.summary;
+        result.inspect_err(|_| app.retention.unreported.lock().clone_from(&summary))?;
 
         tracing::info!(
             releases = forecast.releases,
@@ -84,8 +93,8 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
             seconds = forecast.began_at.elapsed().as_secs_f64(),
             removed = summary.retired(),
             removed_bytes = summary.retired_bytes(),
-            restored = summary.restored,
-            expired = summary.expired,
+            marked = summary.scheduled,
+            unmarked = summary.restored,
             postponed = summary.postponed,
             "finished the retention run of {}",
             date(today)
@@ -95,91 +104,84 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
     on_own_thread(running.boxed()).boxed()
 }
 
-/// Returns whether the cluster has really run for the last week. If it was off, or its clock has jumped, owners had no time for restores.
-pub(super) fn trusts_calendar(known_since: u32, today: u32) -> bool {
-    known_since.saturating_add(RESTORABLE_DAYS_MIN) <= today
+/// Returns whether the cluster has really run for the week before this day. If it was off, or its clock has jumped, no one could cancel a deletion.
+pub(super) fn trusts_calendar(uses: &LastUses, day: u32) -> bool {
+    uses.running_since().saturating_add(RESTORABLE_DAYS_MIN) <= day
 }
 
-impl DailyRun<'_> {
-    async fn execute_all(mut self) -> anyhow::Result<RunSummary> {
-        let restored = restore_all(self.app, &self.work.findings.to_restore).await?;
-        self.summary.restored = restored.len() as u64;
-        count("restored", restored.len());
-
-        let is_trusted = trusts_calendar(self.basis.known_since, self.summary.day);
-        if is_trusted {
-            for step in self.steps() {
-                self.retire(&step).await?;
-            }
-            for id in std::mem::take(&mut self.work.overdue) {
-                self.expire(&id).await?;
-            }
-        }
-        self.add_up()?;
-
-        // An event with the date of a wrong clock would date all later ones, so there is none without a reason.
-        let changes = self.summary.retired() + self.summary.restored + self.summary.expired;
-        let has_rules = !self.basis.storage.rules().rules.is_empty();
-        if (has_rules && is_trusted) || changes > 0 {
-            let summary = self.summary.clone();
-            self.execute(StorageCommand::CompleteRun { summary }.into()).await?;
-        }
-        Ok(self.summary)
-    }
-
-    fn steps(&self) -> Vec<Step> {
-        let mut counts = BTreeMap::new();
-        for (id, releases) in &self.work.images {
-            counts.insert((0, id), *releases);
-        }
-        for (id, versions) in &self.work.versions {
-            for version in versions {
-                *counts.entry((version.order, id)).or_default() += 1;
-            }
-        }
-        let steps = counts.into_iter().map(|((order, id), releases)| Step {
-            order,
-            package: id.clone(),
-            releases,
-        });
-        steps.collect()
-    }
-
-    async fn retire(&mut self, step: &Step) -> anyhow::Result<()> {
-        let (id, mut retired) = (&step.package, BTreeSet::new());
-        let mut is_done = false;
-        for _ in 0..ATTEMPTS_MAX {
-            if is_done || self.allowance == 0 {
-                break;
-            }
-            is_done = self.try_to_retire(step, &mut retired).await?;
-        }
-
-        if !retired.is_empty() {
-            self.work.unreported.push(id.clone());
-        }
-        if !is_done || self.allowance == 0 {
-            self.summary.postponed += step.releases.saturating_sub(retired.len()) as u64;
-        }
-        if self.allowance == 0 {
+impl<'a> DailyRun<'a> {
+    async fn execute_all(
+        &mut self,
+        steps: &BTreeMap<Step, usize>,
+        to_unmark: &BTreeSet<PackageId>,
+    ) -> anyhow::Result<()> {
+        // An event with the date of a wrong clock would date all later ones, so there is none at all.
+        if !trusts_calendar(&self.basis.uses, self.summary.day) {
             return Ok(());
         }
-        let planned = self.work.versions.get(id).into_iter().flatten();
-        let staying = planned
-            .filter(|it| it.order == step.order && !retired.contains(&*it.version))
-            .map(|it| Release { package: id.clone(), version: it.version.to_string() });
-        let releases = Vec::from_iter(staying);
-        self.protection.add_needs(self.app, &releases).await
+
+        // Versions that need each other have no safe order, so their downloads must be known before the first one goes.
+        let deletions = steps.keys().filter(|step| step.action == Action::Delete);
+        let packages = BTreeSet::from_iter(deletions.map(|step| &step.package));
+        for id in packages {
+            for version in self.last_downloads(id).await?.keys() {
+                self.protection.hold(id, version);
+            }
+        }
+
+        for (step, releases) in steps {
+            self.take_step(step, *releases).await?;
+        }
+        for id in to_unmark {
+            self.unmark(id).await?;
+        }
+
+        let delete_on = if self.summary.scheduled > 0 { self.basis.delete_on() } else { 0 };
+        let summary = RunSummary { delete_on, ..self.summary.clone() };
+        self.execute(StorageCommand::CompleteRun { summary }.into()).await.map(drop)
     }
 
-    /// Plans the package again, and retires what is still due. Returns false if it has changed in the meantime.
-    async fn try_to_retire(
+    async fn take_step(&mut self, step: &Step, releases: usize) -> anyhow::Result<()> {
+        let (mut changed, mut is_done) = (BTreeSet::new(), false);
+        for _ in 0..ATTEMPTS_MAX {
+            if is_done || self.allowance_for(step) == 0 {
+                break;
+            }
+            is_done = self.try_step(step, &mut changed).await?;
+        }
+        if !is_done {
+            self.summary.postponed += releases.saturating_sub(changed.len()) as u64;
+        }
+
+        // The pass has assumed that these go, so it has not protected what they need.
+        for staying in self.proposed(step).filter(|it| it.order == step.order) {
+            if self.allowance_for(step) > 0 && !changed.contains(&*staying.version) {
+                self.protection.hold(&step.package, &staying.version);
+            }
+        }
+        Ok(())
+    }
+
+    /// Only marks have a limit, because each deletion needs one.
+    fn allowance_for(&self, step: &Step) -> usize {
+        if step.action == Action::Mark { self.allowance } else { usize::MAX }
+    }
+
+    /// Returns the versions of this step, and of earlier ones with its package and action.
+    fn proposed(&self, step: &Step) -> impl Iterator<Item = &'a Departure> + use<'a> {
+        let (today, order, deletes) = (self.summary.day, step.order, step.action == Action::Delete);
+        let all = self.versions.get(&step.package).into_iter().flatten();
+        all.filter(move |it| it.order <= order && (it.day <= today) == deletes)
+    }
+
+    /// Plans the package again, and marks or deletes what is still due. Returns false if it has changed meanwhile, or at the limit of the day.
+    async fn try_step(
         &mut self,
         step: &Step,
-        retired: &mut BTreeSet<String>,
+        changed: &mut BTreeSet<String>,
     ) -> anyhow::Result<bool> {
         let id = &step.package;
-        let mut inventory = self.read(id)?;
+        let mut inventory = Inventory::read(self.app, id, self.basis).await?;
         let last_downloads = self.last_downloads(id).await?;
         for release in &mut inventory.releases {
             let late = last_downloads.get(&release.name).copied();
@@ -188,90 +190,99 @@ impl DailyRun<'_> {
         // The events up to the position of the inventory must be known.
         self.protection.catch_up(self.app).await?;
 
-        let restorable_ms = self.app.settings.restorable.as_millis();
-        let restorable_days = u32::try_from(restorable_ms / u128::from(DAY_MS))?;
-        let mut seen = inventory.seen;
+        let (mut seen, restorable_days) = (inventory.seen, self.basis.waiting_days - 1);
         let (commands, is_cut) = self.due_releases(step, &inventory);
-        for releases in commands {
-            let names: Vec<String> = releases.iter().map(|it| it.release.clone()).collect();
-            let change = ReleaseChange::Retire { releases, restorable_days, seen };
-            if !self.change(id, change, &mut seen).await? {
+        for batch in commands {
+            let releases = Vec::from_iter(batch.iter().map(|(due, _)| due.clone()));
+            let change = match step.action {
+                Action::Mark => ReleaseChange::Schedule { releases, restorable_days, seen },
+                Action::Delete => {
+                    let marks = releases.iter().filter_map(|it| inventory.marks.get(&it.release));
+                    let delete_on = marks.map(|it| it.delete_on).fold(self.summary.day, u32::max);
+                    ReleaseChange::Delete { releases, delete_on, seen }
+                }
+            };
+            let Some(events) = self.change(id, change).await? else {
                 return Ok(false);
+            };
+            match (step.action, id.format()) {
+                (Action::Delete, Format::Image) => seen.image += events,
+                _ => seen.package += events,
             }
-            count("removed", names.len());
-            self.allowance -= names.len();
-            retired.extend(names);
+            self.add_up(step, &batch);
+            changed.extend(batch.into_iter().map(|(due, _)| due.release));
         }
         if is_cut {
             self.allowance = 0;
         }
-        Ok(true)
+        Ok(!is_cut)
     }
 
     /// Returns the releases for each command, and whether others exceed the limit of the day.
-    fn due_releases(&self, step: &Step, inventory: &Inventory) -> (Vec<Vec<DueRelease>>, bool) {
-        let (id, all) = (&step.package, &inventory.releases);
-        let planned = self.work.versions.get(id).into_iter().flatten();
-        let allowed: BTreeSet<&str> = planned
-            .filter(|it| it.order <= step.order && !self.protection.covers(id, &it.version))
-            .map(|it| &*it.version)
-            .collect();
-        let may_go = |at: &usize| id.format() == Format::Image || allowed.contains(&*all[*at].name);
+    fn due_releases(&self, step: &Step, inventory: &Inventory) -> (Vec<Batch>, bool) {
+        let id = &step.package;
+        let proposed = self.proposed(step).map(|it| &*it.version);
+        let allowed = BTreeSet::from_iter(proposed.filter(|it| !self.protection.covers(id, it)));
+        let may_go = |name: &str| id.format() == Format::Image || allowed.contains(name);
 
-        let mut units = self.basis.plan(id, all);
-        units.retain(|unit| {
-            let is_due = unit.fate.day().is_some_and(|day| day <= self.summary.day);
-            is_due && unit.releases.iter().all(may_go)
+        let mut planned = self.basis.plan(id, inventory, &[]);
+        planned.retain(|(unit, deadline)| {
+            self.basis.action(*deadline) == Some(step.action) && inventory.names(unit).all(may_go)
         });
-        batches(&units, all, self.allowance)
+        let units = Vec::from_iter(planned.iter().map(|(unit, _)| unit));
+        batches(
+            &units,
+            inventory.freed_bytes(&units),
+            &inventory.releases,
+            self.allowance_for(step),
+        )
     }
 
-    async fn expire(&mut self, id: &PackageId) -> anyhow::Result<()> {
-        'attempts: for _ in 0..ATTEMPTS_MAX {
-            let inventory = self.read(id)?;
-            self.protection.catch_up(self.app).await?;
-            let overdue = (inventory.retired.into_iter())
-                .filter(|it| day_of(it.retirement.restorable_until_ms) < self.summary.day)
-                .map(|it| it.name)
-                .filter(|it| !self.protection.covers(id, it) && !inventory.needed.contains(it));
-            let names = Vec::from_iter(overdue);
-
-            let mut seen = inventory.seen;
-            for batch in names.chunks(RELEASES_PER_COMMAND_MAX) {
-                let releases = batch.to_vec();
-                let change = ReleaseChange::Expire { releases, seen };
-                if !self.change(id, change, &mut seen).await? {
-                    continue 'attempts;
-                }
-                count("expired", batch.len());
-                self.summary.expired += batch.len() as u64;
-            }
-            break;
+    fn add_up(&mut self, step: &Step, batch: &Batch) {
+        let summary = &mut self.summary;
+        if step.action == Action::Mark {
+            self.allowance -= batch.len();
+            summary.scheduled += count("marked", batch.len());
+            summary.scheduled_bytes += batch.iter().map(|(_, bytes)| bytes).sum::<u64>();
+            return;
         }
-        Ok(())
-    }
 
-    /// Adds up all removals since the last completed run, including those of a leader that has crashed.
-    fn add_up(&mut self) -> anyhow::Result<()> {
-        let reported_ms = self.basis.reported_until_ms();
-        let mut sums = BTreeMap::<String, (u64, u64)>::new();
-        for id in BTreeSet::from_iter(std::mem::take(&mut self.work.unreported)) {
-            self.summary.packages += 1;
-            for release in self.read(&id)?.retired {
-                if reported_ms < release.retirement.retired_at_ms {
-                    let sum = sums.entry(release.retirement.rule).or_default();
-                    *sum = (sum.0 + 1, sum.1 + release.bytes);
-                }
+        count("removed", batch.len());
+        summary.expired += count("expired", batch.len());
+        summary.packages += u64::from(self.reduced.insert(step.package.clone()));
+        for (DueRelease { rule, .. }, bytes) in batch {
+            match summary.rules.iter_mut().find(|sum| sum.rule == *rule) {
+                Some(sum) => (sum.releases, sum.bytes) = (sum.releases + 1, sum.bytes + bytes),
+                None => summary.rules.push(RuleSummary {
+                    rule: rule.clone(),
+                    releases: 1,
+                    bytes: *bytes,
+                }),
             }
         }
-        let rules =
-            sums.into_iter().map(|(rule, sum)| RuleSummary { rule, releases: sum.0, bytes: sum.1 });
-        self.summary.rules = rules.collect();
-        Ok(())
     }
 
-    fn read(&self, id: &PackageId) -> anyhow::Result<Inventory> {
-        Ok(Inventory::read(&self.app.cluster, id, &self.basis)?)
+    /// Removes the marks that no longer count, so that such a release gets new notice when it is due again.
+    async fn unmark(&mut self, id: &PackageId) -> anyhow::Result<()> {
+        // A file that cannot be read for a moment must not restart the wait of its whole format.
+        let mut holds = self.forecast.holds_of(id).to_vec();
+        holds.retain(|hold| hold.held_by.is_some());
+
+        let inventory = Inventory::read(self.app, id, self.basis).await?;
+        let mut void = BTreeSet::from_iter(inventory.marks.keys().cloned());
+        for (unit, deadline) in self.basis.plan(id, &inventory, &holds) {
+            for name in inventory.names(&unit).filter(|_| deadline.is_marked) {
+                void.remove(name);
+            }
+        }
+
+        for batch in Vec::from_iter(void).chunks(RELEASES_PER_COMMAND_MAX) {
+            let change = ReleaseChange::Unschedule { releases: batch.to_vec() };
+            if self.change(id, change).await?.is_some() {
+                self.summary.restored += count("restored", batch.len());
+            }
+        }
+        Ok(())
     }
 
     /// Returns the day of the last use of each release that any node has served today or yesterday.
@@ -288,36 +299,27 @@ impl DailyRun<'_> {
         Ok(days.collect())
     }
 
-    /// Changes releases, and advances `seen`. Returns false if the package is no longer what was planned.
-    async fn change(
-        &self,
-        id: &PackageId,
-        change: ReleaseChange,
-        seen: &mut PlanPosition,
-    ) -> anyhow::Result<bool> {
+    /// Returns the number of events, or `None` if the package is no longer what was planned.
+    async fn change(&self, id: &PackageId, change: ReleaseChange) -> anyhow::Result<Option<u64>> {
         let began_at = Instant::now();
         let events = match self.execute(change.of(id.clone()).into()).await {
             Ok(events) => events,
             Err(error) => match error.downcast_ref() {
-                Some(ExecuteError::Busy) => return Ok(false),
+                Some(ExecuteError::Busy) => return Ok(None),
                 Some(ExecuteError::Rejected(it)) if it.kind == RejectionKind::Outdated => {
-                    return Ok(false);
+                    return Ok(None);
                 }
                 // One package must not keep the run from all others.
                 Some(ExecuteError::Rejected(rejection)) => {
                     tracing::warn!(package = %id, error = %rejection, "cannot apply the retention rules");
-                    return Ok(false);
+                    return Ok(None);
                 }
                 _ => return Err(error).with_context(|| format!("cannot change {id}")),
             },
         };
-        match id.format() {
-            Format::Image => seen.image += events,
-            _ => seen.package += events,
-        }
         // So the log belongs to publishes for at least half of the time.
         sleep(began_at.elapsed()).await;
-        Ok(true)
+        Ok(Some(events))
     }
 
     /// Returns the number of events. Fails if the basis of the whole run no longer holds.
@@ -336,10 +338,15 @@ impl DailyRun<'_> {
 }
 
 /// Packs whole units into commands, in order, and up to `allowance` releases. Also returns whether some are left out.
-fn batches(units: &[Unit], all: &[ReleaseFacts], allowance: usize) -> (Vec<Vec<DueRelease>>, bool) {
-    let mut commands: Vec<Vec<DueRelease>> = Vec::new();
+fn batches(
+    units: &[&Unit],
+    freed_bytes: Vec<u64>,
+    all: &[ReleaseFacts],
+    allowance: usize,
+) -> (Vec<Batch>, bool) {
+    let mut commands: Vec<Batch> = Vec::new();
     let (mut left, mut tags) = (allowance, 0);
-    for unit in units {
+    for (unit, mut bytes) in units.iter().zip(freed_bytes) {
         let Fate::Goes { rule, .. } = unit.fate else {
             continue;
         };
@@ -351,9 +358,10 @@ fn batches(units: &[Unit], all: &[ReleaseFacts], allowance: usize) -> (Vec<Vec<D
         // Only an image with hundreds of parts or signatures needs several commands.
         for part in unit.releases.chunks(RELEASES_PER_COMMAND_MAX) {
             let new_tags: usize = part.iter().map(|at| all[*at].tags.len()).sum();
-            let due = part
-                .iter()
-                .map(|at| DueRelease { release: all[*at].name.clone(), rule: rule.to_owned() });
+            let due = part.iter().map(|at| {
+                let release = DueRelease { release: all[*at].name.clone(), rule: rule.to_owned() };
+                (release, std::mem::take(&mut bytes))
+            });
             tags += new_tags;
             match commands.last_mut() {
                 Some(last)
@@ -372,9 +380,11 @@ fn batches(units: &[Unit], all: &[ReleaseFacts], allowance: usize) -> (Vec<Vec<D
     (commands, false)
 }
 
-fn count(outcome: &'static str, releases: usize) {
+/// Adds a number to the metric, and returns it.
+fn count(outcome: &'static str, releases: usize) -> u64 {
     metrics::counter!("cratekeeper_retention_releases_total", "outcome" => outcome)
         .increment(releases as u64);
+    releases as u64
 }
 
 #[cfg(test)]
@@ -389,7 +399,12 @@ mod tests {
             fate: Fate::Goes { day: 0, rule: "a" },
         };
         let units: Vec<Unit> = sizes.iter().map(unit).collect();
-        let (commands, is_cut) = batches(&units, &[ReleaseFacts::default()], allowance);
+        let (commands, is_cut) = batches(
+            &Vec::from_iter(&units),
+            vec![0; sizes.len()],
+            &[ReleaseFacts::default()],
+            allowance,
+        );
         (commands.iter().map(Vec::len).collect(), is_cut)
     }
 

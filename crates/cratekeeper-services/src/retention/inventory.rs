@@ -1,65 +1,65 @@
 //! The releases of one package as the planner needs them, and the space that they use.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     ContentDigest, ImageInventory, Mark, Package, PackageId, PackageVersion, PlanPosition,
-    Retirement, TaggedManifest, day_of,
+    ScheduledDeletion, TaggedManifest, day_of,
 };
 use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag, Unit};
 
 use super::basis::Basis;
-use super::restore::retired_belongings;
+use super::build_times;
+use crate::app::App;
 
 #[derive(Default)]
 pub(super) struct Inventory {
     /// Those that are not removed.
     pub(super) releases: Vec<ReleaseFacts>,
-    pub(super) retired: Vec<RetiredRelease>,
-    /// Retired parts and signatures of manifests that exist, because someone has pushed these again.
-    pub(super) lacking: Vec<String>,
-    /// Retired manifests that must not expire yet: they belong to one that exists, or that can still be restored.
-    pub(super) needed: BTreeSet<String>,
+    /// By release, including those that no longer count.
+    pub(super) marks: BTreeMap<String, ScheduledDeletion>,
+    /// Releases that 0.5.0 has hidden. The first run brings them back.
+    pub(super) hidden: Vec<String>,
     pub(super) seen: PlanPosition,
     /// For each release, the positions of what it names in `sizes`. Manifests share layers.
     contents: Vec<Vec<usize>>,
     sizes: Vec<u64>,
 }
 
-pub(super) struct RetiredRelease {
-    pub(super) name: String,
-    pub(super) retirement: Retirement,
-    /// Space that is freed when it expires.
-    pub(super) bytes: u64,
-}
-
 impl Inventory {
     /// Reads the whole package, so it blocks for a while.
-    pub(super) fn read(
-        cluster: &Cluster,
+    pub(super) async fn read(
+        app: &App,
         id: &PackageId,
         basis: &Basis,
-    ) -> Result<Inventory, ReadError> {
-        let mut inventory = Inventory::default();
+    ) -> anyhow::Result<Inventory> {
+        let (cluster, mut inventory) = (&app.cluster, Inventory::default());
         if let Some(name) = id.image() {
             let image = cluster.image_inventory(&name)?;
             inventory.add_manifests(&image);
-            inventory.needed = needed_manifests(&image, basis.uses.today);
             for (digest, release) in image.manifests.keys().zip(&mut inventory.releases) {
                 release.is_withdrawn = cluster.image_block(&name, digest)?.is_some();
+                release.pulled_on = basis.uses.pulled(id, &release.name);
             }
         } else {
             inventory.add_versions(cluster.package_inventory(id)?);
         }
 
+        // They are read last, so a command is rejected if they have changed since.
+        let marks = cluster.release_marks(id)?;
+        inventory.marks = marks.scheduled;
         inventory.seen.rules = basis.storage.rules_position();
         for release in &mut inventory.releases {
             let recorded = basis.uses.recorded(id, &release.name);
             release.downloaded_on = release.downloaded_on.max(recorded);
+            release.restored_on = marks.touched_on.get(&release.name).copied();
         }
+        build_times::add(app, id, &basis.rules().rules, &mut inventory.releases).await?;
         Ok(inventory)
+    }
+
+    pub(super) fn names<'a>(&'a self, unit: &'a Unit<'a>) -> impl Iterator<Item = &'a str> {
+        unit.releases.iter().map(|at| self.releases[*at].name.as_str())
     }
 
     /// Returns the size of everything that these releases name.
@@ -101,8 +101,8 @@ impl Inventory {
 
         for (name, version) in package.versions {
             let bytes = version.files.values().map(|it| it.file.bytes).sum();
-            if let Some(retirement) = version.retirement {
-                self.retired.push(RetiredRelease { name, retirement: *retirement, bytes });
+            if version.retirement.is_some() {
+                self.hidden.push(name);
             } else if version.mark != Mark::Removed {
                 let content = vec![self.add_size(bytes)];
                 self.contents.push(content);
@@ -131,32 +131,8 @@ impl Inventory {
             self.contents.push(content);
             self.releases.push(manifest_facts(image, tagged));
         }
-
-        // A layer is freed with the last manifest that names it.
-        let mut retired = Vec::from_iter(image.retired.values());
-        retired.sort_by_key(|it| Reverse(it.retirement.retired_at_ms));
-        let mut counted = BTreeSet::new();
-        for removed in retired {
-            let manifest = &removed.stored.manifest;
-            let blobs = manifest.blobs().iter();
-            let own = blobs.filter(|blob| !positions.contains_key(blob) && counted.insert(*blob));
-            self.retired.push(RetiredRelease {
-                name: manifest.digest.to_string(),
-                retirement: removed.retirement.clone(),
-                bytes: manifest.bytes + own.map(size).sum::<u64>(),
-            });
-        }
-        self.lacking = retired_belongings(image, image.manifests.keys().copied());
+        self.hidden = image.retired.keys().map(ToString::to_string).collect();
     }
-}
-
-/// A shared platform goes after the first of its indexes, but its deadline is earlier if `images.restorable_days` was lowered in between.
-fn needed_manifests(image: &ImageInventory, today: u32) -> BTreeSet<String> {
-    let restorable = (image.retired.iter())
-        .filter(|(_, it)| today <= day_of(it.retirement.restorable_until_ms))
-        .map(|(digest, _)| digest);
-    let holders = image.manifests.keys().chain(restorable).copied();
-    BTreeSet::from_iter(retired_belongings(image, holders))
 }
 
 /// Leaves out what only the package knows.
@@ -169,7 +145,6 @@ fn version_facts(version: &PackageVersion) -> ReleaseFacts {
         downloaded_on: used_there_ms.map(day_of),
         // The other registry continues to serve builds after an import, so its last download is never final.
         imported_on: imports.map(|it| day_of(it.imported_at_ms)).max(),
-        restored_on: version.restored_at_ms.map(day_of),
         is_withdrawn: version.mark == Mark::Yanked,
         ..ReleaseFacts::default()
     }
@@ -187,7 +162,6 @@ fn manifest_facts(image: &ImageInventory, tagged: &TaggedManifest) -> ReleaseFac
     ReleaseFacts {
         name,
         published_at_ms: stored.pushed_at_ms,
-        restored_on: stored.restored_at_ms.map(day_of),
         kept,
         tags: tags.collect(),
         parts: parts.map(ToString::to_string).collect(),

@@ -4,19 +4,20 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cratekeeper_base::spawn_blocking;
-use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_base::run_in_place;
+use cratekeeper_domain::{Feature, Format, PackageId, day_of};
 use cratekeeper_formats::retention::{self as planner, Unit};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::sync::Semaphore;
 
-use super::basis::Basis;
+use super::basis::{Basis, Deadline};
 use super::dependencies::{Departure, NEVER, Release};
+use super::forecasts::last_forecast;
 use super::inventory::Inventory;
 use super::survey::Forecast;
 use crate::app::App;
+use crate::own_thread::on_own_thread;
 
 /// Maximum number of packages that are planned for people at the same time. Each needs a thread, and all its releases in memory.
 const PLANS_MAX: usize = 2;
@@ -34,11 +35,15 @@ pub struct PlannedRelease {
     /// Last day on which it was published, downloaded or restored.
     pub used_on: u32,
     pub fate: Fate,
+    /// Whether it has a mark that still counts, as far as this node knows.
+    pub is_marked: bool,
+    /// Itself, and all that goes with it.
+    pub members: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fate {
-    /// Unless someone uses it before. The day is never in the past.
+    /// It is deleted, unless someone uses it before. The day is never in the past.
     Goes { day: u32, rule: String },
     /// The reason continues "stays, because it".
     Stays(String),
@@ -58,57 +63,76 @@ pub fn plan<'a>(
         }
         let turn = PLANS.acquire().await;
         let (node, package) = (Arc::clone(app), id.clone());
-        let planning = spawn_blocking(move || {
+        let planning = async move {
             // Held until this is done, even if no one waits for it anymore.
             let _turn = turn;
             let uses = node.downloads.last_uses_of(&node.cluster, &package);
             let proposed = forecast.as_ref().and_then(|it| it.proposed.clone());
             let basis = Basis::new(&node, uses, proposed);
-            let holds = forecast.as_ref().and_then(|it| it.holds.get(&package));
-            releases(&node.cluster, &package, &basis, holds.map_or(&[], Vec::as_slice))
-        });
-        Ok(planning.await??)
+            let inventory = Inventory::read(&node, &package, &basis).await?;
+            let holds = forecast.as_ref().map(|it| it.holds_of(&package));
+            Ok(releases(&package, &inventory, &basis, holds.unwrap_or_default()))
+        };
+        on_own_thread(planning.boxed()).await
     }
     .boxed()
 }
 
-fn releases(
-    cluster: &Cluster,
+/// Returns the day of deletion and the rule for each release whose mark still counts. Starts no pass.
+pub async fn scheduled_deletions(
+    app: &Arc<App>,
     id: &PackageId,
+) -> anyhow::Result<BTreeMap<String, (u32, String)>> {
+    if app.cluster.feature_level()? < Feature::SCHEDULED_DELETIONS.level
+        || id.format() == Format::Crate
+        || run_in_place(|| app.cluster.release_marks(id))?.scheduled.is_empty()
+    {
+        return Ok(BTreeMap::new());
+    }
+
+    let forecast = last_forecast(app).filter(|it| it.today == day_of(app.cluster.time_ms()));
+    let mut scheduled = BTreeMap::new();
+    for planned in plan(app, id, forecast).await?.into_iter().filter(|it| it.is_marked) {
+        if let Fate::Goes { day, rule } = planned.fate {
+            scheduled.extend(planned.members.into_iter().map(|name| (name, (day, rule.clone()))));
+        }
+    }
+    Ok(scheduled)
+}
+
+fn releases(
+    id: &PackageId,
+    inventory: &Inventory,
     basis: &Basis,
     holds: &[Departure],
-) -> Result<Vec<PlannedRelease>, ReadError> {
-    let inventory = Inventory::read(cluster, id, basis)?;
+) -> Vec<PlannedRelease> {
     let held: BTreeMap<&str, &Departure> = holds.iter().map(|it| (&*it.version, it)).collect();
-    let mut units = basis.plan(id, &inventory.releases);
-    units.sort_by_key(|unit| Reverse(inventory.releases[unit.releases[0]].published_at_ms));
+    let mut units = basis.plan(id, inventory, holds);
+    units.sort_by_key(|(unit, _)| Reverse(inventory.releases[unit.releases[0]].published_at_ms));
 
-    let describe = |unit: Unit| {
-        let members = unit.releases.iter().map(|at| &inventory.releases[*at]);
-        let hold =
-            members.filter_map(|it| held.get(it.name.as_str()).copied()).max_by_key(|it| it.day);
+    let describe = |(unit, deadline): (Unit, Deadline)| {
+        let hold = inventory.names(&unit).filter_map(|it| held.get(it)).max_by_key(|it| it.day);
         let first = &inventory.releases[unit.releases[0]];
         PlannedRelease {
             release: first.name.clone(),
             tags: first.tags.iter().map(|tag| tag.name.clone()).collect(),
             bytes: inventory.bytes(&unit.releases),
             used_on: unit.used_on,
-            fate: fate(unit.fate, hold, basis.uses.today),
+            fate: fate(unit.fate, deadline.day, hold.and_then(|it| it.held_by.clone())),
+            is_marked: deadline.is_marked,
+            members: inventory.names(&unit).map(str::to_owned).collect(),
         }
     };
-    Ok(units.into_iter().map(describe).collect())
+    units.into_iter().map(describe).collect()
 }
 
-fn fate(by_rules: planner::Fate, hold: Option<&Departure>, today: u32) -> Fate {
-    match (by_rules, hold) {
+fn fate(by_rules: planner::Fate, day: u32, held_by: Option<Arc<Release>>) -> Fate {
+    match (by_rules, held_by) {
         (planner::Fate::Stays(reason), _) => Fate::Stays(reason.to_string()),
-        (_, Some(hold)) if hold.day == NEVER => match &hold.held_by {
-            Some(dependent) => Fate::NeededBy(Arc::clone(dependent)),
-            None => Fate::Stays("may be needed by a version that cannot be read".to_owned()),
-        },
-        (planner::Fate::Goes { day, rule }, _) => Fate::Goes {
-            day: day.max(today).max(hold.map_or(0, |it| it.day)),
-            rule: rule.to_owned(),
-        },
+        (planner::Fate::Goes { rule, .. }, _) if day < NEVER => {
+            Fate::Goes { day, rule: rule.to_owned() }
+        }
+        (_, Some(dependent)) => Fate::NeededBy(dependent),
+        (_, None) => Fate::Stays("may be needed by a version that cannot be read".to_owned()),
     }
 }

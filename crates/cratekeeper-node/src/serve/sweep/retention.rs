@@ -1,10 +1,10 @@
-//! Starts the run of the retention rules once a day, on the leader. It deletes no object: the sweep does that after a release has expired.
+//! Starts the run of the retention rules once a day, on the leader. It deletes no object: the sweep does that later.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::LeaderSchedule;
-use cratekeeper_domain::day_of;
+use cratekeeper_domain::{Feature, day_of};
 use cratekeeper_services::app::App;
 use cratekeeper_services::retention::run;
 use tokio::time::Instant;
@@ -19,12 +19,13 @@ const RETRY_MAX: Duration = Duration::from_secs(10 * 60);
 /// Never returns.
 pub(in crate::serve) async fn keep_applying(app: Arc<App>) {
     let (cluster, mut schedule) = (&app.cluster, LeaderSchedule::default());
-    // A run without rules or results writes no event. So remember its day, or the position of the rules that need no run.
+    // A run that does not trust the calendar writes no event. So remember its day, or the position of the rules that need no run.
     let (mut completed_on, mut needless_with, mut retry) = (None, 0, Duration::ZERO);
     loop {
         let today = day_of(schedule.next(|| leader_time_ms(cluster)).await.now_ms);
         let (storage, began_at) = (cluster.storage(), Instant::now());
         if storage.rules_position() == needless_with
+            || !cluster.feature_level().is_ok_and(|it| Feature::SCHEDULED_DELETIONS.level <= it)
             || completed_on == Some(today)
             || has_completed(&app, today)
             || app.downloads.unknown_uses(cluster).is_some()
@@ -33,7 +34,7 @@ pub(in crate::serve) async fn keep_applying(app: Arc<App>) {
         }
 
         let running = async {
-            if storage.rules().rules.is_empty() && !cluster.has_retired_releases()? {
+            if storage.rules().rules.is_empty() && !cluster.has_pending_deletions()? {
                 needless_with = storage.rules_position();
                 return Ok(());
             }
