@@ -4,6 +4,7 @@ pub(crate) mod calendar;
 mod dependencies;
 pub(crate) mod mishaps;
 mod pages;
+pub(crate) mod promise;
 mod quotas;
 mod removed_releases;
 mod restores;

@@ -572,8 +572,12 @@ pub const MUTATIONS: &[FaultDescription] = &[
         sentence: "The retention run does not wait for the downloads of a node that is away.",
     },
     FaultDescription {
-        name: "sweep-deletes-restorable-files",
-        sentence: "The sweep deletes the files of a version that can still be restored.",
+        name: "retention-trusts-old-marks",
+        sentence: "The retention run deletes a marked version that was used after it was marked.",
+    },
+    FaultDescription {
+        name: "retention-ignores-dependents",
+        sentence: "The retention run deletes a version that a remaining one needs.",
     },
     FaultDescription {
         name: "retention-trusts-the-clock-of-the-leader",

@@ -1,4 +1,4 @@
-//! Retention rules while days pass. They remove nothing that is in use, and what they remove can be restored until its deadline.
+//! Retention rules while days pass. They delete nothing that is in use or needed, and nothing before its day.
 
 use cratekeeper_tests::Setup;
 use futures::FutureExt;
@@ -6,9 +6,9 @@ use futures::FutureExt;
 use super::{Detector, Stage};
 use crate::storage::calendar::Calendar;
 use crate::storage::mishaps::{
-    a_wrong_clock_ends_no_deadline, eve_of_removals, sweeps_spare_what_can_be_restored,
-    the_run_waits_for_a_frozen_node,
+    a_wrong_clock_ends_no_deadline, before_deletions, the_run_waits_for_a_frozen_node,
 };
+use crate::storage::promise::{FEW_ROUNDS, check_promise};
 
 pub(super) const DETECTORS: &[Detector] = &[
     Detector {
@@ -17,15 +17,18 @@ pub(super) const DETECTORS: &[Detector] = &[
         mutations: &[("retention-ignores-a-node", "a version in use is removed")],
     },
     Detector {
-        name: "a restore after several sweeps",
-        scenario: |stage| sweeps(stage).boxed_local(),
-        mutations: &[(
-            "sweep-deletes-restorable-files",
-            "the file of a restorable version is deleted",
-        )],
+        name: "generated weeks of retention",
+        scenario: |stage| {
+            check_promise(Setup::nodes(1).mutated(stage.mutation), stage.scratch, FEW_ROUNDS)
+                .boxed_local()
+        },
+        mutations: &[
+            ("retention-trusts-old-marks", "a requested version is deleted"),
+            ("retention-ignores-dependents", "a needed version is deleted"),
+        ],
     },
     Detector {
-        name: "a restore under a leader that is a year ahead",
+        name: "marked versions under a leader that is a year ahead",
         scenario: |stage| wrong_clock(stage).boxed_local(),
         mutations: &[(
             "retention-trusts-the-clock-of-the-leader",
@@ -34,24 +37,16 @@ pub(super) const DETECTORS: &[Detector] = &[
     },
 ];
 
-async fn prepared(stage: Stage, nodes: usize) -> Calendar {
+async fn prepared(stage: Stage, days: i64) -> Calendar {
     let calendar =
-        eve_of_removals(Setup::nodes(nodes).mutated(stage.mutation), stage.scratch).await;
+        before_deletions(Setup::nodes(3).mutated(stage.mutation), stage.scratch, days).await;
     calendar.expect("scripts/setup installs libfaketime")
 }
 
 async fn frozen_node(stage: Stage) {
-    the_run_waits_for_a_frozen_node(&mut prepared(stage, 3).await).await;
-}
-
-async fn sweeps(stage: Stage) {
-    let mut calendar = prepared(stage, 1).await;
-    calendar.run_after(1).await;
-    sweeps_spare_what_can_be_restored(&mut calendar).await;
+    the_run_waits_for_a_frozen_node(&mut prepared(stage, 1).await).await;
 }
 
 async fn wrong_clock(stage: Stage) {
-    let mut calendar = prepared(stage, 3).await;
-    calendar.run_after(1).await;
-    a_wrong_clock_ends_no_deadline(&mut calendar).await;
+    a_wrong_clock_ends_no_deadline(&mut prepared(stage, 2).await).await;
 }

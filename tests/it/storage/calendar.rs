@@ -13,6 +13,8 @@ use crate::packages::names::publisher;
 
 /// The 90 records of downloads are used again, so the leader must fold them in between.
 const DAYS_PER_JUMP_MAX: i64 = 80;
+/// From a mark to its deletion.
+pub(crate) const WAITING_DAYS: i64 = 8;
 
 pub(crate) struct Calendar {
     pub(crate) cluster: Cluster,
@@ -92,6 +94,12 @@ impl Calendar {
         self.wait_for_run().await;
     }
 
+    /// Lets days pass, and then more until what the run of the last one has marked is deleted.
+    pub(crate) async fn delete_after(&mut self, days: i64) {
+        self.run_after(days).await;
+        self.run_after(WAITING_DAYS).await;
+    }
+
     /// Lets days pass, and waits for the sweep of the last one.
     pub(crate) async fn sweep_after(&mut self, days: i64) {
         self.pass_days(days).await;
@@ -131,6 +139,14 @@ impl Calendar {
         let mut versions = Vec::from_iter(texts);
         versions.sort();
         versions
+    }
+
+    /// Returns the versions or digests whose deletion the API announces, in the same order.
+    pub(crate) async fn marked(&self, id: &str) -> Vec<String> {
+        let answer = self.any_node().get(&format!("/api/v1/package?id={id}&deletions=true")).await;
+        let package = answer.expect_ok(id).json();
+        let all = package["deletions"].as_array().into_iter().flatten();
+        all.filter_map(|it| it["release"].as_str().map(str::to_owned)).collect()
     }
 
     fn any_node(&self) -> Client {

@@ -1,9 +1,8 @@
-//! Nothing is lost if a node hangs, if the clock of the leader is wrong, or while sweeps run. The mutation tests also use these scenarios.
+//! Nothing is lost if a node hangs, or if the clock of the leader is wrong. The mutation tests also use these scenarios.
 
 use cratekeeper_tests::{Client, Scratch, Setup, wait_until};
 
-use super::calendar::Calendar;
-use super::restores::restore;
+use super::calendar::{Calendar, WAITING_DAYS};
 use crate::packages::names::versions::published;
 use crate::packages::prune::{address, prerelease};
 
@@ -11,15 +10,20 @@ const KIT: &str = "npm:@acme/kit";
 const RULES: &str =
     r#"rule = [{ name = "nightlies", packages = ["npm:*"], keep = 1, unused = "7d" }]"#;
 
-/// Returns a registry whose rule removes the first three of four versions tomorrow.
-pub(crate) async fn eve_of_removals(setup: Setup, scratch: Scratch) -> Option<Calendar> {
-    // The sweep deletes as early as it can.
+/// Returns a registry whose rule has marked the first three of four versions, and deletes them in this many days.
+pub(crate) async fn before_deletions(
+    setup: Setup,
+    scratch: Scratch,
+    days: i64,
+) -> Option<Calendar> {
+    // The wait is never shorter than a week.
     let mut calendar = Calendar::start_in(setup.set("images.restorable_days", 0), scratch).await?;
     for number in 1..=4 {
         published(&calendar.cluster.admin(), KIT, &prerelease("npm", number)).await;
     }
     calendar.apply(RULES).await;
-    calendar.run_after(7).await;
+    calendar.run_after(8).await;
+    calendar.run_after(WAITING_DAYS - days).await;
     Some(calendar)
 }
 
@@ -28,14 +32,7 @@ async fn can_download(client: &Client, number: u8) -> bool {
     client.get(&path).await.status == 200
 }
 
-async fn assert_restorable(calendar: &Calendar, number: u8, otherwise: &str) {
-    let admin = calendar.cluster.admin();
-    assert!(!can_download(&admin, number).await, "the rule removes it");
-    let answer = restore(&admin, KIT, &prerelease("npm", number)).await;
-    assert!(can_download(&admin, number).await, "{otherwise}: {}", answer.text());
-}
-
-/// Begins on the eve of the removals, and ends on their day.
+/// Begins on the eve of the deletions, and ends on their day.
 pub(crate) async fn the_run_waits_for_a_frozen_node(calendar: &mut Calendar) {
     let leader = calendar.cluster.leader().await;
     let (admin, frozen) = (calendar.cluster.admin_at(leader), (leader + 1) % 3);
@@ -52,9 +49,10 @@ pub(crate) async fn the_run_waits_for_a_frozen_node(calendar: &mut Calendar) {
     calendar.cluster.nodes[frozen].process().signal("CONT");
     calendar.wait_for_run().await;
     assert!(can_download(&admin, 1).await, "a version in use is removed");
+    assert!(!can_download(&admin, 2).await, "the rule deletes the others");
 }
 
-/// Begins on the day of the removals, and ends a day later.
+/// Begins two days before the deletions, and ends a day later.
 pub(crate) async fn a_wrong_clock_ends_no_deadline(calendar: &mut Calendar) {
     let leader = calendar.cluster.leader().await;
     let runs = || {
@@ -69,24 +67,15 @@ pub(crate) async fn a_wrong_clock_ends_no_deadline(calendar: &mut Calendar) {
     wait_until("the next run", async || runs() > before).await;
 
     calendar.cluster.wait_converged().await;
-    assert_restorable(calendar, 2, "a version is gone before its deadline").await;
+    assert_eq!(calendar.versions(KIT).await.len(), 4, "a version is gone before its deadline");
     calendar.jump(1);
 }
 
-/// Begins on the day of the removals, or a day later.
-pub(crate) async fn sweeps_spare_what_can_be_restored(calendar: &mut Calendar) {
-    for _ in 0..3 {
-        calendar.sweep_after(2).await;
-    }
-    assert_restorable(calendar, 3, "the file of a restorable version is deleted").await;
-}
-
 #[tokio::test(flavor = "multi_thread")]
-async fn frozen_nodes_wrong_clocks_and_sweeps_lose_no_version() {
-    let Some(mut calendar) = eve_of_removals(Setup::nodes(3), Scratch::new()).await else {
+async fn frozen_nodes_and_wrong_clocks_lose_no_version() {
+    let Some(mut calendar) = before_deletions(Setup::nodes(3), Scratch::new(), 2).await else {
         return;
     };
-    the_run_waits_for_a_frozen_node(&mut calendar).await;
     a_wrong_clock_ends_no_deadline(&mut calendar).await;
-    sweeps_spare_what_can_be_restored(&mut calendar).await;
+    the_run_waits_for_a_frozen_node(&mut calendar).await;
 }

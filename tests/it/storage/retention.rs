@@ -4,8 +4,7 @@ use cratekeeper_tests::{Client, Setup, wait_until};
 use reqwest::Method;
 use serde_json::json;
 
-use super::calendar::Calendar;
-use super::restores::restore;
+use super::calendar::{Calendar, WAITING_DAYS};
 use crate::packages::names::versions::published;
 use crate::packages::prune::{address, prerelease};
 
@@ -14,7 +13,10 @@ const KIT: &str = "npm:@acme/kit";
 fn rules(keep: u8) -> String {
     format!(
         r#"ignore_downloads_by = ["scanner"]
-rule = [{{ name = "nightlies", packages = ["npm:*"], versions = "prereleases", keep = {keep}, unused = "7d" }}]"#
+rule = [
+  {{ name = "nightlies", packages = ["npm:*"], versions = "prereleases", keep = {keep}, unused = "7d" }},
+  {{ name = "wheels", packages = ["pypi:*"], keep = 1, unused = "30d" }},
+]"#
     )
 }
 
@@ -65,27 +67,37 @@ async fn rules_give_notice_and_spare_what_is_used_or_kept() {
     assert_eq!(calendar.runs_today(), 0);
     calendar.apply(&rules(2)).await;
     calendar.run_after(7).await;
-    assert_left(&calendar.versions(KIT).await, &[1, 2, 3, 4, 5, 6]);
+    assert_left(&calendar.marked(KIT).await, &[]);
+    calendar.run_after(1).await;
+    assert_left(&calendar.marked(KIT).await, &[2, 3, 4]);
 
+    // No run sees this download before the version is due again. A change of another rule delays nothing.
     download(&alice, 2).await;
     download(&scanner, 3).await;
-    calendar.apply(&rules(1)).await;
-    calendar.run_after(1).await;
+    assert_left(&calendar.marked(KIT).await, &[3, 4]);
+    calendar.apply(&rules(2).replace("30d", "60d")).await;
+    calendar.run_after(WAITING_DAYS).await;
     assert_left(&calendar.versions(KIT).await, &[1, 2, 5, 6]);
+    assert_left(&calendar.marked(KIT).await, &[2]);
 
-    assert_eq!(restore(&scanner, KIT, &nightly(4)).await.status, 403);
-    restore(&alice, KIT, &nightly(4)).await.expect_ok("a restore");
-    let undo = ["package", "keep", KIT, &nightly(1), "--undo"];
-    calendar.cluster.command(&undo).await;
-    calendar.run_after(6).await;
-    assert_left(&calendar.versions(KIT).await, &[2, 4, 5, 6]);
-    calendar.run_after(1).await;
-    assert_left(&calendar.versions(KIT).await, &[4, 6]);
+    // A stricter rule starts all over.
+    calendar.cluster.command(&["package", "keep", KIT, &nightly(1), "--undo"]).await;
+    calendar.apply(&rules(1)).await;
+    calendar.run_after(WAITING_DAYS).await;
+    assert_left(&calendar.marked(KIT).await, &[1, 2, 5]);
 
+    calendar.apply("ignore_downloads_by = ['scanner']\nrule = []").await;
+    calendar.run_after(WAITING_DAYS).await;
+    assert_left(&calendar.versions(KIT).await, &[1, 2, 5, 6]);
+    let shown = calendar.cluster.admin().get("/api/v1/retention").await.json();
+    assert_eq!(shown["last_run"]["restored"], 3, "{shown}");
+
+    calendar.apply(&rules(1)).await;
+    calendar.run_after(8).await;
     a_clock_that_is_a_year_ahead_takes_nothing(&mut calendar).await;
 }
 
-/// A single node has no other clock to compare with. In a year, version 4 would be unused, and version 5 gone for good.
+/// A single node has no other clock to compare with. In a year, the day of each mark would have come.
 async fn a_clock_that_is_a_year_ahead_takes_nothing(calendar: &mut Calendar) {
     let admin = calendar.cluster.admin();
     let sequence = admin.sequence().await;
@@ -95,8 +107,29 @@ async fn a_clock_that_is_a_year_ahead_takes_nothing(calendar: &mut Calendar) {
     assert_eq!(admin.sequence().await, sequence, "an event has a wrong date");
 
     calendar.jump(-365);
-    restore(&admin, KIT, &nightly(5)).await.expect_ok("a restore");
-    assert_left(&calendar.versions(KIT).await, &[4, 5, 6]);
+    assert_left(&calendar.versions(KIT).await, &[1, 2, 5, 6]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rules_wait_for_their_feature_level() {
+    let Some(mut calendar) =
+        Calendar::start(Setup::nodes(1).set("cluster.feature_level_max", 22)).await
+    else {
+        return;
+    };
+    publish_nightlies(&calendar.cluster.admin(), 2).await;
+    calendar.apply(&rules(1)).await;
+    calendar.pass_days(20).await;
+    let shown = calendar.cluster.command(&["retention", "show"]).await;
+    assert!(shown.contains("Nothing is marked or deleted below feature level 23"), "{shown}");
+
+    let node = &mut calendar.cluster.nodes[0];
+    node.stop().await;
+    assert!(!node.said().contains("the retention run"), "{}", node.said());
+    node.unset("cluster.feature_level_max");
+    node.start_and_wait().await;
+    calendar.wait_for_run().await;
+    assert_left(&calendar.marked(KIT).await, &[1]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -107,13 +140,15 @@ async fn a_run_needs_the_downloads_of_all_nodes_and_the_time_of_most() {
     let admin = calendar.cluster.admin();
     publish_nightlies(&admin, 3).await;
     calendar.apply(&rules(1)).await;
-    calendar.run_after(7).await;
+    calendar.run_after(8).await;
+    calendar.pass_days(WAITING_DAYS - 1).await;
     let leader = calendar.cluster.leader().await;
     let [away, other] = [1, 2].map(|step| (leader + step) % 3);
 
-    // Only the node that is down has served this version.
+    // No one knows what else a node has served before its crash.
     download(&calendar.cluster.admin_at(away), 1).await;
-    calendar.cluster.nodes[away].stop().await;
+    calendar.advance_and_share(time::Duration::minutes(2)).await;
+    calendar.cluster.nodes[away].kill();
     calendar.pass_days(1).await;
     wait_until("the reason is shown", async || {
         let shown = calendar.cluster.admin_at(leader).get("/api/v1/retention").await;
@@ -135,5 +170,4 @@ async fn a_run_needs_the_downloads_of_all_nodes_and_the_time_of_most() {
     calendar.cluster.transfer_leader(other).await;
     calendar.run_after(1).await;
     assert_eq!(count_events(&admin, "run_completed").await, runs + 1);
-    restore(&admin, KIT, &nightly(2)).await.expect_ok("a restore");
 }
