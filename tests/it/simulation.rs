@@ -116,14 +116,15 @@ fn cleaning_under_pushes_loses_nothing_named() {
     }
 }
 
-/// The simulation itself checks that nothing is removed that was used lately, and that everything can be restored on its last day.
+/// The simulation itself checks that nothing is deleted that was used lately, or before its day. A short run has a month of workdays, and a long
+/// one has one in each week of three years.
 #[test]
 fn space_stays_constant_for_three_years() {
-    let length = amount(32, 1096);
+    let (length, interval) = (amount(32, 157), amount(1, 7));
     let seed = prove_time().map_or(1, |_| seed("years"));
     let output = Command::new(simulate())
         .args(["--child", "--seed", &seed.to_string()])
-        .args(["years", "--days", &length.to_string()])
+        .args(["years", "--days", &length.to_string(), "--interval", &interval.to_string()])
         .output()
         .expect("it can be started");
     let said = String::from_utf8_lossy(&output.stdout);
@@ -140,6 +141,7 @@ fn space_stays_constant_for_three_years() {
         "gem:acme_kit removed",
         "uses on the last day",
         "uses that only a silent node has seen",
+        "uses of marked releases",
         "restores on the last day",
         "leaders a year ahead",
         "nodes that are off",
@@ -150,10 +152,10 @@ fn space_stays_constant_for_three_years() {
 
     let days = outcome["days"].as_array().expect("it measures each day");
     assert_eq!(days.len(), length, "{counts}");
-    assert_levels_off(days);
+    assert_levels_off(days, interval);
 }
 
-fn assert_levels_off(days: &[Value]) {
+fn assert_levels_off(days: &[Value], interval: usize) {
     let third = days.len() / 3;
     let bytes = |day: &Value, part: &str| day[part].as_u64().expect("a number");
     let objects_on = |day: usize| bytes(&days[day - 1], "object_bytes");
@@ -161,7 +163,7 @@ fn assert_levels_off(days: &[Value]) {
     assert!(2 * late_growth < objects_on(third), "{days:?}");
 
     // The records of downloads grow for 90 days.
-    if third > 90 {
+    if third * interval > 90 {
         let sum_from = |first: usize| -> u64 {
             let used = days[first..][..third].iter();
             used.map(|day| bytes(day, "object_bytes") + bytes(day, "other_bytes")).sum()

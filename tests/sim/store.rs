@@ -152,6 +152,10 @@ impl Store {
         self.content.lock().upload_lists
     }
 
+    pub(crate) fn put(&self, bucket: &str, key: &str, bytes: Bytes) {
+        self.content.lock().objects.insert(format!("/{bucket}/{key}"), Object::unchecked(bytes));
+    }
+
     pub(crate) fn contains(&self, bucket: &str, key: &str) -> bool {
         let objects = &self.content.lock().objects;
         objects.contains_key(&format!("/{bucket}/{key}"))

@@ -1,4 +1,4 @@
-//! Years with retention rules: a company publishes and downloads all formats every day, while nodes crash or are away, and clocks are wrong. Each day
+//! Years with retention rules: a company publishes and downloads all formats on each workday, while nodes crash or are away, and clocks are wrong. A day
 //! passes in a moment.
 
 mod catalog;
@@ -11,6 +11,7 @@ use std::time::Duration;
 use clap::Args;
 use cratekeeper_domain::day_of;
 use cratekeeper_domain::limits::RESTORABLE_DAYS_MIN;
+use time::OffsetDateTime;
 
 pub(crate) use script::{Script, perform};
 
@@ -35,8 +36,11 @@ const FIRST_MORNING: Duration = Duration::from_secs(20_833 * DAY.as_secs() + 360
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct Years {
     /// Publish on this many days.
-    #[arg(long, default_value_t = 1096)]
+    #[arg(long, default_value_t = 157)]
     days: u32,
+    /// Let this many days pass from one of them to the next. The nodes skip those between, because each would take them a second.
+    #[arg(long, default_value_t = 7, value_parser = clap::value_parser!(u32).range(1..=7))]
+    interval: u32,
 }
 
 /// Sets the clocks before the cluster is founded.
@@ -45,9 +49,9 @@ pub(crate) fn set_clocks() {
     clocks::pass(FIRST_MORNING);
 }
 
-/// Returns the space in the store at the end of each day.
+/// Returns the space in the store at the end of each workday.
 pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
-    let (mut company, mut dice) = (Company::new(seed), Dice::new(seed, "years"));
+    let (mut company, mut dice) = (Company::new(seed, years.interval), Dice::new(seed, "years"));
     catalog::rules(stage).run(stage);
 
     let (mut incident, mut days) = (Incident::default(), Vec::new());
@@ -56,10 +60,15 @@ pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
         if number > 0 {
             incident = incident.next(stage, number, &mut dice);
             let sweeps = stage.store.sweeps();
+            for day in 1..years.interval {
+                record_quiet_day(stage, day);
+            }
             // Otherwise, the work would move toward midnight.
-            clocks::pass(incident.nights() * DAY - std::mem::take(&mut jumped));
+            clocks::pass(
+                (years.interval + incident.lost_days()) * DAY - std::mem::take(&mut jumped),
+            );
             stage.board.say(&format!("day {} begins", today(stage)));
-            if incident.nights() > 1 {
+            if incident.lost_days() > 0 {
                 known_since = today(stage);
             }
 
@@ -90,6 +99,19 @@ pub(crate) fn live(stage: &mut Stage, seed: u64, years: Years) -> Vec<Day> {
     }
     incident.end(stage);
     days
+}
+
+/// Writes the record of a later day without downloads, as the leader would have.
+fn record_quiet_day(stage: &Stage, days_ahead: u32) {
+    let time =
+        OffsetDateTime::UNIX_EPOCH + Duration::from_millis(stage.time_ms()) + days_ahead * DAY;
+    let node = stage.leader().and_then(|one| stage.view(one)).map_or(1, |view| view.node);
+    let text = format!("{} {node}={}000", time.date(), time.unix_timestamp());
+    let key = format!("downloads/{:02}", time.to_julian_day() % 90);
+    match zstd::encode_all(text.as_bytes(), 1) {
+        Ok(record) => stage.store.put(BUCKET, &key, record.into()),
+        Err(error) => stage.board.violation(format!("the harness: {error}")),
+    }
 }
 
 /// Waits for the daily run. With the number of earlier sweeps, also waits for another one.

@@ -43,6 +43,13 @@ pub(super) struct Object {
     etag: String,
 }
 
+impl Object {
+    pub(super) fn unchecked(bytes: Bytes) -> Object {
+        let etag = format!("\"{}\"", BASE64_STANDARD.encode(Sha256::digest(&bytes)));
+        Object { bytes, checksum: None, etag }
+    }
+}
+
 struct Upload {
     key: String,
     initiated: String,

@@ -14,7 +14,7 @@ const IMAGE: &str = "shop/api";
 const UNUSED_DAYS: u32 = 7;
 /// For releases of Maven. This is longer than the daily records last.
 const UNUSED_RELEASE_DAYS: u32 = 120;
-const DAYS_BETWEEN_RELEASES: u32 = 20;
+const DAYS_BETWEEN_RELEASES: u32 = 10;
 
 /// A version, or an image with its platforms and its signature.
 pub(super) struct Build {

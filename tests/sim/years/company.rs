@@ -1,8 +1,7 @@
-//! What the company does each day, and what it may expect: nothing is removed that it has used lately, and nothing is gone before its deadline.
+//! What the company does each day, and what it may expect: nothing is marked or deleted that it has used lately, and nothing is gone before its day.
 
 use std::collections::BTreeMap;
 
-use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Event, ImageEvent, PackageEvent, RecordedEvent, StreamId};
 
 use super::catalog::{self, Build};
@@ -13,12 +12,14 @@ use crate::dice::Dice;
 use crate::stage::Stage;
 use crate::wire::call;
 
-/// A build that is in use is downloaded up to this many times, always on the last day on which it must still exist.
+/// A build that is in use is downloaded up to this many times, always on the last workday on which it must not be marked.
 const USES: u32 = 3;
 
 pub(super) struct Company {
     dice: Dice,
-    /// By package and release. Those that have expired are missing.
+    /// Days from one workday to the next.
+    interval: u32,
+    /// By package and release. Those that are deleted are missing.
     builds: BTreeMap<(String, String), PublishedBuild>,
     published: u64,
     /// Of the last event that was checked.
@@ -32,14 +33,15 @@ struct PublishedBuild {
     used_on: u32,
     /// Later uses, each with the node that has seen it.
     unshared: Vec<(u32, usize)>,
-    /// While a rule has removed it.
-    restorable_until_ms: Option<u64>,
+    /// While a rule has marked it.
+    delete_on: Option<u32>,
 }
 
 impl Company {
-    pub(super) fn new(seed: u64) -> Company {
+    pub(super) fn new(seed: u64, interval: u32) -> Company {
         Company {
             dice: Dice::new(seed, "company"),
+            interval,
             builds: BTreeMap::new(),
             published: 0,
             sequence: 0,
@@ -58,11 +60,15 @@ impl Company {
 
         for known in self.builds.values_mut() {
             let node = *self.dice.pick(&nodes);
-            let is_last_day =
-                |until_ms: u64| (1..=DAY_MS).contains(&until_ms.saturating_sub(stage.time_ms()));
-            if known.restorable_until_ms.is_some_and(is_last_day) && self.dice.chance(0.1) {
+            let ends_now = |last_day: u32| (day..day + self.interval).contains(&last_day);
+            let is_last_chance = known.delete_on.is_some_and(|it| ends_now(it - 1));
+            if is_last_chance && self.dice.chance(0.07) {
                 script.add(stage.name(node), known.restore(stage));
-            } else if known.uses_left > 0 && known.needed_until() == day {
+            } else if is_last_chance && self.dice.chance(0.07) {
+                stage.board.count("uses of marked releases");
+                known.download(stage, &mut script, node, incident.silent());
+            } else if known.uses_left > 0 && ends_now(known.needed_until()) {
+                known.uses_left -= 1;
                 known.download(stage, &mut script, node, incident.silent());
             }
         }
@@ -77,7 +83,7 @@ impl Company {
                 uses_left: if self.dice.chance(0.2) { USES } else { 0 },
                 used_on: day,
                 unshared: Vec::new(),
-                restorable_until_ms: None,
+                delete_on: None,
             };
             self.builds.insert(key, known);
             self.published += 1;
@@ -118,33 +124,46 @@ impl Company {
     }
 
     fn check(&mut self, stage: &Stage, recorded: &RecordedEvent) {
-        let Some((key, deadline_ms)) = removal(recorded) else {
-            return;
+        let package = match &recorded.stream {
+            StreamId::Package(id) => id.to_string(),
+            StreamId::Image(image) => image.id().to_string(),
+            _ => return,
         };
-        // Platforms and signatures are checked when their image is downloaded.
-        let Some(known) = self.builds.get_mut(&key) else {
-            return;
-        };
-
-        let (day, until) = (today(stage), known.needed_until());
-        if deadline_ms.is_some() {
-            stage.board.count(&format!("{} removed", key.0));
-            known.restorable_until_ms = deadline_ms;
-            if day <= until {
-                let what = format!(
-                    "retention: {key:?} is removed on day {day}, but needed until day {until}"
-                );
-                stage.board.violation(what);
+        let (releases, delete_on) = match &recorded.event {
+            Event::Package(PackageEvent::DeletionScheduled { releases, deletion }) => {
+                (releases, Some(deletion.delete_on))
             }
-            return;
-        }
+            Event::Package(PackageEvent::DeletionCanceled { releases }) => (releases, None),
+            Event::Package(PackageEvent::VersionRetired { version, .. }) => {
+                return self.check_deletion(stage, &(package, version.clone()));
+            }
+            Event::Image(ImageEvent::ManifestRetired { digest, .. }) => {
+                return self.check_deletion(stage, &(package, digest.to_string()));
+            }
+            _ => return,
+        };
 
-        if known.restorable_until_ms.is_none_or(|until_ms| stage.time_ms() < until_ms) {
+        for release in releases {
+            if let Some(known) = self.builds.get_mut(&(package.clone(), release.clone())) {
+                known.delete_on = delete_on;
+                if delete_on.is_some() {
+                    known.must_be_unused(stage, "marked");
+                }
+            }
+        }
+    }
+
+    fn check_deletion(&mut self, stage: &Stage, key: &(String, String)) {
+        // Platforms and signatures are checked when their image is downloaded.
+        let Some(known) = self.builds.remove(key) else {
+            return;
+        };
+        stage.board.count(&format!("{} removed", key.0));
+        known.must_be_unused(stage, "deleted");
+        if known.delete_on.is_none_or(|day| today(stage) < day) {
             let what = format!("retention: {key:?} is gone for good before its deadline");
             stage.board.violation(what);
         }
-        stage.board.count("releases expired");
-        self.builds.remove(&key);
     }
 }
 
@@ -157,6 +176,16 @@ impl PublishedBuild {
     /// The last day on which it must exist.
     fn needed_until(&self) -> u32 {
         self.last_use() + self.build.unused_days
+    }
+
+    fn must_be_unused(&self, stage: &Stage, change: &str) {
+        let (day, until) = (today(stage), self.needed_until());
+        if day <= until {
+            let Build { package, release, .. } = &self.build;
+            stage.board.violation(format!(
+                "retention: {package} {release} is {change} on day {day}, but needed until day {until}"
+            ));
+        }
     }
 
     fn downloads(&self) -> impl Iterator<Item = Step> {
@@ -177,7 +206,6 @@ impl PublishedBuild {
 
         stage.board.count("uses on the last day");
         self.unshared.push((today(stage), witness.unwrap_or(node)));
-        self.uses_left -= 1;
     }
 
     fn restore(&mut self, stage: &Stage) -> Vec<Step> {
@@ -186,28 +214,7 @@ impl PublishedBuild {
         let request = call("POST", path, &stage.traffic.packages.admin_token.lock(), None);
 
         stage.board.count("restores on the last day");
-        (self.used_on, self.restorable_until_ms) = (today(stage), None);
+        (self.used_on, self.delete_on) = (today(stage), None);
         [Step::Send(request)].into_iter().chain(self.downloads()).collect()
     }
-}
-
-/// Returns the package and the release that a rule has removed, with the deadline. Without one, the release has expired.
-fn removal(recorded: &RecordedEvent) -> Option<((String, String), Option<u64>)> {
-    let (release, deadline_ms) = match &recorded.event {
-        Event::Package(PackageEvent::VersionRetired { version, restorable_until_ms, .. }) => {
-            (version.clone(), Some(*restorable_until_ms))
-        }
-        Event::Image(ImageEvent::ManifestRetired { digest, restorable_until_ms, .. }) => {
-            (digest.to_string(), Some(*restorable_until_ms))
-        }
-        Event::Package(PackageEvent::VersionExpired { version }) => (version.clone(), None),
-        Event::Image(ImageEvent::ManifestExpired { digest }) => (digest.to_string(), None),
-        _ => return None,
-    };
-    let package = match &recorded.stream {
-        StreamId::Package(id) => id.to_string(),
-        StreamId::Image(image) => image.id().to_string(),
-        _ => return None,
-    };
-    Some(((package, release), deadline_ms))
 }

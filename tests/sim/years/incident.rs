@@ -10,13 +10,13 @@ use crate::run::{is_complete, sound};
 use crate::stage::Stage;
 use crate::store;
 
-/// Before this day, no rule removes anything.
+/// Before this day, no rule marks anything.
 const FIRST_DAY: u32 = 9;
 /// Number of days from the beginning of one incident to that of the next.
 const PERIOD_DAYS: u32 = 4;
 const AWAY_DAYS: u32 = 3;
-/// Every so many days, all clocks jump by a month, as if the cluster had been off.
-const PAUSE_EVERY_DAYS: u32 = 180;
+/// Every so many workdays, all clocks jump by a month, as if the cluster had been off.
+const PAUSE_EVERY_DAYS: u32 = 52;
 const PAUSE_DAYS: u32 = 30;
 const YEAR_MS: i64 = 365 * DAY_MS as i64;
 const RECOVER_WITHIN: Duration = Duration::from_secs(120);
@@ -100,11 +100,11 @@ impl Incident {
         }
     }
 
-    /// Returns by how many days the clocks jump.
-    pub(super) fn nights(&self) -> u32 {
+    /// Returns the number of days that pass without a record of downloads.
+    pub(super) fn lost_days(&self) -> u32 {
         match self {
             Incident::Pause => PAUSE_DAYS,
-            _ => 1,
+            _ => 0,
         }
     }
 
