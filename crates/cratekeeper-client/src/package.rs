@@ -2,15 +2,18 @@
 
 mod crates;
 mod history;
+mod listing;
 mod prune;
 mod removal;
 mod removed_manifests;
 mod restores;
 mod versions;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use anyhow::ensure;
 use clap::Subcommand;
-use cratekeeper_api::{Keep, Manifest, Package, PackageList, PackageSummary};
+use cratekeeper_api::{Manifest, Package, PackageList, PackageSummary};
 use indicatif::BinaryBytes;
 use prune::PruneArguments;
 use serde_json::{Value, json};
@@ -97,7 +100,7 @@ pub(super) enum PackageCommand {
         #[arg(long)]
         undo: bool,
     },
-    /// Restore versions or images that a retention rule has removed, with their platforms, signatures and dependencies.
+    /// Cancel the deletion of versions or images that a retention rule has marked. Their platforms, signatures and dependencies stay, too.
     Restore {
         /// ID of the package, such as `npm:@acme/ui` or `image:platform/api`.
         package: String,
@@ -138,14 +141,9 @@ async fn execute(command: PackageCommand, api: &Api, output: Output) -> anyhow::
         PackageCommand::List { words } => list(&words.join(" "), api, output).await,
         PackageCommand::Show { package, reference } => {
             let is_one = reference.is_some();
-            let reference = reference.map(|reference| ("reference", reference));
-            let mut found = read(&package, reference, api).await?;
-            if !is_one && !versions::has_versions(&package)? {
-                let removed = removed_manifests::read(&package, api).await?;
-                if !removed.is_empty() {
-                    found["removed_manifests"] = json!(removed);
-                }
-            }
+            let only = reference.map(|reference| ("reference", reference));
+            let query = only.into_iter().chain([("deletions", "true".to_owned())]);
+            let found = read(&package, query, api).await?;
             print::answer_as(output, &found, |found| show(found, is_one))
         }
         PackageCommand::History { package, tag, limit } => {
@@ -243,14 +241,14 @@ async fn list(words: &str, api: &Api, output: Output) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns a package with all its versions or manifests, or only with that of one reference.
+/// Returns a package with all its versions or manifests, unless the parameters name a reference.
 async fn read(
     package: &str,
-    reference: Option<(&'static str, String)>,
+    parameters: impl IntoIterator<Item = (&'static str, String)>,
     api: &Api,
 ) -> anyhow::Result<Value> {
     let mut query = vec![("id", package.to_owned()), ("limit", "1000".to_owned())];
-    query.extend(reference);
+    query.extend(parameters);
     let field = if versions::has_versions(package)? { "versions" } else { "manifests" };
     api.all(&["package"], &query, field).await
 }
@@ -261,40 +259,54 @@ fn show(package: Package, is_one: bool) {
         line("Only pipelines can publish it.");
     }
 
-    let kept = kept_rows(&package);
+    let names = shown_names(&package);
+    let parts = BTreeSet::from_iter(
+        package.manifests.iter().filter(|it| is_part(it)).map(|it| it.digest.clone()),
+    );
     if package.versions.is_empty() {
         show_manifests(package.manifests);
     } else {
         versions::show(package.versions, &package.dist_tags, is_one);
     }
+
+    let kept = Vec::from_iter(package.kept.into_iter().filter_map(|keep| {
+        Some([names.get(&keep.release)?.clone(), keep.reason, or_dash(keep.kept_by), keep.kept_at])
+    }));
     if !kept.is_empty() {
         line("\nKept, so that no rule removes them:");
         table(["VERSION", "REASON", "BY", "SINCE"], kept);
     }
-    removed_manifests::show(&package.id, &package.removed_manifests);
+
+    let marks = package.deletions.into_iter().filter(|it| is_one || !parts.contains(&it.release));
+    let marked = Vec::from_iter(
+        marks.filter_map(|it| Some([names.get(&it.release)?.clone(), it.rule, it.delete_on])),
+    );
+    if !marked.is_empty() {
+        let id = package.id;
+        line(format!(
+            "\nMarked for deletion. To cancel that, use the version, or run `cratekeeper package restore {id} VERSION`:"
+        ));
+        table(["VERSION", "RULE", "DELETION"], marked);
+    }
 }
 
-/// Describes those of the shown versions and manifests that an owner keeps.
-fn kept_rows(package: &Package) -> Vec<[String; 4]> {
-    let name = |release: &String| {
-        let manifest = package.manifests.iter().find(|it| it.digest == *release);
-        let is_shown =
-            manifest.is_some() || package.versions.iter().any(|it| it.version == *release);
-        let tags = manifest.map(|it| &it.tags).filter(|tags| !tags.is_empty());
-        is_shown.then(|| {
-            tags.map_or_else(|| release.clone(), |tags| commas(tags.iter().map(|it| &it.name)))
-        })
-    };
-    let row = |keep: &Keep| {
-        let by = or_dash(keep.kept_by.as_ref());
-        Some([name(&keep.release)?, keep.reason.clone(), by, keep.kept_at.clone()])
-    };
-    package.kept.iter().filter_map(row).collect()
+/// Returns how people name each version and manifest of the answer.
+fn shown_names(package: &Package) -> BTreeMap<String, String> {
+    let versions = package.versions.iter().map(|it| (it.version.clone(), it.version.clone()));
+    let manifests = package.manifests.iter().map(|Manifest { digest, tags, .. }| {
+        let name =
+            if tags.is_empty() { digest.clone() } else { commas(tags.iter().map(|it| &it.name)) };
+        (digest.clone(), name)
+    });
+    versions.chain(manifests).collect()
+}
+
+/// The parts of an image for several platforms belong to it, and signatures to their subject.
+fn is_part(manifest: &Manifest) -> bool {
+    manifest.tags.is_empty() && (manifest.indexes > 0 || manifest.subject.is_some())
 }
 
 fn show_manifests(mut manifests: Vec<Manifest>) {
-    // The parts of an image for several platforms belong to it, and signatures to their subject.
-    let is_part = |it: &Manifest| it.tags.is_empty() && (it.indexes > 0 || it.subject.is_some());
     if manifests.len() > 1 {
         manifests.retain(|it| !is_part(it));
     }

@@ -1,23 +1,25 @@
 //! `cratekeeper package prune`: removes old tags of images, and old prereleases of file packages.
 
-mod image_plan;
-mod images;
 mod last_uses;
 mod matching;
+mod plan;
+mod removals;
 mod rule;
-mod version_plan;
-mod versions;
 
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::ensure;
 use clap::Args;
 use cratekeeper_domain::{Format, Pattern};
 use last_uses::LastUses;
+use plan::Plan;
+use removals::{Removals, check_requirements};
 use rule::Rule;
+use serde_json::json;
 
 use crate::Output;
 use crate::client::Api;
+use crate::print::{self, line};
 
 #[derive(Debug, Args)]
 pub(crate) struct PruneArguments {
@@ -40,20 +42,49 @@ pub(super) async fn run(
     output: Output,
 ) -> anyhow::Result<()> {
     let (pattern, rule) = (Pattern::parse(&arguments.pattern)?, &arguments.rule);
-    let last_uses = LastUses::new(api, Duration::from_secs(arguments.wait.into()));
-    match pattern.format() {
-        Format::Crate => bail!(
-            "`{pattern}` matches only crates, which cannot be pruned: write `image:{pattern}`, or another format such as `npm:`"
-        ),
-        Format::Image => images::run(&pattern, &arguments, last_uses, api, output).await,
-        _ => {
-            ensure!(
-                rule.tags.is_empty() && !rule.untagged,
-                "--tags and --untagged are only for images: leave them out"
-            );
-            versions::run(&pattern, &arguments, last_uses, api, output).await
-        }
+    ensure!(
+        !pattern.is_for_crates(),
+        "`{pattern}` matches only crates, which cannot be pruned: write `image:{pattern}`, or another format such as `npm:`"
+    );
+    let is_image = pattern.format() == Format::Image;
+    if !is_image {
+        ensure!(
+            rule.tags.is_empty() && !rule.untagged,
+            "--tags and --untagged are only for images: leave them out"
+        );
+        check_requirements(arguments.dry_run, api).await?;
     }
+
+    let mut plans = Vec::new();
+    for id in matching::ids(&pattern, api).await? {
+        plans.push(Plan::read(&id, rule, api).await?);
+    }
+    let rows = Vec::from_iter(
+        plans.iter().flat_map(|plan| plan.verdicts.iter().map(move |it| (plan, it))),
+    );
+    if output == Output::Text {
+        plan::show(&rows, is_image);
+    }
+
+    let last_uses = LastUses::new(api, Duration::from_secs(arguments.wait.into()));
+    let mut removals = Removals { api, rule, last_uses, removed: Vec::new(), failed: 0 };
+    // Removals are permanent, so those before a failure are reported, too.
+    let outcome = if arguments.dry_run { Ok(()) } else { removals.carry_out(&plans).await };
+
+    let Removals { removed, failed, .. } = removals;
+    let noun = if is_image { "manifests" } else { "versions" };
+    let going = plans.iter().flat_map(Plan::going).count();
+    let planned = Vec::from_iter(rows.iter().map(|(plan, verdict)| plan.to_json(verdict)));
+    print::answer(output, &json!({ noun: planned, "removed": removed }), || {
+        if arguments.dry_run {
+            line(format!("{going} of {} {noun} would be removed", rows.len()));
+        } else {
+            line(format!("removed {noun}: {}", removed.len()));
+        }
+    });
+    outcome?;
+    ensure!(failed == 0, "{failed} of {going} {noun} could not be removed; see above");
+    Ok(())
 }
 
 #[cfg(test)]

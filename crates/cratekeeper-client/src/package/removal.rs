@@ -4,20 +4,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{Manifest, Package};
 use cratekeeper_domain::PackageId;
-use cratekeeper_formats::image::attached::{Ties, tags_about};
+use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts, ReleaseTag};
 use reqwest::{Method, StatusCode};
 use serde::Serialize;
 use serde_json::json;
-use tokio::sync::OnceCell;
 
-use super::{read, removed_manifests};
+use super::{listing, read, removed_manifests};
 use crate::Output;
 use crate::client::{Api, TryAgain, if_found, parse, status};
 use crate::persistent::retry;
-use crate::print::{self, commas, line};
+use crate::print::{self, commas, line, note};
 
 /// During an upgrade of the registry, some requests fail, and others reach a node that is about to stop.
 const ATTEMPTS_MAX: u32 = 5;
@@ -37,30 +36,34 @@ pub(super) async fn run(
     api: &Api,
     output: Output,
 ) -> anyhow::Result<()> {
-    let image = Image::new(package, api)?;
+    let id = PackageId::parse(package)?;
+    ensure!(
+        id.image().is_some(),
+        "`{id}` is not an image: expected an ID such as `image:platform/api`"
+    );
+    let mut manifests = listing::releases(&listing::read_all(&id, api).await?)?;
+    manifests.extend(hidden_manifests(&id, api).await?);
+
     let mut removed = Removed::default();
     for reference in references {
-        let known = match image.manifest(reference).await {
-            Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => {
-                if remove_restorable(&image, reference, &mut removed).await? {
-                    continue;
-                }
-                return Err(error);
-            }
-            found => found?,
-        };
-        let tags = known.tags.iter().map(|tag| &tag.name);
-        let others: Vec<&String> = tags.filter(|tag| *tag != reference).collect();
-        let is_tag = known.digest != *reference;
-        if is_tag && (!others.is_empty() || known.indexes > 0) {
+        let at = find(&id, &manifests, reference, api).await?;
+        let known = &manifests[at];
+        let mut image = Image::new(&id, &manifests, api);
+        let is_needed = known.tags.len() > 1
+            || manifests.iter().any(|it| it.parts.contains(&known.name))
+            || image.manifest(at).await?.is_some_and(|it| image.is_needed(at, &it));
+
+        if known.name != *reference && is_needed {
             image.delete(reference).await?;
             removed.tags.push(reference.clone());
-            continue;
+            manifests[at].tags.retain(|tag| tag.name != *reference);
+        } else {
+            removed.tags.extend(known.tag_names());
+            removed.manifests.extend(image.remove(at).await?);
+            manifests.retain(|it| !removed.manifests.contains(&it.name));
         }
-        removed.tags.extend(others.into_iter().cloned());
-        removed.tags.extend(is_tag.then(|| reference.clone()));
-        removed.manifests.extend(image.remove(&known).await?);
     }
+
     print::answer(output, &json!(removed), || {
         for (what, names) in [("tags", &removed.tags), ("manifests", &removed.manifests)] {
             if !names.is_empty() {
@@ -71,136 +74,117 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Makes the removal by a retention rule final. Returns false if no such removal can be undone.
-async fn remove_restorable(
-    image: &Image<'_>,
+/// Returns the position of the manifest to which a tag or a digest resolves now.
+async fn find(
+    id: &PackageId,
+    all: &[ReleaseFacts],
     reference: &str,
-    removed: &mut Removed,
-) -> anyhow::Result<bool> {
-    let all = if_found(removed_manifests::read(image.id, image.api).await)?.unwrap_or_default();
-    let mut candidates = all.iter();
-    let Some(known) =
-        candidates.find(|it| it.digest == reference || it.tags.iter().any(|tag| tag == reference))
-    else {
-        return Ok(false);
-    };
-
-    let is_platform = all.iter().any(|it| it.platforms.contains(&known.digest));
-    if known.digest != reference && (known.tags.len() > 1 || is_platform) {
-        image.delete(reference).await?;
-        removed.tags.push(reference.to_owned());
-        return Ok(true);
+    api: &Api,
+) -> anyhow::Result<usize> {
+    let is_named =
+        |it: &ReleaseFacts| it.name == reference || it.tags.iter().any(|tag| tag.name == reference);
+    match (all.iter().position(is_named), read_manifest(id, reference, api).await) {
+        (Some(at), Ok(known)) if known.digest == all[at].name => Ok(at),
+        (_, Ok(_)) => bail!("cannot remove `{reference}`: it has just changed. Run this again"),
+        // It is hidden.
+        (Some(at), Err(error)) if status(&error) == Some(StatusCode::NOT_FOUND) => Ok(at),
+        (_, Err(error)) => Err(error),
     }
-
-    let manifests = removed_manifests::with_belongings(&all, known);
-    let digests = Vec::from_iter(manifests.iter().map(|it| it.digest.clone()));
-    for (place, digest) in digests.iter().enumerate() {
-        image.delete(digest).await.with_context(|| {
-            let left = digests[place..].join(" ");
-            format!(
-                "cannot remove everything. Run `cratekeeper package remove {} {left}`",
-                image.id
-            )
-        })?;
-    }
-    removed.tags.extend_from_slice(&known.tags);
-    removed.manifests.extend(digests);
-    Ok(true)
 }
 
-/// An image in the registry.
+async fn read_manifest(id: &PackageId, reference: &str, api: &Api) -> anyhow::Result<Manifest> {
+    let query = Some(("reference", reference.to_owned()));
+    let Package { manifests, .. } = parse(&read(id.as_str(), query, api).await?)?;
+    manifests.into_iter().next().context("the registry returned no manifest")
+}
+
+/// Returns what rules of release 0.5.0 have hidden. It could not be restored without its parts.
+pub(super) async fn hidden_manifests(
+    id: &PackageId,
+    api: &Api,
+) -> anyhow::Result<Vec<ReleaseFacts>> {
+    let hidden = removed_manifests::read(id.as_str(), api).await?;
+    let facts = hidden.into_iter().map(|manifest| ReleaseFacts {
+        name: manifest.digest,
+        tags: manifest.tags.into_iter().map(|name| ReleaseTag { name, set_at_ms: 0 }).collect(),
+        parts: manifest.platforms,
+        subject: manifest.subject,
+        ..ReleaseFacts::default()
+    });
+    Ok(facts.collect())
+}
+
+/// An image in the registry, and its manifests as they were listed.
 pub(super) struct Image<'a> {
-    id: &'a str,
-    /// As in its paths below `/v2/`.
-    name: String,
+    id: &'a PackageId,
     api: &'a Api,
-    restorable_parts: OnceCell<BTreeSet<String>>,
+    manifests: &'a [ReleaseFacts],
+    graph: ManifestGraph<'a>,
+    gone: BTreeSet<usize>,
 }
 
-impl Image<'_> {
-    pub(super) fn new<'a>(id: &'a str, api: &'a Api) -> anyhow::Result<Image<'a>> {
-        let Some(name) = PackageId::parse(id)?.image() else {
-            bail!("`{id}` is not an image: expected an ID such as `image:platform/api`");
-        };
-        let name = name.to_string();
-        Ok(Image { id, name, api, restorable_parts: OnceCell::new() })
+impl<'a> Image<'a> {
+    pub(super) fn new(id: &'a PackageId, manifests: &'a [ReleaseFacts], api: &'a Api) -> Image<'a> {
+        Image { id, api, manifests, graph: ManifestGraph::new(manifests), gone: BTreeSet::new() }
     }
 
-    /// Returns whether an index that a rule has removed names this manifest. It could not be restored without it.
-    pub(super) async fn is_needed_for_a_restore(&self, digest: &str) -> anyhow::Result<bool> {
-        let read_parts = || async {
-            let all = removed_manifests::read(self.id, self.api).await?;
-            let parts = all.into_iter().flat_map(|it| it.platforms);
-            anyhow::Ok(BTreeSet::from_iter(parts))
-        };
-        let parts = self.restorable_parts.get_or_try_init(read_parts).await?;
-        Ok(parts.contains(digest))
+    /// Reads a manifest again. It may have been removed in the meantime.
+    pub(super) async fn manifest(&self, at: usize) -> anyhow::Result<Option<Manifest>> {
+        if_found(read_manifest(self.id, &self.manifests[at].name, self.api).await)
     }
 
-    async fn manifest(&self, reference: &str) -> anyhow::Result<Manifest> {
-        let reference = Some(("reference", reference.to_owned()));
-        let Package { manifests, .. } = parse(&read(self.id, reference, self.api).await?)?;
-        let mut manifests = manifests.into_iter();
-        manifests.next().context("the registry returned no manifest")
-    }
-
-    /// Returns a manifest that may have been removed in the meantime.
-    pub(super) async fn manifest_if_any(&self, digest: &str) -> anyhow::Result<Option<Manifest>> {
-        if_found(self.manifest(digest).await)
+    /// Returns whether an index names a manifest, or it has got a tag since it was listed.
+    pub(super) fn is_needed(&self, at: usize, now: &Manifest) -> bool {
+        let listed = self.manifests[at].tag_names();
+        now.indexes > 0 || now.tags.iter().any(|tag| !listed.contains(&tag.name))
     }
 
     /// Removes a manifest with its tags, and then everything that only it needed. Returns the digests.
-    pub(super) async fn remove(&self, known: &Manifest) -> anyhow::Result<Vec<String>> {
-        self.delete(&known.digest).await?;
-        let mut removed = vec![known.digest.clone()];
-        let mut left = belongings(known);
-        while let Some(reference) = left.pop() {
-            match self.remove_unneeded(&reference, &removed).await {
-                Ok(None) => {}
-                Ok(Some(known)) => {
-                    left.extend(belongings(&known));
-                    removed.push(known.digest);
-                }
-                Err(error) => {
-                    left.push(reference);
-                    return Err(error.context(format!(
-                        "the manifest {} was removed, but not everything that belonged to it. Run `cratekeeper package remove {} {}`",
-                        known.digest,
-                        self.id,
-                        left.join(" "),
-                    )));
-                }
+    pub(super) async fn remove(&mut self, first: usize) -> anyhow::Result<Vec<String>> {
+        let all = self.manifests;
+        self.delete(&all[first].name).await?;
+
+        let (mut removed, mut left) = (Vec::new(), vec![first]);
+        while let Some(at) = left.pop() {
+            let advice = || {
+                let digests = Vec::from_iter(left.iter().chain([&at]).map(|it| &*all[*it].name));
+                format!(
+                    "the manifest {} was removed, but not everything that belonged to it. Run `cratekeeper package remove {} {}`",
+                    all[first].name,
+                    self.id,
+                    digests.join(" "),
+                )
+            };
+            if at != first && !self.remove_unneeded(at).await.with_context(advice)? {
+                continue;
             }
+
+            if let Some(reason) = &all[at].kept {
+                note(format!("warning: removed {}, which an owner kept: {reason}", all[at].name));
+            }
+            removed.push(all[at].name.clone());
+            self.gone.insert(at);
+            left.extend(self.graph.left_over(at, &self.gone));
         }
         Ok(removed)
     }
 
-    /// Removes a manifest unless a tag, an index, its subject or a restore needs it. Returns what it was.
-    async fn remove_unneeded(
-        &self,
-        reference: &str,
-        removed: &[String],
-    ) -> anyhow::Result<Option<Manifest>> {
-        let Some(known) = self.manifest_if_any(reference).await? else {
-            return Ok(None);
-        };
-        let exists = |digest: &str| anyhow::Ok(!removed.iter().any(|it| it == digest));
-        if !ties(&known).is_left_over(exists)?
-            || self.is_needed_for_a_restore(&known.digest).await?
-        {
-            return Ok(None);
+    /// Removes a manifest unless something has come to need it. Returns whether it is removed.
+    async fn remove_unneeded(&self, at: usize) -> anyhow::Result<bool> {
+        if self.manifest(at).await?.is_some_and(|now| self.is_needed(at, &now)) {
+            return Ok(false);
         }
-        match self.delete(&known.digest).await {
+        match self.delete(&self.manifests[at].name).await {
             // Another index names it by now.
-            Err(error) if status(&error) == Some(StatusCode::BAD_REQUEST) => Ok(None),
-            deleted => deleted.map(|()| Some(known)),
+            Err(error) if status(&error) == Some(StatusCode::BAD_REQUEST) => Ok(false),
+            deleted => deleted.map(|()| true),
         }
     }
 
     /// Removes a tag, or a manifest with its tags. Succeeds if it does not exist any more.
     async fn delete(&self, reference: &str) -> anyhow::Result<()> {
         let mut path = vec!["v2"];
-        path.extend(self.name.split('/'));
+        path.extend(self.id.name().split('/'));
         path.extend(["manifests", reference]);
 
         let delete = async || self.api.send_at(Method::DELETE, &path, &[]).await;
@@ -208,20 +192,4 @@ impl Image<'_> {
         // The answer to an earlier attempt may be lost.
         if_found(retry(ATTEMPTS_MAX, RETRY_DELAY, is_temporary, delete).await).map(drop)
     }
-}
-
-fn ties(manifest: &Manifest) -> Ties {
-    let tags = manifest.tags.iter();
-    Ties {
-        indexes: manifest.indexes,
-        subject: manifest.subject.clone(),
-        tags: tags.map(|tag| tag.name.clone()).collect(),
-    }
-}
-
-/// Returns digests and tags of the manifests that may only be there for this one.
-fn belongings(manifest: &Manifest) -> Vec<String> {
-    let mut found = [&*manifest.platforms, &*manifest.referrers].concat();
-    found.extend(tags_about(&manifest.digest).map(|(tag, _)| tag));
-    found
 }

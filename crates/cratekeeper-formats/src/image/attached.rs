@@ -40,47 +40,8 @@ pub fn subject_of(tag: &str) -> Option<String> {
     Some(format!("sha256:{}", digest.strip_prefix("sha256-")?))
 }
 
-/// What can keep a manifest in its image. The page and the commands that remove versions share these rules.
-#[derive(Debug, Clone, Default)]
-pub struct Ties {
-    /// Number of indexes that name the manifest.
-    pub indexes: u64,
-    /// Digest of its subject.
-    pub subject: Option<String>,
-    pub tags: Vec<String>,
-}
-
-impl Ties {
-    /// Returns the digest of a manifest that this one describes, if one `exists`.
-    pub fn described<E>(
-        &self,
-        mut exists: impl FnMut(&str) -> Result<bool, E>,
-    ) -> Result<Option<String>, E> {
-        let named = self.tags.iter().filter_map(|tag| subject_of(tag));
-        for digest in self.subject.iter().cloned().chain(named) {
-            if exists(&digest)? {
-                return Ok(Some(digest));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Returns whether the manifest belongs to another one: to an index, or to one that it describes.
-    pub fn belongs<E>(&self, exists: impl FnMut(&str) -> Result<bool, E>) -> Result<bool, E> {
-        Ok(self.indexes > 0 || self.described(exists)?.is_some())
-    }
-
-    /// Returns whether nothing needs the manifest after those to which it belonged were removed. People may have given it a tag of its own.
-    pub fn is_left_over<E>(&self, exists: impl FnMut(&str) -> Result<bool, E>) -> Result<bool, E> {
-        let has_own_tag = self.tags.iter().any(|tag| subject_of(tag).is_none());
-        Ok(!has_own_tag && !self.belongs(exists)?)
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
-
     use super::*;
 
     #[test]
@@ -107,27 +68,5 @@ mod tests {
         }
         assert_eq!(tags_about("sha512:ab").count(), 0);
         assert_eq!(subject_of("1.4.0"), None);
-    }
-
-    #[test]
-    fn only_what_nothing_needs_is_left_over() {
-        // Of the manifests that others describe, only `sha256:aa` still exists.
-        let exists = |digest: &str| Ok::<_, Infallible>(digest == "sha256:aa");
-        for (indexes, subject, tags, expected) in [
-            (0, None, "", true),
-            (1, None, "", false),
-            (0, Some("sha256:aa"), "", false),
-            (0, Some("sha256:bb"), "", true),
-            (0, None, "sha256-bb.sig", true),
-            (0, Some("sha256:bb"), "sha256-bb.sig sha256-aa.sig", false),
-            (0, Some("sha256:bb"), "report", false),
-        ] {
-            let ties = Ties {
-                indexes,
-                subject: subject.map(str::to_owned),
-                tags: tags.split_whitespace().map(str::to_owned).collect(),
-            };
-            assert_eq!(ties.is_left_over(exists), Ok(expected), "{ties:?}");
-        }
     }
 }

@@ -1,8 +1,7 @@
-//! Finds and reads the packages that a pattern matches.
+//! Finds the packages that a pattern matches.
 
 use std::collections::BTreeSet;
 
-use cratekeeper_api::Package;
 use cratekeeper_domain::{Format, ImageName, PackageId, Pattern};
 use reqwest::Method;
 use serde::Deserialize;
@@ -61,23 +60,4 @@ async fn file_packages(format: Format, api: &Api) -> anyhow::Result<Vec<PackageI
     let ids: BTreeSet<&str> = found.iter().map(|it| it.id.as_str()).collect();
     let parsed = ids.into_iter().map(PackageId::parse);
     Ok(parsed.collect::<Result<_, _>>()?)
-}
-
-/// Returns a package with all its manifests or versions. Each page can come from another node, which may know less.
-pub(super) async fn read_all(id: &PackageId, api: &Api) -> anyhow::Result<Package> {
-    let query = [("id", id.to_string()), ("limit", "1000".to_owned())];
-    let (first, later) = api.pages(&["package"], &query).await?;
-
-    let mut all: Package = parse(&first)?;
-    for answer in later {
-        let page: Package = parse(&answer)?;
-        all.manifests.extend(page.manifests);
-        all.versions.extend(page.versions);
-
-        // What was read is only as complete and as new as its worst page.
-        let since = all.downloads.complete_since.zip(page.downloads.complete_since);
-        all.downloads.complete_since = since.map(|(one, other)| one.max(other));
-        all.position = all.position.min(page.position);
-    }
-    Ok(Package { next: None, ..all })
 }

@@ -2,13 +2,12 @@
 
 use anyhow::Context;
 use clap::{ArgGroup, Args};
-use cratekeeper_api::{Downloads, Package};
-use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::day_of;
+use cratekeeper_api::Downloads;
 use cratekeeper_formats::retention::prune::PruneRule;
 use time::Duration;
 
 use crate::expiry::duration;
+use crate::package::listing::day;
 
 /// The registry keeps records of 90 days. The first one may begin in the middle of a day, and the last one is not over.
 const UNPULLED_DAYS_MAX: i64 = 88;
@@ -44,27 +43,6 @@ impl Rule {
             known_since: downloads.complete_since.as_deref().map(day).transpose()?,
         })
     }
-}
-
-/// Returns why an owner keeps a version or a manifest.
-pub(super) fn kept(package: &Package, release: &str) -> Option<String> {
-    let keep = package.kept.iter().find(|keep| keep.release == release)?;
-    Some(keep.reason.clone())
-}
-
-/// Parses a time in an answer of the registry.
-pub(super) fn time_ms(text: &str) -> anyhow::Result<u64> {
-    parse_rfc3339(text).with_context(|| format!("the registry returned the invalid time `{text}`"))
-}
-
-/// Parses a date in an answer of the registry.
-pub(super) fn day(text: &str) -> anyhow::Result<u32> {
-    time_ms(&format!("{text}T00:00:00Z")).map(day_of)
-}
-
-/// Returns the column `RESULT` of a plan.
-pub(super) fn result(stays: Option<&str>) -> String {
-    stays.map_or_else(|| "goes".to_owned(), |reason| format!("stays: {reason}"))
 }
 
 fn days(text: &str) -> Result<i64, String> {

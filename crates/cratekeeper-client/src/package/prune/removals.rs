@@ -1,0 +1,196 @@
+//! Removes what the plans have shown, unless it was used or changed since.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use cratekeeper_api::{ClusterStatus, Package, Removal};
+use cratekeeper_base::timestamp::parse_rfc3339;
+use cratekeeper_domain::{Feature, Format, Mark, PackageId};
+use cratekeeper_formats::retention::prune::Verdict;
+use cratekeeper_formats::retention::{ReleaseFacts, date};
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+
+use super::last_uses::LastUses;
+use super::plan::Plan;
+use super::rule::Rule;
+use crate::client::{Api, ApiRejection, TryAgain, parse, status};
+use crate::package::read;
+use crate::package::removal::Image;
+use crate::persistent::retry;
+use crate::print::note;
+
+const NEEDS_ADMIN: &str =
+    "only administrators can remove versions: use a token with the scope `admin`";
+/// The history keeps it, and some clients show it.
+const REASON: &str = "old prerelease, removed by `cratekeeper package prune`";
+/// Each publish to the package makes an attempt fail, and so can an upgrade of the registry.
+const ATTEMPTS_MAX: u32 = 10;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// The versions of a package that can be removed as long as it has this position.
+struct Removable {
+    position: Option<u64>,
+    versions: BTreeSet<String>,
+}
+
+impl Removable {
+    fn new(plan: &Plan) -> Removable {
+        let versions = plan.going().map(|it| plan.releases[it.release].name.clone()).collect();
+        Removable { position: plan.position, versions }
+    }
+}
+
+pub(super) struct Removals<'a> {
+    pub(super) api: &'a Api,
+    pub(super) rule: &'a Rule,
+    pub(super) last_uses: LastUses<'a>,
+    /// As in the output.
+    pub(super) removed: Vec<Value>,
+    /// Number of images whose removal the registry has refused.
+    pub(super) failed: usize,
+}
+
+impl Removals<'_> {
+    pub(super) async fn carry_out(&mut self, plans: &[Plan]) -> anyhow::Result<()> {
+        for plan in plans {
+            match plan.id.format() {
+                Format::Image => self.remove_manifests(plan).await?,
+                _ => self.remove_versions(plan).await?,
+            }
+        }
+        Ok(())
+    }
+
+    async fn is_used(&mut self, plan: &Plan, verdict: &Verdict) -> anyhow::Result<bool> {
+        let names =
+            Vec::from_iter(verdict.together.iter().map(|at| plan.releases[*at].name.clone()));
+        Ok(self.rule.unpulled.is_some() && self.last_uses.include(plan.id.as_str(), &names).await?)
+    }
+
+    async fn remove_manifests(&mut self, plan: &Plan) -> anyhow::Result<()> {
+        let mut image = Image::new(&plan.id, &plan.releases, self.api);
+        for verdict in plan.going() {
+            let name = format!("{} {}", plan.id, plan.releases[verdict.release].name);
+            let mut is_used = self.is_used(plan, verdict).await?;
+            // The node that answers can know a pull since the plan, also without `--unpulled`.
+            for at in &verdict.together {
+                let Some(known) = image.manifest(*at).await? else { continue };
+                is_used |= known.downloaded_on > plan.downloaded_on(verdict)
+                    || (*at == verdict.release && image.is_needed(*at, &known));
+            }
+            if is_used {
+                note(format!("{name} stays, because it was just used"));
+                continue;
+            }
+
+            match image.remove(verdict.release).await {
+                Ok(digests) => self.removed.extend(digests.into_iter().map(Value::from)),
+                // The caller may own only some of the images.
+                Err(error) if error.is::<ApiRejection>() => {
+                    note(format!("{name}: {error:#}"));
+                    self.failed += 1;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    async fn remove_versions(&mut self, plan: &Plan) -> anyhow::Result<()> {
+        let can_succeed = |error: &anyhow::Error| {
+            error.is::<TryAgain>() || status(error) == Some(StatusCode::PRECONDITION_FAILED)
+        };
+        let mut removable = Removable::new(plan);
+        for verdict in plan.going() {
+            let version = &plan.releases[verdict.release];
+            let name = format!("{} {}", plan.id, version.name);
+            let is_used = self.is_used(plan, verdict).await?;
+
+            let attempt = async || self.remove_version(&plan.id, version, &mut removable).await;
+            let is_removed = !is_used
+                && retry(ATTEMPTS_MAX, RETRY_DELAY, can_succeed, attempt)
+                    .await
+                    .with_context(|| format!("cannot remove {name}"))?;
+            if is_removed {
+                self.removed.push(json!({ "package": plan.id.as_str(), "version": version.name }));
+            } else {
+                note(format!("{name} stays, because it was just used, or its package has changed"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes a version unless it was used since it was planned, or a change of its package lets it stay. Returns whether it is removed.
+    async fn remove_version(
+        &self,
+        id: &PackageId,
+        planned: &ReleaseFacts,
+        removable: &mut Removable,
+    ) -> anyhow::Result<bool> {
+        let reference = Some(("reference", planned.name.clone()));
+        let package: Package = parse(&read(id.as_str(), reference, self.api).await?)?;
+        // Any change can matter, such as a tag, a new platform of a gem, or a yank of the version that was to stay.
+        if package.position != removable.position {
+            *removable = Removable::new(&Plan::read(id, self.rule, self.api).await?);
+        }
+        let (Some(known), Some(position)) = (package.versions.first(), removable.position) else {
+            bail!("a node of the registry is older than 0.4.0. Run this again after its upgrade");
+        };
+
+        // The answer to an earlier attempt may be lost.
+        if known.state == Mark::Removed.as_str() {
+            return Ok(true);
+        }
+        if !removable.versions.contains(&planned.name)
+            || known.updated_at.as_deref().and_then(parse_rfc3339) != Some(planned.published_at_ms)
+            || known.downloaded_on > planned.downloaded_on.map(date)
+        {
+            return Ok(false);
+        }
+
+        let query = [
+            ("id", id.to_string()),
+            ("version", planned.name.clone()),
+            // The leader refuses if the package has changed since.
+            ("position", position.to_string()),
+        ];
+        let body = Removal { reason: REASON.to_owned() };
+        self.api.send_with(Method::DELETE, &["package", "version"], &query, body).await?;
+        // The plan still holds if this removal is the only change.
+        removable.position = Some(position + 1);
+        Ok(true)
+    }
+}
+
+/// Fails unless versions can be removed safely. A dry run needs neither the right nor the feature level.
+pub(super) async fn check_requirements(dry_run: bool, api: &Api) -> anyhow::Result<()> {
+    let obstacle = if is_administrator(api).await? {
+        let cluster: ClusterStatus = parse(&api.get(&["cluster"]).await?)?;
+        match Feature::PRUNED_VERSIONS.check(cluster.feature_level) {
+            Ok(()) => return Ok(()),
+            Err(refusal) => {
+                format!("nodes older than 0.4.0 could remove what is in use, so {refusal}")
+            }
+        }
+    } else {
+        NEEDS_ADMIN.to_owned()
+    };
+    if !dry_run {
+        bail!("{obstacle}, or add --dry-run");
+    }
+    note(format!("Without --dry-run, {obstacle}."));
+    Ok(())
+}
+
+/// The list of accounts needs the same right as a removal.
+async fn is_administrator(api: &Api) -> anyhow::Result<bool> {
+    let refusals = [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN];
+    let one = [("limit", "1".to_owned())];
+    match api.get_with(&["accounts"], &one).await {
+        Ok(_) => Ok(true),
+        Err(error) if status(&error).is_some_and(|it| refusals.contains(&it)) => Ok(false),
+        Err(error) => Err(error),
+    }
+}
