@@ -24,10 +24,10 @@ pub struct RetentionRule {
     pub name: String,
     /// IDs of images and file packages, or prefixes that end in `*`.
     pub packages: Vec<String>,
-    /// The rule matches all versions of file packages, and not only prereleases.
+    /// The rule matches all versions, and not only prereleases. For images, these are tags such as `1.4`.
     #[serde(default)]
     pub all_versions: bool,
-    /// The tags of images that the rule matches. `*` stands for any text.
+    /// The tags of images that the rule matches. `*` stands for any text. No rule matches `latest`.
     #[serde(default)]
     pub tags: Vec<String>,
     /// The rule matches manifests without a tag.
@@ -57,16 +57,19 @@ pub struct Retention {
 pub struct RetentionRun {
     #[schema(format = DateTime)]
     pub completed_at: String,
-    /// Number of releases that rules have removed. Owners can restore them for some days.
+    /// Number of releases that rules have deleted.
     pub removed: u64,
-    /// Space that is freed after those days.
+    /// Space that their deletion frees.
     pub bytes: u64,
-    /// Number of releases that came back, because a release that stays needs them.
+    /// Number of releases that are no longer marked.
     pub restored: u64,
-    /// Number of earlier removals that are now final.
+    /// Number of releases that are gone for good. It differs from `removed` only for runs of release 0.5.0.
     pub expired: u64,
     /// Number of releases that were due, and wait for the next run.
     pub postponed: u64,
+    /// Number of releases that the run has marked for deletion.
+    #[serde(default)]
+    pub marked: u64,
 }
 
 /// What an administrator must know about new rules.
@@ -112,7 +115,7 @@ pub struct PlannedRemovals {
     pub releases: u64,
     /// Space that is really freed: without layers that other manifests still name.
     pub freed_bytes: u64,
-    /// Day of the first removal.
+    /// Day of the first deletion.
     #[schema(format = Date)]
     pub first_on: Option<String>,
 }
@@ -127,7 +130,7 @@ pub struct PlannedRelease {
     /// Last day on which it was published, downloaded or restored.
     #[schema(format = Date)]
     pub used_on: String,
-    /// `null` if it stays.
+    /// Day of its deletion. `null` if it stays.
     #[schema(format = Date)]
     pub goes_on: Option<String>,
     /// The rule that removes it.
@@ -201,6 +204,7 @@ impl RetentionRun {
             restored: summary.restored,
             expired: summary.expired,
             postponed: summary.postponed,
+            marked: summary.scheduled,
         }
     }
 }

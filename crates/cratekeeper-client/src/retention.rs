@@ -33,7 +33,7 @@ const POLL_DELAY: Duration = Duration::from_secs(1);
 pub(super) enum RetentionCommand {
     /// Print the rules as a file for `retention apply`, with their last run and what delays them.
     Show,
-    /// Replace all rules with those in a file. New and stricter rules remove nothing for 7 days.
+    /// Replace all rules with those in a file. New and changed rules delete nothing for 15 days.
     Apply {
         /// File with the rules. `rule = []` ends retention.
         #[arg(value_name = "RULES.TOML")]
@@ -88,12 +88,12 @@ fn show(answer: &Value, output: Output) -> anyhow::Result<()> {
     line(format!("# Applied at {applied_at} by {}.", or_dash(retention.applied_by)));
     match retention.last_run {
         Some(run) => line(format!(
-            "# Last run at {}: {} removed ({}), {} restored, {} gone for good, {} postponed.",
+            "# Last run at {}: {} removed ({}), {} marked, {} no longer marked, {} postponed.",
             run.completed_at,
             run.removed,
             format_size(run.bytes),
+            run.marked,
             run.restored,
-            run.expired,
             run.postponed,
         )),
         None => line("# No run has finished yet."),
@@ -167,7 +167,7 @@ fn print_plan(plan: RetentionPlan) {
     }
     print_notice(&plan.notice);
     note(
-        "Nothing was changed, because this was a dry run. It assumes that no one uses these releases from now on. With --package, it shows why others stay.",
+        "Nothing was changed, because this was a dry run. Its dates are those of the deletions, if no one uses these releases from now on. With --package, it shows why others stay.",
     );
 }
 

@@ -7,11 +7,13 @@ mod planner;
 pub mod prune;
 mod release;
 pub mod rules_file;
+mod tags;
 #[cfg(test)]
 mod tests;
 mod versions;
 
 pub use candidates::first_day_unused;
+pub use manifests::ManifestGraph;
 pub use outcome::{Fate, StayReason, Unit};
-pub use planner::{RuleSet, plan};
+pub use planner::{overrules, plan};
 pub use release::{ReleaseFacts, ReleaseTag, date};

@@ -1,7 +1,7 @@
 //! `cratekeeper retention apply` and `show`: what they print, who may run them, and that a mistake changes nothing.
 
 use bytes::Bytes;
-use cratekeeper_tests::{Cluster, ImageContent, Outcome, Setup};
+use cratekeeper_tests::{Cluster, ImageContent, Outcome, Setup, avoid_midnight};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -54,7 +54,11 @@ async fn rules_can_be_applied_shown_and_ended() {
     let first = applied(&cluster, RULES, &[]).await;
     let expected = [
         "applied 3 rules",
-        "New and stricter rules remove nothing before 2",
+        "New and changed rules mark nothing before 2",
+        "and delete nothing before 2",
+        "`typo` overlaps `nightlies`",
+        "`keep` is 50, and `unused` is 365 days",
+        "a Helm chart does not keep",
         "`commits` on 2",
         "no account `scanner`",
         "ignored only from now on",
@@ -75,7 +79,8 @@ async fn rules_can_be_applied_shown_and_ended() {
     }
 
     let ended = applied(&cluster, "rule = []", &[]).await;
-    assert_has(&ended, &["retention has ended", "`scanner` count again"]);
+    assert_has(&ended, &["retention has ended", "marked for deletion stay"]);
+    assert!(!ended.contains("count again"), "{ended}");
     assert!(show().await.starts_with("rule = []\n"));
 }
 
@@ -157,6 +162,44 @@ async fn a_dry_run_shows_what_goes_and_why_the_rest_stays() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn rules_hold_releases_and_the_newest_builds_but_no_scanned_images() {
+    let cluster = start().await;
+    let admin = cluster.admin();
+    let built = |day: usize| {
+        let configuration = json!({"created": format!("2024-05-{day:02}T10:00:00.5+02:00")});
+        ImageContent::with(vec![configuration.to_string().into()])
+    };
+    // A migration copies tags in the order of the alphabet.
+    for (tag, day) in [("0b", 9), ("3c", 2), ("f3", 1)] {
+        admin.image("moved").push(tag, &built(day)).await;
+        admin.image("moved-index").push(tag, &ImageContent::index(vec![built(day)])).await;
+    }
+    for (tag, day) in ["latest", "v1.3", "1.4", "20261230.4", "3f2a9c1"].into_iter().zip(1..) {
+        admin.image("tags").push(tag, &built(day)).await;
+    }
+    avoid_midnight().await;
+    let scanned = admin.image("scanned");
+    for day in 1..=10 {
+        scanned.push(&format!("s{day}"), &built(day)).await;
+        scanned.get(&format!("manifests/s{day}")).await.expect_ok("a scan");
+    }
+
+    let staying = async |keys: &str| {
+        let rule = format!(
+            "[rule]\nname = 'a'\npackages = 'image:*'\ntags = '*'\nkeep = 1\nunused = '90d'\n{keys}"
+        );
+        let text = applied(&cluster, rule, &["--dry-run", "--package", "image:*"]).await;
+        assert_eq!(text.contains("leaves tags that look like"), keys.is_empty(), "{text}");
+        let rows = text.lines().filter(|row| row.contains("stays: "));
+        let mut tags = Vec::from_iter(rows.filter_map(|row| row.split_whitespace().nth(2)));
+        tags.sort_unstable();
+        tags.join(" ")
+    };
+    assert_eq!(staying("").await, "0b 0b 1.4 3f2a9c1 f3 f3 latest s10 v1.3");
+    assert_eq!(staying("versions = 'all'").await, "0b 0b 1.4 3f2a9c1 f3 f3 latest s10");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn prune_leaves_what_an_owner_keeps() {
     let cluster = start().await;
     let image = cluster.admin().image("shop/api");
@@ -169,4 +212,8 @@ async fn prune_leaves_what_an_owner_keeps() {
         let pruned = cluster.command(&["package", "prune", id, "--keep", "0"]).await;
         assert_has(&pruned, &["stays: is kept by an owner: a demo", "s: 0\n"]);
     }
+
+    let mut removal = cluster.tool(&["package", "remove", "image:shop/api", "git-1"]);
+    let removed = Outcome::from(removal.output().await.expect("it starts"));
+    assert_has(&removed.stderr, &["which an owner kept: a demo"]);
 }

@@ -20,7 +20,7 @@ pub struct RetentionRules {
 pub struct RetentionRule {
     pub name: String,
     pub packages: Vec<Pattern>,
-    /// The versions of file packages that the rule matches.
+    /// The versions that the rule matches, also among the tags of images.
     pub versions: VersionSelection,
     /// The tags of images that the rule matches. `*` stands for any text.
     pub tags: Vec<String>,
@@ -124,8 +124,7 @@ impl RetentionRule {
     }
 
     fn check_selection(&self) -> KeyCheck {
-        let is_for_images = |it: &Pattern| it.format() == Format::Image;
-        let has_images = self.packages.iter().any(is_for_images);
+        let has_images = self.packages.iter().any(|it| it.format() == Format::Image);
         let selects_manifests = self.untagged || !self.tags.is_empty();
         if has_images && !selects_manifests {
             let sentence = "a rule for images needs `tags` or `untagged = true`; add one of them, such as `tags = \"git-*\"`";
@@ -137,11 +136,6 @@ impl RetentionRule {
                 "`{key}` applies only to images; remove it, or add `image:…` to `packages`"
             );
             return Err((key, sentence));
-        }
-        if self.versions == VersionSelection::All && self.packages.iter().all(is_for_images) {
-            let sentence =
-                "`versions` does not apply to images; remove it, and choose them with `tags`";
-            return Err(("versions", sentence.to_owned()));
         }
 
         if RETENTION_PATTERNS_MAX < self.tags.len() {

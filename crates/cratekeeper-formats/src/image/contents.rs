@@ -111,6 +111,12 @@ impl Manifest {
         !layers.is_empty() && layers.iter().all(is_json)
     }
 
+    /// Returns when it was built, in RFC 3339. Helm and oras write that into an annotation.
+    pub fn created(self, configuration: &[u8]) -> Option<String> {
+        let parsed: Configuration = serde_json::from_slice(configuration).unwrap_or_default();
+        parsed.created.or_else(|| self.annotations?.remove("org.opencontainers.image.created"))
+    }
+
     /// `configuration` can be empty. That of other artifacts than images and charts can be anything.
     pub fn contents(self, configuration: &[u8]) -> ImageContents {
         contents(self, serde_json::from_slice(configuration).unwrap_or_default())

@@ -1,12 +1,16 @@
 //! What one rule makes of the versions or images of a package.
 
 use std::cmp::Reverse;
+use std::ops::Range;
 
 use cratekeeper_domain::{RetentionRule, VersionSelection};
 
 use super::outcome::{Fate, StayReason};
 use super::release::ReleaseTag;
-use crate::wildcard::fits;
+use super::tags::matches;
+
+/// Fewer images can all be running, and are then pulled on the same day when a Kubernetes node is replaced.
+const SCANNED_IMAGES_MIN: usize = 10;
 
 /// Releases that a rule sees as one.
 pub(super) struct Candidate<'a> {
@@ -14,6 +18,7 @@ pub(super) struct Candidate<'a> {
     /// Only those of an image.
     pub(super) tags: Vec<&'a ReleaseTag>,
     pub(super) published_at_ms: u64,
+    pub(super) built_at_ms: Option<u64>,
     pub(super) used_on: u32,
     pub(super) pulls: Pulls,
     /// Whether it takes one of the places that `keep` offers. What new builds cannot use must not displace what they can.
@@ -36,19 +41,19 @@ pub(super) enum Kind {
 pub(super) struct Pulls {
     /// Of itself, or of a part that only it has.
     pub(super) certain: Option<u32>,
-    /// Also of shared parts and signatures. That can keep this image, but displaces no other.
+    /// Also of shared parts and signatures, and other uses after a pull. That can keep this image, but displaces no other.
     pub(super) possible: Option<u32>,
 }
 
 impl Candidate<'_> {
     /// Returns since when the rule matches it, if it does.
-    fn matched_at_ms(&self, rule: &RetentionRule) -> Option<u64> {
+    pub(super) fn matched_at_ms(&self, rule: &RetentionRule) -> Option<u64> {
         match self.kind {
             Kind::Prerelease => Some(self.published_at_ms),
             Kind::Final => (rule.versions == VersionSelection::All).then_some(self.published_at_ms),
             Kind::Untagged => rule.untagged.then_some(self.published_at_ms),
             Kind::Tagged => {
-                let matching = self.tags.iter().filter(|tag| matches(&rule.tags, tag));
+                let matching = self.tags.iter().filter(|tag| matches(rule, &tag.name));
                 matching.map(|tag| tag.set_at_ms).max()
             }
         }
@@ -60,8 +65,11 @@ pub(super) fn apply<'a>(
     rule: &'a RetentionRule,
     candidates: &[Candidate<'a>],
     known_since: u32,
+    pauses: &[Range<u32>],
     fates: &mut [Option<Fate<'a>>],
 ) {
+    let keep = rule.keep as usize;
+    let build = |&(time_ms, at): &(u64, usize)| Some((candidates[at].built_at_ms?, time_ms, at));
     for kind in [Kind::Prerelease, Kind::Final, Kind::Tagged, Kind::Untagged] {
         // Of versions that were published at the same time, the higher one comes later, and so counts as newer.
         let matched: Vec<(u64, usize)> = (candidates.iter().enumerate())
@@ -69,20 +77,28 @@ pub(super) fn apply<'a>(
             .filter_map(|(at, candidate)| Some((candidate.matched_at_ms(rule)?, at)))
             .collect();
         let counted = matched.iter().filter(|(_, at)| candidates[*at].counts);
-        let pulls = counted.clone().map(|(_, at)| candidates[*at].pulls.certain);
-        let is_pulled_last = among_highest(pulls.flatten().collect(), rule.keep as usize);
-        let is_newest = among_highest(counted.copied().collect(), rule.keep as usize);
+        let is_newest = among_highest(counted.clone().copied().collect(), keep);
+        let is_built_last = among_highest(counted.clone().filter_map(build).collect(), keep);
+
+        let rivals = Vec::from_iter(counted.map(|(_, at)| &candidates[*at]));
+        let scanned_on = day_of_scan(&rivals, keep);
+        let ranks = |day: &u32| scanned_on != Some(*day);
+        let pulls = rivals.iter().filter_map(|it| it.pulls.certain).filter(ranks);
+        let is_pulled_last = among_highest(pulls.collect(), keep);
 
         for (time_ms, at) in matched {
             let candidate = &candidates[at];
-            let other_tag = candidate.tags.iter().find(|tag| !matches(&rule.tags, tag));
-            let was_pulled_last = candidate.pulls.possible.is_some_and(&is_pulled_last);
+            let other_tag = candidate.tags.iter().find(|tag| !matches(rule, &tag.name));
+            let is_new =
+                is_newest((time_ms, at)) || build(&(time_ms, at)).is_some_and(&is_built_last);
+            let was_pulled_last =
+                candidate.pulls.possible.filter(ranks).is_some_and(&is_pulled_last);
             let reason = (candidate.protection)
                 .or(other_tag.copied().map(|tag| StayReason::Tag(&tag.name)))
-                .or(is_newest((time_ms, at)).then_some(StayReason::Newest(&rule.name)))
+                .or(is_new.then_some(StayReason::Newest(&rule.name)))
                 .or(was_pulled_last.then_some(StayReason::PulledLast(&rule.name)));
             let goes = Fate::Goes {
-                day: first_day_unused(candidate.used_on.max(known_since), rule),
+                day: first_day_unused(candidate.used_on.max(known_since), rule, pauses),
                 rule: &rule.name,
             };
 
@@ -92,14 +108,28 @@ pub(super) fn apply<'a>(
     }
 }
 
-/// Returns the first day on which a rule can remove what was last used on this one. That may have been in the morning, and the next use may be in the
-/// evening of the last day.
-pub fn first_day_unused(used_on: u32, rule: &RetentionRule) -> u32 {
-    used_on.saturating_add(rule.unused_days).saturating_add(1)
+/// Returns the first day on which a rule can mark what was last used on this one. That may have been in the morning, and the next use may be in the
+/// evening of the last day. `pauses` are the days on which the registry was off, in ascending order. They do not count.
+pub fn first_day_unused(used_on: u32, rule: &RetentionRule, pauses: &[Range<u32>]) -> u32 {
+    let mut day = used_on.saturating_add(rule.unused_days).saturating_add(1);
+    for pause in pauses {
+        if used_on < pause.start && pause.start <= day {
+            day = day.saturating_add(pause.end - pause.start);
+        }
+    }
+    day
 }
 
-fn matches(patterns: &[String], tag: &ReleaseTag) -> bool {
-    patterns.iter().any(|pattern| fits(pattern, &tag.name))
+/// Returns the day on which all images were pulled that existed then. Such a day does not show which of them run.
+fn day_of_scan(images: &[&Candidate], keep: usize) -> Option<u32> {
+    let day = images.iter().filter_map(|it| it.pulls.certain).min()?;
+    let scanned = images.iter().filter(|it| it.pulls.certain == Some(day));
+    let newest_ms = scanned.clone().map(|it| it.published_at_ms).max()?;
+
+    let is_complete =
+        images.iter().all(|it| it.pulls.certain.is_some() || newest_ms < it.published_at_ms);
+    (is_complete && SCANNED_IMAGES_MIN.max(keep.saturating_add(1)) <= scanned.count())
+        .then_some(day)
 }
 
 /// Returns a test whether a key is at least as high as the lowest of the `count` highest `keys`. If there are fewer, every key is.

@@ -1,16 +1,18 @@
 //! Which manifests of an image belong together, and in which order they can go.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 
+use cratekeeper_domain::RetentionRule;
 use cratekeeper_domain::limits::TAGS_PER_REMOVAL_MAX;
 
 use super::candidates::{Candidate, Kind, Pulls};
 use super::outcome::{Fate, StayReason, Unit};
 use super::release::{ReleaseFacts, ReleaseTag};
+use super::tags::highest_version_tags;
 use crate::image::attached::subject_of;
 
 /// The manifests of an image, by their positions in the list. A manifest belongs to the indexes that name it, and to what it describes.
-pub(super) struct ManifestGraph<'a> {
+pub struct ManifestGraph<'a> {
     manifests: &'a [ReleaseFacts],
     pub(super) links: Vec<Links<'a>>,
 }
@@ -23,8 +25,8 @@ pub(super) struct Links<'a> {
     pub(super) subjects: Vec<usize>,
     /// Its tags, except for those that only attach it to a subject here.
     own_tags: Vec<&'a ReleaseTag>,
-    /// Number of times that it is the index or the subject of another manifest.
-    belongings: usize,
+    /// The manifests whose index or subject it is.
+    belongings: Vec<usize>,
 }
 
 impl Links<'_> {
@@ -39,7 +41,7 @@ impl Links<'_> {
 }
 
 impl<'a> ManifestGraph<'a> {
-    pub(super) fn new(manifests: &'a [ReleaseFacts]) -> ManifestGraph<'a> {
+    pub fn new(manifests: &'a [ReleaseFacts]) -> ManifestGraph<'a> {
         let names = manifests.iter().map(|manifest| manifest.name.as_str());
         let positions: HashMap<&str, usize> = names.zip(0..).collect();
         let find = |digest: &str| positions.get(digest).copied();
@@ -48,7 +50,7 @@ impl<'a> ManifestGraph<'a> {
         for (at, manifest) in manifests.iter().enumerate() {
             for part in manifest.parts.iter().filter_map(|digest| find(digest)) {
                 links[at].parts.push(part);
-                links[at].belongings += 1;
+                links[at].belongings.push(part);
                 links[part].indexes.push(at);
             }
             let mut subjects = Vec::from_iter(manifest.subject.as_deref().and_then(find));
@@ -59,11 +61,38 @@ impl<'a> ManifestGraph<'a> {
                 }
             }
             for subject in &subjects {
-                links[*subject].belongings += 1;
+                links[*subject].belongings.push(at);
             }
             links[at].subjects = subjects;
         }
         ManifestGraph { manifests, links }
+    }
+
+    /// Returns whether a manifest is a part or a signature of another one.
+    pub fn belongs(&self, manifest: usize) -> bool {
+        self.links[manifest].holders().next().is_some()
+    }
+
+    /// Returns the parts and signatures of a removed manifest that nothing needs without those that are `gone`.
+    pub fn left_over(&self, removed: usize, gone: &BTreeSet<usize>) -> BTreeSet<usize> {
+        let is_left_over = |at: &usize| {
+            let links = &self.links[*at];
+            let has_own_tag = links.own_tags.iter().any(|tag| subject_of(&tag.name).is_none());
+            !gone.contains(at) && !has_own_tag && links.holders().all(|it| gone.contains(&it))
+        };
+        self.links[removed].belongings.iter().copied().filter(is_left_over).collect()
+    }
+
+    /// Returns the tagged images that compete for the places of `keep`, each after the time of its tag. The newest comes first.
+    pub fn contenders(&self, rule: &RetentionRule) -> Vec<(u64, usize)> {
+        let contender = |at| {
+            let image = self.candidate(at, false);
+            let competes = image.counts && image.kind == Kind::Tagged;
+            image.matched_at_ms(rule).zip(competes.then_some(at))
+        };
+        let mut found = Vec::from_iter((0..self.manifests.len()).filter_map(contender));
+        found.sort_unstable_by(|one, other| other.cmp(one));
+        found
     }
 
     /// Returns a manifest and all that it names, also through other indexes.
@@ -127,7 +156,8 @@ impl<'a> ManifestGraph<'a> {
 
     /// Sorts manifests so that each comes after all that belong to it. Also returns those for which a circle prevents that.
     fn belongings_first(&self) -> (Vec<usize>, Vec<usize>) {
-        let mut waiting: Vec<usize> = self.links.iter().map(|links| links.belongings).collect();
+        let mut waiting: Vec<usize> =
+            self.links.iter().map(|links| links.belongings.len()).collect();
         let mut order: Vec<usize> = (0..waiting.len()).filter(|at| waiting[*at] == 0).collect();
         let mut done = 0;
         while let Some(&next) = order.get(done) {
@@ -171,14 +201,20 @@ impl<'a> ManifestGraph<'a> {
         let tags = links.own_tags.clone();
         let describes_unknown = tags.iter().any(|tag| subject_of(&tag.name).is_some())
             || (manifest.subject.is_some() && tags.is_empty());
-        let is_image = links.holders().next().is_none() && manifest.subject.is_none();
+        let is_image = !self.belongs(at) && manifest.subject.is_none();
+        // containerd sends only `HEAD` for an image that it has pulled before.
+        let checked_on = manifest.pulled_on.and(manifest.downloaded_on).filter(|_| is_image);
 
         Candidate {
             kind: if tags.is_empty() { Kind::Untagged } else { Kind::Tagged },
             tags,
             published_at_ms: manifest.published_at_ms,
+            built_at_ms: manifest.built_at_ms,
             used_on: manifest.used_on(),
-            pulls: Pulls { certain: manifest.downloaded_on, possible: manifest.downloaded_on },
+            pulls: Pulls {
+                certain: manifest.pulled_on,
+                possible: manifest.pulled_on.max(checked_on),
+            },
             counts: is_image && !describes_unknown && !manifest.is_withdrawn,
             protection:
                 (manifest.kept.as_deref().map(StayReason::Kept))
@@ -188,33 +224,4 @@ impl<'a> ManifestGraph<'a> {
                         .then_some(StayReason::TooManyTags)),
         }
     }
-}
-
-/// Returns the manifests with the highest version tag, and with the highest that is not blocked. Only tags with as many numbers are compared, so
-/// that the build `20261230` does not displace `1.4.0`.
-fn highest_version_tags(manifests: &[ReleaseFacts]) -> Vec<usize> {
-    let mut highest = BTreeMap::new();
-    for (at, manifest) in manifests.iter().enumerate() {
-        for tag in &manifest.tags {
-            let text = tag.name.strip_prefix('v').unwrap_or(&tag.name);
-            // Helm writes `1.4.0+build` as `1.4.0_build`. Others mean a prerelease by that, so such tags displace no other.
-            let version = text.split_once('_').map_or(text, |(before, _)| before);
-            let (start, suffix) = version.split_once('-').unwrap_or((version, ""));
-            let parsed = start.split('.').map(str::parse::<u64>);
-            let Ok(numbers) = parsed.collect::<Result<Vec<_>, _>>() else {
-                continue;
-            };
-
-            let shape = (numbers.len(), text.contains('_'));
-            let rank = Some((suffix.is_empty(), numbers, tag.set_at_ms, at));
-            for is_usable in [false, !manifest.is_withdrawn] {
-                let best = highest.entry((shape, is_usable)).or_insert(None);
-                if rank > *best {
-                    best.clone_from(&rank);
-                }
-            }
-        }
-    }
-    let ranks = highest.into_values().flatten();
-    ranks.map(|(.., at)| at).collect()
 }

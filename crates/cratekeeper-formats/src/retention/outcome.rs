@@ -15,7 +15,7 @@ pub struct Unit<'a> {
 /// What happens to a unit if no one uses it, and nothing else is published.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate<'a> {
-    /// `day` is the first on which it can go, and may be in the past. `rule` is the name of the rule in force that waits longest.
+    /// `day` is the first on which it can be marked, and may be in the past. `rule` is the name of the rule that waits longest.
     Goes {
         day: u32,
         rule: &'a str,

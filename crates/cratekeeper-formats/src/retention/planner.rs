@@ -1,5 +1,7 @@
 //! Plans one package by the stored rules.
 
+use std::ops::Range;
+
 use cratekeeper_domain::{Format, PackageId, RetentionRule};
 
 use super::candidates::{Candidate, apply};
@@ -7,14 +9,7 @@ use super::manifests::ManifestGraph;
 use super::outcome::{Fate, StayReason, Unit};
 use super::release::ReleaseFacts;
 use super::versions;
-
-/// Rules that were applied together. They keep a say for some days after others have replaced them, so a stricter rule gives notice.
-#[derive(Debug, Clone, Copy)]
-pub struct RuleSet<'a> {
-    pub rules: &'a [RetentionRule],
-    /// First day on which they have no say. `None` for the rules in force.
-    pub until: Option<u32>,
-}
+use crate::wildcard::fits;
 
 /// Puts each release of a package into one unit. Everything counts as used on the day `known_since`.
 ///
@@ -23,44 +18,31 @@ pub struct RuleSet<'a> {
 pub fn plan<'a>(
     id: &PackageId,
     releases: &'a [ReleaseFacts],
-    sets: &[RuleSet<'a>],
+    rules: &'a [RetentionRule],
     known_since: u32,
+    pauses: &[Range<u32>],
 ) -> Vec<Unit<'a>> {
-    let decide = |candidates: &[Candidate<'a>]| fates(id, candidates, sets, known_since);
+    let decide = |candidates: &[Candidate<'a>]| -> Vec<Fate<'a>> {
+        let mut fates = vec![None; candidates.len()];
+        for rule in rules.iter().filter(|rule| rule.covers(id)) {
+            apply(rule, candidates, known_since, pauses, &mut fates);
+        }
+        fates.into_iter().map(|fate| fate.unwrap_or(Fate::Stays(StayReason::NoRule))).collect()
+    };
+
     if id.format() == Format::Image {
         return ManifestGraph::new(releases).units(decide);
     }
     versions::units(id, releases, decide)
 }
 
-/// A candidate goes on the first day on which each set removes it, or has no say any more.
-fn fates<'a>(
-    id: &PackageId,
-    candidates: &[Candidate<'a>],
-    sets: &[RuleSet<'a>],
-    known_since: u32,
-) -> Vec<Fate<'a>> {
-    let by_rules = |rules: &'a [RetentionRule]| {
-        let mut fates = vec![None; candidates.len()];
-        for rule in rules.iter().filter(|rule| rule.covers(id)) {
-            apply(rule, candidates, known_since, &mut fates);
-        }
-        let or_stays = |fate: Option<Fate<'a>>| fate.unwrap_or(Fate::Stays(StayReason::NoRule));
-        fates.into_iter().map(or_stays).collect::<Vec<_>>()
-    };
-    let in_force = sets.iter().find(|set| set.until.is_none());
-    let mut fates = by_rules(in_force.map(|set| set.rules).unwrap_or_default());
+/// Returns whether `mild` keeps releases that `strict` alone would remove. Of two patterns, one must include the other.
+pub fn overrules(mild: &RetentionRule, strict: &RetentionRule) -> bool {
+    let is_shared = |tag: &String| strict.tags.iter().any(|it| fits(it, tag) || fits(tag, it));
+    let shares_images = (mild.untagged && strict.untagged) || mild.tags.iter().any(is_shared);
+    let mut patterns =
+        mild.packages.iter().filter(|it| shares_images || it.format() != Format::Image);
 
-    for set in sets {
-        let Some(until) = set.until else { continue };
-        if fates.iter().filter_map(|it| it.day()).all(|it| it >= until) {
-            continue;
-        }
-        for (fate, earlier) in fates.iter_mut().zip(by_rules(set.rules)) {
-            if let Fate::Goes { day, .. } = fate {
-                *day = earlier.day().unwrap_or(until).min(until).max(*day);
-            }
-        }
-    }
-    fates
+    (strict.keep < mild.keep || strict.unused_days < mild.unused_days)
+        && patterns.any(|own| strict.packages.iter().any(|it| it.covers(own) || own.covers(it)))
 }

@@ -42,8 +42,16 @@ pub struct Verdict {
 }
 
 impl PruneRule<'_> {
+    /// Versions must begin with the one that got a file last. The verdicts have the order of the releases.
+    pub fn plan(&self, id: &PackageId, releases: &[ReleaseFacts]) -> Vec<Verdict> {
+        match id.format() {
+            Format::Image => self.manifests(releases),
+            _ => self.versions(id, releases),
+        }
+    }
+
     /// Decides about every manifest of an image, except for parts and signatures, which go with the manifest to which they belong.
-    pub fn manifests(&self, manifests: &[ReleaseFacts]) -> Vec<Verdict> {
+    fn manifests(&self, manifests: &[ReleaseFacts]) -> Vec<Verdict> {
         let graph = ManifestGraph::new(manifests);
         let newest = self.newest_tags(manifests);
         let mut verdicts = Vec::new();
@@ -72,8 +80,8 @@ impl PruneRule<'_> {
         verdicts
     }
 
-    /// Decides about every version of a file package. The list must begin with the one that got a file last. The verdicts have the same order.
-    pub fn versions(&self, id: &PackageId, versions: &[ReleaseFacts]) -> Vec<Verdict> {
+    /// Decides about every version of a file package.
+    fn versions(&self, id: &PackageId, versions: &[ReleaseFacts]) -> Vec<Verdict> {
         let groups = VersionGroup::all(id, versions);
         let usable = groups.iter().filter(|group| group.is_usable(versions));
         let (prereleases, finals): (Vec<_>, Vec<_>) = usable.partition(|it| it.is_prerelease);

@@ -11,9 +11,13 @@ pub struct ReleaseFacts {
     pub published_at_ms: u64,
     /// Day of the last download that is known, including one in the registry from which it was imported.
     pub downloaded_on: Option<u32>,
+    /// Day of the last `GET` of a manifest. Clients also send `HEAD` and `PUT` for images that nothing runs.
+    pub pulled_on: Option<u32>,
+    /// When an image was built. Only needed where images were pushed in another order, as in a migration.
+    pub built_at_ms: Option<u64>,
     /// Day of an import from a registry that did not report the last download. That may have been just before.
     pub imported_on: Option<u32>,
-    /// Day of the last restore.
+    /// Last day on which it was restored, or lost a tag.
     pub restored_on: Option<u32>,
     /// Why an owner keeps it.
     pub kept: Option<String>,
@@ -36,6 +40,10 @@ pub struct ReleaseTag {
 }
 
 impl ReleaseFacts {
+    pub fn tag_names(&self) -> Vec<String> {
+        self.tags.iter().map(|tag| tag.name.clone()).collect()
+    }
+
     /// Returns when it last got a file or a tag.
     pub(super) fn changed_at_ms(&self) -> u64 {
         let times = self.tags.iter().map(|tag| tag.set_at_ms);

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use cratekeeper_domain::{PackageId, RetentionRule, VersionSelection, start_of_day};
 
-use super::{Fate, ReleaseFacts, ReleaseTag, RuleSet, Unit, plan, rules_file};
+use super::{
+    Fate, ManifestGraph, ReleaseFacts, ReleaseTag, Unit, first_day_unused, plan, rules_file,
+};
 
 /// A rule for everything, with these further keys.
 fn rule(name: &str, keys: &str) -> RetentionRule {
@@ -34,12 +36,13 @@ fn daily(releases: &str) -> Vec<ReleaseFacts> {
     days.map(|(words, day)| release(words, day)).collect()
 }
 
-fn in_force(rules: &[RetentionRule]) -> RuleSet<'_> {
-    RuleSet { rules, until: None }
-}
-
 /// Returns a line for each unit.
-fn described(id: &str, releases: &[ReleaseFacts], sets: &[RuleSet], known_since: u32) -> String {
+fn described(
+    id: &str,
+    releases: &[ReleaseFacts],
+    rules: &[RetentionRule],
+    known_since: u32,
+) -> String {
     let line = |unit: Unit| {
         let names: Vec<&str> = unit.releases.iter().map(|at| &*releases[*at].name).collect();
         match unit.fate {
@@ -47,12 +50,12 @@ fn described(id: &str, releases: &[ReleaseFacts], sets: &[RuleSet], known_since:
             Fate::Stays(reason) => format!("{}: {reason}\n", names.join(" ")),
         }
     };
-    let units = plan(&PackageId::parse(id).unwrap(), releases, sets, known_since);
+    let units = plan(&PackageId::parse(id).unwrap(), releases, rules, known_since, &[]);
     units.into_iter().map(line).collect()
 }
 
 fn by_one_rule(id: &str, releases: &[ReleaseFacts], keys: &str) -> String {
-    described(id, releases, &[in_force(&[rule("r", keys)])], 0)
+    described(id, releases, &[rule("r", keys)], 0)
 }
 
 #[test]
@@ -65,7 +68,7 @@ fn a_version_goes_on_the_day_after_its_unused_days() {
     versions[6].kept = Some("at a customer".to_owned());
     versions[8].is_withdrawn = true;
     let rules = [rule("r", "keep = 1, unused = '30d'")];
-    insta::assert_snapshot!(described("npm:ui", &versions, &[in_force(&rules)], 10), @"
+    insta::assert_snapshot!(described("npm:ui", &versions, &rules, 10), @"
     1.0.0: matches no rule
     2.0.0-a: day 41 by r
     2.0.0-b: day 71 by r
@@ -76,6 +79,12 @@ fn a_version_goes_on_the_day_after_its_unused_days() {
     2.0.0-g: is one of the newest for the rule `r`
     2.0.0-h: is one of the newest for the rule `r`
     ");
+}
+
+#[test]
+fn a_pause_adds_only_its_own_length() {
+    let week = rule("r", "keep = 1, unused = '7d'");
+    assert_eq!(first_day_unused(10, &week, &[2..5, 12..15, 20..21, 30..40]), 22);
 }
 
 #[test]
@@ -143,37 +152,78 @@ fn the_highest_version_of_plain_files_is_not_found_by_text() {
 }
 
 #[test]
-fn all_rules_must_agree_and_earlier_ones_have_a_say() {
-    let versions = daily("1.0.0-a, 1.0.0-b, 1.0.0-c");
+fn all_rules_must_agree() {
     let both = [rule("few", "keep = 1, unused = '30d'"), rule("short", "keep = 2, unused = '7d'")];
-    let going = |sets: &[RuleSet]| {
-        let text = described("npm:ui", &versions, sets, 0);
-        let lines = text.lines().filter(|line| line.contains("day"));
-        lines.collect::<Vec<_>>().join(", ")
-    };
-    let until = |rules, day| RuleSet { rules, until: Some(day) };
+    insta::assert_snapshot!(described("npm:ui", &daily("1.0.0-a, 1.0.0-b, 1.0.0-c"), &both, 0), @"
+    1.0.0-a: day 32 by few
+    1.0.0-b: is one of the newest for the rule `short`
+    1.0.0-c: is the highest version
+    ");
+}
 
-    assert_eq!(going(&[in_force(&both)]), "1.0.0-a: day 32 by few");
-    assert_eq!(going(&[until(&both[..], 50), in_force(&[])]), "");
-    assert_eq!(going(&[until(&both[..0], 50), in_force(&both)]), "1.0.0-a: day 50 by few");
-    assert_eq!(
-        going(&[until(&both[..], 50), in_force(&both[..1])]),
-        "1.0.0-a: day 32 by few, 1.0.0-b: day 50 by few"
-    );
+/// Returns the sorted names of the images that a rule removes.
+fn going(images: &[ReleaseFacts], keys: &str) -> String {
+    let text = by_one_rule("image:api", images, &format!("{keys}, keep = 1, unused = '90d'"));
+    let mut names = Vec::from_iter(text.lines().filter_map(|it| Some(it.split_once(": day")?.0)));
+    names.sort_unstable();
+    names.join(" ")
+}
+
+#[test]
+fn tags_like_versions_go_only_with_all_versions() {
+    for (tags, by_default, with_all) in [
+        ("3f2a9c1 4821907 20261230.4 2026-12-30 1.3-rc.1 vendor", "a", "a"),
+        ("1.3 v1.3 V1.3 1.3-alpine 1.3.Final 15 2026.11", "", "a"),
+        ("latest 1.5 v20261230", "", ""),
+    ] {
+        for tag in tags.split(' ') {
+            let images = daily(&format!("a {tag}, b 1.4 16 2026.12 20261231.1 new"));
+            assert_eq!(going(&images, "tags = '*'"), by_default, "{tag}");
+            assert_eq!(going(&images, "tags = '*', versions = 'all'"), with_all, "{tag}");
+        }
+    }
+}
+
+#[test]
+fn a_scan_of_all_images_gives_no_rank() {
+    let scanned =
+        |at| ReleaseFacts { pulled_on: Some(50), ..release(&format!("{at:x} git-{at}"), at) };
+    let mut images = Vec::from_iter((0..12).map(scanned));
+    images.push(release("later git-later", 60));
+    assert_eq!(going(&images, "tags = 'git-*'"), "0 1 2 3 4 5 6 7 8 9 a b");
+
+    // These can all be running.
+    assert_eq!(going(&images[8..], "tags = 'git-*'"), "");
+    images[3].pulled_on = None;
+    assert_eq!(going(&images, "tags = 'git-*'"), "3");
+}
+
+#[test]
+fn only_what_no_other_manifest_needs_is_left_over() {
+    let mut all =
+        daily("sha256:1 git-1, two git-2, own, shared, arm git-arm, sig sha256-1.sig, sbom");
+    all[0].parts = ["own", "shared", "arm"].map(str::to_owned).into();
+    all[1].parts = vec!["shared".to_owned()];
+    all[6].subject = Some("own".to_owned());
+
+    let graph = ManifestGraph::new(&all);
+    assert_eq!(graph.left_over(0, &[0].into()), BTreeSet::from([2, 5]));
+    assert_eq!(graph.left_over(2, &[0, 2].into()), BTreeSet::from([6]));
+    assert_eq!(graph.left_over(1, &[0, 1].into()), BTreeSet::from([3]));
 }
 
 #[test]
 fn images_stay_for_their_tags_and_their_last_pulls() {
     let mut images =
         daily("a git-a, b git-b, c git-c prod, d git-d 1.10, e 1.9, f, g git-g, h git-h");
-    images[0].downloaded_on = Some(20);
+    images[0].pulled_on = Some(18);
     images[1].downloaded_on = Some(19);
     insta::assert_snapshot!(by_one_rule("image:api", &images, "tags = ['g*t-*', '*.9'], keep = 1, unused = '7d'"), @"
-    e: day 13 by r
     g: day 15 by r
     b: day 27 by r
     h: is one of the newest for the rule `r`
     f: matches no rule
+    e: matches no rule
     d: is the highest version
     c: has the tag `prod`
     a: is one of those pulled last for the rule `r`
@@ -183,7 +233,8 @@ fn images_stay_for_their_tags_and_their_last_pulls() {
 #[test]
 fn the_highest_chart_stays_also_with_build_metadata() {
     let charts = daily("a 2.0.0_b7, b 1.9.0_b8, c 1.9.1_b9");
-    let text = by_one_rule("image:api", &charts, "tags = '*', keep = 1, unused = '90d'");
+    let text =
+        by_one_rule("image:api", &charts, "tags = '*', versions = 'all', keep = 1, unused = '90d'");
     assert!(text.contains("a: is the highest version"), "{text}");
 }
 
@@ -212,8 +263,8 @@ fn parts_and_signatures_go_with_their_last_holder() {
 #[test]
 fn a_pull_of_a_shared_part_displaces_no_running_image() {
     let mut all = daily("running git-1, shared, two git-2, three git-3");
-    all[0].downloaded_on = Some(5);
-    all[1].downloaded_on = Some(50);
+    all[0].pulled_on = Some(5);
+    all[1].pulled_on = Some(50);
     all[2].parts = vec!["shared".to_owned()];
     all[3].parts = vec!["shared".to_owned()];
     let text = by_one_rule("image:api", &all, "tags = 'git-*', keep = 1, unused = '7d'");
@@ -240,6 +291,7 @@ fn random_releases(random: &mut fastrand::Rng, is_image: bool) -> Vec<ReleaseFac
 
         let mut facts = release(&(name + &tag), random.u32(..100));
         facts.downloaded_on = random.bool().then(|| random.u32(..200));
+        facts.pulled_on = facts.downloaded_on.filter(|_| random.bool());
         facts.kept = (random.u8(..20) == 0).then(String::new);
         facts.is_withdrawn = random.u8(..5) == 0;
         if is_image {
@@ -285,9 +337,7 @@ fn nothing_goes_that_is_used_kept_or_needed() {
         let releases = random_releases(&mut random, is_image);
         let rules = [(); 2].map(|()| random_rule(&mut random, is_image));
         let known_since = random.u32(..150);
-        let by =
-            |sets: &[RuleSet]| removals(&plan(&id, &releases, sets, known_since), releases.len());
-        let found = by(&[in_force(&rules)]);
+        let found = removals(&plan(&id, &releases, &rules, known_since, &[]), releases.len());
 
         let unused_days = rules[0].unused_days.min(rules[1].unused_days);
         for (release, removal) in releases.iter().zip(&found) {
@@ -313,11 +363,6 @@ fn nothing_goes_that_is_used_kept_or_needed() {
         let mut usable = (0..releases.len()).filter(|at| is_usable(*at)).peekable();
         let has_none = usable.peek().is_none();
         assert!(is_image || has_none || usable.any(|at| found[at].is_none()), "{seed}");
-
-        let before = RuleSet { rules: &[], until: Some(170) };
-        for (plain, delayed) in found.iter().zip(by(&[before, in_force(&rules)])) {
-            assert_eq!(delayed.map(|it| it.0), plain.map(|it| it.0.max(170)), "{seed}");
-        }
     }
     assert!(gone > 1000, "{gone}");
 }
@@ -331,7 +376,7 @@ fn long_chains_of_indexes_can_be_planned() {
     }
     chain.push(release("new git-new", 2));
     let rules = [rule("r", "tags = 'git-*', keep = 1, unused = '7d'")];
-    let units = plan(&PackageId::parse("image:api").unwrap(), &chain, &[in_force(&rules)], 0);
+    let units = plan(&PackageId::parse("image:api").unwrap(), &chain, &rules, 0, &[]);
     let going = units.iter().filter(|unit| unit.fate.day().is_some());
     assert!(going.map(|unit| unit.releases[0]).eq((0..50_000).rev()));
 }

@@ -87,6 +87,7 @@ impl VersionGroup {
             kind: if self.is_prerelease { Kind::Prerelease } else { Kind::Final },
             tags: Vec::new(),
             published_at_ms: times.max().unwrap_or_default(),
+            built_at_ms: None,
             used_on: uses.max().unwrap_or_default(),
             pulls: Pulls::default(),
             counts: self.is_valid && self.is_usable(all),

@@ -63,7 +63,7 @@ pub(crate) async fn show(
 
 /// Replace the retention rules.
 ///
-/// They run once a day. New and stricter rules remove nothing for 7 days. An empty list ends retention. Needs the scope `admin`.
+/// They run once a day. New and changed rules delete nothing for 15 days. An empty list ends retention, also for what is marked. Needs the scope `admin`.
 #[utoipa::path(
     put, path = "/api/v1/retention", operation_id = "apply_retention", tag = "packages",
     request_body = api::RetentionRules,

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use cratekeeper_api::RetentionNotice;
-use cratekeeper_domain::{Format, Login, RetentionRules, Storage, day_of};
-use cratekeeper_downloads::UseGap;
-use cratekeeper_formats::retention::{date, first_day_unused};
+use cratekeeper_domain::{Feature, RetentionRule, RetentionRules, Storage, VersionSelection};
+use cratekeeper_formats::retention::{date, first_day_unused, overrules};
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::notice_ends;
+use cratekeeper_services::retention::{notice_ends, waiting_days};
 
 use crate::error::ApiError;
 use crate::request::read_blocking::read_blocking;
 
 const CACHES: &str = "the registry does not see builds that get a version from a cache without asking. Choose an `unused` that is longer than your caches last";
 const PODS: &str = "running pods pull nothing, so their images look unused. `keep` also holds the images that were pulled last. To protect all running images, send `HEAD` for them every day, as the CronJob in docs/clean-up.md does";
+const CHARTS: &str = "a Helm chart does not keep the images that it names. Give them a tag that no rule matches, or use `cratekeeper package keep`";
 const SCANNERS: &str = "a scanner that pulls all images keeps them all. Name its account in `ignore_downloads_by`: that excludes only its pulls from then on";
 
 /// Describes what happens if these rules replace those in force.
@@ -24,9 +24,9 @@ pub(super) async fn about(
     let storage = app.cluster.storage();
     let (before, now) = (&storage.rules().ignore_downloads_by, &rules.ignore_downloads_by);
     let added = now.iter().filter(|login| !before.contains(login));
-    let removed: Vec<&Login> = before.iter().filter(|login| !now.contains(login)).collect();
 
     let mut warnings = without_packages(app, rules).await?;
+    warnings.extend(rules.rules.iter().flat_map(|rule| surprises(rule, &rules.rules)));
     for login in now {
         if app.cluster.account(login)?.is_none() {
             warnings.push(format!(
@@ -35,14 +35,16 @@ pub(super) async fn about(
         }
     }
     warnings.extend(added.map(|login| {
-        format!("downloads by `{login}` are ignored only from now on. Its earlier ones still count as uses, also for the images that were pulled last")
+        format!("downloads by `{login}` are ignored only from now on. Its earlier ones still count as uses")
     }));
-    warnings.extend(removed.iter().map(|login| {
-        format!("downloads by `{login}` count again. Its earlier ones were not recorded, so all releases count as used today")
-    }));
-    let mut patterns = rules.rules.iter().flat_map(|rule| &rule.packages);
-    if patterns.any(|pattern| pattern.format() == Format::Image) {
-        warnings.push(PODS.to_owned());
+    for login in before.iter().filter(|login| !now.contains(login)) {
+        if !rules.rules.is_empty() && app.cluster.account(login)?.is_some() {
+            warnings.push(format!("downloads by `{login}` count again. Its earlier ones were not recorded, so all releases count as used today"));
+        }
+    }
+
+    if rules.rules.iter().any(|rule| rule.untagged || !rule.tags.is_empty()) {
+        warnings.extend([PODS, CHARTS].map(str::to_owned));
         if now.is_empty() {
             warnings.push(SCANNERS.to_owned());
         }
@@ -51,9 +53,29 @@ pub(super) async fn about(
 
     Ok(RetentionNotice {
         changed: storage.rules() != rules,
-        delays: delays(app, &storage, rules, !removed.is_empty()),
+        delays: delays(app, &storage, rules)?,
         warnings,
     })
+}
+
+/// Returns warnings if a rule removes less than it seems to.
+fn surprises(rule: &RetentionRule, all: &[RetentionRule]) -> Vec<String> {
+    let name = &rule.name;
+    let milder = all.iter().filter(|other| overrules(other, rule));
+    let overlap = milder.max_by_key(|other| other.unused_days).map(|other| {
+        let (keep, days) = (other.keep.max(rule.keep), other.unused_days.max(rule.unused_days));
+        format!("the rule `{}` overlaps `{name}`, and both must agree. For what both match, `keep` is {keep}, and `unused` is {days} days", other.name)
+    });
+
+    let fits_versions = |tags: &String| {
+        tags.trim_start_matches('v').starts_with(|c: char| c == '*' || c.is_ascii_digit())
+    };
+    let spares_releases =
+        rule.versions != VersionSelection::All && rule.tags.iter().any(fits_versions);
+    let releases = spares_releases.then(|| {
+        format!("the rule `{name}` leaves tags that look like versions, such as `1.4` and `v2`. To remove them, too, add `versions = \"all\"`")
+    });
+    overlap.into_iter().chain(releases).collect()
 }
 
 /// Returns a warning for each rule that matches no package.
@@ -74,35 +96,39 @@ async fn without_packages(app: &Arc<App>, rules: &RetentionRules) -> Result<Vec<
 }
 
 /// Returns sentences about when the first releases can go.
-fn delays(app: &App, storage: &Storage, rules: &RetentionRules, forgets_uses: bool) -> Vec<String> {
-    if rules.rules.is_empty() {
-        return Vec::new();
+fn delays(app: &App, storage: &Storage, rules: &RetentionRules) -> Result<Vec<String>, ApiError> {
+    if let Err(refusal) = Feature::SCHEDULED_DELETIONS.check(app.cluster.feature_level()?) {
+        return Ok(vec![format!(
+            "An upgraded leader neither marks nor deletes anything yet: {refusal}."
+        )]);
     }
-    let now_ms = app.cluster.time_ms();
-    let same = storage.rule_sets.last().filter(|set| set.rules == *rules);
-    let first_day = notice_ends(same.map_or(now_ms, |set| set.applied_at_ms));
-    let (today, mut sentences) = (day_of(now_ms), Vec::new());
-    if today < first_day {
-        sentences
-            .push(format!("New and stricter rules remove nothing before {}.", date(first_day)));
+    if rules.rules.is_empty() {
+        return Ok(vec!["Releases that were marked for deletion stay.".to_owned()]);
     }
 
-    let (known_since, gap) = if forgets_uses {
-        (today, UseGap::AccountNoLongerIgnored)
-    } else {
-        app.downloads.uses_known_since(&app.cluster)
-    };
+    let uses = app.downloads.recording(&app.cluster).with_rules(&app.cluster, rules);
+    let deletion = |marked_on: u32| date(marked_on.saturating_add(waiting_days(app)));
+    let same = storage.rule_sets.last().filter(|set| set.rules == *rules);
+    let first_day = notice_ends(same.map_or(app.cluster.time_ms(), |set| set.applied_at_ms));
+    let mut sentences = Vec::from_iter((uses.today < first_day).then(|| {
+        format!(
+            "New and changed rules mark nothing before {}, and delete nothing before {}. A marked release stays readable, and any use cancels its deletion.",
+            date(first_day),
+            deletion(first_day)
+        )
+    }));
+
     let waiting = rules.rules.iter().filter_map(|rule| {
-        let day = first_day_unused(known_since, rule);
-        (day > first_day.max(today)).then(|| format!("`{}` on {}", rule.name, date(day)))
+        let day = first_day_unused(uses.known_since, rule, &uses.pauses);
+        (day > first_day.max(uses.today)).then(|| format!("`{}` on {}", rule.name, deletion(day)))
     });
     let beginnings = waiting.collect::<Vec<_>>().join(", ");
     if !beginnings.is_empty() {
-        let since = date(known_since);
-        sentences.push(format!("All releases count as used on {since}, because {gap}. So rules can first remove something: {beginnings}."));
+        let (since, gap) = (date(uses.known_since), uses.gap);
+        sentences.push(format!("All releases count as used on {since}, because {gap}. So rules can first delete something: {beginnings}."));
     }
-    let unknown = app.downloads.unknown_uses(&app.cluster);
-    sentences
-        .extend(unknown.map(|why| format!("Nothing is removed at the moment, because {why}.")));
-    sentences
+    sentences.extend(
+        uses.unknown.map(|why| format!("Nothing is removed at the moment, because {why}.")),
+    );
+    Ok(sentences)
 }
