@@ -10,7 +10,7 @@ use futures::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 
-use super::calendar::Calendar;
+use super::calendar::{Calendar, WAITING_DAYS};
 
 const RULES: &str = r#"[[rule]]
 name = "old"
@@ -234,8 +234,18 @@ async fn dependencies_of_kept_versions_resolve() {
     calendar.apply(RULES).await;
 
     calendar.run_after(UNUSED_DAYS).await;
+    assert_eq!(calendar.marked("pypi:acme-base").await, ["1.1.0"]);
+
+    // A new dependent, or a use of an old one, cancels a whole chain. The other chains go in one run.
+    publish(&admin, PYTHON, ("tool", "1.0.0"), Some(("app", "1.0.0"))).await;
+    admin.get("/gems/gems/acme-app-1.0.0.gem").await.expect_ok("a marked gem");
+    calendar.run_after(WAITING_DAYS).await;
     for format in FORMATS {
-        let expected = "1.2.0, 1.1.0 1.2.0, 1.0.0 1.2.0";
+        let expected = match format {
+            PYTHON | RUBY => "1.0.0 1.2.0, 1.0.0 1.1.0 1.2.0, 1.0.0 1.1.0 1.2.0",
+            _ => "1.2.0, 1.1.0 1.2.0, 1.0.0 1.2.0",
+        };
+        assert!(calendar.marked(&format!("{format}base")).await.is_empty(), "{format}");
         assert_eq!(left(&calendar, format).await, expected, "{format}");
     }
     assert_eq!(calendar.versions("maven:com.acme:app-parent").await, ["1.2.0"]);
@@ -245,16 +255,6 @@ async fn dependencies_of_kept_versions_resolve() {
         let network = isolated.with(&url);
         join_all(INSTALLS.map(|client| install(&network, &url, client))).await;
     }
-
-    let everything = "1.0.0 1.2.0, 1.0.0 1.1.0 1.2.0, 1.0.0 1.1.0 1.2.0";
-    let restore = ["package", "restore", "maven:com.acme:app", "1.0.0"];
-    calendar.cluster.command(&restore).await;
-    assert_eq!(left(&calendar, MAVEN).await, everything);
-
-    // A new version can need what was removed.
-    publish(&admin, PYTHON, ("tool", "1.0.0"), Some(("app", "1.0.0"))).await;
-    calendar.run_after(1).await;
-    assert_eq!(left(&calendar, PYTHON).await, everything);
 }
 
 /// Finds the only file in the blob storage that begins with this text.
@@ -281,7 +281,7 @@ async fn nothing_of_a_format_goes_while_a_file_is_unreadable() {
     fs::rename(&go_mod, &hidden).expect("it is writable");
     calendar.apply(RULES).await;
 
-    calendar.run_after(UNUSED_DAYS).await;
+    calendar.delete_after(UNUSED_DAYS).await;
     let all = "1.0.0 1.1.0 1.2.0";
     assert_eq!(left(&calendar, GO).await, format!("1.0.0 1.2.0, {all}, {all}"));
     assert_eq!(calendar.versions("npm:acme-app").await, ["1.2.0"]);
@@ -293,6 +293,6 @@ async fn nothing_of_a_format_goes_while_a_file_is_unreadable() {
     .await;
 
     fs::rename(&hidden, &go_mod).expect("it is writable");
-    calendar.run_after(1).await;
+    calendar.delete_after(1).await;
     assert_eq!(left(&calendar, GO).await, format!("1.2.0, {all}, {all}"));
 }

@@ -69,7 +69,7 @@ impl Cluster {
         let mut facts = BTreeMap::new();
         for file in version.files.values().filter(|file| file.build == build) {
             if let Entry::Vacant(new) = facts.entry(file.sequence) {
-                new.insert(package_search::facts(&live, file.sequence)?);
+                new.insert(package_search::uncached_facts(&live, file.sequence)?);
             }
         }
         Ok(facts)

@@ -9,6 +9,7 @@ use prost::Message;
 use super::database::Database;
 use super::error::{StorageError, missing_event};
 use super::families::{Family, search_row, search_version};
+use super::moment::Moment;
 use super::queries::event;
 use super::search_rows::{SearchRow, put_created};
 use super::staged::StagedWrites;
@@ -24,7 +25,10 @@ pub(super) fn index_package(
 ) -> Result<(), StorageError> {
     let version = match event {
         PackageEvent::PackageCreated => return put_created(staged, id.as_str(), id.as_str()),
-        PackageEvent::DistTagSet { .. } | PackageEvent::KeepSet { .. } => return Ok(()),
+        PackageEvent::DistTagSet { .. }
+        | PackageEvent::KeepSet { .. }
+        | PackageEvent::DeletionScheduled { .. }
+        | PackageEvent::DeletionCanceled { .. } => return Ok(()),
         PackageEvent::FilesPublished { upload } => &upload.version,
         PackageEvent::VersionMarked { version, .. }
         | PackageEvent::VersionRetired { version, .. }
@@ -177,7 +181,17 @@ pub(super) fn published_ms(
 
 /// Returns what the event with this sequence knows about its upload.
 pub(crate) fn facts(database: &Database, sequence: u64) -> Result<Vec<u8>, StorageError> {
-    match event(database, sequence)?.event {
+    facts_in(event(database, sequence)?.event, sequence)
+}
+
+/// Like [`facts`], but does not fill the cache of the database. Retention reads the facts of all versions.
+pub(crate) fn uncached_facts(database: &Database, sequence: u64) -> Result<Vec<u8>, StorageError> {
+    let record = Moment::uncached(database).get(Family::Events, &sequence.to_be_bytes())?;
+    facts_in(recorded(&record.ok_or_else(|| missing_event(sequence))?)?.event, sequence)
+}
+
+fn facts_in(event: Event, sequence: u64) -> Result<Vec<u8>, StorageError> {
+    match event {
         Event::Package(PackageEvent::FilesPublished { upload }) => Ok(upload.facts),
         _ => Err(StorageError::Damaged(format!("event {sequence} published no files"))),
     }

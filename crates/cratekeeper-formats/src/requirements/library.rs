@@ -1,7 +1,6 @@
 //! Turns the statements of a version into requirements on the packages of this registry. Packages are named by their index.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 
 use cratekeeper_domain::{Format, PackageId};
 
@@ -11,13 +10,15 @@ use crate::maven::inheritance;
 
 /// Memory for extracts that are kept for the next package, because POMs inherit from others. One package may use twice as much.
 const KEPT_BYTES_MAX: usize = 12 << 20;
+/// Limits the work for the requirements of all versions of a package.
+const STEPS_MAX: usize = 5_000_000;
 
 /// All packages of one format, and the extracts of some.
 pub struct Library {
     ids: Vec<PackageId>,
     by_name: HashMap<String, u32>,
     by_word: HashMap<String, Vec<u32>>,
-    extracts: HashMap<u32, Arc<Extract>>,
+    extracts: HashMap<u32, Extract>,
     bytes: usize,
 }
 
@@ -61,15 +62,15 @@ impl Library {
         Library { ids, by_name, by_word, extracts: HashMap::new(), bytes: 0 }
     }
 
-    pub fn ids(&self) -> &[PackageId] {
+    pub(crate) fn ids(&self) -> &[PackageId] {
         &self.ids
     }
 
-    pub fn id(&self, package: u32) -> &PackageId {
+    pub(crate) fn id(&self, package: u32) -> &PackageId {
         &self.ids[package as usize]
     }
 
-    pub fn find(&self, name: &str) -> Option<u32> {
+    pub(crate) fn find(&self, name: &str) -> Option<u32> {
         self.by_name.get(name).copied()
     }
 
@@ -79,21 +80,22 @@ impl Library {
         found.map_or(&[], Vec::as_slice)
     }
 
-    pub fn insert(&mut self, package: u32, extract: Arc<Extract>) {
+    pub fn insert(&mut self, package: u32, extract: Extract) {
         self.bytes += extract.bytes();
         self.extracts.insert(package, extract);
     }
 
-    /// Forgets the extracts if there are many. Call it between packages.
-    pub fn trim(&mut self) {
+    /// Prepares the questions about the next package, and returns the steps that they may take. Forgets the other extracts if there are many.
+    pub fn begin(&mut self, package: u32, extract: Extract) -> usize {
         if self.bytes > KEPT_BYTES_MAX {
             (self.extracts, self.bytes) = (HashMap::new(), 0);
         }
+        self.insert(package, extract);
+        STEPS_MAX
     }
 
     pub(crate) fn extract(&self, package: u32) -> Result<&Extract, MissingExtract> {
-        let found = self.extracts.get(&package);
-        found.map(Arc::as_ref).ok_or(MissingExtract(package))
+        self.extracts.get(&package).ok_or(MissingExtract(package))
     }
 
     /// Returns the packages that any version in the extract may name.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::io::Cursor;
-use std::sync::Arc;
 
 use cratekeeper_domain::{
     Checksum, Format, Mark, Package, PackageFile, PackageId, PackageVersion, PublishedFile,
@@ -107,7 +106,7 @@ impl Registry {
         let mut library = Library::new(self.packages.iter().map(|it| it.0.clone()).collect());
         for (index, (_, _, extract)) in (0..).zip(&self.packages) {
             let copy = Extract::decode(&extract.encode().unwrap()).unwrap();
-            library.insert(index, Arc::new(copy));
+            library.insert(index, copy);
         }
         let (name, version) = release.split_once(' ').unwrap();
         let package = library.find(name).unwrap();

@@ -1,27 +1,23 @@
 //! Keeps the dependencies of what stays: a version of a file package goes no earlier than the last one that needs it.
 
-mod closure;
 mod extracts;
 mod graph;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::Context;
-use cratekeeper_base::run_in_place;
-use cratekeeper_domain::{Format, PackageId};
+use cratekeeper_domain::{Event, Format, PackageEvent, PackageId, StreamId};
 use cratekeeper_formats::requirements::{Library, Offer};
 use futures::future::BoxFuture;
 
 use crate::app::App;
-use closure::Closure;
-use extracts::Extracts;
+pub(super) use extracts::Dependencies;
 use graph::Graph;
 
 /// The day of a release that stays.
 pub(super) const NEVER: u32 = u32::MAX;
-/// Maximum number of sentences of each kind about a format.
-const SENTENCES_MAX: usize = 5;
+const EVENTS_PER_READ: usize = 1_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Release {
@@ -29,8 +25,9 @@ pub struct Release {
     pub version: String,
 }
 
-/// Has a key for each file package in which something goes or is retired. What is not listed stays.
+/// The versions of file packages that go. What is not listed stays.
 pub(super) type Departures = BTreeMap<PackageId, Vec<Departure>>;
+type NewVersions = BTreeMap<PackageId, BTreeSet<String>>;
 
 #[derive(Debug, Clone)]
 pub(super) struct Departure {
@@ -48,124 +45,134 @@ impl Departure {
     }
 }
 
-#[derive(Debug, Default)]
-pub(super) struct Findings {
-    /// Retired releases that one which stays today clearly needs, dependencies first.
-    pub to_restore: Vec<Release>,
-    /// Retired releases that may be needed, and must not expire.
-    pub to_preserve: BTreeSet<Release>,
-    /// Why nothing of a format may go or expire now.
-    pub unreadable: BTreeMap<Format, String>,
-    /// Sentences about releases that keep all versions of others. They name hidden packages, too.
-    pub unclear: Vec<String>,
-}
-
+/// What a pass knows about dependencies. The daily run keeps it up to date, because clients continue to work in the meantime.
 #[derive(Default)]
-pub(super) struct Dependencies {
-    extracts: Extracts,
+pub(super) struct Protection {
+    /// Sequence of the last event that was considered.
+    sequence: u64,
+    graphs: BTreeMap<Format, Graph>,
+    /// Sentences about dependencies that are not known. They name hidden packages, too.
+    pub problems: Vec<String>,
 }
 
-impl Dependencies {
-    /// Postpones each departure until nothing needs it anymore. Reads all packages of the formats that have one, so it blocks its thread.
-    pub(super) fn postpone<'a>(
-        &'a self,
-        app: &'a App,
-        departures: &'a mut Departures,
-        today: u32,
-    ) -> BoxFuture<'a, Findings> {
-        Box::pin(async move {
-            let mut findings = Findings::default();
-            for format in BTreeSet::from_iter(departures.keys().map(PackageId::format)) {
-                match self.graph(app, format, departures).await {
-                    Ok((graph, library)) => {
-                        graph.conclude(library.ids(), today, departures, &mut findings)
-                    }
-                    Err(error) => {
-                        let own = departures.iter_mut().filter(|it| it.0.format() == format);
-                        own.flat_map(|it| it.1).for_each(|it| it.day = NEVER);
-                        let noun = format.noun();
-                        let reason = format!(
-                            "No {noun} loses a version while dependencies are unknown: {error:#}. If a file is lost, repair the blob storage, or remove that version."
-                        );
-                        findings.unreadable.insert(format, reason);
+impl Protection {
+    /// `sequence` is that of the newest event before the pass.
+    pub(super) fn new(sequence: u64) -> Protection {
+        Protection { sequence, ..Protection::default() }
+    }
+
+    /// Postpones each departure of a format until nothing needs it anymore. Reads all its packages, so it blocks its thread.
+    pub(super) async fn postpone(&mut self, app: &App, format: Format, all: &mut Departures) {
+        let own = all.iter_mut().filter(|(id, it)| id.format() == format && !it.is_empty());
+        let mut departures = Vec::from_iter(own);
+        if format == Format::Image || departures.is_empty() {
+            return;
+        }
+
+        let mut graph = Graph::default();
+        for (id, versions) in &departures {
+            graph.add_departures(id, versions);
+        }
+        if let Err(error) = add_needs(app, format, &mut graph, None).await {
+            departures.into_iter().flat_map(|it| it.1).for_each(|it| it.day = NEVER);
+            let noun = format.noun();
+            self.problems.push(format!(
+                "No {noun} loses a version while dependencies are unknown: {error:#}. If a file is lost, repair the blob storage, or remove that version."
+            ));
+            return;
+        }
+
+        graph.postpone(&mut departures);
+        self.problems.extend(graph.problems());
+        self.graphs.insert(format, graph);
+    }
+
+    /// Returns whether a version must stay, although the pass may have planned to delete it.
+    pub(super) fn covers(&self, id: &PackageId, version: &str) -> bool {
+        let graph = self.graphs.get(&id.format());
+        id.format() != Format::Image && graph.is_none_or(|it| it.stays(id, version))
+    }
+
+    /// Protects a version that stays after all, and all that it needs, directly or not.
+    pub(super) fn hold(&mut self, id: &PackageId, version: &str) {
+        if let Some(graph) = self.graphs.get_mut(&id.format()) {
+            graph.hold(id, Some(version));
+        }
+    }
+
+    /// Protects what the events since the pass need. After an error, the run must end.
+    pub(super) async fn catch_up(&mut self, app: &App) -> anyhow::Result<()> {
+        let (newest, mut new) = (*app.cluster.sequence().borrow(), NewVersions::new());
+        while self.sequence < newest {
+            let events = app.cluster.events(self.sequence, EVENTS_PER_READ)?;
+            self.sequence = events.last().map_or(newest, |it| it.sequence);
+
+            for recorded in events {
+                if let StreamId::Package(id) = recorded.stream
+                    && let Event::Package(event) = recorded.event
+                    && let Some(graph) = self.graphs.get_mut(&id.format())
+                {
+                    match event {
+                        PackageEvent::FilesPublished { upload } => {
+                            graph.hold(&id, Some(&upload.version));
+                            new.entry(id).or_default().insert(upload.version);
+                        }
+                        // After a yank or a removal, requirements can resolve to other versions.
+                        PackageEvent::VersionMarked { .. } => graph.hold(&id, None),
+                        _ => {}
                     }
                 }
             }
-            findings
-        })
-    }
-
-    /// Returns the retired releases that this one clearly needs, directly or not, the most distant first.
-    pub(super) fn retired_for<'a>(
-        &'a self,
-        app: &'a App,
-        release: &'a Release,
-    ) -> BoxFuture<'a, anyhow::Result<Vec<Release>>> {
-        Box::pin(async move {
-            let mut closure = Closure::of_clear_needs();
-            let releases = std::slice::from_ref(release);
-            closure.follow(app, &self.extracts, releases).await?;
-            closure.retired.retain(|retired| retired != release);
-            closure.retired.reverse();
-            Ok(closure.retired)
-        })
-    }
-
-    /// Returns all releases that these may need now, directly or not.
-    pub(super) fn needed_by<'a>(
-        &'a self,
-        app: &'a App,
-        releases: &'a [Release],
-    ) -> BoxFuture<'a, anyhow::Result<BTreeSet<Release>>> {
-        Box::pin(async move {
-            let mut closure = Closure::of_all_needs();
-            closure.follow(app, &self.extracts, releases).await?;
-            Ok(closure.needed)
-        })
-    }
-
-    async fn graph(
-        &self,
-        app: &App,
-        format: Format,
-        departures: &Departures,
-    ) -> anyhow::Result<(Graph, Library)> {
-        let mut library = library(app, format)?;
-        let targets = departures.keys().filter(|id| id.format() == format);
-        let mut graph = Graph::new(targets.filter_map(|id| library.find(id.name())));
-
-        for index in 0..library.ids().len() as u32 {
-            let id = library.id(index).clone();
-            let (package, extract) = self.extracts.load(app, &id).await?;
-            let own = departures.get(&id).into_iter().flatten();
-            let days: HashMap<&str, u32> = own.map(|it| (&*it.version, it.day)).collect();
-            let existing = package.versions.iter().filter(|(_, it)| !it.is_gone());
-            let versions = Vec::from_iter(existing.map(|(version, _)| version.as_str()));
-            let mut add = |version: &str, needs| {
-                let is_retired = package.versions[version].retirement.is_some();
-                let day = days.get(version).copied().unwrap_or(NEVER);
-                graph.add_release(index, version, (!is_retired).then_some(day), needs);
-            };
-            self.extracts
-                .each_needs(app, &mut library, (index, extract), &versions, &mut add)
-                .await?;
         }
 
-        for index in graph.required_packages() {
-            let id = library.id(index);
-            let (package, extract) = self.extracts.load(app, id).await?;
-            let mut offer = Offer::new(id, &package, &extract);
-            graph.resolve(index, |requirement| offer.choose(requirement));
+        for (format, graph) in &mut self.graphs {
+            if new.keys().any(|id| id.format() == *format) {
+                add_needs(app, *format, graph, Some(&new)).await?;
+            }
         }
-        Ok((graph, library))
+        Ok(())
     }
 }
 
-fn library(app: &App, format: Format) -> anyhow::Result<Library> {
-    run_in_place(|| {
+/// Adds what all versions of a format need, or `only` these.
+fn add_needs<'a>(
+    app: &'a App,
+    format: Format,
+    graph: &'a mut Graph,
+    only: Option<&'a NewVersions>,
+) -> BoxFuture<'a, anyhow::Result<()>> {
+    Box::pin(async move {
         let all = app.cluster.package_ids()?;
         let mut ids = all.context("this node still prepares its list of packages")?;
         ids.retain(|id| id.format() == format);
-        Ok(Library::new(ids))
+        let (mut library, known) = (Library::new(ids.clone()), &app.retention.dependencies);
+
+        for (index, id) in (0..).zip(&ids) {
+            if only.is_some_and(|new| !new.contains_key(id)) {
+                continue;
+            }
+            let (package, extract) = known.load(app, id).await?;
+            let mut steps_left = library.begin(index, extract);
+            for (version, facts) in &package.versions {
+                if facts.is_gone() || only.is_some_and(|new| !new[id].contains(version)) {
+                    continue;
+                }
+                let needs = loop {
+                    let other = match library.needs(index, version, &mut steps_left) {
+                        Ok(needs) => break needs,
+                        Err(missing) => missing.0,
+                    };
+                    library.insert(other, known.load(app, &ids[other as usize]).await?.1);
+                };
+                graph.add_needs(id, version, needs, &ids);
+            }
+        }
+
+        for id in graph.required_packages() {
+            let (package, extract) = known.load(app, &id).await?;
+            let mut offer = Offer::new(&id, &package, &extract);
+            graph.resolve(&id, |requirement| offer.choose(requirement));
+        }
+        Ok(())
     })
 }

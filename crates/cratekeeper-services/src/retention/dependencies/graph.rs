@@ -1,5 +1,5 @@
-//! Who needs whom in one format. Releases lead to their requirements, and these to the releases that they choose. Only releases that go or are retired
-//! can be chosen here, because nothing can change for the others.
+//! Who needs whom in one format. Releases lead to their requirements, and these to the releases that they choose. Only releases that go can be
+//! chosen here, because nothing can change for the others.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -7,39 +7,33 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use cratekeeper_domain::PackageId;
-use cratekeeper_formats::requirements::{Need, Needs};
+use cratekeeper_formats::requirements::Needs;
 
-use super::{Departures, Findings, NEVER, Release, SENTENCES_MAX};
+use super::{Departure, NEVER, Release};
 
 /// Maximum number of different requirements on a package. Further ones are unclear.
 const REQUIREMENTS_MAX: usize = 60_000;
-
-#[derive(Clone, Copy, PartialEq)]
-enum Kind {
-    Release,
-    Retired,
-    Requirement,
-    /// What an unclear requirement leads to: all releases of a package.
-    Everything,
-}
+/// Maximum number of sentences of each kind.
+const SENTENCES_MAX: usize = 5;
 
 /// There can be millions, so it only has places in the lists of the graph.
 struct Vertex {
-    kind: Kind,
     package: u32,
+    /// Empty for a requirement.
     version: Range<u32>,
     edges: Range<u32>,
     /// The day until which it is needed, or on which it would go.
     day: u32,
-    /// The release that has set this day.
-    holder: Option<u32>,
+    /// The release that has set this day. At first, the vertex itself.
+    holder: u32,
 }
 
-/// A package in which something goes or is retired.
-struct Target {
+struct PackageVertices {
+    id: PackageId,
+    /// What an unclear requirement leads to. Its edges are all releases that go, sorted by their text.
     everything: u32,
-    releases: Vec<u32>,
-    requirements: HashMap<Box<str>, u32>,
+    /// Those that are not resolved yet.
+    requirements: BTreeMap<String, u32>,
 }
 
 #[derive(Default)]
@@ -47,246 +41,226 @@ pub(super) struct Graph {
     vertices: Vec<Vertex>,
     edges: Vec<u32>,
     versions: String,
-    targets: BTreeMap<u32, Target>,
-    /// The lists of edges in the package that was added last. Most of its versions share one.
-    shared: HashMap<Vec<u32>, Range<u32>>,
-    last_package: u32,
-    /// A version of some packages whose requirements are incomplete, and the reason.
-    doubts: BTreeMap<u32, (String, String)>,
+    packages: Vec<PackageVertices>,
+    by_name: HashMap<String, u32>,
+    /// A sentence for some packages whose requirements are incomplete.
+    doubts: BTreeMap<PackageId, String>,
+    /// The unclear requirements that have postponed something.
+    unclear: BTreeSet<u32>,
 }
 
 impl Graph {
-    pub(super) fn new(targets: impl Iterator<Item = u32>) -> Graph {
-        let mut graph = Graph::default();
-        for package in targets {
-            let target = Target {
-                everything: push(&mut graph.vertices, Kind::Everything, package),
-                releases: Vec::new(),
-                requirements: HashMap::new(),
-            };
-            graph.targets.insert(package, target);
-        }
-        graph
+    /// Adds a package, and returns its number. All departures must be known before the first needs.
+    pub(super) fn add_departures(&mut self, id: &PackageId, departures: &[Departure]) -> u32 {
+        let (package, mut sorted) = (self.packages.len() as u32, Vec::from_iter(departures));
+        sorted.sort_unstable_by(|one, other| one.version.cmp(&other.version));
+        let all = Vec::from_iter(sorted.iter().map(|it| self.push(package, &it.version, it.day)));
+        let everything = self.push(package, "", 0);
+        self.connect(everything, &all);
+
+        let requirements = BTreeMap::new();
+        self.packages.push(PackageVertices { id: id.clone(), everything, requirements });
+        self.by_name.insert(id.name().to_owned(), package);
+        package
     }
 
-    /// `day` is `None` for a retired release.
-    pub(super) fn add_release(
+    /// Connects a release with its requirements, which name packages by their index in `ids`.
+    pub(super) fn add_needs(
         &mut self,
-        package: u32,
+        id: &PackageId,
         version: &str,
-        day: Option<u32>,
         needs: Needs,
+        ids: &[PackageId],
     ) {
         if let Some(reason) = needs.doubt.filter(|_| self.doubts.len() < SENTENCES_MAX) {
-            self.doubts.insert(package, (version.to_owned(), reason));
+            let sentence = format!(
+                "The dependencies of `{id}` {version} are not known completely: {reason}. It keeps all versions of the packages that it may need."
+            );
+            self.doubts.insert(id.clone(), sentence);
         }
-        let required = needs.packages.into_iter();
-        let mut list = Vec::from_iter(required.filter_map(|need| self.requirement(need)));
+
+        let mut list = Vec::new();
+        for need in needs.packages {
+            list.extend(self.requirement(&ids[need.package as usize], need.requirement));
+        }
+        // One release that stays is enough to hold a requirement, so most of them need no vertex.
+        list.retain(|at| self.vertex(*at).day != NEVER);
         list.sort_unstable();
         list.dedup();
-
-        // One release that stays is enough to hold a requirement, and most add nothing.
-        let stays = day == Some(NEVER);
-        if stays {
-            list.retain(|at| {
-                std::mem::replace(&mut self.vertices[*at as usize].day, NEVER) != NEVER
-            });
-            if list.is_empty() {
-                return;
-            }
+        if list.is_empty() {
+            return;
         }
 
-        let kind = day.map_or(Kind::Retired, |_| Kind::Release);
-        let at = push(&mut self.vertices, kind, package);
-        if let Some(target) = self.targets.get_mut(&package).filter(|_| !stays) {
-            target.releases.push(at);
-        }
-        if std::mem::replace(&mut self.last_package, package) != package {
-            self.shared = HashMap::new();
-        }
-        let shared = self.shared.entry(list);
-        let edges = shared.or_insert_with_key(|list| append(&mut self.edges, list));
-        let (vertex, start) = (&mut self.vertices[at as usize], self.versions.len() as u32);
-        self.versions.push_str(version);
-        vertex.version = start..self.versions.len() as u32;
-        vertex.edges = edges.clone();
-        vertex.day = day.unwrap_or_default();
+        let at = self.find(id, Some(version)).unwrap_or_else(|| {
+            let known = self.by_name.get(id.name()).copied();
+            let package = known.unwrap_or_else(|| self.add_departures(id, &[]));
+            self.push(package, version, NEVER)
+        });
+        self.connect(at, &list);
     }
 
-    fn requirement(&mut self, need: Need) -> Option<u32> {
-        let target = self.targets.get_mut(&need.package)?;
-        let Some(text) = need.requirement else {
-            return Some(target.everything);
-        };
-        if let Some(known) = target.requirements.get(text.as_str()) {
-            return Some(*known);
-        } else if target.requirements.len() == REQUIREMENTS_MAX {
-            return Some(target.everything);
-        }
-        let new = push(&mut self.vertices, Kind::Requirement, need.package);
-        target.requirements.insert(text.into(), new);
-        Some(new)
+    /// Returns `None` if nothing of the package goes.
+    fn requirement(&mut self, id: &PackageId, clear: Option<String>) -> Option<u32> {
+        let everything = self.find(id, None).filter(|at| !self.edges_of(*at).is_empty())?;
+        let (package, next) = (self.vertex(everything).package, self.vertices.len() as u32);
+        let known = &mut self.packages[package as usize].requirements;
+        let text = clear.filter(|it| known.len() < REQUIREMENTS_MAX || known.contains_key(it));
+        let at = text.map_or(everything, |it| *known.entry(it).or_insert(next));
+        Some(if at == next { self.push(package, "", 0) } else { at })
     }
 
     /// Returns the packages for which [`Graph::resolve`] must be called.
-    pub(super) fn required_packages(&self) -> Vec<u32> {
-        let mut targets = Vec::from_iter(&self.targets);
-        targets.retain(|(_, it)| !it.requirements.is_empty() && !it.releases.is_empty());
-        targets.into_iter().map(|(package, _)| *package).collect()
+    pub(super) fn required_packages(&self) -> Vec<PackageId> {
+        let required = self.packages.iter().filter(|it| !it.requirements.is_empty());
+        required.map(|it| it.id.clone()).collect()
     }
 
     /// Connects each requirement on a package with the versions that `choose` returns for it, or with all if it is unclear.
     pub(super) fn resolve<'a>(
         &mut self,
-        package: u32,
+        id: &PackageId,
         mut choose: impl FnMut(&str) -> Option<Vec<&'a str>>,
     ) {
-        let Some(target) = self.targets.get_mut(&package) else {
-            return;
-        };
-        let mut requirements = Vec::from_iter(std::mem::take(&mut target.requirements));
-        // The work for a package is limited, and each pass must reach that limit at the same place.
-        requirements.sort_unstable_by_key(|(_, at)| *at);
-
-        let target = &self.targets[&package];
-        let (releases, mut lists) = (self.by_version(target), Vec::new());
-        for (text, at) in requirements {
-            let list = choose(&text).map_or(vec![target.everything], |versions| {
-                Vec::from_iter(versions.iter().filter_map(|it| releases.get(*it).copied()))
+        let package = &mut self.packages[self.by_name[id.name()] as usize];
+        let everything = package.everything;
+        // The work for a package is limited, so each pass must ask in the same order.
+        for (text, at) in std::mem::take(&mut package.requirements) {
+            let list = choose(&text).map_or(vec![everything], |versions| {
+                versions.into_iter().filter_map(|it| self.find(id, Some(it))).collect()
             });
-            lists.push((at, list));
-        }
-        for (at, list) in lists {
-            self.vertices[at as usize].edges = append(&mut self.edges, &list);
+            self.connect(at, &list);
         }
     }
 
-    /// Changes the departures of this format. `ids` are its packages.
-    pub(super) fn conclude(
-        mut self,
-        ids: &[PackageId],
-        today: u32,
-        departures: &mut Departures,
-        findings: &mut Findings,
-    ) {
-        for target in self.targets.values() {
-            let all = append(&mut self.edges, &target.releases);
-            self.vertices[target.everything as usize].edges = all;
+    /// Gives each departure the latest day of the releases that lead to it, and its order.
+    pub(super) fn postpone(&mut self, departures: &mut [(&PackageId, &mut Vec<Departure>)]) {
+        // The latest ones come first, so no day changes twice.
+        let mut all = Vec::from_iter(0..self.vertices.len() as u32);
+        all.sort_by_key(|at| Reverse(self.vertex(*at).day));
+        for at in &all {
+            self.spread(*at);
         }
-        let unclear = self.spread_days();
-        let orders = self.orders();
 
-        let mut holders = HashMap::new();
-        for (package, target) in &self.targets {
-            let releases = self.by_version(target);
-            for departure in departures.get_mut(&ids[*package as usize]).into_iter().flatten() {
-                let Some(at) = releases.get(&*departure.version) else {
+        let (orders, mut holders) = (self.orders(&all), HashMap::new());
+        for (id, versions) in departures {
+            for departure in versions.iter_mut() {
+                let Some(at) = self.find(id, Some(&departure.version)) else {
                     continue;
                 };
-                let vertex = self.vertex(*at);
-                departure.order = orders[*at as usize];
-                if let Some(holder) = vertex.holder.filter(|_| vertex.day > departure.day) {
-                    let named = holders.entry(holder);
-                    let release = named.or_insert_with(|| Arc::new(self.release(ids, holder)));
-                    (departure.day, departure.held_by) = (vertex.day, Some(Arc::clone(release)));
+                let Vertex { day, holder, .. } = *self.vertex(at);
+                (departure.day, departure.order) = (day, orders[at as usize]);
+                if holder != at {
+                    let named =
+                        holders.entry(holder).or_insert_with(|| Arc::new(self.release(holder)));
+                    departure.held_by = Some(Arc::clone(named));
                 }
             }
         }
-
-        let staying = self.those(|it| it.kind == Kind::Release && it.day > today);
-        for (at, _) in self.walk(staying, |it| it.kind != Kind::Everything) {
-            if self.vertex(at).kind == Kind::Retired {
-                findings.to_restore.push(self.release(ids, at));
-            }
-        }
-        for at in self.those(|it| it.kind == Kind::Retired && it.holder.is_some()) {
-            findings.to_preserve.insert(self.release(ids, at));
-        }
-        self.explain(ids, &unclear, &mut findings.unclear);
     }
 
-    /// Gives each vertex the latest day of those that lead to it. Returns the unclear requirements that have postponed something.
-    fn spread_days(&mut self) -> BTreeSet<u32> {
-        let mut sources = self.those(|it| it.kind == Kind::Release);
-        sources.sort_by_key(|at| Reverse(self.vertex(*at).day));
+    /// Lets a release stay with all that it needs. Without a version, all releases of the package stay.
+    pub(super) fn hold(&mut self, id: &PackageId, version: Option<&str>) {
+        if let Some(at) = self.find(id, version) {
+            self.vertices[at as usize].day = NEVER;
+            self.spread(at);
+        }
+    }
 
-        // The latest source reaches a vertex first, and each vertex comes before those that were reached from it.
-        let mut unclear = BTreeSet::new();
-        for (at, reached_from) in self.walk(sources, |_| true).into_iter().rev() {
-            let Some(from) = reached_from else {
-                continue;
-            };
-            let Vertex { kind, day, holder, .. } = *self.vertex(from);
-            let vertex = &mut self.vertices[at as usize];
-            if vertex.kind != Kind::Release || vertex.day < day {
-                let is_release = matches!(kind, Kind::Release | Kind::Retired);
-                vertex.holder = if is_release { Some(from) } else { holder };
-                vertex.day = day;
-                unclear.extend((kind == Kind::Everything).then_some(from));
+    pub(super) fn stays(&self, id: &PackageId, version: &str) -> bool {
+        self.find(id, Some(version)).is_none_or(|at| self.vertex(at).day == NEVER)
+    }
+
+    /// Returns sentences about releases that keep all versions of others.
+    pub(super) fn problems(&self) -> impl Iterator<Item = String> {
+        let unclear = self.unclear.iter().take(SENTENCES_MAX).map(|at| {
+            let Release { package, version } = self.release(self.vertex(*at).holder);
+            let held = &self.package(*at).id;
+            format!("`{package}` {version} keeps all versions of `{held}`, because it is unclear which one it needs.")
+        });
+        self.doubts.values().cloned().chain(unclear)
+    }
+
+    /// Postpones all that a vertex leads to until its own day.
+    fn spread(&mut self, start: u32) {
+        let (day, mut open) = (self.vertex(start).day, vec![start]);
+        while let Some(from) = open.pop() {
+            let holder =
+                if self.version(from).is_empty() { self.vertex(from).holder } else { from };
+            let is_unclear = self.package(from).everything == from;
+            for edge in self.vertex(from).edges.clone() {
+                let at = self.edges[edge as usize];
+                let needed = &mut self.vertices[at as usize];
+                if needed.day < day {
+                    (needed.day, needed.holder) = (day, holder);
+                    self.unclear.extend(is_unclear.then_some(from));
+                    open.push(at);
+                }
             }
         }
-        unclear
     }
 
     /// Returns the length of the longest chain of dependents that go before each vertex.
-    fn orders(&self) -> Vec<u32> {
-        let going = self.those(|it| it.kind == Kind::Release && it.day != NEVER);
-        let mut orders = vec![0; self.vertices.len()];
-        let mut is_final = vec![false; self.vertices.len()];
-        for (at, _) in self.walk(going, |it| it.day != NEVER).into_iter().rev() {
-            is_final[at as usize] = true;
-            let next = orders[at as usize] + u32::from(self.vertex(at).kind == Kind::Release);
-            for needed in self.edges_of(at).iter().filter(|it| !is_final[**it as usize]) {
+    fn orders(&self, all: &[u32]) -> Vec<u32> {
+        // A depth-first search finishes each vertex after those that it leads to, except in cycles.
+        let (mut is_open, mut finished) = (vec![false; all.len()], Vec::<u32>::new());
+        let mut path = vec![(None::<u32>, all.iter())];
+        while let Some((at, edges)) = path.last_mut() {
+            let next = edges.find(|it| !is_open[**it as usize] && self.vertex(**it).day != NEVER);
+            if let Some(next) = next {
+                is_open[*next as usize] = true;
+                path.push((Some(*next), self.edges_of(*next).iter()));
+            } else {
+                finished.extend(*at);
+                path.pop();
+            }
+        }
+
+        let mut orders = vec![0_u32; all.len()];
+        for at in finished.into_iter().rev() {
+            is_open[at as usize] = false;
+            let next = orders[at as usize] + u32::from(!self.version(at).is_empty());
+            for needed in self.edges_of(at).iter().filter(|it| is_open[**it as usize]) {
                 orders[*needed as usize] = next.max(orders[*needed as usize]);
             }
         }
         orders
     }
 
-    fn explain(&self, ids: &[PackageId], unclear: &BTreeSet<u32>, sentences: &mut Vec<String>) {
-        for (package, (version, reason)) in &self.doubts {
-            let id = &ids[*package as usize];
-            sentences.push(format!(
-                "The dependencies of `{id}` {version} are not known completely: {reason}. It keeps all versions of the packages that it may need."
-            ));
+    fn push(&mut self, package: u32, text: &str, day: u32) -> u32 {
+        let (at, start) = (self.vertices.len() as u32, self.versions.len() as u32);
+        self.versions.push_str(text);
+        let version = start..self.versions.len() as u32;
+        self.vertices.push(Vertex { package, version, edges: 0..0, day, holder: at });
+        at
+    }
+
+    fn connect(&mut self, at: u32, list: &[u32]) {
+        // Most versions need the same as the one before them.
+        if !self.edges.ends_with(list) {
+            self.edges.extend_from_slice(list);
         }
-        for vertex in unclear.iter().take(SENTENCES_MAX).map(|at| self.vertex(*at)) {
-            let held = &ids[vertex.package as usize];
-            if let Some(Release { package, version }) =
-                vertex.holder.map(|at| self.release(ids, at))
-            {
-                sentences.push(format!(
-                    "`{package}` {version} keeps all versions of `{held}`, because it is unclear which one it needs."
-                ));
-            }
+        let end = self.edges.len() as u32;
+        self.vertices[at as usize].edges = end - list.len() as u32..end;
+        if self.vertex(at).day == NEVER {
+            self.spread(at);
         }
     }
 
-    /// Searches depth first. Returns each vertex after those that it leads to, with the one from which it was reached.
-    fn walk(&self, starts: Vec<u32>, enters: impl Fn(&Vertex) -> bool) -> Vec<(u32, Option<u32>)> {
-        let (mut is_seen, mut finished) = (vec![false; self.vertices.len()], Vec::new());
-        let mut path = vec![(None, starts.iter())];
-        while let Some((at, edges)) = path.last_mut() {
-            let next = edges.find(|it| !is_seen[**it as usize] && enters(self.vertex(**it)));
-            if let Some(next) = next {
-                is_seen[*next as usize] = true;
-                path.push((Some(*next), self.edges_of(*next).iter()));
-            } else {
-                let left = *at;
-                path.pop();
-                finished.extend(left.map(|left| (left, path.last().and_then(|it| it.0))));
-            }
-        }
-        finished
-    }
-
-    fn those(&self, is_meant: impl Fn(&Vertex) -> bool) -> Vec<u32> {
-        let all = 0..self.vertices.len() as u32;
-        all.filter(|at| is_meant(self.vertex(*at))).collect()
+    /// Returns the vertex of a departure. Without a version, returns the one that leads to all departures of the package.
+    fn find(&self, id: &PackageId, version: Option<&str>) -> Option<u32> {
+        let everything = self.packages[*self.by_name.get(id.name())? as usize].everything;
+        let all = self.edges_of(everything);
+        version.map_or(Some(everything), |text| {
+            Some(all[all.binary_search_by_key(&text, |at| self.version(*at)).ok()?])
+        })
     }
 
     fn vertex(&self, at: u32) -> &Vertex {
         &self.vertices[at as usize]
+    }
+
+    fn package(&self, at: u32) -> &PackageVertices {
+        &self.packages[self.vertex(at).package as usize]
     }
 
     fn edges_of(&self, at: u32) -> &[u32] {
@@ -299,64 +273,52 @@ impl Graph {
         &self.versions[start as usize..end as usize]
     }
 
-    fn by_version(&self, target: &Target) -> HashMap<&str, u32> {
-        let releases = target.releases.iter();
-        releases.map(|at| (self.version(*at), *at)).collect()
+    fn release(&self, at: u32) -> Release {
+        Release { package: self.package(at).id.clone(), version: self.version(at).to_owned() }
     }
-
-    fn release(&self, ids: &[PackageId], at: u32) -> Release {
-        Release {
-            package: ids[self.vertex(at).package as usize].clone(),
-            version: self.version(at).to_owned(),
-        }
-    }
-}
-
-fn push(vertices: &mut Vec<Vertex>, kind: Kind, package: u32) -> u32 {
-    vertices.push(Vertex { kind, package, version: 0..0, edges: 0..0, day: 0, holder: None });
-    vertices.len() as u32 - 1
-}
-
-fn append(edges: &mut Vec<u32>, list: &[u32]) -> Range<u32> {
-    let start = edges.len() as u32;
-    edges.extend_from_slice(list);
-    start..edges.len() as u32
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::Departure;
+    use cratekeeper_formats::requirements::Need;
+
+    use super::super::Departures;
     use super::*;
 
-    const TODAY: u32 = 10;
-    const STAYS: Option<u32> = Some(NEVER);
-    const RETIRED: Option<u32> = None;
+    /// A release such as `a1`, its day, and the releases that it needs. `b?` is an unclear requirement.
+    type Case = (&'static str, u32, &'static str);
 
-    /// Each release, such as `a1`, has its day and the releases that it needs. `b?` is an unclear requirement.
-    fn conclude(releases: &[(&str, Option<u32>, &str)]) -> (Vec<String>, Findings) {
-        let ids = ["a", "b", "c", "d"].map(|it| PackageId::parse(&format!("npm:{it}")).unwrap());
-        let index = |release: &str| u32::from(release.as_bytes()[0] - b'a');
-        let (mut graph, mut departures) = (Graph::new(0..4), Departures::new());
-        for (release, day, needed) in releases {
-            let packages = needed
-                .split_whitespace()
-                .map(|it| Need { package: index(it), requirement: Some(it.to_owned()) });
-            let needs = Needs { packages: packages.collect(), doubt: None };
-            graph.add_release(index(release), release, *day, needs);
-            let own = departures.entry(ids[index(release) as usize].clone());
-            let going = day.filter(|day| *day != NEVER);
-            let departure = going.map(|day| Departure::new(release, day));
-            own.or_default().extend(departure);
+    fn id(release: &str) -> PackageId {
+        PackageId::parse(&format!("npm:{}", &release[..1])).unwrap()
+    }
+
+    fn publish(graph: &mut Graph, releases: &[Case]) {
+        for (release, _, needed) in releases {
+            let ids = Vec::from_iter(needed.split_whitespace().map(id));
+            let packages = (0..).zip(needed.split_whitespace());
+            let all = packages.map(|(package, it)| Need { package, requirement: Some(it.into()) });
+            let needs = Needs { packages: all.collect(), doubt: None };
+            graph.add_needs(&id(release), release, needs, &ids);
         }
         for package in graph.required_packages() {
-            graph.resolve(package, |text| {
-                let named = releases.iter().find(|it| it.0 == text);
-                named.map(|it| vec![it.0])
+            graph.resolve(&package, |text| {
+                let mut named = releases.iter().flat_map(|it| it.2.split(' '));
+                named.find(|it| *it == text && !it.ends_with('?')).map(|it| vec![it])
             });
         }
+    }
 
-        let mut findings = Findings::default();
-        graph.conclude(&ids, TODAY, &mut departures, &mut findings);
+    fn plan(releases: &[Case]) -> (Graph, Vec<String>) {
+        let (mut graph, mut departures) = (Graph::default(), Departures::new());
+        for (release, day, _) in releases.iter().filter(|it| it.1 != NEVER) {
+            departures.entry(id(release)).or_default().push(Departure::new(release, *day));
+        }
+        for (package, versions) in &departures {
+            graph.add_departures(package, versions);
+        }
+        publish(&mut graph, releases);
+        graph.postpone(&mut Vec::from_iter(&mut departures));
+
         let shown = departures.values().flatten().map(|it| {
             let holder = it.held_by.as_ref().map_or("-", |it| &it.version);
             match it.day {
@@ -364,20 +326,21 @@ mod tests {
                 day => format!("{} on {day} by {holder}, {}", it.version, it.order),
             }
         });
-        (shown.collect(), findings)
+        (graph, shown.collect())
     }
 
     #[test]
     fn a_dependency_goes_after_the_last_release_that_needs_it() {
-        let (days, _) = conclude(&[
-            ("a1", Some(12), "b1 c1"),
-            ("a2", STAYS, "b2"),
-            ("b1", Some(10), "c1"),
-            ("b2", Some(10), "c2"),
-            ("c1", Some(20), ""),
-            ("c2", Some(10), "b2"),
-            ("d1", Some(10), "d2"),
-            ("d2", Some(11), "d1"),
+        let (graph, days) = plan(&[
+            ("a1", 12, "b1 c1"),
+            ("a2", NEVER, "b2 e?"),
+            ("b1", 10, "c1"),
+            ("b2", 10, "c2"),
+            ("c1", 20, ""),
+            ("c2", 10, "b2"),
+            ("d1", 10, "d2"),
+            ("d2", 11, "d1"),
+            ("e1", 10, ""),
         ]);
         let expected = [
             "a1 on 12 by -, 0",
@@ -385,34 +348,40 @@ mod tests {
             "b2 stays by a2",
             "c1 on 20 by -, 2",
             "c2 stays by b2",
-            "d1 on 11 by d2, 0",
-            "d2 on 11 by -, 1",
+            "d1 on 11 by d2, 1",
+            "d2 on 11 by -, 0",
+            "e1 stays by a2",
         ];
         assert_eq!(days, expected);
+        let sentence =
+            "`npm:a` a2 keeps all versions of `npm:e`, because it is unclear which one it needs.";
+        assert_eq!(Vec::from_iter(graph.problems()), [sentence]);
     }
 
     #[test]
-    fn only_a_clear_need_of_what_stays_restores_a_release() {
-        let (days, findings) = conclude(&[
-            ("a1", STAYS, "b1 d?"),
-            ("a2", Some(TODAY), "b2"),
-            ("b1", RETIRED, "c1 c2"),
-            ("b2", RETIRED, ""),
-            ("b3", RETIRED, "c3"),
-            ("c1", RETIRED, ""),
-            ("c2", Some(TODAY), ""),
-            ("c3", Some(TODAY), ""),
-            ("d1", RETIRED, ""),
-            ("d2", Some(TODAY), ""),
-        ]);
-        let version = |release: &Release| release.version.clone();
-        let restored = Vec::from_iter(findings.to_restore.iter().map(version));
-        let preserved = Vec::from_iter(findings.to_preserve.iter().map(version));
-        assert_eq!(restored, ["c1", "b1"]);
-        assert_eq!(preserved, ["b1", "b2", "c1", "d1"]);
-        assert_eq!(days[1..], ["c2 stays by b1", "c3 on 10 by -, 0", "d2 stays by a1"]);
-        let sentence =
-            "`npm:a` a1 keeps all versions of `npm:d`, because it is unclear which one it needs.";
-        assert_eq!(findings.unclear, [sentence]);
+    fn a_publish_a_use_or_a_yank_after_the_pass_holds_indirect_needs() {
+        let releases = [
+            ("a2", 10, "b2"),
+            ("a1", 10, "b1"),
+            ("b1", 10, "c1"),
+            ("b2", 10, "c2"),
+            ("b3", 10, "c3"),
+            ("c1", 10, ""),
+            ("c2", 10, ""),
+            ("c3", 10, ""),
+            ("c4", 10, ""),
+        ];
+        let going = |graph: &Graph| {
+            let names = releases.iter().map(|it| it.0);
+            Vec::from_iter(names.filter(|it| !graph.stays(&id(it), it))).join(" ")
+        };
+        let (mut graph, _) = plan(&releases);
+
+        publish(&mut graph, &[("n1", NEVER, "a1")]);
+        assert_eq!(going(&graph), "a2 b2 b3 c2 c3 c4");
+        graph.hold(&id("a"), Some("a2"));
+        assert_eq!(going(&graph), "b3 c3 c4");
+        graph.hold(&id("b"), None);
+        assert_eq!(going(&graph), "c4");
     }
 }
