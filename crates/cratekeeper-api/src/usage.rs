@@ -5,6 +5,8 @@ use utoipa::ToSchema;
 
 /// Stands for the packages that count for no team. No team can have this name.
 pub const NO_TEAM: &str = "no team";
+/// What a team near its quota can do, and who may do it.
+pub const WAYS_TO_FREE_SPACE: &str = "Owners can remove images. Only administrators can remove other versions, or add retention rules. A yank frees nothing.";
 
 /// The space that the selected packages use, as far as the caller may read them. Lists begin with the largest.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]

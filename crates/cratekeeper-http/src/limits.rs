@@ -30,8 +30,6 @@ pub(crate) const DENIALS_BODY_BYTES_MAX: usize = 512 * 1024;
 pub(crate) const PROOFS_MAX: usize = 10_000;
 pub(crate) const PROOFS_BODY_BYTES_MAX: usize = 2 * 1024 * 1024;
 
-/// Maximum number of events of an image that are read to find out whether a full quota interrupts a push.
-pub(crate) const PUSH_EVENTS_MAX: usize = 1_000;
 /// Maximum size of the rest of a rejected upload. It is read because many clients read the answer only after they have sent everything.
 pub(crate) const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
 
@@ -143,8 +141,6 @@ pub(crate) const REFUSED_CLIENTS_MAX: usize = 20;
 pub(crate) const WITHHELD_VERSIONS_MAX: usize = 3;
 /// Maximum number of manifests in memory at the same time. Each can name 4,000 others.
 pub const MANIFESTS_READ_MAX: usize = 20;
-/// Maximum number of versions of an image from which owners choose those that they remove. The page sorts them.
-pub const IMAGE_VERSIONS_LISTED_MAX: usize = 10_000;
 /// Maximum number of tags and referrers that are listed for each manifest.
 pub const MANIFEST_TAGS_MAX: usize = 1_000;
 pub(crate) const MANIFEST_REFERRERS_MAX: usize = 1_000;

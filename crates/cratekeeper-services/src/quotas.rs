@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{LeaderSchedule, ReadError, Request};
+use cratekeeper_domain::limits::{QUOTA_GRACE_MS, QUOTA_PAUSE_MS};
 use cratekeeper_domain::{
     Actor, PackageId, QuotaLevel, StorageCommand, TeamName, Visibility, format_size,
 };
@@ -29,7 +30,7 @@ pub struct FullQuota {
     quota_bytes: u64,
 }
 
-/// Returns the quota for which a package counts, if that is used up. While usage is not known, none is.
+/// Returns the quota for which a package counts, if that refuses uploads. While usage is not known, none does.
 pub fn full_quota<'a>(
     app: &'a Arc<App>,
     id: &'a PackageId,
@@ -44,7 +45,16 @@ pub fn full_quota<'a>(
             return Ok(None);
         };
 
+        // The hour begins when the leader reports the level, so all nodes agree on it.
+        let reported = app.cluster.storage().quota_levels.get(&team).copied();
+        let Some((QuotaLevel::Full, filled_at_ms)) = reported else {
+            return Ok(None);
+        };
+
         in_background(app, move |app| {
+            if may_finish(app, &team, filled_at_ms)? {
+                return Ok(None);
+            }
             let used = app.usage.team_bytes(&app.cluster, &team)?;
             let exceeding = used.filter(|bytes| quota_bytes <= *bytes);
             Ok(exceeding.map(|used_bytes| FullQuota { team, used_bytes, quota_bytes }))
@@ -52,6 +62,24 @@ pub fn full_quota<'a>(
         .await
     }
     .boxed()
+}
+
+/// Returns whether a team may still complete its releases. No upload shows where one ends, so the hour is extended until a pause.
+fn may_finish(app: &App, team: &TeamName, filled_at_ms: u64) -> Result<bool, ReadError> {
+    let now_ms = app.cluster.time_ms();
+    // An event from a clock that was far ahead must not suspend the quota.
+    let hours = now_ms.abs_diff(filled_at_ms) / QUOTA_GRACE_MS;
+    if hours != 1 {
+        return Ok(hours == 0);
+    }
+
+    for stream in app.usage.team_packages(&app.cluster, team)?.iter().flat_map(PackageId::streams) {
+        let newest = app.cluster.stream_events(&stream, None, 1)?;
+        if newest.iter().any(|event| now_ms < event.time_ms + QUOTA_PAUSE_MS) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 impl FullQuota {

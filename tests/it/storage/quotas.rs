@@ -4,8 +4,8 @@ use std::fs;
 
 use bytes::Bytes;
 use cratekeeper_tests::{
-    Answer, Cargo, Client, ClientNetwork, Cluster, ImageContent, MavenRepository, PackageUser,
-    WebhookReceiver, Wheel, installed_plugins, wait_until,
+    Answer, Cargo, Client, ClientNetwork, Cluster, MavenRepository, PackageUser, WebhookReceiver,
+    Wheel, installed_plugins, wait_until,
 };
 use futures::future::join_all;
 use reqwest::Method;
@@ -48,6 +48,12 @@ async fn run(cluster: &Cluster, line: &str) -> String {
     cluster.command(&Vec::from_iter(line.split(' '))).await
 }
 
+async fn start() -> Option<(Calendar, WebhookReceiver)> {
+    let receiver = WebhookReceiver::start().await;
+    let setup = serving_everything().set("webhook.ci", receiver.settings());
+    Some((Calendar::start(setup).await?, receiver))
+}
+
 /// Returns a member of the team `web`, which has a namespace in each format.
 async fn member(cluster: &Cluster) -> Client {
     let alice = publisher(&cluster.admin(), "alice").await;
@@ -72,15 +78,21 @@ async fn usage(cluster: &Cluster) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn quotas_name_the_way_out() {
-    let cluster = serving_everything().start().await;
+    let Some((mut calendar, receiver)) = start().await else {
+        return;
+    };
+    let cluster = &calendar.cluster;
     let programs = ["npm", "twine", "uv", "mvn", "gem"];
     let Some(network) = ClientNetwork::new(&cluster.scratch, "quotas", &programs).await else {
         return;
     };
-    let alice = member(&cluster).await;
+    let alice = member(cluster).await;
     published(&alice, "npm:@acme/first", "1.0.0").await;
-    run(&cluster, "team quota web 10B").await;
-    let before = usage(&cluster).await;
+    run(cluster, "team quota web 10B").await;
+    wait_until("a warning", async || warnings(&receiver) == ["full"]).await;
+    calendar.advance_and_share(Duration::minutes(65)).await;
+    let cluster = &calendar.cluster;
+    let before = usage(cluster).await;
 
     let plugins = MavenRepository::start(&[installed_plugins()]).await;
     let connected = network.with(&cluster.public_url).with(&plugins.url());
@@ -90,10 +102,10 @@ async fn quotas_name_the_way_out() {
     let refusals = commands.iter().map(|it| user.refused(it, &["team:web uses", "--team"]));
     tokio::join!(
         join_all(refusals),
-        cargo_is_refused(&cluster, &alice),
-        images_are_refused(&cluster, &alice)
+        cargo_is_refused(cluster, &alice),
+        images_are_refused(cluster, &alice)
     );
-    assert_eq!(usage(&cluster).await, before);
+    assert_eq!(usage(cluster).await, before);
 }
 
 /// Returns the commands with which each client publishes a new package.
@@ -176,10 +188,8 @@ async fn status_before_the_end(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_quota_accepts_only_the_rest_of_a_version_and_only_for_an_hour() {
-    let receiver = WebhookReceiver::start().await;
-    let setup = serving_everything().set("webhook.ci", receiver.settings());
-    let Some(mut calendar) = Calendar::start(setup).await else {
+async fn a_team_has_an_hour_to_finish_each_time_it_fills_its_quota() {
+    let Some((mut calendar, receiver)) = start().await else {
         return;
     };
     let cluster = &calendar.cluster;
@@ -187,65 +197,63 @@ async fn a_full_quota_accepts_only_the_rest_of_a_version_and_only_for_an_hour() 
     for package in PACKAGES {
         published(&alice, package, "1.0.0").await;
     }
-    assert_eq!(put_maven(&alice, "2-SNAPSHOT/kit-2-20260101.101500-1.txt").await.status, 201);
-    let (shop, begun) = (alice.image("web/shop"), small_index(10));
-    shop.push_blob(&small_image(10).blobs[0]).await.expect("a layer");
-    alice.image("web/slow").push_blob(&"first".into()).await.expect("a layer");
-    levels_are_reported_once(cluster, &receiver).await;
+    run(cluster, &format!("team quota web {}B", usage(cluster).await + 1)).await;
+    wait_until("a warning", async || warnings(&receiver) == ["warning"]).await;
+    assert!(run(cluster, "team quota web").await.contains("has a quota of"));
+    assert!(run(cluster, "team list").await.contains(" KiB"));
+    assert!(alice.get("/api/v1/usage?team=web").await.text().contains("Only administrators"));
 
-    new_uploads_fail(cluster, &alice, &bob).await;
-    for package in PACKAGES.into_iter().filter(|it| !it.starts_with("image:")) {
-        published(&alice, package, "1.0.0").await;
+    // The first push fills the quota. Its signature and other packages follow.
+    let shop = alice.image("web/shop");
+    shop.push("latest", &small_index(10)).await;
+    wait_until("a warning", async || warnings(&receiver).len() == 2).await;
+    shop.push("latest.sig", &small_image(20)).await;
+    calendar.advance_and_share(Duration::minutes(57)).await;
+    for package in PACKAGES {
+        published(&alice, &format!("{package}3"), "1.0.0").await;
     }
-    let (api, platform) = (alice.image("web/api"), small_image(1));
-    assert_eq!(api.push_manifest("latest", &platform).await.status, 201);
 
-    calendar.advance_and_share(Duration::minutes(40)).await;
-    alice.publish_wheel(&wheel("py2-none-any")).await.expect_ok("a second wheel");
+    // The end of the hour does not interrupt a release.
+    calendar.advance_and_share(Duration::minutes(6)).await;
     assert_eq!(put_maven(&alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
-    assert_eq!(put_maven(&alice, "2-SNAPSHOT/kit-2-20260101.101500-1.csv").await.status, 201);
-    is_refused(&put_maven(&alice, "2-SNAPSHOT/kit-2-20260101.105500-2.txt").await);
-    store(&alice, "anvils/1.0.0", documentation(&[])).await.expect_ok("documentation");
-    assert_eq!(api.push_manifest("all", &ImageContent::index(vec![platform])).await.status, 201);
-    shop.push("1", &begun).await;
-    is_refused(&publish(&alice, "image:web/shop", "2").await);
-    alice.image("web/slow").push_blob(&"second".into()).await.expect("another layer");
-
-    calendar.advance_and_share(Duration::minutes(40)).await;
+    calendar.advance_and_share(Duration::minutes(12)).await;
+    new_uploads_fail(&calendar.cluster, &alice, &bob).await;
+    calendar.advance_and_share(Duration::minutes(50)).await;
     only_repetitions_work(&alice).await;
 
+    let cluster = &calendar.cluster;
+    let is_reported = async || {
+        let events = cluster.admin().get("/api/v1/events?limit=1000").await.text();
+        events.matches("used_bytes").count() == 3
+    };
+    run(cluster, &format!("team quota web {}B", usage(cluster).await + 1)).await;
+    wait_until("the leader sees the free byte", is_reported).await;
+    published(&alice, "maven:com.acme:parent", "2.0.0").await;
+    wait_until("a warning", async || warnings(&receiver) == ["warning", "full", "full"]).await;
+    published(&alice, "maven:com.acme:core", "2.0.0").await;
+
+    calendar.advance_and_share(Duration::minutes(65)).await;
+    is_refused(&publish(&alice, "npm:@acme/kit", "2.0.0").await);
     assert_eq!(run(&calendar.cluster, "team quota web none").await.trim(), "team:web has no quota");
     published(&alice, "npm:@acme/kit", "2.0.0").await;
-    assert_eq!(warnings(&receiver), ["warning", "full"]);
 }
 
-fn wheel(tag: &str) -> Wheel {
-    Wheel::new("acme-kit", "1.0.0").tag(tag)
-}
-
-/// The last files are younger than an hour, but the first ones are not.
+/// After two hours, even a team that has just changed a package is refused.
 async fn only_repetitions_work(alice: &Client) {
-    is_refused(&alice.publish_wheel(&wheel("py38-none-any")).await);
-    is_refused(&put_maven(alice, "1.0.0/kit-1.0.0.csv").await);
-    is_refused(&store(alice, "anvils/1.0.0", documentation(&[("anvils/news.html", "new")])).await);
-    is_refused(&publish(alice, "image:web/slow", "1").await);
+    for package in PACKAGES.into_iter().filter(|it| !it.starts_with("image:")) {
+        published(alice, package, "1.0.0").await;
+    }
     assert_eq!(put_maven(alice, "1.0.0/kit-1.0.0.txt").await.status, 201);
+    assert_eq!(alice.image("web/api").push_manifest("latest", &small_image(1)).await.status, 201);
+
+    is_refused(&alice.publish_wheel(&Wheel::new("acme-kit", "1.0.0").tag("py38-none-any")).await);
+    is_refused(&put_maven(alice, "1.0.0/kit-1.0.0.csv").await);
+    is_refused(&store(alice, "anvils/1.0.0", documentation(&[])).await);
 }
 
 fn warnings(receiver: &WebhookReceiver) -> Vec<Value> {
     let messages = receiver.accepted().into_iter().filter(|it| it["type"] == "quota.warning");
     messages.map(|it| it["data"]["level"].clone()).collect()
-}
-
-/// Leaves the quota full.
-async fn levels_are_reported_once(cluster: &Cluster, receiver: &WebhookReceiver) {
-    let used = usage(cluster).await;
-    for (count, quota) in [(1, used * 10 / 9), (2, used)] {
-        run(cluster, &format!("team quota web {quota}B")).await;
-        wait_until("a warning", async || warnings(receiver).len() == count).await;
-    }
-    assert!(run(cluster, "team quota web").await.contains("has a quota of"));
-    assert!(run(cluster, "team list").await.contains(" KiB"));
 }
 
 async fn new_uploads_fail(cluster: &Cluster, alice: &Client, bob: &Client) {

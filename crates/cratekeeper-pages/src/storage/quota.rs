@@ -1,6 +1,6 @@
 //! How much of its quota a team uses: a bar, an outlook and a warning.
 
-use cratekeeper_api::UsageLine;
+use cratekeeper_api::{UsageLine, WAYS_TO_FREE_SPACE};
 use cratekeeper_domain::{QuotaLevel, format_size};
 use maud::{Markup, html};
 
@@ -69,11 +69,11 @@ impl QuotaUse {
             @if self.level() != QuotaLevel::Normal {
                 p.notice.warn[!is_full].bad[is_full] {
                     strong { "Team " (self.team) " uses " (self.percent()) "% of its quota of " (format_size(self.quota_bytes)) "." }
-                    @if is_full { " New uploads fail. " } @else { " At 100%, new uploads fail. " }
-                    @if with_link { a href=(storage_address(Some(&self.team), None)) { "See what uses the space" } }
-                    @else { "Remove what no one uses" }
-                    @if frame.administers() { ", or " a href={ "/teams/" (self.team) "#quota" } { "raise the quota" } "." }
-                    @else { ", or ask an administrator for more." }
+                    @if is_full { " New uploads fail from an hour after it became full. " } @else { " An hour after 100%, new uploads fail. " }
+                    (WAYS_TO_FREE_SPACE) " For more space, "
+                    @if frame.administers() { a href={ "/teams/" (self.team) "#quota" } { "raise the quota" } "." }
+                    @else { "ask an administrator." }
+                    @if with_link { " " a href=(storage_address(Some(&self.team), None)) { "See what uses the space" } }
                 }
             }
         }

@@ -8,6 +8,7 @@ use cratekeeper_api::{self as api, NO_TEAM, StoreTotal, UsageDay, UsageLine};
 use cratekeeper_base::run_in_place;
 use cratekeeper_cluster::{ByteHistory, MirrorUsage, PackageUsage, ReadError};
 use cratekeeper_domain::{Format, Pattern, TeamName, Visibility, day_of, start_of_day, utc_date};
+use cratekeeper_downloads::LastUses;
 use cratekeeper_formats::retention::date;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -122,12 +123,17 @@ fn answer(
     if !sums.packages.is_empty() {
         notes.extend(about_unused(app, sums.today));
     }
-    Ok(api::Usage { store, notes, ..sums.into_usage(question.limit) })
+
+    let usage = sums.into_usage(question.limit);
+    if usage.teams.iter().any(|team| team.quota_bytes.is_some()) {
+        notes.push(api::WAYS_TO_FREE_SPACE.to_owned());
+    }
+    Ok(api::Usage { store, notes, ..usage })
 }
 
 /// Explains why nothing is unused, if downloads are not known for long enough.
 fn about_unused(app: &App, today: u32) -> Option<String> {
-    let (known_since, gap) = app.downloads.uses_known_since(&app.cluster);
+    let LastUses { known_since, gap, .. } = app.downloads.recording(&app.cluster);
     let first_day = known_since.saturating_add(UNUSED_DAYS + 1);
     (today < first_day).then(|| {
         let (first, since) = (date(first_day), date(known_since));
