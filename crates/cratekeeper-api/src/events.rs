@@ -442,14 +442,14 @@ pub enum EventContent {
     ManifestUnblocked {
         digest: String,
     },
-    /// A retention rule has removed the version. Owners can restore it.
+    /// A retention rule has removed the version. From feature level 23 on, it expires immediately.
     VersionRetired {
         version: String,
         rule: String,
         #[schema(format = DateTime)]
         restorable_until: String,
     },
-    /// The version that a rule had removed is back. Without an author, a version that stays needs it.
+    /// An owner has canceled the deletion of the version, or it is back after release 0.5.0 had hidden it.
     VersionRestored {
         version: String,
     },
@@ -464,7 +464,7 @@ pub enum EventContent {
         /// Null if rules apply to it again.
         reason: Option<String>,
     },
-    /// A retention rule has removed the manifest with these tags. Owners can restore it.
+    /// A retention rule has removed the manifest with these tags. From feature level 23 on, it expires immediately.
     ManifestRetired {
         digest: String,
         tags: Vec<String>,
@@ -472,7 +472,7 @@ pub enum EventContent {
         #[schema(format = DateTime)]
         restorable_until: String,
     },
-    /// The manifest that a rule had removed is back, with these tags.
+    /// Like `version_restored`, for the manifest with these tags.
     ManifestRestored {
         digest: String,
         tags: Vec<String>,
@@ -498,12 +498,15 @@ pub enum EventContent {
         rules: Vec<RuleSummary>,
         /// Number of packages that have lost a version or manifest.
         packages: u64,
-        /// Number of versions that came back, because one that stays needs them.
+        /// Number of versions and manifests whose deletion is canceled.
         restored: u64,
         /// Number of versions and manifests that can no longer be restored.
         expired: u64,
         /// Number of those that were due, and wait for the next run.
         postponed: u64,
+        /// Number of those that the run has marked for deletion.
+        #[serde(default)]
+        scheduled: u64,
     },
     QuotaLevelChanged {
         team: String,
@@ -558,6 +561,19 @@ pub enum EventContent {
         /// IDs of the affected packages.
         packages: Vec<String>,
     },
+    /// A retention rule has marked these versions or digests. They stay readable, and any use cancels their deletion.
+    DeletionScheduled {
+        releases: Vec<String>,
+        rule: String,
+        #[schema(format = Date)]
+        scheduled_on: String,
+        #[schema(format = Date)]
+        delete_on: String,
+    },
+    /// These versions or digests are no longer marked.
+    DeletionCanceled {
+        releases: Vec<String>,
+    },
 }
 
 /// What one retention rule has removed in a run.
@@ -567,7 +583,7 @@ pub struct RuleSummary {
     pub rule: String,
     /// Number of versions and manifests.
     pub releases: u64,
-    /// Space that becomes free when they can no longer be restored.
+    /// Space that their deletion frees.
     pub bytes: u64,
 }
 

@@ -92,7 +92,7 @@ pub use owners::{Logins, Owner, OwnerList, OwnersChanged};
 pub use packages::{
     Downloads, DownloadsOfDay, ImageTag, Keep, LastDownloads, Manifest, MissingNode, Package,
     PackageEvent, PackageHistory, PackageList, PackageSettings, PackageSummary, PackageVersion,
-    RemovedManifest, RuleRemoval, VersionSettings,
+    RemovedManifest, RuleRemoval, ScheduledDeletion, VersionSettings,
 };
 pub use policy::{
     ChangedDenials, Conditions, DenialChange, NewlyRefused, Policy, ReplayReport, Rule,
@@ -123,7 +123,7 @@ pub use upstream_status::{
 pub use upstreams::{
     AcceptedChecksum, FirstUse, MirroredFile, MirroredVersion, RefusedPart, Upstream, UpstreamList,
 };
-pub use usage::{NO_TEAM, StoreTotal, Usage, UsageDay, UsageLine};
+pub use usage::{NO_TEAM, StoreTotal, Usage, UsageDay, UsageLine, WAYS_TO_FREE_SPACE};
 pub use version_log::{LogRestore, NamedVersion, ProvenEntry, VersionProofs, WantedProofs};
 pub use versions::{
     Dependency, DependencyKind, Facts, ListedVersion, Removal, StoredDocs, Version, VersionList,

@@ -52,9 +52,12 @@ pub struct Package {
     /// Versions that have names: the tags of an npm package, such as `latest`, or the branches of a Go module.
     #[serde(default)]
     pub dist_tags: BTreeMap<String, String>,
-    /// With `removed=true`, the manifests that a retention rule has removed and that owners can restore, sorted by digest.
+    /// With `removed=true`, the manifests that a retention rule of release 0.5.0 has hidden and that owners can restore, sorted by digest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed_manifests: Vec<RemovedManifest>,
+    /// With `deletions=true`, on the first page: all versions and manifests that a retention rule has marked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deletions: Vec<ScheduledDeletion>,
     /// The versions and manifests that no retention rule removes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<Keep>,
@@ -84,7 +87,7 @@ pub struct PackageVersion {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false, format = DateTime)]
     pub imported_at: Option<String>,
-    /// When it was last restored after a retention rule had removed it.
+    /// When it was last restored after a retention rule had marked or hidden it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false, format = DateTime)]
     pub restored_at: Option<String>,
@@ -99,10 +102,21 @@ pub struct PackageVersion {
     #[serde(default)]
     #[schema(format = Date)]
     pub downloaded_on: Option<String>,
-    /// Only if a retention rule has removed the version, and owners can restore it.
+    /// Only if a retention rule of release 0.5.0 has hidden the version, and owners can restore it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = RuleRemoval, required = false)]
     pub removed_by_rule: Option<RuleRemoval>,
+}
+
+/// A version or manifest that a retention rule will delete, unless someone uses it before.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(example = json!({"release": "1.4.0-rc.1", "rule": "nightlies", "delete_on": "2026-11-29"}))]
+pub struct ScheduledDeletion {
+    /// A version, or the digest of a manifest.
+    pub release: String,
+    pub rule: String,
+    #[schema(format = Date)]
+    pub delete_on: String,
 }
 
 /// A removal by a retention rule.
@@ -182,7 +196,7 @@ pub struct Manifest {
     pub pushed_by: Option<String>,
     #[schema(format = DateTime)]
     pub pushed_at: String,
-    /// When it was last restored after a retention rule had removed it.
+    /// When it was last restored after a retention rule had marked or hidden it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String, required = false, format = DateTime)]
     pub restored_at: Option<String>,

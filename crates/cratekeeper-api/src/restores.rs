@@ -19,15 +19,15 @@ pub struct KeptRelease {
     pub kept: bool,
 }
 
-/// What a restore has brought back.
+/// What a restore has done. All lists except `restored` are only about what release 0.5.0 has hidden.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Restoration {
     pub package: String,
     /// The version, or the digest of the manifest.
     pub release: String,
-    /// The release with its platforms and signatures. Empty if it was not removed.
+    /// The release, and its hidden platforms and signatures. Empty if it was neither marked nor hidden.
     pub restored: Vec<String>,
-    /// Versions that it needs. Those of packages that you cannot read are restored, too, but not listed.
+    /// Versions that it needs. Only release 0.5.0 lists any.
     pub dependencies: Vec<RestoredDependency>,
     /// Tags that name the restored manifests again.
     pub tags: Vec<String>,

@@ -42,6 +42,7 @@ mod public_rows;
 mod public_tests;
 pub(crate) mod queries;
 mod rebuild;
+pub(crate) mod release_marks;
 mod replay;
 pub(crate) mod retired_manifests;
 pub(crate) mod sbom_rows;
@@ -79,5 +80,5 @@ pub(crate) use state::{Progress, State};
 pub(crate) use version_log::entry_at as log_entry;
 
 /// In the order in which they catch up.
-pub(crate) const FOLLOWERS: [followers::Follower; 4] =
-    [package_rows::ROWS, projects::ROWS, administrators::ROWS, usage::ROWS];
+pub(crate) const FOLLOWERS: [followers::Follower; 5] =
+    [package_rows::ROWS, projects::ROWS, administrators::ROWS, usage::ROWS, release_marks::ROWS];

@@ -473,9 +473,8 @@ impl Command {
             Command::Upstream(_) | Command::Policy(_) | Command::Use(_) => {
                 Feature::MIRRORS.check(level)
             }
-            Command::Release(_)
-            | Command::Storage(_)
-            | Command::Access(AccessCommand::SetQuota { .. }) => {
+            Command::Release(command) => self.check_with_formats(command.change.feature(), level),
+            Command::Storage(_) | Command::Access(AccessCommand::SetQuota { .. }) => {
                 self.check_with_formats(Feature::RETENTION, level)
             }
             Command::Access(_)

@@ -15,7 +15,7 @@ use crate::name::{
     RequestId, SessionId, StreamId, Tag, TeamName, TokenId, TrustId, UpstreamCrateId,
 };
 use crate::package::{FileOrigin, Mark, PackageFile};
-use crate::retention::{QuotaLevel, RetentionRules, RunSummary};
+use crate::retention::{QuotaLevel, RetentionRules, RunSummary, ScheduledDeletion};
 
 pub use audit::{AuditEvent, FindingsEvent, SbomEvent};
 pub use version_change::VersionChange;
@@ -111,12 +111,16 @@ pub enum PackageEvent {
     DistTagSet { tag: String, version: Option<String> },
     /// A retention rule has removed the version. It still names its objects. Requires feature level 19, like all events below.
     VersionRetired { version: String, rule: String, restorable_until_ms: u64 },
-    /// The retired version is back, with its mark and its message.
+    /// The retired version is back, with its mark and its message. From feature level 23 on, also: an owner has canceled its deletion.
     VersionRestored { version: String },
     /// The removal of the retired version is final.
     VersionExpired { version: String },
     /// No rule removes this version, or the manifest with this digest. Without a reason, rules apply to it again.
     KeepSet { release: String, reason: Option<String> },
+    /// A rule has marked these versions, or the manifests with these digests. Requires feature level 23, like the next one.
+    DeletionScheduled { releases: Vec<String>, deletion: ScheduledDeletion },
+    /// The daily run has found that no rule removes these marked releases anymore.
+    DeletionCanceled { releases: Vec<String> },
 }
 
 /// Files of one version that were published together.
@@ -191,6 +195,7 @@ pub enum ImageEvent {
         restorable_until_ms: u64,
     },
     /// The retired manifest is back, with those of its tags that no one has set since. A push of a retired manifest also begins with this event.
+    /// From feature level 23 on, also: an owner has canceled the deletion of the manifest with these tags.
     ManifestRestored {
         digest: ContentDigest,
         tags: Vec<Tag>,

@@ -14,7 +14,7 @@ pub struct FeatureLevel {
 }
 
 /// Every level that this release supports, lowest first.
-pub const FEATURE_LEVELS: [FeatureLevel; 22] = [
+pub const FEATURE_LEVELS: [FeatureLevel; 23] = [
     FeatureLevel { level: 1, since: "0.1.0", allows: "what the first release knows" },
     FeatureLevel {
         level: 2,
@@ -116,6 +116,11 @@ pub const FEATURE_LEVELS: [FeatureLevel; 22] = [
         level: 22,
         since: "0.6.0",
         allows: "folders inside versions of plain files; changing files of upstreams as objects",
+    },
+    FeatureLevel {
+        level: 23,
+        since: "0.6.0",
+        allows: "retention rules that mark versions before they delete them",
     },
 ];
 
@@ -259,6 +264,9 @@ impl Feature {
 
     /// Records of changing files that name an object. An older node could not read them, and would delete the objects.
     pub const CHANGING_OBJECTS: Feature = Feature::at(22, "this needs");
+
+    /// Rules mark releases, and delete them later. An older node would stop at these events, and at the restore of a manifest that exists.
+    pub const SCHEDULED_DELETIONS: Feature = Feature::at(23, "deletions by retention rules need");
 
     /// Reports about crates that only OSV denies. An older leader would send no webhook for them.
     pub const OSV_REFUSALS: Feature = Feature::at(22, "this needs");

@@ -91,8 +91,8 @@ pub use recall::{
 };
 pub use rejection::{Rejection, RejectionKind, reject_versions, shown};
 pub use retention::{
-    Keep, QuotaLevel, RetentionRule, RetentionRules, Retirement, RuleMistake, RuleSummary,
-    RunSummary, VersionSelection,
+    Keep, QuotaLevel, ReleaseMarks, RetentionRule, RetentionRules, Retirement, RuleMistake,
+    RuleSummary, RunSummary, ScheduledDeletion, VersionSelection,
 };
 pub use search::{
     Closeness, Match, Popularity, SearchFilters, SearchOrder, SearchQuery, SearchedTexts,

@@ -309,15 +309,15 @@ pub const UNUSED_DAYS_MIN: u32 = 7;
 /// The same for rules that match more than development builds.
 pub const UNUSED_RELEASE_DAYS_MIN: u32 = 90;
 pub const UNUSED_DAYS_MAX: u32 = 36_500;
-/// A new or stricter rule removes nothing for this long.
+/// A new or changed rule marks nothing for this long.
 pub const NOTICE_DAYS: u32 = 7;
 /// Pages show what a rule will remove within this time.
 pub const FORECAST_DAYS: u32 = 14;
-/// Minimum time in which owners can restore what a rule has removed.
+/// Minimum number of whole days between the marking of a release and its deletion.
 pub const RESTORABLE_DAYS_MIN: u32 = 7;
 /// Maximum number of releases that rules remove in one day. It limits the harm of a wrong rule.
 pub const REMOVALS_PER_DAY_MAX: usize = 50_000;
-/// Maximum number of releases that one command retires, restores or expires, and of their tags. The events must fit into a message between nodes.
+/// Maximum number of releases that one command marks, restores or deletes, and of their tags. The events must fit into a message between nodes.
 pub const RELEASES_PER_COMMAND_MAX: usize = 500;
 pub const RELEASE_TAGS_PER_COMMAND_MAX: usize = 10_000;
 /// Maximum number of kept releases of a package. Each decision about its releases reads all of them.
@@ -326,8 +326,10 @@ pub const KEEPS_MAX: usize = 1_000;
 pub const QUOTA_WARNING_PERCENT: u64 = 80;
 /// A warning ends when the team is this much below its threshold.
 pub const QUOTA_CLEARED_PERCENT: u64 = 5;
-/// Time after the first file of a version in which a full quota still accepts its other files.
+/// Time for which a full quota still accepts uploads, so that releases can be completed.
 pub const QUOTA_GRACE_MS: u64 = 60 * 60 * 1000;
+/// After that time, uploads continue until the team pauses for this long, but at most for that time again.
+pub const QUOTA_PAUSE_MS: u64 = 10 * 60 * 1000;
 
 /// Maximum number of dismissals in force for each author. All of them are in memory.
 pub const DISMISSALS_PER_AUTHOR_MAX: usize = 1_000;

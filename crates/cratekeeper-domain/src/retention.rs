@@ -6,7 +6,7 @@ mod rules;
 mod run_summary;
 
 pub use quota_level::QuotaLevel;
-pub use retirement::{Keep, Retirement};
+pub use retirement::{Keep, ReleaseMarks, Retirement, ScheduledDeletion};
 pub(crate) use rules::is_rule_name;
 pub use rules::{RetentionRule, RetentionRules, RuleMistake, VersionSelection};
 pub use run_summary::{RuleSummary, RunSummary};

@@ -339,7 +339,6 @@ fn new_app(
         downloads,
         downloaded_by,
         refusals: Refusals::new(store.refusal_records()),
-        removed_requests: Refusals::of_removed_releases(store.refusal_records()),
         mirrors: Mirrors::new(
             settings.upstreams.clone(),
             cluster,
@@ -413,9 +412,6 @@ fn start_background(app: &Arc<App>, metrics: &PrometheusHandle) -> Vec<Task> {
         keep_running("downloads", app, async |it| it.downloads.keep_sharing(&it.cluster).await),
         keep_running("users", app, async |it| it.downloaded_by.keep_sharing(&it.cluster).await),
         keep_running("refusals", app, async |it| it.refusals.keep_sharing(&it.cluster).await),
-        keep_running("removed", app, async |it| {
-            it.removed_requests.keep_sharing(&it.cluster).await
-        }),
     ];
     let webhooks = app.webhooks.values().cloned().map(|webhook| {
         keep_running("webhooks", app, move |app| keep_delivering(app, webhook.clone()))
@@ -428,7 +424,7 @@ fn founds_without_token(start: &StartSettings) -> bool {
 }
 
 /// Records the last uses of mirrored versions, and the last downloads.
-async fn record_last_uses(app: &App) {
+pub(crate) async fn record_last_uses(app: &App) {
     let (last_uses, last_downloads) = tokio::join!(
         timeout(LAST_RECORDS_TIMEOUT, app.mirrors.record_last()),
         timeout(LAST_RECORDS_TIMEOUT, async {
@@ -436,7 +432,6 @@ async fn record_last_uses(app: &App) {
                 app.downloads.share_last(&app.cluster),
                 app.downloaded_by.share_last(&app.cluster),
                 app.refusals.share(&app.cluster),
-                app.removed_requests.share(&app.cluster),
             )
         }),
     );

@@ -13,7 +13,6 @@ use cratekeeper_formats::client_settings::CRATES_IO;
 use cratekeeper_mirror::Mirrors;
 use cratekeeper_mirror::public::newly_refused::PublicUses;
 use cratekeeper_store::Store;
-use futures::future::BoxFuture;
 use http::{HeaderMap, Uri};
 use ipnet::IpNet;
 
@@ -26,7 +25,7 @@ use crate::listings::Listings;
 use crate::old_tokens::OldTokens;
 use crate::other_urls::OtherUrls;
 use crate::problems::KnownChoices;
-use crate::refusals::{Refusals, RemovedRequests};
+use crate::refusals::Refusals;
 use crate::retention::Retention;
 use crate::running_requests::RunningRequests;
 use crate::sbom_queue::SbomQueue;
@@ -43,8 +42,6 @@ pub struct App {
     pub downloads: Arc<Downloads>,
     pub downloaded_by: Arc<DownloadedBy>,
     pub refusals: Refusals,
-    /// Requests for releases that a retention rule has removed.
-    pub removed_requests: Refusals,
     pub mirrors: Mirrors,
     pub cached_packages: CachedPackages,
     pub listings: Listings,
@@ -86,14 +83,6 @@ impl App {
             _ => self.mirrors.public(*format).is_some(),
         };
         Format::ALL.into_iter().filter(is_public).collect()
-    }
-
-    /// Returns who has asked any node for releases that a rule has removed. Only administrators may see this.
-    pub fn requests_for_removed(&self) -> BoxFuture<'_, RemovedRequests> {
-        Box::pin(async {
-            let known = self.removed_requests.all(self.cluster.time_ms()).await;
-            RemovedRequests::new(known, self.settings.record_people)
-        })
     }
 
     /// Returns what finds the versions of public packages that are in use, but refused.

@@ -1,7 +1,6 @@
 //! Records which public versions the policy has refused, and to whom. Each node counts in a table of its own, and writes all of it to its own
 //! record in the tarball store. So a repeated or late write doubles no count. Nodes read the other records only when someone asks.
 
-mod removed;
 mod table;
 
 use std::cmp::Reverse;
@@ -14,7 +13,6 @@ use cratekeeper_cluster::Cluster;
 use cratekeeper_store::RecordStore;
 use futures::future::{BoxFuture, try_join_all};
 use parking_lot::Mutex;
-pub use removed::{RemovedRequest, RemovedRequests};
 pub use table::{ClientKind, RefusalEntry, RefusalKey};
 use table::{KEPT_MS, Table};
 use tokio::sync::Notify;
@@ -30,8 +28,6 @@ const CLEANING_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
 
 pub struct Refusals {
     records: RecordStore,
-    /// What the names of the records have before the ID of their node.
-    prefix: &'static str,
     own: Mutex<Own>,
     changed: Notify,
     /// The value of [`Own::changes`] that the record has. Only the holder of this lock writes.
@@ -67,7 +63,6 @@ impl Refusals {
     pub fn new(records: RecordStore) -> Refusals {
         Refusals {
             records,
-            prefix: "",
             own: Mutex::default(),
             changed: Notify::new(),
             written: tokio::sync::Mutex::default(),
@@ -113,10 +108,7 @@ impl Refusals {
 
     async fn read_records(&self) -> anyhow::Result<Vec<(String, Vec<Arc<RefusalEntry>>)>> {
         let mut listed = self.records.list_all().await?;
-        listed.retain(|record| {
-            let node = record.name.strip_prefix(self.prefix);
-            node.is_some_and(|node| node.parse::<u64>().is_ok())
-        });
+        listed.retain(|record| record.name.parse::<u64>().is_ok());
         listed.sort_by_key(|record| Reverse(record.modified_ms));
         listed.truncate(RECORDS_MAX);
 
@@ -168,7 +160,7 @@ impl Refusals {
         let writing = async {
             let name = match record {
                 Some(name) => name,
-                None => format!("{}{}", self.prefix, cluster.status().await?.node),
+                None => cluster.status().await?.node.to_string(),
             };
             self.write(&name, cluster.time_ms()).await
         };

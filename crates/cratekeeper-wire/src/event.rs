@@ -255,6 +255,8 @@ fn decode_payload(kind: EventKind, payload: &[u8]) -> Result<Event, DecodeError>
         EventKind::VersionRestored => package::version_restored(payload)?.into(),
         EventKind::VersionExpired => package::version_expired(payload)?.into(),
         EventKind::KeepSet => package::keep_set(payload)?.into(),
+        EventKind::DeletionScheduled => package::deletion_scheduled(payload)?.into(),
+        EventKind::DeletionCanceled => package::deletion_canceled(payload)?.into(),
         EventKind::ManifestRetired => image::manifest_retired(payload)?.into(),
         EventKind::ManifestRestored => image::manifest_restored(payload)?.into(),
         EventKind::ManifestExpired => image::manifest_expired(payload)?.into(),

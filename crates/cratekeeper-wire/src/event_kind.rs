@@ -183,4 +183,8 @@ event_kinds! {
     Findings(FindingsEvent) {
         FindingsReported = "findings_reported",
     }
+    Package(PackageEvent) {
+        DeletionScheduled = "deletion_scheduled",
+        DeletionCanceled = "deletion_canceled",
+    }
 }

@@ -27,7 +27,9 @@ pub use error::DecodeError;
 pub use event::audit::{decode_sbom_object, encode_sbom_object};
 pub use event::docs::{decode_docs, encode_docs};
 pub use event::image::{decode_image_manifest, encode_image_manifest};
-pub use event::package::{decode_package_file, encode_package_file};
+pub use event::package::{
+    decode_deletion, decode_package_file, encode_deletion, encode_package_file,
+};
 pub use event::public::{decode_fetched_file, encode_fetched_file};
 pub use event::{EncodedEvent, decode_event, decode_typed_event, encode_event, encode_typed_event};
 pub use event_kind::EventKind;

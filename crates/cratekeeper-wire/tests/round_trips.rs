@@ -367,20 +367,20 @@ fn every_command_about_access_survives_encoding() {
 fn every_command_about_retention_survives_encoding() {
     let release = || "1.0.0".to_owned();
     let seen = PlanPosition { package: 1, image: 2, rules: 3 };
+    let due = || vec![DueRelease { release: release(), rule: "commits".to_owned() }];
     for change in [
-        ReleaseChange::Retire {
-            releases: vec![DueRelease { release: release(), rule: "commits".to_owned() }],
-            restorable_days: 30,
-            seen,
-        },
-        ReleaseChange::Expire { releases: vec![release()], seen },
+        ReleaseChange::Schedule { releases: due(), restorable_days: 30, seen },
+        ReleaseChange::Delete { releases: due(), delete_on: 20_008, seen },
+        ReleaseChange::Unhide { releases: vec![release()] },
+        ReleaseChange::Unschedule { releases: vec![release()] },
         ReleaseChange::Restore { releases: vec![release()] },
         ReleaseChange::Keep { release: release(), reason: Some("runs at a customer".to_owned()) },
     ] {
         survives(change.of(PackageId::parse("npm:@acme/ui").expect("an ID")));
     }
 
-    let (rules, summary) = (samples::retention::rules(), samples::retention::summary());
+    let (rules, mut summary) = (samples::retention::rules(), samples::retention::summary());
+    (summary.scheduled, summary.scheduled_bytes, summary.delete_on) = (6, 7, 20_008);
     survives(StorageCommand::ApplyRules { rules });
     survives(StorageCommand::CompleteRun { summary });
     for level in [QuotaLevel::Normal, QuotaLevel::Warning, QuotaLevel::Full] {

@@ -1,55 +1,110 @@
-//! What a rule has removed is explained to readers, is seen by recalls, webhooks and backups, and can be removed for good.
+//! What release 0.5.0 has hidden survives an upgrade, and is seen by recalls and backups. Readers learn which rule has removed a release.
 
-use cratekeeper_tests::{Client, ImageContent, Setup, Visitor, WebhookReceiver, wait_until};
+use cratekeeper_tests::{Client, ImageContent, Setup, previous_release};
 use reqwest::Method;
-use serde_json::{Value, json};
+use time::{Date, Duration};
 
 use super::calendar::Calendar;
 use crate::backups::text;
 use crate::images::{assert_explained, small_image, small_index};
 use crate::packages::all_formats::{FORMATS, id};
-use crate::packages::lose_and_restore;
 use crate::packages::names::versions::published;
 use crate::packages::prune::{address, prerelease};
+use crate::packages::{lose_and_restore, rebuild};
+use crate::previous_release::PREVIOUS_LEVEL;
 use crate::recall::withdrawal::withdraw;
 
-const RULES: &str = r#"rule = [
+pub(super) const RULES: &str = r#"rule = [
   { name = "nightlies", packages = ["npm:*", "pypi:*", "maven:*", "go:*", "gem:*", "file:*"], versions = "prereleases", keep = 1, unused = "7d" },
   { name = "commits", packages = ["image:*"], tags = "git-*", keep = 1, unused = "7d" },
 ]"#;
-const IMAGE: &str = "image:shop/api";
-const NPM: &str = "npm:@acme/kit";
+pub(super) const IMAGE: &str = "image:shop/api";
+pub(super) const NPM: &str = "npm:@acme/kit";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn removed_releases_are_explained_and_followed() {
-    let (everything, only_npm) = (WebhookReceiver::start().await, WebhookReceiver::start().await);
-    let mut filtered = only_npm.settings();
-    filtered.insert("packages".to_owned(), vec!["npm:*"].into());
-    let setup = Setup::nodes(1)
-        .set("registry.read_access", "authenticated")
-        .set("webhook.everything", everything.settings())
-        .set("webhook.npm", filtered);
-    let Some(mut calendar) = Calendar::start(setup).await else {
+async fn what_release_0_5_0_has_hidden_is_planned_like_marked_versions() {
+    let Some((mut calendar, alice)) = with_data_of_the_previous_release().await else {
         return;
     };
+    let hidden_on = calendar.today();
+    let node = &mut calendar.cluster.nodes[0];
+    node.stop().await;
+    node.use_binary(None);
+    node.set("cluster.feature_level_max", PREVIOUS_LEVEL);
+    node.start_and_wait().await;
+
+    // Release 0.5.0 would delete them by now.
+    calendar.sweep_after(7).await;
+    calendar.sweep_after(2).await;
+    readers_learn_the_rule(&alice, hidden_on, "cratekeeper package restore").await;
+    recalls_withdraw_removed_releases(&calendar).await;
+    a_deprecation_includes_removed_versions(&alice).await;
+    let backup = calendar.cluster.scratch.path().join("backup");
+    let created = calendar.cluster.command(&["backup", "create", "--to", text(&backup)]).await;
+    assert!(created.contains(" 0 missing"), "{created}");
+
+    let node = &mut calendar.cluster.nodes[0];
+    node.stop().await;
+    rebuild(&node.directory).await;
+    node.unset("cluster.feature_level_max");
+    node.start_and_wait().await;
+    calendar.run_after(1).await;
+    only_what_no_one_has_asked_for_is_deleted(&calendar, hidden_on).await;
+    assert_explained(&calendar.cluster).await;
+
+    calendar.cluster.nodes[0].stop().await;
+    rebuild(&calendar.cluster.nodes[0].directory).await;
+    owners_restore_below_the_level(&mut calendar, text(&backup)).await;
+}
+
+/// The first releases of the packages `old` have expired. Of the others, the first two are hidden, and some third ones are restored.
+async fn with_data_of_the_previous_release() -> Option<(Calendar, Client)> {
+    // The sweep deletes as early as it can.
+    let setup =
+        Setup::nodes(1).set("images.restorable_days", 0).set("node.drain_linger_seconds", 0);
+    let mut calendar = Calendar::start(setup.binary(previous_release()?)).await?;
     let alice = calendar.publisher("alice").await;
-    publish_all(&alice).await;
-    calendar
-        .cluster
-        .command(&["package", "keep", NPM, "1.0.0", "--reason", "runs at a customer"])
-        .await;
+    for number in 1..=2 {
+        published(&alice, "npm:@acme/old", &format!("2.0.0-rc.{number}")).await;
+        alice.image("shop/old").push(&format!("git-{number}"), &small_image(number)).await;
+    }
     calendar.apply(RULES).await;
     calendar.run_after(9).await;
 
-    readers_learn_the_way_back(&calendar, &alice).await;
-    commands_show_removals_and_keeps(&calendar).await;
-    webhooks_get_sums_and_restores(&calendar, &everything, &only_npm).await;
-    recalls_withdraw_removed_releases(&calendar).await;
-    a_deprecation_includes_removed_versions(&alice).await;
-    a_removal_by_hand_is_final(&calendar).await;
-    hidden_packages_reveal_nothing(&calendar).await;
-    a_backup_contains_what_can_be_restored(&mut calendar).await;
-    assert_explained(&calendar.cluster).await;
+    publish_all(&alice).await;
+    calendar.run_after(9).await;
+    for (package, release) in [(IMAGE, "git-3"), (NPM, "2.0.0-rc.3")] {
+        calendar.cluster.command(&["package", "restore", package, release]).await;
+    }
+    Some((calendar, alice))
+}
+
+async fn only_what_no_one_has_asked_for_is_deleted(calendar: &Calendar, hidden_on: Date) {
+    let (cluster, admin) = (&calendar.cluster, calendar.cluster.admin());
+    for format in FORMATS {
+        admin.get(&address(format, &prerelease(format, 1))).await.expect_ok(format);
+        let refusal = admin.get(&address(format, &prerelease(format, 2))).await.text();
+        assert!(refusal.contains("can no longer be restored"), "{format}: {refusal}");
+    }
+    assert_eq!(calendar.versions(NPM).await, ["1.0.0", "2.0.0-rc.1", "2.0.0-rc.3", "2.0.0-rc.4"]);
+    assert_eq!(
+        calendar.versions(IMAGE).await,
+        ["git-1", "git-1-again", "git-3", "git-3-again", "git-4"]
+    );
+    withdrawals_are_back(calendar).await;
+
+    let history = cluster.command(&["package", "history", NPM]).await;
+    assert!(
+        history.contains(&format!("deletion on {}", hidden_on + Duration::days(8))),
+        "{history}"
+    );
+    for (package, release) in [("npm:@acme/old", "2.0.0-rc.1"), ("image:shop/old", "git-1")] {
+        let refusal = cluster.refused_command(&["package", "restore", package, release]).await;
+        assert!(
+            refusal.contains(&format!("on {}, and can no", hidden_on - Duration::days(9))),
+            "{refusal}"
+        );
+    }
 }
 
 fn signature(of: &ImageContent) -> ImageContent {
@@ -76,7 +131,8 @@ async fn publish_all(alice: &Client) {
     image.push("git-4", &small_image(40)).await;
 }
 
-async fn readers_learn_the_way_back(calendar: &Calendar, alice: &Client) {
+/// Asks for the first release of each format in all ways.
+pub(super) async fn readers_learn_the_rule(alice: &Client, removed_on: Date, advice: &str) {
     let is_explained = async |path: &str, package: &str, release: &str| {
         let answer = alice.get(path).await;
         // After a 404, `go` would ask a public proxy.
@@ -85,8 +141,10 @@ async fn readers_learn_the_way_back(calendar: &Calendar, alice: &Client) {
         let message = answer.text();
         assert_eq!(answer.status, status, "{path}: {message}");
         for part in [
-            format!("the retention rule `{rule}` on {}", calendar.today()),
-            format!("`cratekeeper package restore {package} {release}`"),
+            format!(
+                "{package} {release} was removed by the retention rule `{rule}` on {removed_on}"
+            ),
+            advice.to_owned(),
         ] {
             assert!(message.contains(&part), "{path}: {message}");
         }
@@ -119,56 +177,6 @@ async fn readers_learn_the_way_back(calendar: &Calendar, alice: &Client) {
         )
         .await;
     }
-
-    let admin =
-        Visitor::new(&calendar.cluster.nodes[0].url()).with_token(&calendar.cluster.admin_token);
-    let problems = admin.get("/admin/problems").await.expect_ok("the problems").text();
-    for part in ["2.0.0-rc.1", "2.1-SNAPSHOT", "git-1", "alice"] {
-        assert!(problems.contains(part), "{part}: {problems}");
-    }
-}
-
-async fn commands_show_removals_and_keeps(calendar: &Calendar) {
-    for (command, package, parts) in [
-        ("show", NPM, ["can be restored until", "runs at a customer"]),
-        ("show", IMAGE, ["RESTORABLE UNTIL", "git-2,git-2-again"]),
-        ("history", NPM, ["2.0.0-rc.1: rule `nightlies`", "kept"]),
-    ] {
-        let shown = calendar.cluster.command(&["package", command, package]).await;
-        assert!(parts.iter().all(|part| shown.contains(part)), "{shown}");
-    }
-}
-
-async fn webhooks_get_sums_and_restores(
-    calendar: &Calendar,
-    everything: &WebhookReceiver,
-    only_npm: &WebhookReceiver,
-) {
-    for (package, release) in [(IMAGE, "git-3"), (NPM, "2.0.0-rc.3")] {
-        calendar.cluster.command(&["package", "restore", package, release]).await;
-    }
-    let news = async |receiver: &WebhookReceiver| {
-        let is_last = |it: &Value| it["type"] == "version.restored" && it["data"]["name"] == NPM;
-        wait_until("the last restore is announced", async || {
-            receiver.accepted().iter().any(is_last)
-        })
-        .await;
-        let mut messages = receiver.accepted();
-        messages.retain(|it| it["type"] != "version.published");
-        messages.dedup();
-        messages
-    };
-
-    let messages = news(everything).await;
-    let subjects = messages.iter().map(|it| json!([it["type"], it["data"]["version"]]));
-    let expected = json!([
-        ["retention.completed", null],
-        ["version.restored", "git-3"],
-        ["version.restored", "2.0.0-rc.3"],
-    ]);
-    assert_eq!(Value::from_iter(subjects), expected);
-    assert_eq!(messages[0]["data"]["packages"], FORMATS.len() + 1);
-    assert_eq!(news(only_npm).await, &messages[2..]);
 }
 
 async fn recalls_withdraw_removed_releases(calendar: &Calendar) {
@@ -206,24 +214,7 @@ async fn a_deprecation_includes_removed_versions(alice: &Client) {
     assert_eq!(changed["versions"][version]["deprecated"], "use 3");
 }
 
-async fn a_removal_by_hand_is_final(calendar: &Calendar) {
-    let cluster = &calendar.cluster;
-    let index = small_index(20);
-    for (package, release) in [(NPM, "2.0.0-rc.2"), (IMAGE, "git-2-again"), (IMAGE, "git-2")] {
-        cluster.command(&["package", "remove", package, release, "--message", "a secret"]).await;
-        cluster.refused_command(&["package", "restore", package, release]).await;
-    }
-
-    assert_eq!(calendar.versions(IMAGE).await, ["git-3", "git-3-again", "git-4"]);
-    let path = format!("/api/v1/package?id={IMAGE}&removed=true");
-    let left = cluster.admin().get(&path).await.expect_ok(&path).text();
-    for gone in index.parts.iter().chain([&index, &signature(&index)]) {
-        assert!(!left.contains(&gone.digest()), "{left}");
-    }
-    assert!(left.contains(&signature(&small_index(10)).digest()), "{left}");
-}
-
-async fn hidden_packages_reveal_nothing(calendar: &Calendar) {
+pub(super) async fn hidden_packages_reveal_nothing(calendar: &Calendar) {
     let bob = calendar.publisher("bob").await;
     let files = FORMATS.map(|it| (id(it, "kit"), address(it, &prerelease(it, 1))));
     let manifest = (IMAGE.to_owned(), "/v2/shop/api/manifests/git-1".to_owned());
@@ -235,13 +226,10 @@ async fn hidden_packages_reveal_nothing(calendar: &Calendar) {
     }
 }
 
-async fn a_backup_contains_what_can_be_restored(calendar: &mut Calendar) {
+async fn owners_restore_below_the_level(calendar: &mut Calendar, backup: &str) {
     let cluster = &mut calendar.cluster;
-    let place = cluster.scratch.path().join("backup");
-    let created = cluster.command(&["backup", "create", "--to", text(&place)]).await;
-    assert!(created.contains(" 0 missing"), "{created}");
-    cluster.nodes[0].stop().await;
-    lose_and_restore(cluster, text(&place)).await;
+    cluster.nodes[0].set("cluster.feature_level_max", PREVIOUS_LEVEL);
+    lose_and_restore(cluster, backup).await;
     cluster.nodes[0].start_and_wait().await;
 
     let admin = cluster.admin();
@@ -250,12 +238,19 @@ async fn a_backup_contains_what_can_be_restored(calendar: &mut Calendar) {
         cluster.command(&["package", "restore", &id(format, "kit"), &version]).await;
         admin.get(&address(format, &version)).await.expect_ok(format);
     }
+    cluster.command(&["package", "restore", IMAGE, "git-1"]).await;
+    withdrawals_are_back(calendar).await;
+}
+
+async fn withdrawals_are_back(calendar: &Calendar) {
+    let (cluster, admin) = (&calendar.cluster, calendar.cluster.admin());
     let shown = cluster.command(&["package", "show", NPM, "2.0.0-rc.1"]).await;
     assert!(shown.contains("yanked, SEC-77"), "{shown}");
 
-    cluster.command(&["package", "restore", IMAGE, "git-1"]).await;
     let image = admin.image("shop/api");
     assert_eq!(image.get("manifests/git-1").await.status, 403);
     assert_eq!(withdraw(&admin, "unblock", &[(IMAGE, "git-1")]).await, ["changed"]);
     image.assert_has("git-1", &small_index(10)).await;
+    let signed = signature(&small_index(10));
+    image.assert_has(&signed.digest(), &signed).await;
 }

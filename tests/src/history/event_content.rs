@@ -9,9 +9,10 @@ use cratekeeper_domain::{
     FindingsEvent, IdentityEvent, IdentityHash, ImageEvent, ImageManifest, InstallationEvent, Job,
     Login, ManifestType, Mark, NameOwner, ObjectId, Owner, OwnershipEvent, PackageEvent,
     PackageFile, PackedLines, Pattern, PolicyEvent, PublicEvent, QuotaLevel, Rejection,
-    RetentionRules, Role, Rule, RunSummary, SbomEvent, SbomObject, SbomOrigin, Scope, SessionEvent,
-    StorageEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash, TokenId, TrustId,
-    TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
+    RetentionRules, Role, Rule, RunSummary, SbomEvent, SbomObject, SbomOrigin, ScheduledDeletion,
+    Scope, SessionEvent, StorageEvent, StoredArchive, StoredDocs, Tag, TeamName, TokenHash,
+    TokenId, TrustId, TrustedPipeline, Upload, UpstreamEvent, UseEvent, Version, VersionFacts,
+    day_of,
 };
 
 use super::events::time_ms;
@@ -339,6 +340,18 @@ pub(super) fn event_content(content: EventContent) -> Result<Event, Box<dyn Erro
         EventContent::VersionExpired { version } => PackageEvent::VersionExpired { version }.into(),
         EventContent::KeepSet { release, reason } => {
             PackageEvent::KeepSet { release, reason }.into()
+        }
+        EventContent::DeletionScheduled { releases, rule, scheduled_on, delete_on } => {
+            let day = |date: &str| time_ms(&format!("{date}T00:00:00Z")).map(day_of);
+            let deletion = ScheduledDeletion {
+                rule,
+                scheduled_on: day(&scheduled_on)?,
+                delete_on: day(&delete_on)?,
+            };
+            PackageEvent::DeletionScheduled { releases, deletion }.into()
+        }
+        EventContent::DeletionCanceled { releases } => {
+            PackageEvent::DeletionCanceled { releases }.into()
         }
         EventContent::ManifestRetired { digest, tags, rule, restorable_until } => {
             ImageEvent::ManifestRetired {

@@ -124,17 +124,22 @@ fn describe_retention(content: EventContent) -> Option<(&'static str, String)> {
     let tagged = |digest: String, tags: Vec<String>| {
         if tags.is_empty() { digest } else { format!("{} = {digest}", commas(&tags)) }
     };
-    let removed = |release: String, rule: String, until: String| {
-        let about = format!("{release}: rule `{rule}`; can be restored until {until}");
-        ("removed by rule", about)
+    let by_rule = |releases: String, rule: String| format!("{releases}: rule `{rule}`");
+    let listed = |releases: Vec<String>| match releases.as_slice() {
+        [first, _, _, ..] => format!("{first} and {} more", releases.len() - 1),
+        few => commas(few),
     };
 
     Some(match content {
-        EventContent::VersionRetired { version, rule, restorable_until } => {
-            removed(version, rule, restorable_until)
+        EventContent::DeletionScheduled { releases, rule, delete_on, .. } => {
+            ("marked", format!("{}; deletion on {delete_on}", by_rule(listed(releases), rule)))
         }
-        EventContent::ManifestRetired { digest, tags, rule, restorable_until } => {
-            removed(tagged(digest, tags), rule, restorable_until)
+        EventContent::DeletionCanceled { releases } => ("no longer marked", listed(releases)),
+        EventContent::VersionRetired { version, rule, .. } => {
+            ("removed by rule", by_rule(version, rule))
+        }
+        EventContent::ManifestRetired { digest, tags, rule, .. } => {
+            ("removed by rule", by_rule(tagged(digest, tags), rule))
         }
         EventContent::VersionRestored { version } => ("restored", version),
         EventContent::ManifestRestored { digest, tags } => ("restored", tagged(digest, tags)),

@@ -1,13 +1,14 @@
-//! `cratekeeper package keep` and `restore`: protect a release from the retention rules, or undo its removal.
+//! `cratekeeper package keep` and `restore`: protect a release from the retention rules, or cancel its deletion.
 
 use anyhow::Context;
-use cratekeeper_api::{KeepRequest, KeptRelease, Restoration};
+use cratekeeper_api::{Keep, KeepRequest, KeptRelease, Package, Restoration};
 use reqwest::Method;
 use serde_json::json;
 
+use super::is_crate;
 use crate::Output;
 use crate::client::{Api, parse};
-use crate::print::{self, commas, line, note};
+use crate::print::{self, commas, harmless, line, note};
 
 /// Keeps a release. Without a reason, ends that.
 pub(super) async fn keep(
@@ -18,6 +19,7 @@ pub(super) async fn keep(
     output: Output,
 ) -> anyhow::Result<()> {
     let query = query(package, reference);
+    let before = if reason.is_none() { keeps(package, api).await } else { None };
     let answer = match reason {
         Some(reason) => {
             let body = KeepRequest { reason };
@@ -28,14 +30,36 @@ pub(super) async fn keep(
             api.send_at(Method::DELETE, &path, &query).await?
         }
     };
-    print::answer_as(output, &answer, |it: KeptRelease| {
-        let name = name(package, reference, &it.release);
-        line(if it.kept {
-            format!("keeping {name}, whatever the retention rules say")
-        } else {
-            format!("the retention rules decide about {name} again")
+
+    let KeptRelease { release, kept, .. } = parse(&answer)?;
+    let name = name(package, reference, &release);
+    let others = before.filter(|all| all.iter().all(|it| it.release != release));
+    print::answer(output, &answer, || {
+        line(match (kept, &others) {
+            (true, _) => format!("keeping {name}, whatever the retention rules say"),
+            (false, Some(_)) => format!("{name} was not kept"),
+            (false, None) => format!("the retention rules decide about {name} again"),
         });
-    })
+    });
+
+    // The tag may have moved since someone kept its image.
+    for other in others.into_iter().flatten().filter(|_| reference != release) {
+        let (digest, why) = (harmless(&other.release), harmless(&other.reason));
+        note(format!(
+            "Another version is still kept: {why}. To end that, run `cratekeeper package keep {package} {digest} --undo`"
+        ));
+    }
+    Ok(())
+}
+
+/// Returns what owners keep, for a warning. `None` if that is unknown: a token may change a package that it cannot read.
+pub(super) async fn keeps(package: &str, api: &Api) -> Option<Vec<Keep>> {
+    if is_crate(package) {
+        return None;
+    }
+    let query = [("id", package.to_owned()), ("limit", "1".to_owned())];
+    let found: Package = parse(&api.get_with(&["package"], &query).await.ok()?).ok()?;
+    Some(found.kept)
 }
 
 pub(super) async fn restore(
@@ -65,7 +89,7 @@ fn show(reference: &str, done: &Restoration) {
     let name = name(package, reference, &done.release);
     let others = done.restored.iter().filter(|it| **it != done.release);
     line(match (done.restored.is_empty(), others.count()) {
-        (true, _) => format!("{name} is not removed"),
+        (true, _) => format!("{name} is not removed, and not marked for deletion"),
         (false, 0) => format!("restored {name}"),
         (false, count) => format!("restored {name} with its platforms and signatures ({count})"),
     });

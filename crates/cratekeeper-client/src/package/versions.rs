@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use anyhow::ensure;
 use cratekeeper_api::{Package, PackageVersion, Removal, VersionSettings};
-use cratekeeper_domain::{Format, Mark, PackageId};
+use cratekeeper_domain::{Format, Mark, PackageId, is_same_version};
 use indicatif::BinaryBytes;
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use super::restores::keeps;
 use super::{is_crate, read, search};
 use crate::Output;
 use crate::client::{Api, parse};
@@ -77,8 +78,6 @@ fn state(version: &PackageVersion, tags: &BTreeMap<String, String>) -> String {
     let mut words = Vec::from_iter((!is_repeated).then(|| version.state.clone()));
     words.extend(tags);
     words.extend((!version.message.is_empty()).then(|| version.message.clone()));
-    let removal = version.removed_by_rule.iter();
-    words.extend(removal.map(|it| format!("can be restored until {}", it.restorable_until)));
     words.join(", ")
 }
 
@@ -118,8 +117,17 @@ pub(super) async fn remove(
     let reason = message.to_owned();
     let call = (Method::DELETE, json!(Removal { reason }));
     change(package, versions, call, "removed", api, output).await?;
+
+    let format = PackageId::parse(package)?.format();
+    for keep in keeps(package, api).await.unwrap_or_default() {
+        if versions.iter().any(|it| is_same_version(format, it, &keep.release)) {
+            let (version, why) = (harmless(&keep.release), harmless(&keep.reason));
+            note(format!("{version} was kept: {why}. That protects only from retention rules"));
+        }
+    }
+
     // No public package can have the name of a plain file.
-    if PackageId::parse(package)?.format().facts().mirrors_paths {
+    if format.facts().mirrors_paths {
         return Ok(());
     }
     // The removal has succeeded, also if this token cannot read.

@@ -1,15 +1,16 @@
 //! Queries for retention. Those that read a whole package or image block for a while, and leave the cache of the database to clients.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use cratekeeper_domain::{
-    ContentDigest, ImageInventory, ImageName, Login, Package, PackageId, RetiredManifest, Storage,
-    Tag,
+    ContentDigest, ImageInventory, ImageName, Login, Package, PackageId, ReleaseMarks,
+    RetiredManifest, Storage, Tag,
 };
 
 use super::Cluster;
 use crate::api::ReadError;
-use crate::store::{image_queries, inventories, retired_manifests};
+use crate::store::{image_queries, inventories, release_marks, retired_manifests};
 
 impl Cluster {
     /// Returns the retention rules, their last run and the warnings about quotas, as applied on this node. They are always in memory.
@@ -62,10 +63,22 @@ impl Cluster {
         Ok(retired_manifests::list(&live, image, after, limit)?)
     }
 
-    /// Returns whether any version or manifest can be restored.
-    pub fn has_retired_releases(&self) -> Result<bool, ReadError> {
+    /// Returns the marks of a package. Read them after its inventory, so that the positions of the inventory cover them.
+    pub fn release_marks(&self, id: &PackageId) -> Result<ReleaseMarks, ReadError> {
         self.must_have_caught_up()?;
-        Ok(inventories::has_retired(&self.node.state().live())?)
+        release_marks::read(&self.node.state().live(), id)?.ok_or(ReadError::NotReady)
+    }
+
+    /// Returns the packages of which release 0.5.0 has hidden something.
+    pub fn packages_with_hidden_releases(&self) -> Result<BTreeSet<PackageId>, ReadError> {
+        self.must_have_caught_up()?;
+        Ok(inventories::with_hidden(&self.node.state().live())?)
+    }
+
+    /// Returns whether any release is marked or hidden.
+    pub fn has_pending_deletions(&self) -> Result<bool, ReadError> {
+        let has_marks = release_marks::has_any(&self.node.state().live())?;
+        Ok(has_marks || !self.packages_with_hidden_releases()?.is_empty())
     }
 
     /// Returns the manifest with which a rule has removed this tag, unless someone has set the tag since.

@@ -56,6 +56,8 @@ pub(crate) enum Family {
     ///
     /// `usage` → sequence of the newest event that these rows include. `usage.rs` lists them.
     ///
+    /// `mark` → sequence of the newest event that these rows include. `release_marks.rs` lists them.
+    ///
     /// `sbom` → sequence of the last event that has changed one of these rows, absent before the first · `sbom:` ‖ canonical ID ‖ 0 ‖ version or
     /// digest → `state.v1.SbomRow` · `sbom-dropped` ‖ 0 ‖ sequence → checksums of the lists that this event has replaced or removed.
     Meta,
@@ -99,7 +101,7 @@ impl Family {
     ///
     /// To add rows to [`Family::Meta`], add their prefix here. If the history can already contain events for them, because older releases
     /// store these events, too, also add the missing rows in the background, with a `Follower`.
-    pub(crate) const DERIVED: [(Family, &[u8]); 16] = [
+    pub(crate) const DERIVED: [(Family, &[u8]); 17] = [
         (Family::Chain, b""),
         (Family::Streams, b""),
         (Family::Heads, b""),
@@ -116,6 +118,7 @@ impl Family {
         (Family::Meta, META_ADMINISTRATORS),
         (Family::Meta, META_USAGE),
         (Family::Meta, META_SBOMS),
+        (Family::Meta, META_MARKS),
     ];
 
     /// Returns whether the row with this key is in [`Family::DERIVED`].
@@ -173,6 +176,9 @@ pub(crate) const META_USAGE: &[u8] = b"usage";
 
 /// This key is also the prefix of all keys of rows about lists of contents.
 pub(crate) const META_SBOMS: &[u8] = b"sbom";
+
+/// This key is also the prefix of all keys of rows about the marks of retention rules.
+pub(crate) const META_MARKS: &[u8] = b"mark";
 
 pub(crate) const PROJECT_RELEASES: &str = "project-release";
 pub(crate) const IMAGE_BLOBS: &str = "image-blob";

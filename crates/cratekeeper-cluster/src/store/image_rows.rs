@@ -215,6 +215,13 @@ fn restore_manifest(
     tags: &[Tag],
     place: &Place<'_>,
 ) -> Result<(), StorageError> {
+    let manifest_key = image_manifest(image, digest);
+    if let Some(mut marked) = staged.get_message::<ImageManifestRow>(Family::Meta, &manifest_key)? {
+        marked.restored_at_ms = Some(place.time_ms);
+        put(staged, &manifest_key, &marked);
+        return Ok(());
+    }
+
     let (retired, manifest) = take_retired(staged, image, digest)?;
     let row = ImageManifestRow {
         object: retired.object,
@@ -222,7 +229,7 @@ fn restore_manifest(
         indexes: take_missing(staged, image, digest)?,
         restored_at_ms: Some(place.time_ms),
     };
-    put(staged, &image_manifest(image, digest), &row);
+    put(staged, &manifest_key, &row);
     if let Some(subject) = &manifest.subject {
         staged.put(Family::Meta, &image_referrer(image, subject, digest), Vec::new());
     }

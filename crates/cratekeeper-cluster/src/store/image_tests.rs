@@ -134,16 +134,25 @@ impl Leader {
             0 => found.manifests.contains_key(it),
             _ => found.retired.contains_key(it),
         };
+        if what == 2 {
+            let expired = Vec::from_iter(
+                digests.filter(fits).map(|digest| ImageEvent::ManifestExpired { digest }),
+            );
+            for event in &expired {
+                self.store(vec![event.clone().in_stream(image)]);
+            }
+            return Ok(expired);
+        }
+
         let releases: Vec<String> = digests.filter(fits).map(|it| it.to_string()).collect();
         let due = |release| DueRelease { release, rule: "all".to_owned() };
         let change = match what {
-            0 => ReleaseChange::Retire {
+            0 => ReleaseChange::Delete {
                 releases: releases.into_iter().map(due).collect(),
-                restorable_days: 0,
+                delete_on: 0,
                 seen,
             },
-            1 => ReleaseChange::Restore { releases },
-            _ => ReleaseChange::Expire { releases, seen },
+            _ => ReleaseChange::Restore { releases },
         };
 
         let command = change.of(image.id());
@@ -167,7 +176,9 @@ impl Leader {
         }
         let settings =
             Settings { missing_platforms: self.missing_platforms, ..Settings::default() };
-        let events = decide(command, actor, &view, &settings, self.now_ms)?;
+        let mut events = decide(command, actor, &view, &settings, self.now_ms)?;
+        // In a history of release 0.5.0, anything can happen between the two halves of a deletion.
+        events.retain(|(_, it)| !matches!(it, Event::Image(ImageEvent::ManifestExpired { .. })));
         let about_image = events.iter().filter_map(|(_, event)| match event {
             Event::Image(event) => Some(event.clone()),
             _ => None,

@@ -7,12 +7,12 @@ use cratekeeper_domain::{
     ContentDigest, ImageInventory, ImageName, Package, PackageId, PackagePart, StreamId,
     StreamState, Tag, TaggedManifest,
 };
-use cratekeeper_wire::pb::state::{Head, ImageBlobRow, ImageManifestRow, ImageTagRow};
+use cratekeeper_wire::pb::state::{Head, ImageManifestRow, ImageTagRow, UsageFile};
 
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{
-    Family, IMAGE_RETIRED, META_HEAD, META_PACKAGES, PACKAGE_RETIRED, image_blob, image_manifest,
+    Family, IMAGE_RETIRED, META_HEAD, META_MARKS, META_PACKAGES, PACKAGE_RETIRED, image_manifest,
     image_retired, image_tag, prefix,
 };
 use super::image_queries::{fields, stored_tag, with_push};
@@ -20,13 +20,16 @@ use super::moment::Moment;
 use super::package_queries::read_at;
 use super::package_values::corrupt;
 use super::retired_manifests::retired_of;
+use super::usage::blob_key;
 use super::values::{decode, stored};
 
 /// Returns `None` while the rows of packages lack events, like the next two.
 pub(crate) fn package_ids(database: &Database) -> Result<Option<Vec<PackageId>>, StorageError> {
     let moment = Moment::uncached(database);
     let head: Option<Head> = moment.message(Family::Meta, META_HEAD)?;
-    if moment.number(Family::Meta, META_PACKAGES)? < head.map_or(0, |head| head.sequence) {
+    let followed = moment.number(Family::Meta, META_PACKAGES)?;
+    if followed.min(moment.number(Family::Meta, META_MARKS)?) < head.map_or(0, |head| head.sequence)
+    {
         return Ok(None);
     }
 
@@ -67,15 +70,17 @@ pub(crate) fn image(
     Ok(Some(inventory))
 }
 
-/// Returns whether any version or manifest can be restored.
-pub(crate) fn has_retired(database: &Database) -> Result<bool, StorageError> {
-    for all in [PACKAGE_RETIRED, IMAGE_RETIRED].map(prefix) {
-        let first = database.scan(Family::Meta, &all, &all)?.next();
-        if first.transpose()?.is_some() {
-            return Ok(true);
-        }
+/// Returns the packages of which release 0.5.0 has hidden something.
+pub(crate) fn with_hidden(database: &Database) -> Result<BTreeSet<PackageId>, StorageError> {
+    let (moment, mut ids) = (Moment::uncached(database), BTreeSet::new());
+    for (rows, format) in [(PACKAGE_RETIRED, ""), (IMAGE_RETIRED, "image:")] {
+        moment.visit(Family::Meta, &prefix(rows), |key, _| {
+            let [name, _] = fields(key)?;
+            ids.insert(stored(PackageId::parse(&format!("{format}{name}")))?);
+            Ok(())
+        })?;
     }
-    Ok(false)
+    Ok(ids)
 }
 
 /// A package that does not exist is empty.
@@ -124,17 +129,16 @@ fn add_tags(
     })
 }
 
+/// Reads the rows of usage, in which the blobs of an image are next to each other. Sizes can be missing while these rows catch up.
 fn add_blobs(
     moment: &Moment<'_>,
     image: &ImageName,
     inventory: &mut ImageInventory,
 ) -> Result<(), StorageError> {
-    let existing = inventory.manifests.values().map(|it| &it.stored);
-    let all = existing.chain(inventory.retired.values().map(|it| &it.stored));
-    let digests: BTreeSet<&ContentDigest> = all.flat_map(|it| it.manifest.blobs()).collect();
-    for digest in digests {
-        let row: Option<ImageBlobRow> = moment.message(Family::Meta, &image_blob(digest, image))?;
-        inventory.blob_bytes.extend(row.map(|it| (*digest, it.bytes)));
-    }
-    Ok(())
+    moment.visit(Family::Meta, &blob_key(image, ""), |key, bytes| {
+        let [digest] = fields(key)?;
+        let row: UsageFile = decode(Family::Meta, bytes)?;
+        inventory.blob_bytes.insert(stored(ContentDigest::parse(digest))?, row.bytes);
+        Ok(())
+    })
 }

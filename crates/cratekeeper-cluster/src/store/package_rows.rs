@@ -43,7 +43,11 @@ fn project(
     };
     match event {
         Event::Ownership(change) => package.ownership.fold(change),
-        Event::Package(PackageEvent::PackageCreated) => {}
+        Event::Package(
+            PackageEvent::PackageCreated
+            | PackageEvent::DeletionScheduled { .. }
+            | PackageEvent::DeletionCanceled { .. },
+        ) => {}
         Event::Package(PackageEvent::FilesPublished { upload }) => {
             publish(staged, id, &mut package, upload, origin)?;
         }

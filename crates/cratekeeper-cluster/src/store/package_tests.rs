@@ -375,7 +375,7 @@ fn a_retired_version_names_its_objects_until_it_expires() {
         let live = node.state.live();
         let found = (
             named_objects(&live).expect("reads").map(|it| it.len()),
-            inventories::has_retired(&live).expect("reads"),
+            !inventories::with_hidden(&live).expect("reads").is_empty(),
             package_search::newest(&live, &id(4)).expect("reads").is_some(),
         );
         assert_eq!(found, (Some(objects), is_retired, is_listed), "{step:?}");

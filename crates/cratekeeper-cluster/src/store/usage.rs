@@ -25,9 +25,8 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use cratekeeper_domain::limits::SNAPSHOT_BUILDS_MAX;
 use cratekeeper_domain::{
-    Checksum, ContentDigest, CrateEvent, Event, ImageEvent, ImageName, Mark, ObjectId,
-    PackageEvent, PublicEvent, StoredArchive, StreamId, Upload, UpstreamCrateId, UpstreamEvent,
-    UseEvent, day_of,
+    Checksum, CrateEvent, Event, ImageEvent, ImageName, Mark, ObjectId, PackageEvent, PublicEvent,
+    StoredArchive, StreamId, Upload, UpstreamCrateId, UpstreamEvent, UseEvent, day_of,
 };
 use cratekeeper_wire::pb::state::{UsageFile, UsageReleaseRow, UsageRow};
 use ledger::Ledger;
@@ -94,6 +93,10 @@ fn project(
     }
 }
 
+pub(super) fn blob_key(image: &ImageName, digest: impl std::fmt::Display) -> Vec<u8> {
+    named("usage-blob", &format!("{image}\0{digest}"))
+}
+
 fn package_key(stream: &StreamId) -> Vec<u8> {
     named(PACKAGES, &stream.to_string())
 }
@@ -149,7 +152,9 @@ fn follow_package(
         }
         PackageEvent::VersionMarked { .. }
         | PackageEvent::DistTagSet { .. }
-        | PackageEvent::KeepSet { .. } => Ok(()),
+        | PackageEvent::KeepSet { .. }
+        | PackageEvent::DeletionScheduled { .. }
+        | PackageEvent::DeletionCanceled { .. } => Ok(()),
     }
 }
 
@@ -179,23 +184,22 @@ fn follow_image(
     image: &ImageName,
     event: &ImageEvent,
 ) -> Result<(), StorageError> {
-    let blob_key = |digest: &ContentDigest| named("usage-blob", &format!("{image}\0{digest}"));
     match event {
         ImageEvent::BlobAdded { digest, bytes, object } => {
             let row = object_file(*object, *bytes).encode_to_vec();
-            ledger.staged.put(Family::Meta, &blob_key(digest), row);
+            ledger.staged.put(Family::Meta, &blob_key(image, digest), row);
             Ok(())
         }
         ImageEvent::BlobsRemoved { digests } => {
             for digest in digests {
-                ledger.staged.delete(Family::Meta, &blob_key(digest));
+                ledger.staged.delete(Family::Meta, &blob_key(image, digest));
             }
             Ok(())
         }
         ImageEvent::ManifestPushed { manifest } => {
             let mut files = vec![object_file(manifest.object, manifest.bytes)];
             for digest in manifest.blobs() {
-                let key = blob_key(digest);
+                let key = blob_key(image, digest);
                 files.extend(ledger.staged.get_message::<UsageFile>(Family::Meta, &key)?);
             }
             ledger.change(manifest.digest, |row| {

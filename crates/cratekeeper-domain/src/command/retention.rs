@@ -1,5 +1,6 @@
 //! Commands about retention: its rules, and the releases that it removes.
 
+use crate::feature_level::Feature;
 use crate::image::ContentDigest;
 use crate::limits::RELEASES_PER_COMMAND_MAX;
 use crate::name::{PackageId, TeamName};
@@ -27,17 +28,25 @@ pub struct ReleaseCommand {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReleaseChange {
-    /// Removes releases, with a way back. A manifest goes only with or after all indexes that name it. Issued only by the cluster itself.
-    Retire {
+    /// Marks releases, and replaces the marks that they have. Issued only by the cluster itself, like the next two.
+    Schedule {
         releases: Vec<DueRelease>,
-        /// The leader raises this to [`RESTORABLE_DAYS_MIN`](crate::limits::RESTORABLE_DAYS_MIN).
+        /// Whole days before the day of the deletion. The leader raises this to [`RESTORABLE_DAYS_MIN`](crate::limits::RESTORABLE_DAYS_MIN).
         restorable_days: u32,
         seen: PlanPosition,
     },
-    /// Makes removals final whose deadline has passed. Issued only by the cluster itself.
-    Expire { releases: Vec<String>, seen: PlanPosition },
-    /// Brings retired releases back, and skips those that exist. An index needs its retired platforms in the same list. Owners and the cluster
-    /// itself can do this.
+    /// Deletes marked releases for good. A manifest goes only with or after all indexes that name it.
+    Delete {
+        releases: Vec<DueRelease>,
+        /// The latest day of their marks. `seen` proves that these have not changed.
+        delete_on: u32,
+        seen: PlanPosition,
+    },
+    /// Brings back what release 0.5.0 has hidden, marked for the day on which it would have expired. Skips all other releases.
+    Unhide { releases: Vec<String> },
+    /// Removes marks. Owners and the cluster itself can do this, like the next one. For an owner, it is a restore, and so a use.
+    Unschedule { releases: Vec<String> },
+    /// Brings hidden releases back, and skips those that exist. An index needs its hidden platforms in the same list.
     Restore { releases: Vec<String> },
     /// Protects a release from all rules. Without a reason, ends that. Only owners can do this.
     Keep { release: String, reason: Option<String> },
@@ -50,8 +59,7 @@ pub struct DueRelease {
     pub rule: String,
 }
 
-/// What a plan has seen. If anything has changed since, its commands are rejected as outdated. Each release that a command retires, restores or expires
-/// is one event, which advances `image` for an image, and otherwise `package`.
+/// What a plan has seen. If anything has changed since, its commands are rejected as outdated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct PlanPosition {
     /// [`Package::position`](crate::Package), also for an image.
@@ -68,14 +76,21 @@ impl ReleaseChange {
         ReleaseCommand { package, change }
     }
 
+    pub(crate) fn feature(&self) -> Feature {
+        match self {
+            ReleaseChange::Restore { .. } | ReleaseChange::Keep { .. } => Feature::RETENTION,
+            _ => Feature::SCHEDULED_DELETIONS,
+        }
+    }
+
     pub(crate) fn releases(&self) -> Vec<&str> {
         match self {
-            ReleaseChange::Retire { releases, .. } => {
+            ReleaseChange::Schedule { releases, .. } | ReleaseChange::Delete { releases, .. } => {
                 releases.iter().map(|it| it.release.as_str()).collect()
             }
-            ReleaseChange::Expire { releases, .. } | ReleaseChange::Restore { releases } => {
-                releases.iter().map(String::as_str).collect()
-            }
+            ReleaseChange::Unhide { releases }
+            | ReleaseChange::Unschedule { releases }
+            | ReleaseChange::Restore { releases } => releases.iter().map(String::as_str).collect(),
             ReleaseChange::Keep { release, .. } => vec![release],
         }
     }

@@ -1,4 +1,4 @@
-//! Retires, restores, expires and keeps releases. This file has what file packages and images share: who may do it, and on which state.
+//! Marks, deletes, restores and keeps releases. This file has what file packages and images share: who may do it, and on which state.
 
 mod manifests;
 #[cfg(test)]
@@ -17,7 +17,7 @@ use crate::format::Format;
 use crate::limits::{KEEPS_MAX, RELEASES_PER_COMMAND_MAX, RESTORABLE_DAYS_MIN};
 use crate::name::{PackageId, StreamId};
 use crate::rejection::{Rejection, RejectionKind, invalid, shown};
-use crate::retention::{Retirement, is_rule_name};
+use crate::retention::{ScheduledDeletion, is_rule_name};
 use crate::state::{Package, Storage, View};
 use crate::timestamp::{day_of, start_of_day, utc_date};
 use crate::withdrawal::validate_reason;
@@ -42,10 +42,16 @@ pub(super) fn decide(
         return invalid("retention never removes crates, so there is nothing to keep or restore");
     }
     match (&command.change, &actor.login) {
-        (ReleaseChange::Retire { .. } | ReleaseChange::Expire { .. }, Some(_)) => {
+        (
+            ReleaseChange::Schedule { .. }
+            | ReleaseChange::Delete { .. }
+            | ReleaseChange::Unhide { .. },
+            Some(_),
+        ) => {
             return forbidden("only the cluster itself applies retention rules");
         }
-        (ReleaseChange::Keep { .. }, _) | (ReleaseChange::Restore { .. }, Some(_)) => {
+        (ReleaseChange::Keep { .. }, _)
+        | (ReleaseChange::Unschedule { .. } | ReleaseChange::Restore { .. }, Some(_)) => {
             must_be_owner(id, &Caller::of(actor, view, settings, now_ms)?, view)?;
         }
         (_, None) => {}
@@ -62,7 +68,7 @@ pub(super) fn decide(
         return missing(format!("there is no `{id}` in this registry"));
     };
     let target = Target { id, package, view, now_ms };
-    target.change(&command.change, &BTreeSet::from_iter(releases))
+    target.change(&command.change, &BTreeSet::from_iter(releases), actor)
 }
 
 fn must_be_owner(id: &PackageId, caller: &Caller<'_>, view: &View) -> Result<(), Rejection> {
@@ -77,24 +83,35 @@ impl Target<'_> {
         &self,
         change: &ReleaseChange,
         named: &BTreeSet<&str>,
+        actor: &Actor,
     ) -> Decision<(StreamId, Event)> {
         let image = self.id.image();
         match change {
-            ReleaseChange::Retire { releases, restorable_days, seen } => {
+            ReleaseChange::Schedule { releases, restorable_days, seen } => {
                 self.must_be_unchanged(*seen)?;
-                let (due, until_ms) = (self.due(releases)?, self.deadline_ms(*restorable_days));
+                Ok(self.in_package(self.schedule(&self.due(releases)?, *restorable_days)))
+            }
+            ReleaseChange::Delete { releases, delete_on, seen } => {
+                self.must_be_unchanged(*seen)?;
+                self.must_have_reached(*delete_on)?;
+                let due = self.due(releases)?;
                 match image {
-                    Some(image) => manifests::retire(self, &image, &due, until_ms),
-                    None => Ok(self.in_package(versions::retire(self, &due, until_ms)?)),
+                    Some(image) => manifests::delete(self, &image, &due),
+                    None => Ok(self.in_package(versions::delete(self, &due))),
                 }
             }
-            ReleaseChange::Expire { seen, .. } => {
-                self.must_be_unchanged(*seen)?;
-                match image {
-                    Some(image) => manifests::expire(self, &image, named),
-                    None => Ok(self.in_package(versions::expire(self, named)?)),
-                }
+            ReleaseChange::Unhide { .. } => match image {
+                Some(image) => manifests::unhide(self, &image),
+                None => Ok(self.in_package(versions::unhide(self, named))),
+            },
+            ReleaseChange::Unschedule { releases } if actor.login.is_none() => {
+                let canceled = PackageEvent::DeletionCanceled { releases: releases.clone() };
+                Ok(Vec::from_iter((!named.is_empty()).then(|| canceled.in_stream(self.id))))
             }
+            ReleaseChange::Unschedule { .. } => match image {
+                Some(image) => manifests::restore_marked(self, &image, named),
+                None => Ok(self.in_package(versions::restore_marked(self, named)?)),
+            },
             ReleaseChange::Restore { .. } => {
                 must_be_ours(self.id, self.view)?;
                 match image {
@@ -143,31 +160,36 @@ impl Target<'_> {
             if !is_rule_name(rule) {
                 return invalid(format!("invalid rule name `{}`", shown(rule)));
             }
+            self.must_exist(release)?;
             due.insert(release.as_str(), rule.as_str());
         }
         Ok(due)
     }
 
-    /// People read only the date, so all of that day counts.
-    fn deadline_ms(&self, restorable_days: u32) -> u64 {
-        let last_day = day_of(self.now_ms).saturating_add(restorable_days.max(RESTORABLE_DAYS_MIN));
-        start_of_day(last_day.saturating_add(1)) - 1
+    fn must_exist(&self, release: &str) -> Result<(), Rejection> {
+        match self.id.image() {
+            Some(image) => manifests::existing(self, &image, release).map(drop),
+            None => versions::must_exist(self, release),
+        }
     }
 
-    fn must_be_overdue(
-        &self,
-        release: &str,
-        retirement: Option<&Retirement>,
-    ) -> Result<(), Rejection> {
-        let (id, release) = (self.id, shown(release));
-        match retirement {
-            Some(it) if it.restorable_until_ms < self.now_ms => Ok(()),
-            Some(it) => conflict(format!(
-                "{id} {release} can be restored until {}",
-                utc_date(it.restorable_until_ms)
-            )),
-            None => conflict(format!("{id} {release} is not waiting for its final removal")),
+    fn schedule(&self, due: &BTreeMap<&str, &str>, restorable_days: u32) -> Vec<PackageEvent> {
+        let scheduled_on = day_of(self.now_ms);
+        let delete_on = (scheduled_on + 1).saturating_add(restorable_days.max(RESTORABLE_DAYS_MIN));
+        marking(due.iter().map(|(&release, &rule)| {
+            (
+                release.to_owned(),
+                ScheduledDeletion { rule: rule.to_owned(), scheduled_on, delete_on },
+            )
+        }))
+    }
+
+    fn must_have_reached(&self, delete_on: u32) -> Result<(), Rejection> {
+        if day_of(self.now_ms) < delete_on {
+            let date = utc_date(start_of_day(delete_on));
+            return conflict(format!("cannot delete these versions of {} before {date}", self.id));
         }
+        Ok(())
     }
 
     fn keep(&self, release: &str, reason: Option<&str>) -> Decision<PackageEvent> {
@@ -179,10 +201,7 @@ impl Target<'_> {
 
         if let Some(reason) = reason {
             validate_reason(reason)?;
-            match self.id.image() {
-                Some(image) => manifests::must_exist(self, &image, release)?,
-                None => versions::must_exist(self, release)?,
-            }
+            self.must_exist(release)?;
             if known.is_none() && KEEPS_MAX <= keeps.len() {
                 return invalid(format!(
                     "{} has {KEEPS_MAX} kept versions, which is the maximum; end some with `cratekeeper package keep --undo`",
@@ -195,4 +214,14 @@ impl Target<'_> {
             reason: reason.map(str::to_owned),
         }])
     }
+}
+
+/// Returns one event for all releases that get the same mark.
+fn marking(marks: impl Iterator<Item = (String, ScheduledDeletion)>) -> Vec<PackageEvent> {
+    let mut groups = BTreeMap::<_, Vec<String>>::new();
+    for (release, deletion) in marks {
+        groups.entry(deletion).or_default().push(release);
+    }
+    let event = |(deletion, releases)| PackageEvent::DeletionScheduled { releases, deletion };
+    groups.into_iter().map(event).collect()
 }

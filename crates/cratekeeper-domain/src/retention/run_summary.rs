@@ -8,12 +8,17 @@ pub struct RunSummary {
     pub rules: Vec<RuleSummary>,
     /// Number of packages that have lost a release.
     pub packages: u64,
-    /// Number of releases that came back, because a release that stays needs them.
+    /// Number of releases that are no longer marked. Release 0.5.0 counts those that came back.
     pub restored: u64,
     /// Number of releases that are now gone for good.
     pub expired: u64,
     /// Number of releases that were due, and wait for the next run.
     pub postponed: u64,
+    /// Number of releases that the run has marked, and the space that their deletion frees.
+    pub scheduled: u64,
+    pub scheduled_bytes: u64,
+    /// Day of their deletion. 0 if there are none.
+    pub delete_on: u32,
 }
 
 /// What one rule has removed.
@@ -21,7 +26,7 @@ pub struct RunSummary {
 pub struct RuleSummary {
     pub rule: String,
     pub releases: u64,
-    /// Space that is freed when they expire.
+    /// Space that their deletion frees.
     pub bytes: u64,
 }
 

@@ -14,7 +14,7 @@ pub struct StoredManifest {
     pub indexes: u64,
     pub pushed_at_ms: u64,
     pub pushed_by: Option<Login>,
-    /// Time of the last restore, which counts as a use.
+    /// Time of the last restore.
     pub restored_at_ms: Option<u64>,
 }
 
@@ -187,7 +187,7 @@ pub struct ImageNeeds<'a> {
     pub retired: Option<&'a ContentDigest>,
     /// The same, by a tag that it had.
     pub retired_with: Option<&'a Tag>,
-    /// Manifests that the command retires, restores, expires or keeps.
+    /// Manifests that the command marks, restores, deletes or keeps.
     pub releases: Vec<ContentDigest>,
 }
 

@@ -42,11 +42,11 @@ pub struct PackageVersion {
     pub message: String,
     /// Size of the facts about all uploads of this version, except for builds of a snapshot.
     pub facts_bytes: usize,
-    /// Set while a rule has removed the version, and owners can restore it. Its mark is then [`Mark::Removed`], but it still names its objects.
+    /// Set while the version is hidden. Its mark is then [`Mark::Removed`], but it still names its objects.
     pub retirement: Option<Box<Retirement>>,
     /// The retirement, after it has become final.
     pub expired: Option<Box<Retirement>>,
-    /// Time of the last restore, which counts as a use.
+    /// Time of the last restore.
     pub restored_at_ms: Option<u64>,
 }
 
@@ -176,8 +176,10 @@ impl Package {
 
     fn fold_later(&mut self, event: &PackageEvent, recorded: &RecordedEvent) {
         match event {
-            // Always the first event, which `fold` handles.
-            PackageEvent::PackageCreated => {}
+            // `fold` handles the first event. Only rows contain the marks of rules, because no decision reads them.
+            PackageEvent::PackageCreated
+            | PackageEvent::DeletionScheduled { .. }
+            | PackageEvent::DeletionCanceled { .. } => {}
             PackageEvent::FilesPublished { upload } => {
                 self.be_as_old_as(upload);
                 let version = self.versions.entry(upload.version.clone()).or_default();

@@ -177,8 +177,8 @@ impl Image {
                 (tags, true)
             }
             ImageEvent::ManifestRestored { digest, tags } => {
-                let retired = self.retired.remove(digest).unwrap();
-                self.manifests.insert(*digest, retired.stored.manifest);
+                let hidden = self.retired.remove(digest);
+                self.manifests.extend(hidden.map(|it| (*digest, it.stored.manifest)));
                 (tags, false)
             }
             ImageEvent::ManifestExpired { digest } => {

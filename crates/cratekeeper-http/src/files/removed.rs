@@ -15,7 +15,7 @@ pub(super) enum VersionRequest<'a> {
     WithFile(&'a str),
 }
 
-/// Replaces "not found" by the rule, the date and the way back, if a rule has removed the version. Other errors stay as they are.
+/// Replaces "not found" by the rule and the date, if a rule has removed the version. Other errors stay as they are.
 pub(super) fn or_removed(
     request: &PackageRequest,
     id: &PackageId,
@@ -26,7 +26,7 @@ pub(super) fn or_removed(
         return error;
     }
     match find(request, id, wanted) {
-        Ok(Some(removed)) => request.requester().note_removed(removed),
+        Ok(Some(removed)) => removed.refuse(&request.app, request.sender(), id),
         Ok(None) => error,
         Err(failure) => failure,
     }

@@ -15,7 +15,7 @@ use cratekeeper_formats::image::manifest;
 use cratekeeper_formats::image::path::Reference;
 use cratekeeper_services::app::App;
 use cratekeeper_store::new_object_id;
-use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED};
+use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, ETAG, LAST_MODIFIED, USER_AGENT};
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method};
 
@@ -26,13 +26,13 @@ use super::{CONTENT_DIGEST, ImageRequest};
 use crate::error::{ApiError, accepted, created, not_modified};
 use crate::limits::MANIFESTS_READ_MAX;
 use crate::request::body::IncomingBody;
-use crate::request::downloader::{count_download, lists_contents, note_download};
+use crate::request::caller::Caller;
+use crate::request::downloader::{count_download, is_counted, lists_contents, note_download};
 use crate::request::lookup;
 use crate::request::lookup::images::{find_in, find_now};
 use crate::request::lookup::removed::manifest_removal;
 use crate::request::query::parameters;
 use crate::request::read_blocking::read_blocking;
-use crate::request::refusal::Requester;
 use crate::response::caching::revalidated;
 use crate::response::{etag, set_header};
 use crate::time::http_date;
@@ -40,6 +40,9 @@ use crate::uploads::quotas::admit_events;
 
 const SUBJECT: HeaderName = HeaderName::from_static("oci-subject");
 const TAG: HeaderName = HeaderName::from_static("oci-tag");
+/// User agents that read a manifest back to tag or sign it. None of them runs images.
+const PUSH_TOOLS: [&str; 3] = ["Helm/", "cosign/", "crane/"];
+const READ_BACK_WITHIN_MS: u64 = 60 * 60 * 1000;
 
 pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<Response, ApiError> {
     let reader = request.reader().await?;
@@ -51,17 +54,21 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
     let digest = known.manifest.digest.to_string();
     let etag = format!("\"{digest}\"");
     let is_head = head.method == Method::HEAD;
-    let is_download = !lists_contents(reader.caller.as_ref());
-    // Also counts questions without an answer: nodes of Kubernetes that have an image only ask whether it still exists, by tag or digest.
-    if is_download {
-        count_download(app, reader.caller.as_ref(), &image.id(), &digest);
+    let caller = reader.caller.as_ref();
+    let is_download = !lists_contents(caller);
+    if is_download && !is_head && !is_read_back(&request, caller, &known) {
+        count_download(app, caller, &image.id(), &digest);
+    } else if is_download && is_counted(app, caller) {
+        // containerd sends only `HEAD` if it has the image. But clients also send it for a tag that they are about to move.
+        let by_job = caller.is_some_and(Caller::is_job);
+        app.downloads.note_check(&app.cluster, &image.id(), &digest, by_job);
     }
     // After counting, so that `package prune` keeps a blocked image that machines still ask for.
     if let Some(block) = app.cluster.image_block(image, &known.manifest.digest)? {
         return Err(ApiError::forbidden(block.refusal(image)));
     }
     if is_download {
-        note_download(app, reader.caller.as_ref(), &image.id(), &digest);
+        note_download(app, caller, &image.id(), &digest);
     }
     if is_head {
         must_have_text(app, &known.manifest).await?;
@@ -86,10 +93,16 @@ pub(super) async fn pull(mut request: ImageRequest, reference: &str) -> Result<R
     Ok(response)
 }
 
+/// Returns whether a request completes a push. The account is not enough, because pods may use that of CI.
+fn is_read_back(request: &ImageRequest, caller: Option<&Caller>, known: &StoredManifest) -> bool {
+    let agent = request.head.headers.get(USER_AGENT).and_then(|it| it.to_str().ok());
+    agent.is_some_and(|agent| PUSH_TOOLS.iter().any(|tool| agent.starts_with(tool)))
+        && caller.is_some_and(|it| known.pushed_by.as_ref() == Some(&it.account.login))
+        && request.app.cluster.time_ms() < known.pushed_at_ms + READ_BACK_WITHIN_MS
+}
+
 fn why_missing(request: &ImageRequest, reader: &Reader, reference: &Reference) -> ApiError {
-    let ImageRequest { app, image, head, .. } = request;
-    let requester =
-        Requester { app, caller: reader.caller.as_ref(), address: head.extensions.get().copied() };
+    let ImageRequest { app, image, .. } = request;
     let what = match reference {
         Reference::Tag(tag) => format!("tag `{tag}`"),
         Reference::Digest(digest) => format!("manifest {digest}"),
@@ -97,7 +110,7 @@ fn why_missing(request: &ImageRequest, reader: &Reader, reference: &Reference) -
 
     let find = |cluster: &Cluster| manifest_removal(cluster, image, reference);
     match find_now(app, &reader.visibility, image, find) {
-        Ok(Some(removed)) => requester.note_removed(removed),
+        Ok(Some(removed)) => removed.refuse(app, reader.caller.as_ref(), &image.id()),
         Ok(None) => ApiError::missing(format!("the image `{image}` has no {what}")),
         Err(error) => error.into(),
     }
@@ -196,10 +209,9 @@ pub(super) async fn push(
     }
     let change = push_of(&manifest, &tags).of(request.image.clone());
     if caller.execute(change).await?.events.is_empty() {
-        // Nothing else shows this use, so it also counts for ignored accounts. A new tag is no pull: it would displace the images that pods run.
+        // Nothing else shows this use, so it also counts for ignored accounts.
         let id = request.image.id();
-        let downloads = &request.app.downloads;
-        downloads.count(&id, &digest.to_string(), caller.is_job());
+        app.downloads.note_check(&app.cluster, &id, &digest.to_string(), caller.is_job());
     }
     let mut response = created(&format!("/v2/{}/manifests/{digest}", request.image))?;
     let headers = response.headers_mut();

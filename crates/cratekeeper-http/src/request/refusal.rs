@@ -1,4 +1,4 @@
-//! Notes which client does not get a version, because the policy refuses it or a retention rule has removed it.
+//! Notes which client does not get a version, because the policy refuses it.
 
 use cratekeeper_mirror::RefusedVersion;
 use cratekeeper_services::app::App;
@@ -6,8 +6,7 @@ use cratekeeper_services::refusals::{ClientKind, RefusalEntry, RefusalKey};
 
 use super::caller::Caller;
 use super::client_address::ClientAddress;
-use super::downloader::{downloader, is_counted, lists_contents};
-use super::lookup::removed::RemovedRelease;
+use super::downloader::downloader;
 use crate::error::ApiError;
 
 /// The client that has asked for a version.
@@ -33,23 +32,7 @@ impl Requester<'_> {
         self.app.refusals.note(entry);
     }
 
-    /// Notes the request, and returns its answer. Scanners ask for everything, so accounts whose downloads are not uses are left out.
-    pub(crate) fn note_removed(&self, removed: RemovedRelease) -> ApiError {
-        if is_counted(self.app, self.caller) && !lists_contents(self.caller) {
-            let name = removed.package.to_string();
-            let entry = self.entry(name, removed.release.clone(), removed.rule.clone());
-            self.app.removed_requests.note(entry);
-        }
-        removed.into()
-    }
-
     fn refusal(&self, refused: RefusedVersion) -> RefusalEntry {
-        let mut entry = self.entry(refused.name, refused.version, refused.rule);
-        (entry.key.upstream, entry.refused_by) = (refused.upstream.to_string(), refused.refused_by);
-        entry
-    }
-
-    fn entry(&self, name: String, version: String, rule: String) -> RefusalEntry {
         let who = downloader(self.app, self.caller);
         let kind = if who.is_project() {
             ClientKind::Project
@@ -62,10 +45,10 @@ impl Requester<'_> {
         let now_ms = self.app.cluster.time_ms();
         RefusalEntry {
             key: RefusalKey {
-                upstream: String::new(),
-                name,
-                version,
-                rule,
+                upstream: refused.upstream.to_string(),
+                name: refused.name,
+                version: refused.version,
+                rule: refused.rule,
                 withheld: false,
                 kind,
                 client: who.has_name().then(|| who.as_str().to_owned()),
@@ -73,7 +56,7 @@ impl Requester<'_> {
             count: 1,
             first_ms: now_ms,
             last_ms: now_ms,
-            refused_by: Vec::new(),
+            refused_by: refused.refused_by,
             network: self.address.map(ClientAddress::network),
         }
     }

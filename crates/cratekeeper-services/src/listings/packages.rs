@@ -182,6 +182,8 @@ fn version_in(event: &Event) -> Option<&String> {
         PackageEvent::DistTagSet { version, .. } => version.as_ref(),
         PackageEvent::PackageCreated
         | PackageEvent::VersionExpired { .. }
-        | PackageEvent::KeepSet { .. } => None,
+        | PackageEvent::KeepSet { .. }
+        | PackageEvent::DeletionScheduled { .. }
+        | PackageEvent::DeletionCanceled { .. } => None,
     }
 }

@@ -1,22 +1,18 @@
-//! Finds out what belongs to a release that someone restores: spellings and platforms, parts and signatures, and dependencies.
+//! Brings back what release 0.5.0 has hidden: one release with its platforms and signatures for an owner, or all of them after an upgrade.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use cratekeeper_base::spawn_blocking;
-use cratekeeper_cluster::{Cluster, ExecuteError, ReadError, Request};
+use anyhow::Context;
+use cratekeeper_cluster::{Cluster, ReadError, Request};
 use cratekeeper_domain::format::without_platform;
-use cratekeeper_domain::limits::RELEASES_PER_COMMAND_MAX;
+use cratekeeper_domain::limits::{RELEASE_TAGS_PER_COMMAND_MAX, RELEASES_PER_COMMAND_MAX};
 use cratekeeper_domain::{
     Actor, ContentDigest, ImageInventory, Package, PackageId, ReleaseChange, Tag, is_same_version,
     names_version,
 };
 use cratekeeper_formats::image::attached::subject_of;
-use futures::FutureExt;
-use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use super::dependencies::Release;
 use crate::app::App;
 use crate::retired_tags::tagged;
 
@@ -86,53 +82,30 @@ pub fn find_release(
     Ok(Some(meant.map_or(reference, String::as_str).to_owned()))
 }
 
-/// Restores the retired versions that these versions of a package need, whoever owns them. Returns them.
-pub fn restore_dependencies<'a>(
-    app: &'a Arc<App>,
-    id: &'a PackageId,
-    versions: &'a [String],
-) -> BoxFuture<'a, anyhow::Result<Vec<Release>>> {
-    async move {
-        let mut restored = Vec::new();
-        for version in versions.iter().filter(|_| id.image().is_none()) {
-            let release = Release { package: id.clone(), version: version.clone() };
-            let dependencies = &app.retention.dependencies;
-            let needed = dependencies.retired_for(app, &release).await?;
-            restored.extend(restore_all(app, &needed).await?);
-        }
-        Ok(restored)
-    }
-    .boxed()
-}
+/// Turns all hidden releases into marked ones. Reads their packages, so it blocks its thread.
+pub(super) async fn unhide_all(app: &App) -> anyhow::Result<()> {
+    for id in app.cluster.packages_with_hidden_releases()? {
+        let (hidden, tags_max) = if let Some(name) = id.image() {
+            let image = app.cluster.image_inventory(&name)?;
+            let counts = image.retired.values().map(|it| it.tags.len());
+            (retired_belongings(&image, image.retired.keys().copied()), counts.fold(1, usize::max))
+        } else {
+            let mut versions = app.cluster.package_inventory(&id)?.versions;
+            versions.retain(|_, it| it.retirement.is_some());
+            (versions.into_keys().collect(), 1)
+        };
 
-/// Restores releases in the name of the cluster, in order. Returns those that came back.
-pub(super) async fn restore_all(app: &App, releases: &[Release]) -> anyhow::Result<Vec<Release>> {
-    let mut restored = Vec::new();
-    for wanted in releases {
-        let (cluster, release) = (app.cluster.clone(), wanted.clone());
-        let reading = spawn_blocking(move || {
-            RestorePlan::read(&cluster, &release.package, "", &release.version)
-        });
-        for batch in (reading.await??.releases).chunks(RELEASES_PER_COMMAND_MAX) {
-            let id = &wanted.package;
-            let change = ReleaseChange::Restore { releases: batch.to_vec() };
+        for batch in
+            hidden.chunks(RELEASES_PER_COMMAND_MAX.min(RELEASE_TAGS_PER_COMMAND_MAX / tags_max))
+        {
+            let change = ReleaseChange::Unhide { releases: batch.to_vec() };
             let request = Request::new(Actor::default(), change.of(id.clone()));
-            let deadline = Instant::now() + app.settings.publish_deadline;
-            match app.cluster.execute(request, deadline).await {
-                Ok(_) => restored.extend(
-                    batch
-                        .iter()
-                        .map(|version| Release { package: id.clone(), version: version.clone() }),
-                ),
-                // One release must not keep all others away.
-                Err(ExecuteError::Rejected(rejection)) => {
-                    tracing::warn!(package = %id, error = %rejection, "cannot restore a release that another one needs");
-                }
-                Err(error) => return Err(error.into()),
-            }
+            let outcome =
+                app.cluster.execute(request, Instant::now() + app.settings.publish_deadline);
+            outcome.await.with_context(|| format!("cannot restore the hidden versions of {id}"))?;
         }
     }
-    Ok(restored)
+    Ok(())
 }
 
 /// Returns the retired versions that people regard as this one, including itself.
@@ -146,7 +119,7 @@ fn retired_spellings(id: &PackageId, package: &Package, version: &str) -> Vec<St
 }
 
 /// Returns the retired manifests among these, their parts, and what describes any of them. Indexes come last.
-pub(super) fn retired_belongings(
+fn retired_belongings(
     image: &ImageInventory,
     manifests: impl IntoIterator<Item = ContentDigest>,
 ) -> Vec<String> {

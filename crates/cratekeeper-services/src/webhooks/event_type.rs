@@ -12,14 +12,14 @@ pub enum EventType {
     VersionUnyanked,
     VersionDeprecated,
     VersionRemoved,
-    /// A person has undone a removal by a retention rule.
+    /// A person has canceled a deletion by a retention rule.
     VersionRestored,
     /// The policy refuses mirrored versions that are in use.
     VersionRefused,
     DocsStored,
     OwnerAdded,
     OwnerRemoved,
-    /// The daily run of the retention rules has removed or restored something.
+    /// The daily run of the retention rules has marked or deleted something, or canceled a deletion.
     RetentionCompleted,
     QuotaWarning,
     /// Releases in use have a new high vulnerability with a fix, or malware.
@@ -96,7 +96,7 @@ impl EventType {
                 EventType::VersionRestored
             }
             Event::Storage(StorageEvent::RunCompleted { summary })
-                if summary.retired() > 0 || summary.restored > 0 =>
+                if summary.retired() > 0 || summary.restored > 0 || summary.scheduled > 0 =>
             {
                 EventType::RetentionCompleted
             }

@@ -2,6 +2,7 @@
 
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{Event, QuotaLevel, RecordedEvent, StorageEvent, TeamName, format_size};
+use cratekeeper_formats::retention::date;
 use serde::Serialize;
 
 use super::chat::{Line, Link};
@@ -21,8 +22,22 @@ pub(super) struct StorageData {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Sums {
-    Run { removed: u64, removed_bytes: u64, packages: u64, restored: u64, expired: u64 },
-    Quota { team: String, used_bytes: u64, quota_bytes: u64, level: &'static str },
+    Run {
+        removed: u64,
+        removed_bytes: u64,
+        packages: u64,
+        restored: u64,
+        expired: u64,
+        scheduled: u64,
+        scheduled_bytes: u64,
+        delete_on: Option<String>,
+    },
+    Quota {
+        team: String,
+        used_bytes: u64,
+        quota_bytes: u64,
+        level: &'static str,
+    },
 }
 
 impl StorageData {
@@ -41,6 +56,9 @@ impl StorageData {
                     packages: summary.packages,
                     restored: summary.restored,
                     expired: summary.expired,
+                    scheduled: summary.scheduled,
+                    scheduled_bytes: summary.scheduled_bytes,
+                    delete_on: (summary.scheduled > 0).then(|| date(summary.delete_on)),
                 };
                 (sums, String::new())
             }
@@ -67,24 +85,45 @@ impl StorageData {
     /// Returns a line such as `team:web uses 161 GiB of its quota of 200 GiB`.
     pub(super) fn line(&self) -> Line {
         let (subject, text) = match &self.sums {
-            Sums::Run { removed, removed_bytes, restored, .. } => {
-                let noun = if *removed == 1 { "version" } else { "versions" };
-                let mut text =
-                    format!(" removed {removed} {noun} ({})", format_size(*removed_bytes));
-                if *restored > 0 {
-                    text = format!("{text}, and restored {restored} that others need");
+            Sums::Run {
+                removed,
+                removed_bytes,
+                restored,
+                scheduled,
+                scheduled_bytes,
+                delete_on,
+                ..
+            } => {
+                let mut parts = Vec::new();
+                if *removed > 0 {
+                    let size = format_size(*removed_bytes);
+                    parts.push(format!(" deleted {} ({size})", versions(*removed)));
                 }
-                ("Retention rules".to_owned(), text)
+                if *restored > 0 {
+                    parts.push(format!(" canceled the deletion of {}", versions(*restored)));
+                }
+                if let Some(day) = delete_on {
+                    let (what, size) = (versions(*scheduled), format_size(*scheduled_bytes));
+                    parts.push(format!(
+                        " will delete {what} ({size}) on {day}, unless someone uses them"
+                    ));
+                }
+                ("Retention rules".to_owned(), parts.join(";"))
             }
             Sums::Quota { team, used_bytes, quota_bytes, .. } => {
                 let (used, quota) = (format_size(*used_bytes), format_size(*quota_bytes));
-                let effect = if used_bytes < quota_bytes { "" } else { ", so new uploads fail" };
+                let effect =
+                    if used_bytes < quota_bytes { "" } else { ", so new uploads fail in an hour" };
                 (format!("team:{team}"), format!(" uses {used} of its quota of {quota}{effect}"))
             }
         };
         let link = Link { text: subject, url: self.url.clone() };
         Line { links: vec![link], text }
     }
+}
+
+fn versions(count: u64) -> String {
+    format!("{count} {}", if count == 1 { "version" } else { "versions" })
 }
 
 fn level_before(
@@ -113,12 +152,15 @@ mod tests {
 
     #[test]
     fn chats_get_one_line_for_a_run_or_a_quota() {
-        let run = |removed, restored| Sums::Run {
+        let run = |removed, restored, scheduled| Sums::Run {
             removed,
             removed_bytes: 3 << 29,
             packages: 1,
             restored,
             expired: 0,
+            scheduled,
+            scheduled_bytes: 5 << 29,
+            delete_on: (scheduled > 0).then(|| "2026-11-29".to_owned()),
         };
         let quota = |used_bytes| Sums::Quota {
             team: "web".to_owned(),
@@ -126,15 +168,15 @@ mod tests {
             quota_bytes: 200 << 30,
             level: "",
         };
-        let lines = [run(1, 0), run(12, 2), quota(161 << 30), quota(201 << 30)].map(|sums| {
+        let lines = [run(1, 0, 0), run(12, 2, 3), quota(161 << 30), quota(201 << 30)].map(|sums| {
             let url = "url".to_owned();
             StorageData { sums, url, sequence: 1 }.line()
         });
         insta::assert_snapshot!(slack(&lines)["text"].as_str().unwrap(), @r"
-        <url|Retention rules> removed 1 version (1.5 GiB)
-        <url|Retention rules> removed 12 versions (1.5 GiB), and restored 2 that others need
+        <url|Retention rules> deleted 1 version (1.5 GiB)
+        <url|Retention rules> deleted 12 versions (1.5 GiB); canceled the deletion of 2 versions; will delete 3 versions (2.5 GiB) on 2026-11-29, unless someone uses them
         <url|team:web> uses 161 GiB of its quota of 200 GiB
-        <url|team:web> uses 201 GiB of its quota of 200 GiB, so new uploads fail
+        <url|team:web> uses 201 GiB of its quota of 200 GiB, so new uploads fail in an hour
         ");
     }
 }

@@ -14,19 +14,23 @@ use crate::pb::peer::command::Command as Oneof;
 use crate::pb::peer::command::change_releases::Change;
 
 pub(super) fn release_oneof(command: &ReleaseCommand) -> Oneof {
+    let encode = |DueRelease { release, rule }| pb::DueRelease { release, rule };
     let change = match command.change.clone() {
-        ReleaseChange::Retire { releases, restorable_days, seen } => {
-            let encode = |DueRelease { release, rule }| pb::DueRelease { release, rule };
-            Change::Retire(pb::RetireReleases {
+        ReleaseChange::Schedule { releases, restorable_days, seen } => {
+            Change::Schedule(pb::ScheduleDeletions {
                 releases: releases.into_iter().map(encode).collect(),
                 restorable_days,
                 seen: Some(encode_position(seen)),
             })
         }
-        ReleaseChange::Expire { releases, seen } => {
-            Change::Expire(pb::ExpireReleases { releases, seen: Some(encode_position(seen)) })
-        }
-        ReleaseChange::Restore { releases } => Change::Restore(pb::RestoreReleases { releases }),
+        ReleaseChange::Delete { releases, delete_on, seen } => Change::Delete(pb::DeleteReleases {
+            releases: releases.into_iter().map(encode).collect(),
+            delete_on,
+            seen: Some(encode_position(seen)),
+        }),
+        ReleaseChange::Unhide { releases } => Change::Unhide(pb::Releases { releases }),
+        ReleaseChange::Unschedule { releases } => Change::Unschedule(pb::Releases { releases }),
+        ReleaseChange::Restore { releases } => Change::Restore(pb::Releases { releases }),
         ReleaseChange::Keep { release, reason } => Change::Keep(KeepSet { release, reason }),
     };
     Oneof::ChangeReleases(pb::ChangeReleases {
@@ -36,19 +40,21 @@ pub(super) fn release_oneof(command: &ReleaseCommand) -> Oneof {
 }
 
 pub(super) fn change_releases(command: pb::ChangeReleases) -> Result<ReleaseCommand, DecodeError> {
+    let decode = |pb::DueRelease { release, rule }| DueRelease { release, rule };
     let change = match command.change.ok_or(DecodeError::Field("change"))? {
-        Change::Retire(retire) => {
-            let decode = |pb::DueRelease { release, rule }| DueRelease { release, rule };
-            ReleaseChange::Retire {
-                releases: retire.releases.into_iter().map(decode).collect(),
-                restorable_days: retire.restorable_days,
-                seen: decode_position(retire.seen)?,
-            }
-        }
-        Change::Expire(expire) => {
-            ReleaseChange::Expire { releases: expire.releases, seen: decode_position(expire.seen)? }
-        }
-        Change::Restore(pb::RestoreReleases { releases }) => ReleaseChange::Restore { releases },
+        Change::Schedule(schedule) => ReleaseChange::Schedule {
+            releases: schedule.releases.into_iter().map(decode).collect(),
+            restorable_days: schedule.restorable_days,
+            seen: decode_position(schedule.seen)?,
+        },
+        Change::Delete(delete) => ReleaseChange::Delete {
+            releases: delete.releases.into_iter().map(decode).collect(),
+            delete_on: delete.delete_on,
+            seen: decode_position(delete.seen)?,
+        },
+        Change::Unhide(pb::Releases { releases }) => ReleaseChange::Unhide { releases },
+        Change::Unschedule(pb::Releases { releases }) => ReleaseChange::Unschedule { releases },
+        Change::Restore(pb::Releases { releases }) => ReleaseChange::Restore { releases },
         Change::Keep(KeepSet { release, reason }) => ReleaseChange::Keep { release, reason },
     };
     Ok(change.of(PackageId::parse(&command.package)?))

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use cratekeeper_domain::{
-    Checksum, FileOrigin, Mark, OtherHashes, PackageEvent, PackageFile, Upload, VersionMark,
+    Checksum, FileOrigin, Mark, OtherHashes, PackageEvent, PackageFile, ScheduledDeletion, Upload,
+    VersionMark,
 };
 use prost::Message;
 
@@ -38,6 +39,13 @@ pub(super) fn encode(event: &PackageEvent) -> Vec<u8> {
         PackageEvent::KeepSet { release, reason } => {
             let (release, reason) = (release.clone(), reason.clone());
             pb::KeepSet { release, reason }.encode_to_vec()
+        }
+        PackageEvent::DeletionScheduled { releases, deletion } => {
+            let deletion = Some(encode_deletion(deletion));
+            pb::DeletionScheduled { releases: releases.clone(), deletion }.encode_to_vec()
+        }
+        PackageEvent::DeletionCanceled { releases } => {
+            pb::DeletionCanceled { releases: releases.clone() }.encode_to_vec()
         }
     }
 }
@@ -85,6 +93,27 @@ pub(super) fn version_expired(payload: &[u8]) -> Result<PackageEvent, DecodeErro
 pub(super) fn keep_set(payload: &[u8]) -> Result<PackageEvent, DecodeError> {
     let pb::KeepSet { release, reason } = pb::KeepSet::decode(payload)?;
     Ok(PackageEvent::KeepSet { release, reason })
+}
+
+pub(super) fn deletion_scheduled(payload: &[u8]) -> Result<PackageEvent, DecodeError> {
+    let scheduled = pb::DeletionScheduled::decode(payload)?;
+    let deletion = decode_deletion(scheduled.deletion.ok_or(DecodeError::Field("deletion"))?);
+    Ok(PackageEvent::DeletionScheduled { releases: scheduled.releases, deletion })
+}
+
+pub(super) fn deletion_canceled(payload: &[u8]) -> Result<PackageEvent, DecodeError> {
+    let releases = pb::DeletionCanceled::decode(payload)?.releases;
+    Ok(PackageEvent::DeletionCanceled { releases })
+}
+
+pub fn encode_deletion(deletion: &ScheduledDeletion) -> pb::ScheduledDeletion {
+    let ScheduledDeletion { rule, scheduled_on, delete_on } = deletion.clone();
+    pb::ScheduledDeletion { rule, scheduled_on, delete_on }
+}
+
+pub fn decode_deletion(deletion: pb::ScheduledDeletion) -> ScheduledDeletion {
+    let pb::ScheduledDeletion { rule, scheduled_on, delete_on } = deletion;
+    ScheduledDeletion { rule, scheduled_on, delete_on }
 }
 
 pub(crate) fn encode_upload(upload: &Upload) -> pb::FilesPublished {

@@ -95,6 +95,9 @@ pub(crate) fn encode_summary(summary: &RunSummary) -> pb::RunCompleted {
         restored: summary.restored,
         expired: summary.expired,
         postponed: summary.postponed,
+        scheduled: summary.scheduled,
+        scheduled_bytes: summary.scheduled_bytes,
+        delete_on: summary.delete_on,
     }
 }
 
@@ -111,6 +114,9 @@ pub(crate) fn decode_summary(run: pb::RunCompleted) -> RunSummary {
         restored: run.restored,
         expired: run.expired,
         postponed: run.postponed,
+        scheduled: run.scheduled,
+        scheduled_bytes: run.scheduled_bytes,
+        delete_on: run.delete_on,
     }
 }
 

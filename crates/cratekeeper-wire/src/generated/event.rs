@@ -659,6 +659,30 @@ pub struct PublicVersionReported {
     #[prost(string, optional, tag = "3")]
     pub rule: ::core::option::Option<::prost::alloc::string::String>,
 }
+/// A retention rule has marked releases. Written from feature level 23 on, like the next one.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DeletionScheduled {
+    /// Versions, or digests of manifests as text.
+    #[prost(string, repeated, tag = "1")]
+    pub releases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(message, optional, tag = "2")]
+    pub deletion: ::core::option::Option<ScheduledDeletion>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DeletionCanceled {
+    #[prost(string, repeated, tag = "1")]
+    pub releases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ScheduledDeletion {
+    #[prost(string, tag = "1")]
+    pub rule: ::prost::alloc::string::String,
+    /// Whole days since the Unix epoch, UTC.
+    #[prost(uint32, tag = "2")]
+    pub scheduled_on: u32,
+    #[prost(uint32, tag = "3")]
+    pub delete_on: u32,
+}
 /// A retention rule has removed the version. Written from feature level 19 on, like all events that follow.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct VersionRetired {
@@ -747,6 +771,13 @@ pub struct RunCompleted {
     pub expired: u64,
     #[prost(uint64, tag = "6")]
     pub postponed: u64,
+    /// What the run has marked, and the day of its deletion. Written from feature level 23 on.
+    #[prost(uint64, tag = "7")]
+    pub scheduled: u64,
+    #[prost(uint64, tag = "8")]
+    pub scheduled_bytes: u64,
+    #[prost(uint32, tag = "9")]
+    pub delete_on: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct QuotaLevelChanged {

@@ -40,25 +40,29 @@ pub mod command {
     pub struct ChangeReleases {
         #[prost(string, tag = "1")]
         pub package: ::prost::alloc::string::String,
-        #[prost(oneof = "change_releases::Change", tags = "2, 3, 4, 5")]
+        #[prost(oneof = "change_releases::Change", tags = "4, 5, 6, 7, 8, 9")]
         pub change: ::core::option::Option<change_releases::Change>,
     }
     /// Nested message and enum types in `ChangeReleases`.
     pub mod change_releases {
         #[derive(Clone, PartialEq, ::prost::Oneof)]
         pub enum Change {
-            #[prost(message, tag = "2")]
-            Retire(super::RetireReleases),
-            #[prost(message, tag = "3")]
-            Expire(super::ExpireReleases),
             #[prost(message, tag = "4")]
-            Restore(super::RestoreReleases),
+            Restore(super::Releases),
             #[prost(message, tag = "5")]
             Keep(super::super::super::super::event::v1::KeepSet),
+            #[prost(message, tag = "6")]
+            Schedule(super::ScheduleDeletions),
+            #[prost(message, tag = "7")]
+            Unschedule(super::Releases),
+            #[prost(message, tag = "8")]
+            Delete(super::DeleteReleases),
+            #[prost(message, tag = "9")]
+            Unhide(super::Releases),
         }
     }
     #[derive(Clone, PartialEq, ::prost::Message)]
-    pub struct RetireReleases {
+    pub struct ScheduleDeletions {
         #[prost(message, repeated, tag = "1")]
         pub releases: ::prost::alloc::vec::Vec<DueRelease>,
         #[prost(uint32, tag = "2")]
@@ -73,15 +77,17 @@ pub mod command {
         #[prost(string, tag = "2")]
         pub rule: ::prost::alloc::string::String,
     }
-    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-    pub struct ExpireReleases {
-        #[prost(string, repeated, tag = "1")]
-        pub releases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-        #[prost(message, optional, tag = "2")]
+    #[derive(Clone, PartialEq, ::prost::Message)]
+    pub struct DeleteReleases {
+        #[prost(message, repeated, tag = "1")]
+        pub releases: ::prost::alloc::vec::Vec<DueRelease>,
+        #[prost(uint32, tag = "2")]
+        pub delete_on: u32,
+        #[prost(message, optional, tag = "3")]
         pub seen: ::core::option::Option<PlanPosition>,
     }
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-    pub struct RestoreReleases {
+    pub struct Releases {
         #[prost(string, repeated, tag = "1")]
         pub releases: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     }

@@ -290,5 +290,6 @@ pub(crate) fn events() -> Vec<(&'static str, Event)> {
     events.extend(image::of_blocks());
     events.extend(retention::events());
     events.extend(audit::events());
+    events.extend(retention::of_marks());
     events
 }

@@ -1,8 +1,8 @@
-//! Samples of the events of feature level 19: retention and quotas.
+//! Samples of the events of feature levels 19 and 23: retention and quotas.
 
 use cratekeeper_domain::{
     AccessEvent, Event, ImageEvent, PackageEvent, Pattern, QuotaLevel, RetentionRule,
-    RetentionRules, RuleSummary, RunSummary, StorageEvent, VersionSelection,
+    RetentionRules, RuleSummary, RunSummary, ScheduledDeletion, StorageEvent, VersionSelection,
 };
 
 use super::access::team;
@@ -33,6 +33,7 @@ pub(crate) fn summary() -> RunSummary {
         restored: 3,
         expired: 4,
         postponed: 5,
+        ..RunSummary::default()
     }
 }
 
@@ -75,4 +76,13 @@ pub(super) fn events() -> Vec<(&'static str, Event)> {
         ("run_completed", run_completed.into()),
         ("quota_level_changed", quota_level_changed.into()),
     ]
+}
+
+pub(super) fn of_marks() -> [(&'static str, Event); 2] {
+    let releases = vec!["1.0.0".to_owned()];
+    let deletion =
+        ScheduledDeletion { rule: "commits".to_owned(), scheduled_on: 20_000, delete_on: 20_008 };
+    let scheduled = PackageEvent::DeletionScheduled { releases: releases.clone(), deletion };
+    let canceled = PackageEvent::DeletionCanceled { releases };
+    [("deletion_scheduled", scheduled.into()), ("deletion_canceled", canceled.into())]
 }

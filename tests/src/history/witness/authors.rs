@@ -126,6 +126,8 @@ impl Accounts {
                 PackageEvent::VersionRetired { .. }
                     | PackageEvent::VersionRestored { .. }
                     | PackageEvent::VersionExpired { .. }
+                    | PackageEvent::DeletionScheduled { .. }
+                    | PackageEvent::DeletionCanceled { .. }
             )
         );
         if *actor == Actor::default() && (package.is_none() || is_cleaning) {
@@ -135,7 +137,11 @@ impl Accounts {
         if matches!(
             recorded.event,
             Event::Image(ImageEvent::ManifestRetired { .. } | ImageEvent::ManifestExpired { .. })
-                | Event::Package(PackageEvent::VersionRetired { .. })
+                | Event::Package(
+                    PackageEvent::VersionRetired { .. }
+                        | PackageEvent::DeletionScheduled { .. }
+                        | PackageEvent::DeletionCanceled { .. }
+                )
         ) {
             return Err("only the cluster itself applies retention rules".to_owned());
         }

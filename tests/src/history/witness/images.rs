@@ -81,10 +81,7 @@ impl Images {
             Event::Ownership(event) if is_about_owners => {
                 image.ownership.fold(recorded.sequence, event)
             }
-            Event::Package(PackageEvent::KeepSet { release, reason }) if is_about_owners => {
-                image.retirements.keep(release, reason.is_some());
-                Ok(())
-            }
+            Event::Package(event) if is_about_owners => image.retirements.fold(event, recorded),
             Event::Image(event) if !is_about_owners => {
                 image.fold(event, recorded, &mut self.objects)
             }
@@ -174,10 +171,10 @@ impl ImageLog {
     }
 
     fn restore(&mut self, digest: &ContentDigest, tags: &[Tag]) -> Result<(), String> {
-        self.retirements.end(&digest.to_string())?;
+        self.retirements.restore(&digest.to_string())?;
         self.manifests.extend(self.retired.remove_entry(digest));
         for tag in tags {
-            if self.tags.insert(tag.clone(), *digest).is_some() {
+            if self.tags.insert(tag.clone(), *digest).is_some_and(|it| it != *digest) {
                 return Err(format!("the restore replaces the tag `{tag}`"));
             }
         }

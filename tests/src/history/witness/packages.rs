@@ -98,16 +98,15 @@ impl PackageLog {
                 }
                 self.retirements.retire(version, *restorable_until_ms, recorded)
             }
-            PackageEvent::VersionRestored { version } => self.retirements.end(version).map(drop),
+            PackageEvent::VersionRestored { version } => self.retirements.restore(version),
             PackageEvent::VersionExpired { version } => {
                 self.retirements.expire(version, recorded)?;
                 self.versions.entry(version.clone()).or_default().mark = Mark::Removed;
                 Ok(())
             }
-            PackageEvent::KeepSet { release, reason } => {
-                self.retirements.keep(release, reason.is_some());
-                Ok(())
-            }
+            PackageEvent::KeepSet { .. }
+            | PackageEvent::DeletionScheduled { .. }
+            | PackageEvent::DeletionCanceled { .. } => self.retirements.fold(event, recorded),
             PackageEvent::DistTagSet { tag, version } => {
                 let before = match version {
                     Some(version) if !self.versions.contains_key(version) => {

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cratekeeper_domain::RecordedEvent;
 use cratekeeper_domain::limits::DAY_MS;
+use cratekeeper_domain::{PackageEvent, RecordedEvent, day_of};
 
 #[derive(Debug, Default)]
 pub(super) struct RetirementLog {
     /// The deadline of each retired release.
     deadlines_ms: BTreeMap<String, u64>,
+    /// The day of the deletion of each marked release.
+    marks: BTreeMap<String, u32>,
     kept: BTreeSet<String>,
 }
 
@@ -17,12 +19,43 @@ impl RetirementLog {
         self.deadlines_ms.contains_key(release)
     }
 
-    pub(super) fn keep(&mut self, release: &str, is_kept: bool) {
-        if is_kept {
-            self.kept.insert(release.to_owned());
-        } else {
-            self.kept.remove(release);
+    /// Applies an event that versions and manifests share.
+    pub(super) fn fold(
+        &mut self,
+        event: &PackageEvent,
+        recorded: &RecordedEvent,
+    ) -> Result<(), String> {
+        match event {
+            PackageEvent::KeepSet { release, reason: Some(_) } => {
+                self.kept.insert(release.clone());
+                self.marks.remove(release);
+            }
+            PackageEvent::KeepSet { release, reason: None } => {
+                self.kept.remove(release);
+            }
+            PackageEvent::DeletionScheduled { releases, deletion } => {
+                for release in releases {
+                    let hidden_until_ms = self.deadlines_ms.get(release).copied();
+                    let last_ms = hidden_until_ms.unwrap_or(recorded.time_ms + 7 * DAY_MS);
+                    if deletion.delete_on <= day_of(last_ms) {
+                        return Err(format!("{release} is marked for less than 7 days"));
+                    }
+                    self.marks.insert(release.clone(), deletion.delete_on);
+                }
+            }
+            PackageEvent::DeletionCanceled { releases } => {
+                self.marks.retain(|release, _| !releases.contains(release));
+            }
+            other => return Err(format!("{other:?} does not belong into {}", recorded.stream)),
         }
+        Ok(())
+    }
+
+    pub(super) fn restore(&mut self, release: &str) -> Result<(), String> {
+        if self.end(release).is_err() && self.marks.remove(release).is_none() {
+            return Err(format!("{release} is neither retired nor marked"));
+        }
+        Ok(())
     }
 
     pub(super) fn retire(
@@ -34,8 +67,9 @@ impl RetirementLog {
         if self.kept.contains(release) {
             return Err(format!("an owner keeps {release}"));
         }
+        let is_due = self.marks.remove(release).is_some_and(|day| day <= day_of(recorded.time_ms));
         // The API shows times without their milliseconds.
-        if deadline_ms + 1000 < recorded.time_ms + 7 * DAY_MS {
+        if !is_due && deadline_ms + 1000 < recorded.time_ms + 7 * DAY_MS {
             return Err(format!("{release} can be restored for less than 7 days"));
         }
         match self.deadlines_ms.insert(release.to_owned(), deadline_ms) {

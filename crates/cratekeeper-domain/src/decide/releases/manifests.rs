@@ -1,8 +1,8 @@
-//! Retires, restores and expires manifests of images. An index that exists never lacks a platform because of this.
+//! Deletes and restores manifests of images. An index that exists never lacks a platform because of this.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Target;
+use super::{Target, marking};
 use crate::decide::{Decision, conflict, missing};
 use crate::event::{Event, ImageEvent};
 use crate::image::ContentDigest;
@@ -11,11 +11,10 @@ use crate::name::{ImageName, StreamId};
 use crate::rejection::{Rejection, invalid};
 use crate::state::TaggedManifest;
 
-pub(super) fn retire(
+pub(super) fn delete(
     target: &Target<'_>,
     image: &ImageName,
     due: &BTreeMap<&str, &str>,
-    restorable_until_ms: u64,
 ) -> Decision<(StreamId, Event)> {
     let mut leaving = Vec::new();
     for (release, rule) in due {
@@ -41,23 +40,39 @@ pub(super) fn retire(
             digest,
             tags: tags.iter().map(|(tag, _)| tag.clone()).collect(),
             rule: rule.to_owned(),
-            restorable_until_ms,
+            restorable_until_ms: target.now_ms,
         });
     }
+
+    let digests = leaving.iter().map(|(it, _)| it.stored.manifest.digest);
+    events.extend(digests.map(|digest| ImageEvent::ManifestExpired { digest }));
     in_image(image, events)
 }
 
-pub(super) fn expire(
+/// An index also comes back if someone has removed one of its platforms, because it would otherwise never be deleted.
+pub(super) fn unhide(target: &Target<'_>, image: &ImageName) -> Decision<(StreamId, Event)> {
+    let view = &target.view.image;
+    let hidden = view.retired.iter().filter(|(_, it)| !it.is_expired);
+    let marks =
+        hidden.clone().map(|(digest, it)| (digest.to_string(), it.retirement.scheduled_deletion()));
+    let restored = hidden
+        .map(|(&digest, it)| ImageEvent::ManifestRestored { digest, tags: view.free_tags(it) });
+
+    let mut events = target.in_package(marking(marks));
+    events.extend(in_image(image, restored.collect())?);
+    Ok(events)
+}
+
+pub(super) fn restore_marked(
     target: &Target<'_>,
     image: &ImageName,
     releases: &BTreeSet<&str>,
 ) -> Decision<(StreamId, Event)> {
     let mut events = Vec::new();
     for release in releases {
-        let digest = ContentDigest::parse(release)?;
-        let retired = target.view.image.restorable(&digest);
-        target.must_be_overdue(release, retired.map(|it| &it.retirement))?;
-        events.push(ImageEvent::ManifestExpired { digest });
+        let known = existing(target, image, release)?;
+        let tags = known.tags.iter().map(|(tag, _)| tag.clone()).collect();
+        events.push(ImageEvent::ManifestRestored { digest: known.stored.manifest.digest, tags });
     }
     in_image(image, events)
 }
@@ -74,7 +89,7 @@ pub(super) fn restore(
         if let Some(retired) = view.restorable(&digest) {
             returning.insert(digest, retired);
         } else {
-            must_exist(target, image, release)?;
+            existing(target, image, release)?;
         }
     }
 
@@ -95,15 +110,7 @@ pub(super) fn restore(
     in_image(image, events)
 }
 
-pub(super) fn must_exist(
-    target: &Target<'_>,
-    image: &ImageName,
-    release: &str,
-) -> Result<(), Rejection> {
-    existing(target, image, release).map(drop)
-}
-
-fn existing<'a>(
+pub(super) fn existing<'a>(
     target: &Target<'a>,
     image: &ImageName,
     release: &str,

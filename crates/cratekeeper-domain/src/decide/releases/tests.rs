@@ -6,10 +6,10 @@ use crate::limits::{DAY_MS, KEEPS_MAX};
 use crate::test_registry::{Registry, login, team};
 use crate::{
     AccessCommand, AccountEvent, Checksum, Command, ContentDigest, DueRelease, Event, ImageChange,
-    ImageManifest, ImageName, ManifestType, Mark, ObjectId, PackageChange, PackageFile, PackageId,
-    PackageVersion, Pattern, PlanPosition, QuotaLevel, ReleaseChange, RetentionRule,
-    RetentionRules, Role, RunSummary, Scope, StorageCommand, Tag, Upload, VersionMark,
-    VersionSelection,
+    ImageEvent, ImageManifest, ImageName, ManifestType, Mark, ObjectId, PackageChange,
+    PackageEvent, PackageFile, PackageId, PackageVersion, Pattern, PlanPosition, QuotaLevel,
+    ReleaseChange, RetentionRule, RetentionRules, Role, RunSummary, Scope, StorageCommand, Tag,
+    Upload, VersionMark, VersionSelection, day_of,
 };
 
 const UI: &str = "npm:@acme/ui";
@@ -102,25 +102,38 @@ fn texts(releases: &[&str]) -> Vec<String> {
     releases.iter().map(|it| (*it).to_owned()).collect()
 }
 
-fn retirement(registry: &Registry, package: &str, releases: &[&str]) -> Command {
-    let due =
-        texts(releases).into_iter().map(|release| DueRelease { release, rule: "old".to_owned() });
-    let change = ReleaseChange::Retire {
-        releases: due.collect(),
-        restorable_days: 0,
-        seen: seen(registry, package),
-    };
-    change.of(id(package)).into()
+fn due(releases: &[&str]) -> Vec<DueRelease> {
+    let by_rule = |release| DueRelease { release, rule: "old".to_owned() };
+    texts(releases).into_iter().map(by_rule).collect()
 }
 
-fn retire(registry: &mut Registry, package: &str, releases: &[&str]) -> String {
-    let command = retirement(registry, package, releases);
+/// Returns the command for marks whose day is today.
+fn deletion(registry: &Registry, package: &str, releases: &[&str]) -> Command {
+    let (delete_on, seen) = (day_of(registry.now_ms), seen(registry, package));
+    ReleaseChange::Delete { releases: due(releases), delete_on, seen }.of(id(package)).into()
+}
+
+fn delete(registry: &mut Registry, package: &str, releases: &[&str]) -> String {
+    let command = deletion(registry, package, releases);
     registry.ask_itself(command)
 }
 
-fn expire(registry: &mut Registry, package: &str, releases: &[&str]) -> String {
-    let (releases, seen) = (texts(releases), seen(registry, package));
-    registry.ask_itself(ReleaseChange::Expire { releases, seen }.of(id(package)))
+/// Adds the event of release 0.5.0.
+fn hide(registry: &mut Registry, package: &str, release: &str, tags: &[&str]) {
+    let (rule, restorable_until_ms) = ("old".to_owned(), registry.now_ms + 7 * DAY_MS);
+    let event = if let Some(image) = id(package).image() {
+        let digest = ContentDigest::parse(release).unwrap();
+        let tags = tags.iter().map(|it| Tag::parse(it).unwrap()).collect();
+        ImageEvent::ManifestRetired { digest, tags, rule, restorable_until_ms }.in_stream(&image)
+    } else {
+        let version = release.to_owned();
+        PackageEvent::VersionRetired { version, rule, restorable_until_ms }.in_stream(&id(package))
+    };
+    registry.happened(event, crate::Actor::default());
+}
+
+fn unhide(registry: &mut Registry, package: &str, releases: &[&str]) -> String {
+    registry.ask_itself(ReleaseChange::Unhide { releases: texts(releases) }.of(id(package)))
 }
 
 fn restore(registry: &mut Registry, login: &str, package: &str, releases: &[&str]) -> String {
@@ -185,22 +198,25 @@ fn rules_have_distinct_names_and_a_limit() {
 fn the_end_of_the_rules_stops_plans_and_makes_ignored_downloads_unknown() {
     let mut registry = registry();
     publish(&mut registry, UI, "1.0.0");
-    let planned = retirement(&registry, UI, &["1.0.0"]);
-    assert_eq!(registry.view.storage().unwrap().unignored_at_ms, None);
+    let planned = deletion(&registry, UI, &["1.0.0"]);
+    assert!(registry.view.storage().unwrap().unignored_at_ms.is_empty());
 
     let rules = RetentionRules::default();
     registry.ask("root", StorageCommand::ApplyRules { rules });
-    assert_eq!(registry.view.storage().unwrap().unignored_at_ms, Some(registry.now_ms));
+    assert_eq!(
+        registry.view.storage().unwrap().unignored_at_ms.values().next(),
+        Some(&registry.now_ms)
+    );
     assert!(registry.ask_itself(planned).starts_with("Outdated"));
-    assert_snapshot!(retire(&mut registry, UI, &["1.0.0"]), @"Conflict: no retention rule matches npm:@acme/ui");
+    assert_snapshot!(delete(&mut registry, UI, &["1.0.0"]), @"Conflict: no retention rule matches npm:@acme/ui");
 }
 
 #[test]
-fn only_the_cluster_retires_and_never_what_an_owner_keeps() {
+fn only_the_cluster_deletes_and_never_what_an_owner_keeps() {
     let mut registry = registry();
     publish(&mut registry, UI, "1.0.0");
-    let planned = retirement(&registry, UI, &["1.0.0"]);
-    assert!(planned.check_level(18).is_err());
+    let planned = deletion(&registry, UI, &["1.0.0"]);
+    assert!(planned.check_level(22).is_err());
     assert!(ask(&mut registry, "root", planned.clone()).starts_with("Forbidden"));
 
     assert!(keep(&mut registry, "bob", "1.0.0", Some("mine")).starts_with("Forbidden"));
@@ -209,10 +225,10 @@ fn only_the_cluster_retires_and_never_what_an_owner_keeps() {
     assert!(keep(&mut registry, "alice", "1.0.0", Some("in use")).contains("KeepSet"));
     assert_eq!(keep(&mut registry, "alice", "1.0.0", Some("in use")), "nothing to do");
     assert!(registry.ask_itself(planned).starts_with("Outdated"));
-    assert_snapshot!(retire(&mut registry, UI, &["1.0.0"]), @"Conflict: an owner keeps npm:@acme/ui 1.0.0");
+    assert_snapshot!(delete(&mut registry, UI, &["1.0.0"]), @"Conflict: an owner keeps npm:@acme/ui 1.0.0");
 
     keep(&mut registry, "alice", "1.0.0", None);
-    assert!(retire(&mut registry, UI, &["1.0.0"]).contains("VersionRetired"));
+    assert!(delete(&mut registry, UI, &["1.0.0"]).contains("VersionRetired"));
 }
 
 #[test]
@@ -221,7 +237,7 @@ fn keeps_have_a_limit() {
     publish(&mut registry, UI, "1.0.0");
     for number in 0..KEEPS_MAX {
         let (release, reason) = (format!("0.0.{number}"), Some("in use".to_owned()));
-        let kept = crate::PackageEvent::KeepSet { release, reason };
+        let kept = PackageEvent::KeepSet { release, reason };
         registry.happened(kept.in_stream(&id(UI)), crate::Actor::default());
     }
     assert!(keep(&mut registry, "alice", "1.0.0", Some("too")).contains("which is the maximum"));
@@ -231,7 +247,7 @@ fn keeps_have_a_limit() {
 fn a_restored_version_has_the_yank_that_it_got_in_the_meantime() {
     let mut registry = registry();
     publish(&mut registry, UI, "1.0.0");
-    retire(&mut registry, UI, &["1.0.0"]);
+    hide(&mut registry, UI, "1.0.0", &[]);
     assert_snapshot!(publish(&mut registry, UI, "1.0.0"), @"Conflict: npm:@acme/ui 1.0.0 was removed by the retention rule `old` on 2025-11-21; until 2025-11-28, an owner can run `cratekeeper package restore npm:@acme/ui 1.0.0`");
     assert!(mark(&mut registry, "alice", Mark::Yanked).contains("VersionMarked"));
     assert_eq!(mark(&mut registry, "alice", Mark::Yanked), "nothing to do");
@@ -241,22 +257,44 @@ fn a_restored_version_has_the_yank_that_it_got_in_the_meantime() {
     assert!(restore(&mut registry, "bob", UI, &["1.0.0"]).starts_with("Forbidden"));
     assert!(restore(&mut registry, "alice", UI, &["1.0.0"]).contains("VersionRestored"));
     assert_eq!(restore(&mut registry, "alice", UI, &["1.0.0"]), "nothing to do");
-    assert!(expire(&mut registry, UI, &["1.0.0"]).starts_with("Conflict"));
     let back = version(&registry);
     assert_eq!((back.mark, back.message.as_str(), back.files.len()), (Mark::Yanked, "leaks", 1));
     assert_eq!(back.restored_at_ms, Some(registry.now_ms));
 }
 
 #[test]
-fn a_version_expires_only_after_its_last_day() {
+fn a_hidden_version_returns_with_the_mark_that_a_run_gives() {
     let mut registry = registry();
     publish(&mut registry, UI, "1.0.0");
-    retire(&mut registry, UI, &["1.0.0"]);
-    registry.now_ms = (registry.now_ms / DAY_MS + 8) * DAY_MS - 1;
-    assert_snapshot!(expire(&mut registry, UI, &["1.0.0"]), @"Conflict: npm:@acme/ui 1.0.0 can be restored until 2025-11-28");
+    let (releases, seen) = (due(&["1.0.0"]), seen(&registry, UI));
+    let marked = registry
+        .ask_itself(ReleaseChange::Schedule { releases, restorable_days: 0, seen }.of(id(UI)));
+    assert!(marked.contains("scheduled_on: 20413, delete_on: 20421"), "{marked}");
+    assert_eq!(unhide(&mut registry, UI, &["1.0.0"]), "nothing to do");
+
+    hide(&mut registry, UI, "1.0.0", &[]);
+    registry.now_ms += 100 * DAY_MS;
+    assert!(unhide(&mut registry, UI, &["1.0.0"]).starts_with(&marked));
+    assert_eq!(version(&registry).mark, Mark::Usable);
+}
+
+#[test]
+fn a_version_is_deleted_only_on_its_day_and_then_for_good() {
+    let mut registry = registry();
+    publish(&mut registry, UI, "1.0.0");
+    let unschedule = ReleaseChange::Unschedule { releases: texts(&["1.0.0"]) }.of(id(UI));
+    let outdated = deletion(&registry, UI, &["1.0.0"]);
+    assert!(ask(&mut registry, "bob", unschedule.clone()).starts_with("Forbidden"));
+    assert!(ask(&mut registry, "alice", unschedule.clone()).contains("VersionRestored"));
+    assert!(registry.ask_itself(outdated).starts_with("Outdated"));
+
+    let planned = deletion(&registry, UI, &["1.0.0"]);
+    registry.now_ms = registry.now_ms / DAY_MS * DAY_MS - 1;
+    assert_snapshot!(registry.ask_itself(planned.clone()), @"Conflict: cannot delete these versions of npm:@acme/ui before 2025-11-21");
 
     registry.now_ms += 1;
-    assert!(expire(&mut registry, UI, &["1.0.0"]).contains("VersionExpired"));
+    assert!(registry.ask_itself(planned).contains("VersionExpired"));
+    assert!(ask(&mut registry, "alice", unschedule).starts_with("Missing"));
     assert!(version(&registry).is_gone());
     assert_snapshot!(restore(&mut registry, "alice", UI, &["1.0.0"]), @"Missing: npm:@acme/ui 1.0.0 was removed by the retention rule `old` on 2025-11-21, and can no longer be restored; use another version");
     assert!(publish(&mut registry, UI, "1.0.0").starts_with("Conflict"));
@@ -266,7 +304,7 @@ fn a_version_expires_only_after_its_last_day() {
 fn a_removal_by_an_administrator_is_final_for_a_retired_version() {
     let mut registry = registry();
     publish(&mut registry, UI, "1.0.0");
-    retire(&mut registry, UI, &["1.0.0"]);
+    hide(&mut registry, UI, "1.0.0", &[]);
     assert!(mark(&mut registry, "root", Mark::Removed).contains("VersionMarked"));
     assert_snapshot!(restore(&mut registry, "alice", UI, &["1.0.0"]), @"Missing: version 1.0.0 of `@acme/ui` was removed by an administrator");
 }
@@ -275,7 +313,7 @@ fn a_removal_by_an_administrator_is_final_for_a_retired_version() {
 fn a_restore_never_replaces_a_snapshot_that_was_deployed_again() {
     let mut registry = registry();
     publish(&mut registry, KIT, "1.0-SNAPSHOT");
-    retire(&mut registry, KIT, &["1.0-SNAPSHOT"]);
+    hide(&mut registry, KIT, "1.0-SNAPSHOT", &[]);
     assert_snapshot!(publish(&mut registry, KIT, "1.0-SNAPSHOT"), @r#"
     package:maven:com.acme:kit VersionExpired { version: "1.0-SNAPSHOT" }
     package:maven:com.acme:kit VersionMarked { version: "1.0-SNAPSHOT", mark: Usable, message: "" }
@@ -331,11 +369,9 @@ fn with_image() -> (Registry, String, String) {
 #[test]
 fn an_index_goes_and_returns_only_with_its_platforms() {
     let (mut registry, platform, index) = with_image();
-    assert!(retire(&mut registry, API, &[&platform]).ends_with("several platforms that stays"));
-    assert_snapshot!(retire(&mut registry, API, &[&index, &platform]), @r"
-    image:shop/api ManifestRetired 0202 []
-    image:shop/api ManifestRetired 0303 [git-1 git-2]
-    ");
+    assert!(delete(&mut registry, API, &[&platform]).ends_with("several platforms that stays"));
+    hide(&mut registry, API, &platform, &[]);
+    hide(&mut registry, API, &index, &["git-1", "git-2"]);
     assert!(restore(&mut registry, "alice", API, &[&index]).contains("no longer has its platform"));
 
     assert_snapshot!(restore(&mut registry, "alice", API, &[&platform]), @"image:shop/api ManifestRestored 0202 []");
@@ -346,7 +382,8 @@ fn an_index_goes_and_returns_only_with_its_platforms() {
 #[test]
 fn a_retired_manifest_holds_its_blobs_until_it_expires() {
     let (mut registry, platform, index) = with_image();
-    retire(&mut registry, API, &[&index, &platform]);
+    hide(&mut registry, API, &platform, &[]);
+    hide(&mut registry, API, &index, &["git-1", "git-2"]);
     registry.now_ms += 9 * DAY_MS;
     let clean =
         ImageChange::Clean { blobs: vec![digest(1)] }.of(ImageName::parse("shop/api").unwrap());
@@ -358,7 +395,13 @@ fn a_retired_manifest_holds_its_blobs_until_it_expires() {
             .starts_with("Invalid")
     );
 
-    expire(&mut registry, API, &[&index, &platform]);
+    unhide(&mut registry, API, &[&index, &platform]);
+    assert_snapshot!(delete(&mut registry, API, &[&index, &platform]), @r"
+    image:shop/api ManifestRetired 0202 []
+    image:shop/api ManifestRetired 0303 [git-1 git-2]
+    image:shop/api ManifestExpired 0202
+    image:shop/api ManifestExpired 0303
+    ");
     assert!(
         restore(&mut registry, "alice", API, &[&platform]).contains("can no longer be restored")
     );
@@ -369,7 +412,7 @@ fn a_retired_manifest_holds_its_blobs_until_it_expires() {
 #[test]
 fn a_retired_manifest_can_be_pushed_blocked_and_removed() {
     let (mut registry, _, index) = with_image();
-    retire(&mut registry, API, &[&index]);
+    hide(&mut registry, API, &index, &["git-1", "git-2"]);
     let tag = Tag::parse("git-1").unwrap();
     assert_snapshot!(change(&mut registry, "alice", ImageChange::RemoveTag { tag }), @"image:shop/api TagRemoved git-1 0303");
     assert_snapshot!(push(&mut registry, 3, &["git-3"]), @r"
@@ -377,7 +420,7 @@ fn a_retired_manifest_can_be_pushed_blocked_and_removed() {
     image:shop/api TagSet git-3 0303
     ");
 
-    retire(&mut registry, API, &[&index]);
+    hide(&mut registry, API, &index, &["git-2", "git-3"]);
     let (digest, reason) = (digest(3), "malware".to_owned());
     assert_snapshot!(change(&mut registry, "root", ImageChange::Block { digest, reason }), @"image:shop/api ManifestBlocked 0303 malware");
     assert_snapshot!(change(&mut registry, "alice", ImageChange::RemoveManifest { digest }), @"image:shop/api ManifestRemoved 0303");

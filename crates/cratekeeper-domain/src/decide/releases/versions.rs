@@ -1,38 +1,54 @@
-//! Retires, restores and expires versions of file packages.
+//! Deletes and restores versions of file packages.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Target;
+use super::{Target, marking};
+use crate::decide::new_names::must_be_ours;
 use crate::decide::packages::{must_fit, removed};
 use crate::decide::{Decision, missing};
 use crate::event::PackageEvent;
 use crate::package::Mark;
 use crate::rejection::{Rejection, shown};
 
-pub(super) fn retire(
-    target: &Target<'_>,
-    due: &BTreeMap<&str, &str>,
-    restorable_until_ms: u64,
-) -> Decision<PackageEvent> {
-    let retired = due.iter().map(|(&version, &rule)| {
-        must_exist(target, version)?;
-        Ok(PackageEvent::VersionRetired {
+pub(super) fn delete(target: &Target<'_>, due: &BTreeMap<&str, &str>) -> Vec<PackageEvent> {
+    let deleted = due.iter().flat_map(|(&version, &rule)| {
+        let retired = PackageEvent::VersionRetired {
             version: version.to_owned(),
             rule: rule.to_owned(),
-            restorable_until_ms,
-        })
+            restorable_until_ms: target.now_ms,
+        };
+        [retired, PackageEvent::VersionExpired { version: version.to_owned() }]
     });
-    retired.collect()
+    deleted.collect()
 }
 
-pub(super) fn expire(target: &Target<'_>, versions: &BTreeSet<&str>) -> Decision<PackageEvent> {
-    let expired = versions.iter().map(|&name| {
-        let known = target.package.versions.get(name);
-        target.must_be_overdue(name, known.and_then(|it| it.retirement.as_deref()))?;
-        let version = name.to_owned();
-        Ok(PackageEvent::VersionExpired { version })
+/// Ignores the limits of a package, because a version that stays hidden would never be deleted.
+pub(super) fn unhide(target: &Target<'_>, versions: &BTreeSet<&str>) -> Vec<PackageEvent> {
+    let hidden = versions.iter().filter_map(|&name| {
+        let retirement = target.package.versions.get(name)?.retirement.as_ref()?;
+        Some((name.to_owned(), retirement.scheduled_deletion()))
     });
-    expired.collect()
+
+    // Builds get the public package with this name by now. A version that comes back would replace it.
+    if target.package.available_versions() == 0 && must_be_ours(target.id, target.view).is_err() {
+        let overdue = hidden.filter(|(_, mark)| target.must_have_reached(mark.delete_on).is_ok());
+        return overdue.map(|(version, _)| PackageEvent::VersionExpired { version }).collect();
+    }
+
+    let mut events = marking(hidden.clone());
+    events.extend(hidden.map(|(version, _)| PackageEvent::VersionRestored { version }));
+    events
+}
+
+pub(super) fn restore_marked(
+    target: &Target<'_>,
+    versions: &BTreeSet<&str>,
+) -> Decision<PackageEvent> {
+    let restored = versions.iter().map(|&version| {
+        must_exist(target, version)?;
+        Ok(PackageEvent::VersionRestored { version: version.to_owned() })
+    });
+    restored.collect()
 }
 
 pub(super) fn restore(target: &Target<'_>, versions: &BTreeSet<&str>) -> Decision<PackageEvent> {

@@ -54,8 +54,8 @@ impl PackageVersion {
             PackageEvent::VersionRestored { .. } => {
                 if let Some(retirement) = self.retirement.take() {
                     (self.mark, self.message) = (retirement.mark, retirement.message);
-                    self.restored_at_ms = Some(time_ms);
                 }
+                self.restored_at_ms = Some(time_ms);
             }
             PackageEvent::VersionExpired { .. } if self.retirement.is_some() => {
                 self.expired = self.retirement.take();

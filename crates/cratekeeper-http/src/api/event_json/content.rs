@@ -98,6 +98,7 @@ fn storage_event(event: &StorageEvent) -> EventContent {
                 restored: summary.restored,
                 expired: summary.expired,
                 postponed: summary.postponed,
+                scheduled: summary.scheduled,
             }
         }
         StorageEvent::QuotaLevelChanged { team, used_bytes, quota_bytes, level } => {
@@ -235,6 +236,15 @@ fn package_event(event: &PackageEvent) -> EventContent {
         }
         PackageEvent::KeepSet { release, reason } => {
             EventContent::KeepSet { release: release.clone(), reason: reason.clone() }
+        }
+        PackageEvent::DeletionScheduled { releases, deletion } => EventContent::DeletionScheduled {
+            releases: releases.clone(),
+            rule: deletion.rule.clone(),
+            scheduled_on: date(deletion.scheduled_on),
+            delete_on: date(deletion.delete_on),
+        },
+        PackageEvent::DeletionCanceled { releases } => {
+            EventContent::DeletionCanceled { releases: releases.clone() }
         }
     }
 }

@@ -4,7 +4,7 @@ use cratekeeper_api::{self as api, ImageTag};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{ContentDigest, ImageName, Login, StoredManifest};
-use cratekeeper_downloads::{Count, PackageDownloads};
+use cratekeeper_downloads::PackageDownloads;
 use cratekeeper_formats::image::path::Reference;
 use cratekeeper_services::app::App;
 use cratekeeper_services::retired_tags::restorable_tags;
@@ -28,8 +28,10 @@ pub(crate) struct ManifestParameters {
     reference: Option<String>,
     /// Only return versions after this one, or manifests after this digest. Default: start with the first one.
     after: Option<String>,
-    /// If true, return the manifests that a retention rule has removed, instead of those that the image has.
+    /// If true, return the manifests that a retention rule of release 0.5.0 has hidden, instead of those that the image has.
     removed: Option<bool>,
+    /// If true, also return what the retention rules have marked for deletion.
+    deletions: Option<bool>,
 }
 
 /// Which manifests a client has asked for.
@@ -167,12 +169,8 @@ impl Reader<'_> {
         let (tags, referrers) =
             (self.tags(known)?, referrers(&self.app.cluster, self.image, &manifest.digest)?);
         self.left = self.left.saturating_sub(tags.len() + referrers.len());
-        let mut total = Count::default();
-        let days = self.downloads.versions.get(&digest);
-        for count in days.into_iter().flat_map(|days| days.values()) {
-            total.add(*count);
-        }
-        let last = days.and_then(|days| days.keys().next_back());
+        let (total, last) =
+            (self.downloads.recent_of(&digest), self.downloads.used_on.get(&digest));
         Ok(api::Manifest {
             digest,
             media_type: manifest.media_type.as_str().to_owned(),
@@ -230,7 +228,7 @@ impl Reader<'_> {
 }
 
 /// Returns the digests of the manifests whose subject is this one, up to a limit.
-pub fn referrers(
+fn referrers(
     cluster: &Cluster,
     image: &ImageName,
     subject: &ContentDigest,

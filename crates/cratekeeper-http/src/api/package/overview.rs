@@ -7,9 +7,11 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, Acknowledgment, DownloadsOfDay, PackageSettings};
 use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{Format, Keep, OwnershipCommand, Scope};
+use cratekeeper_domain::{Format, Keep, OwnershipCommand, PackageId, Scope};
 use cratekeeper_downloads::{Count, PackageDownloads, uses_recorded_since};
+use cratekeeper_formats::retention::date;
 use cratekeeper_services::app::App;
+use cratekeeper_services::retention::scheduled_deletions;
 use http::Uri;
 use time::Date;
 
@@ -20,7 +22,7 @@ use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::{as_published, package};
-use crate::request::query::ListQuery;
+use crate::request::query::{ListQuery, parameter};
 use crate::request::read_blocking::read_blocking;
 
 /// Get a package.
@@ -44,7 +46,11 @@ pub(crate) async fn show(
 ) -> Result<Json<api::Package>, ApiError> {
     let wanted = PackageParameter::read(&uri)?;
     let visibility = visibility_for(&app, caller.as_ref());
-    let found = read_blocking(move || {
+    let wants_deletions = parameter(uri.query(), "deletions").is_some_and(|it| it == "true")
+        && parameter(uri.query(), "after").is_none();
+    let planned = wants_deletions.then(|| (Arc::clone(&app), wanted.clone()));
+
+    let reading = read_blocking(move || {
         let known = package(&app, &visibility, &wanted)?;
         let id = as_published(&app, wanted)?;
         let mut downloads = app.downloads.of(&id);
@@ -75,12 +81,29 @@ pub(crate) async fn show(
             versions,
             dist_tags: known.dist_tags.clone(),
             removed_manifests,
+            deletions: Vec::new(),
             kept: known.keeps.iter().map(keep_to_api).collect(),
             next,
             downloads: by_day(&downloads),
         })
     });
-    Ok(Json(found.await?))
+
+    let mut found = reading.await?;
+    if let Some((node, id)) = planned {
+        found.deletions = deletions(&node, &id).await?;
+    }
+    Ok(Json(found))
+}
+
+async fn deletions(
+    app: &Arc<App>,
+    id: &PackageId,
+) -> Result<Vec<api::ScheduledDeletion>, ApiError> {
+    let marks = (scheduled_deletions(app, id).await)
+        .map_err(|error| ApiError::disturbed("cannot read the marked versions", error))?;
+    let to_api =
+        |(release, (day, rule))| api::ScheduledDeletion { release, rule, delete_on: date(day) };
+    Ok(marks.into_iter().map(to_api).collect())
 }
 
 fn keep_to_api((release, keep): (&String, &Keep)) -> api::Keep {

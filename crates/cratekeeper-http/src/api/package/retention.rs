@@ -1,14 +1,14 @@
-//! `/api/v1/package/keep` and `/api/v1/package/restore`: owners protect releases from the retention rules, and undo their removals.
+//! `/api/v1/package/keep` and `/api/v1/package/restore`: owners protect releases from the retention rules, and cancel their deletions.
 
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use cratekeeper_api::{KeepRequest, KeptRelease, Restoration, RestoredDependency};
+use cratekeeper_api::{KeepRequest, KeptRelease, Restoration};
 use cratekeeper_domain::limits::RELEASES_PER_COMMAND_MAX;
-use cratekeeper_domain::{Format, PackageId, ReleaseChange, Scope, shown};
+use cratekeeper_domain::{Feature, Format, PackageId, ReleaseChange, Scope, shown};
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::{RestorePlan, find_release, restore_dependencies};
+use cratekeeper_services::retention::{RestorePlan, find_release};
 use futures::future::BoxFuture;
 use http::Uri;
 
@@ -69,10 +69,10 @@ pub(crate) async fn delete_keep(
     Ok(Json(keep(&app, &caller, &id, &reference, None).await?))
 }
 
-/// Restore a release that a retention rule has removed.
+/// Cancel the deletion of a release that a retention rule has marked.
 ///
-/// An image comes back with its platforms and signatures, and a version with its platforms and the removed versions that it needs. Needs the scope
-/// `yank` and ownership.
+/// This counts as a use, so its platforms, signatures and dependencies stay, too. It also brings back what release 0.5.0 has hidden. Needs the
+/// scope `yank` and ownership.
 #[utoipa::path(
     post, path = "/api/v1/package/restore", operation_id = "restore_release", tag = "packages",
     params(PackageParameter, ReleaseParameter),
@@ -127,7 +127,7 @@ pub fn keep<'a>(
 }
 
 /// Restores the release with this version, tag or digest, and all that belongs to it. After a failure, another call does the rest.
-pub fn restore<'a>(
+fn restore<'a>(
     app: &'a Arc<App>,
     caller: &'a Caller,
     id: &'a PackageId,
@@ -138,7 +138,7 @@ pub fn restore<'a>(
         let (cluster, package) = (app.cluster.clone(), id.clone());
         let (named, meant) = (reference.to_owned(), release.clone());
         let reading = move || Ok(RestorePlan::read(&cluster, &package, &named, &meant)?);
-        let plan = read_blocking(reading).await?;
+        let mut plan = read_blocking(reading).await?;
 
         // The leader checks the rights, and explains why a release cannot come back.
         let mut all = plan.releases.clone();
@@ -149,10 +149,13 @@ pub fn restore<'a>(
             let change = ReleaseChange::Restore { releases };
             caller.execute_another(change.of(id.clone())).await?;
         }
+        if cancel_deletion(app, caller, id, &release).await? {
+            plan.releases = all;
+        }
 
         let mut answer = Restoration {
             package: id.to_string(),
-            dependencies: dependencies(app, caller, id, &all).await?,
+            dependencies: Vec::new(),
             release,
             restored: plan.releases,
             tags: Vec::new(),
@@ -171,29 +174,25 @@ pub fn restore<'a>(
     })
 }
 
-/// Restores what these versions need, and returns what the caller can see of that.
-async fn dependencies(
-    app: &Arc<App>,
+/// Returns false if the release is not marked. What belongs to it loses its marks in the next run, because this is a use.
+async fn cancel_deletion(
+    app: &App,
     caller: &Caller,
     id: &PackageId,
-    versions: &[String],
-) -> Result<Vec<RestoredDependency>, ApiError> {
-    // The cause can name a hidden package, so only the log gets it.
-    let restored = (restore_dependencies(app, id, versions).await).map_err(|error| {
-        let what = "the version is restored, but its dependencies cannot be restored at the moment";
-        ApiError::disturbed(what, error)
-    })?;
-
-    let (visibility, mut visible) = (visibility_for(app, Some(caller)), Vec::new());
-    for release in restored.into_iter().filter(|_| caller.may_read().is_ok()) {
-        if app.cluster.can_see_package(&visibility, &release.package)? {
-            visible.push(RestoredDependency {
-                package: release.package.to_string(),
-                version: release.version,
-            });
-        }
+    release: &str,
+) -> Result<bool, ApiError> {
+    if app.cluster.feature_level()? < Feature::SCHEDULED_DELETIONS.level {
+        return Ok(false);
     }
-    Ok(visible)
+
+    let (cluster, package) = (app.cluster.clone(), id.clone());
+    let marks = read_blocking(move || Ok(cluster.release_marks(&package)?)).await?;
+    let is_marked = marks.scheduled.contains_key(release);
+    if is_marked {
+        let change = ReleaseChange::Unschedule { releases: vec![release.to_owned()] };
+        caller.execute_another(change.of(id.clone())).await?;
+    }
+    Ok(is_marked)
 }
 
 /// Returns the version or the digest that the caller means.

@@ -3,16 +3,27 @@
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{ImageName, PackageId, PackageVersion};
 use cratekeeper_formats::image::path::Reference;
+use cratekeeper_services::app::App;
 
 use crate::error::ApiError;
+use crate::request::caller::Caller;
+use crate::request::downloader::{lists_contents, note_use};
 
 /// A release that a rule has removed, also if it has expired since.
 pub struct RemovedRelease {
-    pub(crate) package: PackageId,
-    /// A version, a tag or a digest.
-    pub(crate) release: String,
-    pub(crate) rule: String,
+    /// The version or the digest.
+    release: String,
     sentence: String,
+}
+
+impl RemovedRelease {
+    /// Returns the answer to a download. That counts as a use, so a release that 0.5.0 has hidden stays after it has come back.
+    pub(crate) fn refuse(self, app: &App, caller: Option<&Caller>, id: &PackageId) -> ApiError {
+        if !lists_contents(caller) {
+            note_use(app, caller, id, &self.release);
+        }
+        self.into()
+    }
 }
 
 impl From<RemovedRelease> for ApiError {
@@ -26,11 +37,8 @@ pub fn version_removal(
     version: &str,
     known: &PackageVersion,
 ) -> Option<RemovedRelease> {
-    let retirement = known.retirement.as_ref().or(known.expired.as_ref())?;
     Some(RemovedRelease {
-        package: id.clone(),
         release: version.to_owned(),
-        rule: retirement.rule.clone(),
         sentence: known.retention_refusal(id, version)?,
     })
 }
@@ -45,9 +53,7 @@ pub fn manifest_removal(
         Reference::Digest(digest) => (digest.to_string(), cluster.retired_manifest(image, digest)?),
     };
     Ok(found.map(|retired| RemovedRelease {
-        package: image.id(),
         sentence: retired.refusal(image, &release),
-        rule: retired.retirement.rule,
-        release,
+        release: retired.stored.manifest.digest.to_string(),
     }))
 }
