@@ -26,6 +26,8 @@ const START: Duration = Duration::from_secs(45);
 const WAIT_MAX: Duration = Duration::from_secs(900);
 /// The node records downloads for 90 days, and must have added them to its last uses by then.
 const STEP_DAYS: i64 = 50;
+/// From a mark to its deletion.
+const WAITING_DAYS: i64 = 8;
 
 struct Registry<'a> {
     backlog: Backlog<'a>,
@@ -76,7 +78,7 @@ pub(crate) async fn measure(effort: &Effort) -> anyhow::Result<Vec<Row>> {
 
     let size = format!("{packages} packages with {} versions", packages * VERSIONS);
     let mut rows = Vec::new();
-    for (days_ago, what) in [(1, "the first daily run"), (0, "the next daily run")] {
+    for (days_ago, what) in [(WAITING_DAYS, "the first daily run"), (0, "a later daily run")] {
         rows.extend(registry.daily_run(days_ago, &format!("{what}, {size}")).await?);
     }
     rows.push(registry.usage(&size)?);
@@ -104,6 +106,8 @@ impl Registry<'_> {
     fn stop_until(&mut self, days_ago: i64) -> anyhow::Result<()> {
         self.nodes.nodes[0].stop()?;
         std::fs::create_dir_all(self.backlog.store.join("downloads"))?;
+        // Otherwise, the node knows that it was off, and these days do not count.
+        std::fs::write(self.backlog.store.join("downloads/stops"), "")?;
         for between in days_ago + 1..=self.days_ago {
             self.backlog.write_downloads(self.day(between))?;
         }
@@ -157,16 +161,16 @@ impl Registry<'_> {
         let process = self.nodes.nodes[0].process()?;
         let (before, memory) = (process.processor_time()?, process.reset_peak_memory()?);
         let (began, mut during) = (Instant::now(), Vec::new());
-        let removed = loop {
+        let [marked, deleted] = loop {
             ensure!(began.elapsed() < WAIT_MAX, "the run does not end");
             during.extend(self.download(ROUND).await?);
-            if let Some(removed) = self.removed_today().await? {
-                break removed;
+            if let Some(changes) = self.changes_today().await? {
+                break changes;
             }
         };
-        // In a tiny registry, the first run leaves nothing for the next one.
-        let is_last = self.days_ago == 0;
-        ensure!(removed > 0.0 || is_last, "the run has removed nothing");
+        // In a tiny registry, the first run leaves nothing to mark.
+        let expected = if days_ago == 0 { deleted } else { marked };
+        ensure!(expected > 0.0, "{what} has marked {marked} versions, and deleted {deleted}");
         let seconds = process.processor_time()?.saturating_sub(before).as_secs_f64();
         let growth = (process.memory()?.1 - memory) / f64::from(1 << 20);
 
@@ -177,7 +181,7 @@ impl Registry<'_> {
             let title = format!("{percent} % of downloads during {what}");
             Row::paired(title, "ms", "without it", &[both.into()], demand)
         };
-        let title = format!("processor time of {what}, {removed} removals");
+        let title = format!("processor time of {what}, {marked} marked, {deleted} deleted");
         Ok(vec![
             Row::alone(title, " s", &[seconds], Demand::AtMost(60.0)),
             Row::alone(format!("memory for {what}"), " MiB", &[growth], Demand::AtMost(200.0)),
@@ -191,8 +195,8 @@ impl Registry<'_> {
         read_paced(vec![reader], Arc::new(paths), PAUSE, span).await
     }
 
-    /// Returns `None` until the run of the node's day is completed. It reads metrics, because a request to the API would start a forecast.
-    async fn removed_today(&self) -> anyhow::Result<Option<f64>> {
+    /// Returns the numbers of marks and deletions, once the run of the node's day is completed. A request to the API would start a forecast.
+    async fn changes_today(&self) -> anyhow::Result<Option<[f64; 2]>> {
         let mut ops = Connection::open(self.nodes.nodes[0].ops, "").await?;
         let text = String::from_utf8(ops.get("/metrics").await?.into())?;
         let metric = |name: &str| {
@@ -202,8 +206,10 @@ impl Registry<'_> {
         let midnight = self.day(self.days_ago).midnight().assume_utc();
         let last_run = metric("cratekeeper_retention_last_run_timestamp_seconds");
         let is_today = last_run >= Some(f64::from(u32::try_from(midnight.unix_timestamp())?));
-        let removed = metric(r#"cratekeeper_retention_releases_total{outcome="removed""#);
-        Ok(is_today.then(|| removed.unwrap_or_default()))
+        let count = |outcome: &str| {
+            metric(&format!(r#"cratekeeper_retention_releases_total{{outcome="{outcome}""#))
+        };
+        Ok(is_today.then(|| ["marked", "removed"].map(|it| count(it).unwrap_or_default())))
     }
 
     fn usage(&self, size: &str) -> anyhow::Result<Row> {

@@ -22,7 +22,7 @@ use super::{History, SEED, store_object};
 
 pub const VERSIONS: usize = 100;
 /// The last version was published this long ago. The others came before it, at intervals of two days.
-pub const NEWEST_DAYS_AGO: i64 = 101;
+pub const NEWEST_DAYS_AGO: i64 = 108;
 /// The path of a file that stays.
 pub const DOWNLOAD: &str = "/npm/@acme/package-0/-/package-0-1.9.9.tgz";
 /// They match all packages.
