@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::io;
 use std::iter::successors;
 use std::mem::take;
+use std::ops::Range;
 use std::time::Duration;
 
+use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{day_of, start_of_day};
 use time::{Date, OffsetDateTime, Time};
 
@@ -19,10 +21,32 @@ pub(super) const CURRENT_FOR: Duration = Duration::from_secs(5 * 60);
 pub(super) const KNOWN_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// The nodes of the cluster, by ID.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Nodes {
     pub(super) own: u64,
     pub(super) all: Vec<u64>,
+    /// Those that the leader does not hear from.
+    pub(super) absent: Vec<u64>,
+    /// Those of them that have stopped cleanly, and whose last write is known.
+    pub(super) stopped: WriteTimes,
+}
+
+impl Nodes {
+    pub(super) async fn of(cluster: &Cluster) -> Result<Nodes, ReadError> {
+        let status = cluster.status().await?;
+        let absent = status.members.iter().filter(|it| it.sequence.is_none() && !it.this_node);
+        Ok(Nodes {
+            own: status.node,
+            all: status.members.iter().map(|member| member.node).collect(),
+            absent: absent.map(|member| member.node).collect(),
+            stopped: WriteTimes::new(),
+        })
+    }
+
+    /// Returns those that may have downloads to share.
+    fn awaited(&self) -> impl Iterator<Item = u64> {
+        self.all.iter().copied().filter(|node| !self.stopped.contains_key(node))
+    }
 }
 
 #[derive(Clone, Default)]
@@ -32,6 +56,8 @@ pub(super) struct KnownRecords {
     pub(super) shared_at: Option<OffsetDateTime>,
     /// As of then.
     pub(super) nodes: Option<Nodes>,
+    /// Days on which all nodes were stopped.
+    pub(super) pauses: Vec<Range<u32>>,
     /// Earlier records may have changed, and this node has not read them again yet.
     pub(super) is_reading: bool,
 }
@@ -101,24 +127,26 @@ impl KnownRecords {
     /// Returns the first day from which on no record is missing.
     pub(super) fn complete_since(&self, now: OffsetDateTime) -> Option<Date> {
         let today = now.date();
-        let complete = back_from(today).take_while(|day| self.is_whole(*day, today));
+        let complete = back_from(today).take_while(|day| self.is_whole(*day, today, &[]));
         complete.last().filter(|_| self.is_current(now))
     }
 
     /// Returns the last day after `after`, and up to `last`, of which downloads may be missing.
     pub(super) fn last_gap(&self, after: u32, last: u32, today: u32) -> Option<u32> {
         let date = |day: u32| time_of(start_of_day(day)).date();
-        (after + 1..=last).rfind(|day| !self.is_whole(date(*day), date(today)))
+        (after + 1..=last).rfind(|day| !self.is_whole(date(*day), date(today), &self.pauses))
     }
 
-    fn is_whole(&self, day: Date, today: Date) -> bool {
+    fn is_whole(&self, day: Date, today: Date, pauses: &[Range<u32>]) -> bool {
+        let is_paused = |day: Date| pauses.iter().any(|it| it.contains(&day_number(day)));
         let is_complete = match self.days.get(&day) {
             Some(known) => known.record.as_ref().is_some_and(|it| it.is_complete),
             // Nodes create the record of today soon after midnight.
             None => day == today,
         };
         // If there is no record of the day before, counting may have begun in the middle of the day.
-        is_complete && day.previous_day().is_some_and(|it| self.has_record(it))
+        let continues = day.previous_day().is_some_and(|it| self.has_record(it) || is_paused(it));
+        (is_complete && continues) || is_paused(day)
     }
 
     /// Adds the record that this node has just written.
@@ -141,8 +169,7 @@ impl KnownRecords {
 
     /// Returns the first day to which a write of some node may still arrive.
     pub(super) fn first_open_day(&self) -> Option<Date> {
-        let nodes = self.nodes.as_ref()?.all.iter();
-        nodes.filter_map(|node| self.last_day_of(*node)).min()
+        self.nodes.as_ref()?.awaited().filter_map(|node| self.last_day_of(node)).min()
     }
 
     fn last_day_of(&self, node: u64) -> Option<Date> {
@@ -182,6 +209,12 @@ impl KnownRecords {
         records.flat_map(|(_, it)| it.shared.clone()).collect()
     }
 
+    /// Returns whether these records include this write of a node, or begin after it.
+    pub(super) fn includes(&self, node: u64, at_ms: u64) -> bool {
+        let is_older = self.days.keys().next() > Some(&time_of(at_ms).date());
+        is_older || self.records().any(|(_, it)| it.shared.get(&node) >= Some(&at_ms))
+    }
+
     /// Returns whether all nodes have shared their numbers lately, and this one knows them.
     pub(super) fn is_current(&self, now: OffsetDateTime) -> bool {
         self.is_fresh(now) && self.silent_node(now).is_none()
@@ -199,8 +232,7 @@ impl KnownRecords {
             let mut times = self.records().filter_map(|(_, it)| it.shared.get(node));
             times.any(|at_ms| *at_ms > since_ms)
         };
-        let mut nodes = self.nodes.as_ref()?.all.iter().copied();
-        nodes.find(|node| !has_shared(node))
+        self.nodes.as_ref()?.awaited().find(|node| !has_shared(node))
     }
 }
 

@@ -10,10 +10,10 @@ use cratekeeper_domain::PackageId;
 use futures::FutureExt;
 use time::{Date, OffsetDateTime};
 use tokio::sync::Semaphore;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::Downloads;
-use super::known::KnownRecords;
+use super::known::{KnownRecords, Nodes};
 use super::record::Counts;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -59,7 +59,7 @@ impl Downloads {
         }));
     }
 
-    /// Asks all nodes for the versions of a package that were used today or yesterday.
+    /// Asks all nodes for the versions of a package that were used today or yesterday. The records answer for those that have stopped cleanly.
     pub async fn collect_last(
         &self,
         cluster: &Cluster,
@@ -68,8 +68,12 @@ impl Downloads {
         let _turn = QUESTIONS.acquire().await;
         // This comes first, so that the answer of this node includes everything up to these times.
         let shared = self.known.lock().last_shared();
-        let answers = cluster.last_downloads(package, Instant::now() + ANSWER_TIMEOUT);
-        let mut collected = CollectedDownloads::default();
+        let nodes = Nodes::of(cluster).await?;
+        let reading = timeout(ANSWER_TIMEOUT, self.last_of_stopped(&nodes, package));
+        let (stopped, versions) = reading.await.ok().flatten().unwrap_or_default();
+
+        let answers = cluster.last_downloads(package, &stopped, Instant::now() + ANSWER_TIMEOUT);
+        let mut collected = CollectedDownloads { versions, missing: Vec::new() };
         for (node, answer) in answers.await? {
             match answer {
                 Ok(versions) => collected.add(versions),
@@ -80,14 +84,37 @@ impl Downloads {
                 }),
             }
         }
-        let own = self.known.lock().nodes.as_ref().map(|nodes| nodes.own);
-        // Without that answer, nothing from the records is included.
-        if own.is_none() || collected.missing.iter().any(|it| Some(it.node) == own) {
+
+        // Without the answer of this node, nothing from the records is included.
+        if collected.missing.iter().any(|it| it.node == nodes.own) {
             for missing in &mut collected.missing {
                 missing.known_until_ms = None;
             }
         }
         Ok(collected)
+    }
+
+    /// Returns the stopped nodes, and those of their last downloads that this node may not know yet. `None` if all nodes must be asked.
+    async fn last_of_stopped(
+        &self,
+        nodes: &Nodes,
+        package: &PackageId,
+    ) -> Option<(Vec<u64>, LastDownloads)> {
+        if nodes.absent.is_empty() {
+            return None;
+        }
+        let mut stopped = self.read_stops().await.ok()?.0.among(nodes);
+        let (mut known, today) = (self.known.lock().clone(), self.now().date());
+
+        let mut versions = LastDownloads::new();
+        if stopped.iter().any(|(node, at_ms)| !known.includes(*node, *at_ms)) {
+            for day in [today.previous_day()?, today] {
+                known.add(day, self.read_packed(day).await.ok()?, false);
+            }
+            stopped.retain(|node, at_ms| known.includes(*node, *at_ms));
+            versions = last_days(package.as_str(), today, &known, &[])?;
+        }
+        Some((stopped.into_keys().collect(), versions))
     }
 
     /// Returns the versions that this node knows to be used today or yesterday. `None` if it may have forgotten some of its own downloads.

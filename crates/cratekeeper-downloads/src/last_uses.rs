@@ -2,21 +2,23 @@
 //! not shared yet.
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{Cluster, ReadError};
-use cratekeeper_domain::{PackageId, day_of};
+use cratekeeper_domain::{
+    Event, Feature, InstallationEvent, PackageId, RetentionRules, StreamId, day_of, start_of_day,
+};
 use futures::future::BoxFuture;
-use time::OffsetDateTime;
+use time::{Date, OffsetDateTime};
 
 use super::Downloads;
 use super::known::{CURRENT_FOR, KnownRecords, day_number, milliseconds, time_of};
 use super::record::Counts;
 use super::stored_uses::{ExistingReleases, FoldedUses};
-use super::use_table::{UseTable, entry, key_of};
-use super::uses::{restored_at_ms, uses_recorded_since};
+use super::use_table::{NOT_PULLED, UseTable, entry, key_of, key_of_use};
 
 /// A snapshot of the last uses. Days count from 1970, by the time of the cluster.
 #[derive(Debug, Clone)]
@@ -28,6 +30,10 @@ pub struct LastUses {
     pub gap: UseGap,
     /// If recent uses may be missing, nothing may be removed.
     pub unknown: Option<UnknownUses>,
+    /// Days on which all nodes were stopped, in order. No one could use anything then.
+    pub pauses: Vec<Range<u32>>,
+    /// The last gap that does not depend on the rules.
+    lasting_gap: (u32, UseGap),
     folded: Arc<FoldedUses>,
     recent: UseTable,
 }
@@ -58,28 +64,50 @@ pub enum UnknownUses {
     },
 }
 
-/// What the history says about the recording of uses.
-#[derive(Default)]
-pub(super) struct RecordingHistory {
-    gaps: Vec<(u32, UseGap)>,
-    unknown: Option<UnknownUses>,
-}
-
 impl LastUses {
     /// Returns the last day with a known use. For an image, `release` is the digest of a manifest.
     pub fn recorded(&self, package: &PackageId, release: &str) -> Option<u32> {
         let key = key_of(package.as_str(), release);
+        self.last_day(key).max(self.last_day(key ^ NOT_PULLED))
+    }
+
+    /// Returns the last day on which a client has downloaded a manifest, and not only checked it.
+    pub fn pulled(&self, image: &PackageId, digest: &str) -> Option<u32> {
+        self.last_day(key_of(image.as_str(), digest))
+    }
+
+    /// Returns the day since which the cluster has run without a gap or a pause.
+    pub fn running_since(&self) -> u32 {
+        self.pauses.iter().map(|pause| pause.end).fold(self.known_since, u32::max)
+    }
+
+    /// Returns the snapshot for these rules. If they count the downloads of an account that was ignored, its earlier ones are a gap.
+    pub fn with_rules(mut self, cluster: &Cluster, rules: &RetentionRules) -> LastUses {
+        let (storage, today) = (cluster.storage(), self.today);
+        let earlier = storage.unignored_at_ms.iter().map(|(login, at_ms)| (login, *at_ms));
+        let current = storage.rules().ignore_downloads_by.iter().map(|login| (login, u64::MAX));
+
+        (self.known_since, self.gap) = self.lasting_gap;
+        for (login, until_ms) in earlier.chain(current) {
+            let day = day_of(until_ms.min(start_of_day(today)));
+            if rules.ignore_downloads_by.contains(login) || day < self.known_since {
+                continue;
+            }
+            let created_ms = cluster.account(login).map_or(Some(0), |it| Some(it?.created_at_ms));
+            if created_ms.is_some_and(|at_ms| at_ms <= until_ms) {
+                (self.known_since, self.gap) = (day, UseGap::AccountNoLongerIgnored);
+            }
+        }
+        self
+    }
+
+    fn last_day(&self, key: u64) -> Option<u32> {
         let day = self.recent.last_day(key).max(self.folded.table.last_day(key));
         day.map(|day| day.min(self.today))
     }
 
-    /// Returns the snapshot without recent uses.
-    fn new(
-        folded: Option<Arc<FoldedUses>>,
-        known: &KnownRecords,
-        now: OffsetDateTime,
-        recording: RecordingHistory,
-    ) -> LastUses {
+    /// Returns the snapshot without recent uses, and without the gaps that only the event log shows.
+    fn new(folded: Option<Arc<FoldedUses>>, known: &KnownRecords, now: OffsetDateTime) -> LastUses {
         let today = day_number(now.date());
         let silent = known.silent_node(now).map(|node| UnknownUses::SilentNode {
             node,
@@ -90,23 +118,58 @@ impl LastUses {
 
         let folded = folded.unwrap_or_default();
         let span = folded.span.extended(known, today, today);
-        let of_records = if span.known_since <= span.began {
-            (span.known_since, UseGap::RecordingBegan)
-        } else {
-            (span.known_since, UseGap::LostDay)
-        };
-        let latest = recording.gaps.into_iter().max_by_key(|(day, _)| *day);
-        let later = latest.filter(|(day, _)| *day >= span.known_since);
-        let (known_since, gap) = later.unwrap_or(of_records);
+        let gap =
+            if span.known_since <= span.began { UseGap::RecordingBegan } else { UseGap::LostDay };
+        let known_since = span.known_since.min(today);
 
         LastUses {
             today,
-            known_since: known_since.min(today),
+            known_since,
             gap,
-            unknown: recording.unknown.or(unread).or(silent),
+            unknown: unread.or(silent),
+            pauses: known.pauses.clone(),
+            lasting_gap: (known_since, gap),
             folded,
             recent: UseTable::default(),
         }
+    }
+
+    fn with_history(mut self, cluster: &Cluster) -> LastUses {
+        if self.read_history(cluster).is_err() {
+            self.give_up();
+        }
+        self.with_rules(cluster, cluster.storage().rules())
+    }
+
+    fn read_history(&mut self, cluster: &Cluster) -> Result<(), ReadError> {
+        let first = uses_recorded_since(cluster)?.map(day_number);
+        let until_ms = cluster.newest_event_time_ms()?;
+        if until_ms > milliseconds(time_of(cluster.time_ms()) + CURRENT_FOR) {
+            self.unknown = Some(UnknownUses::HistoryAhead { until_ms });
+        } else if first.is_none() {
+            self.unknown = Some(UnknownUses::OlderRelease);
+        }
+
+        self.add_gap(first.map_or(u32::MAX, |it| it.saturating_sub(1)), UseGap::RecordingBegan);
+        for recorded in cluster.stream_events(&StreamId::Installation, None, usize::MAX)? {
+            // The last uses of releases that have come back may have been forgotten.
+            if let Event::Installation(InstallationEvent::HistoryRestored { .. }) = recorded.event {
+                self.add_gap(day_of(recorded.time_ms), UseGap::ClusterRestored);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_gap(&mut self, day: u32, gap: UseGap) {
+        if self.known_since <= day {
+            self.lasting_gap = (day.min(self.today), gap);
+            (self.known_since, self.gap) = self.lasting_gap;
+        }
+    }
+
+    fn give_up(&mut self) {
+        self.add_gap(self.today, UseGap::LostDay);
+        self.unknown = Some(UnknownUses::UnreadRecords);
     }
 
     /// Also a use for which this node had no space counts.
@@ -114,7 +177,7 @@ impl LastUses {
         for counts in waiting {
             self.recent.add_counts(self.today, counts);
             if counts.lacks_some {
-                (self.known_since, self.gap) = (self.today, UseGap::LostDay);
+                self.add_gap(self.today, UseGap::LostDay);
             }
         }
     }
@@ -124,60 +187,37 @@ impl LastUses {
     }
 }
 
-impl ExistingReleases {
-    /// Begins the list for a pass with this snapshot.
-    pub fn new(uses: &LastUses) -> ExistingReleases {
-        ExistingReleases::on(uses.today)
+/// Returns the first day on which all nodes recorded every use. `None` while a node may have release 0.3.0, which records only downloads.
+pub fn uses_recorded_since(cluster: &Cluster) -> Result<Option<Date>, ReadError> {
+    let mut reached_at_ms = None;
+    for recorded in cluster.stream_events(&StreamId::Installation, None, usize::MAX)? {
+        if let Event::Installation(InstallationEvent::FeatureLevelRaised { level }) = recorded.event
+        {
+            if level < Feature::PRUNED_VERSIONS.level {
+                return Ok(reached_at_ms.and_then(|at_ms| time_of(at_ms).date().next_day()));
+            }
+            reached_at_ms = Some(recorded.time_ms);
+        }
     }
-}
-
-impl RecordingHistory {
-    fn of(cluster: &Cluster, now: OffsetDateTime) -> RecordingHistory {
-        RecordingHistory::read(cluster, now).unwrap_or_else(|_| RecordingHistory {
-            gaps: vec![(day_number(now.date()), UseGap::LostDay)],
-            unknown: Some(UnknownUses::UnreadRecords),
-        })
-    }
-
-    fn read(cluster: &Cluster, now: OffsetDateTime) -> Result<RecordingHistory, ReadError> {
-        let first = uses_recorded_since(cluster)?.map(day_number);
-        let until_ms = cluster.newest_event_time_ms()?;
-        let unknown = if until_ms > milliseconds(now + CURRENT_FOR) {
-            Some(UnknownUses::HistoryAhead { until_ms })
-        } else {
-            first.is_none().then_some(UnknownUses::OlderRelease)
-        };
-
-        let began = first.map_or(u32::MAX, |first| first.saturating_sub(1));
-        let mut gaps = vec![(began, UseGap::RecordingBegan)];
-        let times = [
-            (cluster.storage().unignored_at_ms, UseGap::AccountNoLongerIgnored),
-            // The last uses of releases that have come back may have been forgotten.
-            (restored_at_ms(cluster)?, UseGap::ClusterRestored),
-        ];
-        gaps.extend(times.into_iter().filter_map(|(at_ms, gap)| Some((day_of(at_ms?), gap))));
-        Ok(RecordingHistory { gaps, unknown })
-    }
+    // The cluster has never had a lower level.
+    Ok(reached_at_ms.map(|_| Date::MIN))
 }
 
 impl Downloads {
     /// Returns the last uses of all releases. This unpacks the records of the last two days, and those of all 90 before the leader has folded them.
     pub fn last_uses<'a>(&'a self, cluster: &'a Cluster) -> BoxFuture<'a, LastUses> {
-        Box::pin(async move {
-            let now = time_of(cluster.time_ms());
-            self.last_uses_at(now, RecordingHistory::of(cluster, now)).await
-        })
+        Box::pin(self.last_uses_at(time_of(cluster.time_ms()), |uses| uses.with_history(cluster)))
     }
 
     pub(super) async fn last_uses_at(
         &self,
         now: OffsetDateTime,
-        recording: RecordingHistory,
+        complete: impl FnOnce(LastUses) -> LastUses,
     ) -> LastUses {
         let (known, waiting) = self.all(Counts::clone);
-        let mut uses = LastUses::new(self.stored_uses.folded(), &known, now, recording);
+        let mut uses = complete(LastUses::new(self.stored_uses.folded(), &known, now));
         let mut failed = uses.clone();
-        (failed.known_since, failed.unknown) = (uses.today, Some(UnknownUses::UnreadRecords));
+        failed.give_up();
 
         let adding = spawn_blocking(move || {
             for (date, record) in known.records() {
@@ -194,15 +234,14 @@ impl Downloads {
     /// Like [`Downloads::last_uses`], but knows only the releases of one package. Unpacks a part of some records, which takes a moment.
     pub fn last_uses_of(&self, cluster: &Cluster, package: &PackageId) -> LastUses {
         let (id, now) = (package.as_str(), time_of(cluster.time_ms()));
-        let recording = RecordingHistory::of(cluster, now);
         let (known, waiting) = self.all_of(id);
-        let mut uses = LastUses::new(self.stored_uses.folded(), &known, now, recording);
+        let mut uses = LastUses::new(self.stored_uses.folded(), &known, now).with_history(cluster);
 
         for (date, record) in known.records() {
             let day = day_number(date);
             if !uses.is_folded(day) {
-                let releases = record.counts.find(id).into_keys();
-                uses.recent.add(releases.map(|it| entry(key_of(id, &it), day)));
+                let releases = record.counts.find(id).into_iter();
+                uses.recent.add(releases.map(|(it, count)| entry(key_of_use(id, &it, count), day)));
             }
         }
         uses.add_waiting(&waiting);
@@ -211,20 +250,14 @@ impl Downloads {
 
     /// Returns [`LastUses::unknown`], and is cheap.
     pub fn unknown_uses(&self, cluster: &Cluster) -> Option<UnknownUses> {
-        self.without_recent_uses(cluster).unknown
+        self.recording(cluster).unknown
     }
 
-    /// Returns [`LastUses::known_since`] and [`LastUses::gap`], and is cheap.
-    pub fn uses_known_since(&self, cluster: &Cluster) -> (u32, UseGap) {
-        let uses = self.without_recent_uses(cluster);
-        (uses.known_since, uses.gap)
-    }
-
-    fn without_recent_uses(&self, cluster: &Cluster) -> LastUses {
-        let now = time_of(cluster.time_ms());
-        let recording = RecordingHistory::of(cluster, now);
-        let folded = self.stored_uses.folded();
-        LastUses::new(folded, &self.known.lock(), now, recording)
+    /// Returns how far uses are known, and is cheap. The snapshot lacks the recent ones.
+    pub fn recording(&self, cluster: &Cluster) -> LastUses {
+        let (folded, now) = (self.stored_uses.folded(), time_of(cluster.time_ms()));
+        let uses = LastUses::new(folded, &self.known.lock(), now);
+        uses.with_history(cluster)
     }
 
     /// Lets the leader drop the last uses of all other releases when it folds the next day.

@@ -21,12 +21,12 @@ mod mirrors;
 mod package;
 mod record;
 mod schedule;
+mod stops;
 mod stored_uses;
 mod sums;
 mod totals;
 mod unshared;
 mod use_table;
-mod uses;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -41,14 +41,14 @@ pub use by::{
 };
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::timestamp::now_ms;
-use cratekeeper_cluster::Cluster;
+use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Feature, Login, PackageId};
 use cratekeeper_store::{RecordStore, RecordStoreError, Stamp};
-use futures::future::{join3, try_join_all};
+use futures::future::{join4, try_join_all};
 pub use known::milliseconds;
 use known::{DAYS, KnownRecords, Nodes, Record, day_number, time_of};
-pub use last_uses::{LastUses, UnknownUses, UseGap};
+pub use last_uses::{LastUses, UnknownUses, UseGap, uses_recorded_since};
 pub use mirrors::MirrorCount;
 pub use package::PackageDownloads;
 use parking_lot::Mutex;
@@ -61,7 +61,6 @@ use sums::Sums;
 use time::{Date, OffsetDateTime};
 use tokio::time::{Instant, sleep};
 use totals::Totals;
-pub use uses::uses_recorded_since;
 
 /// Maximum number of attempts to add to a record while other nodes do the same.
 const ATTEMPTS_MAX: usize = 5;
@@ -87,6 +86,7 @@ pub struct Downloads {
     /// The time of the cluster, and when this node has last learned it.
     clock: Mutex<Option<(OffsetDateTime, Instant)>>,
     unshared_file: Option<PathBuf>,
+    has_stopped: tokio::sync::Mutex<bool>,
 }
 
 /// What this node has counted.
@@ -119,6 +119,7 @@ impl Downloads {
             sums: Mutex::new(Sums::unknown()),
             clock: Mutex::default(),
             unshared_file: None,
+            has_stopped: false.into(),
         }
     }
 
@@ -153,6 +154,16 @@ impl Downloads {
     pub fn note_use(&self, package: &PackageId, version: &str) {
         let mut own = self.own.lock();
         own.waiting.add(package.as_str(), version, Count::default());
+    }
+
+    /// Records that a client has checked a manifest, or pushed it again. That is a use, but not a pull.
+    pub fn note_check(&self, cluster: &Cluster, image: &PackageId, digest: &str, by_job: bool) {
+        if has_level(cluster, Feature::SCHEDULED_DELETIONS.level) {
+            self.note_use(image, digest);
+        } else {
+            // Release 0.5.0 prunes an image that has no pull.
+            self.count(image, digest, by_job);
+        }
     }
 
     /// Also remembers the account for 90 days. This is only for packages that not everyone can read.
@@ -230,7 +241,13 @@ impl Downloads {
                 sleep(TICK).await;
             }
         };
-        join3(learning, self.share_when_due(cluster), self.keep_saving()).await;
+        join4(
+            learning,
+            self.announce_start(cluster),
+            self.share_when_due(cluster),
+            self.keep_saving(),
+        )
+        .await;
     }
 
     async fn share_when_due(&self, cluster: &Cluster) {
@@ -251,7 +268,7 @@ impl Downloads {
             self.own.lock().waiting.lacks_some |= was_behind && !is_behind;
             was_behind = is_behind;
 
-            let has_shared = self.share(nodes(cluster).await).await;
+            let has_shared = self.share(Nodes::of(cluster).await).await;
             if has_shared {
                 let is_leader = !is_behind && leader_time(cluster).is_some();
                 self.update_uses(now, is_leader).await;
@@ -294,7 +311,7 @@ impl Downloads {
     }
 
     /// Adds what this node has counted to the record of today, and learns what the others have counted. Returns whether that succeeded.
-    async fn share(&self, nodes: anyhow::Result<Nodes>) -> bool {
+    async fn share(&self, nodes: Result<Nodes, ReadError>) -> bool {
         let now = self.now();
         let shared = async { self.share_at(now, nodes?).await }.await;
         if let Err(error) = &shared
@@ -308,28 +325,31 @@ impl Downloads {
         shared.is_ok()
     }
 
-    /// Shares what is left before the node stops. There is little time to ask for the nodes of the cluster again.
+    /// Shares what is left when the node no longer serves anything, and tells the others not to wait for it.
     pub async fn share_last(&self, cluster: &Cluster) {
-        let (nodes_known, has_more) = {
-            let known = self.known.lock();
-            let own = self.own.lock();
-            let is_missing = |sent: &Sent| !sent.is_known(&known);
-            let has_more = !own.waiting.is_empty() || own.sent.as_ref().is_some_and(is_missing);
-            (known.nodes.clone(), has_more)
-        };
         // With only its own clock, this node could overwrite the record of another day.
         let knows_time = self.learn_time(cluster).is_some() || self.clock.lock().is_some();
-        if !has_more || !knows_time || !all_nodes_count(cluster) {
+        if !knows_time || !all_nodes_count(cluster) {
             return;
         }
-        let nodes = match nodes_known {
-            Some(nodes) => Ok(nodes),
-            None => nodes(cluster).await,
+
+        // There is little time to ask for the nodes of the cluster again.
+        let (known, waiting) = self.all(Counts::clone);
+        let has_shared = match known.nodes {
+            Some(nodes) => waiting.iter().all(Counts::is_empty) || self.share(Ok(nodes)).await,
+            None => self.share(Nodes::of(cluster).await).await,
         };
-        self.share(nodes).await;
+
+        // Release 0.5.0 would start without withdrawing this.
+        if has_shared
+            && has_level(cluster, Feature::SCHEDULED_DELETIONS.level)
+            && let Err(error) = self.announce_stop().await
+        {
+            tracing::warn!(%error, "cannot record the stop of this node, so retention waits for it");
+        }
     }
 
-    async fn share_at(&self, now: OffsetDateTime, nodes: Nodes) -> anyhow::Result<()> {
+    async fn share_at(&self, now: OffsetDateTime, mut nodes: Nodes) -> anyhow::Result<()> {
         for attempt in 1..=ATTEMPTS_MAX {
             match self.exchange(now, nodes.own).await {
                 Ok(sent_ms) if sent_ms >= milliseconds(now) => break,
@@ -341,6 +361,17 @@ impl Downloads {
         }
 
         self.read_earlier(now).await?;
+        // While all nodes run, once a day is enough.
+        let is_reading = self.known.lock().is_reading;
+        if is_reading || !nodes.absent.is_empty() {
+            let today = day_number(now.date());
+            let stops = self.change_stops(false, |it| it.add_running(&nodes, today)).await?;
+            let mut known = self.known.lock();
+            nodes.stopped = stops.among(&nodes);
+            nodes.stopped.retain(|node, at_ms| known.includes(*node, *at_ms));
+            known.pauses = stops.pauses.into_iter().filter(|it| it.end <= today).collect();
+        }
+
         let mut known = self.known.lock();
         known.shared_at = Some(now);
         known.nodes = Some(nodes);
@@ -430,11 +461,6 @@ impl Downloads {
     }
 }
 
-async fn nodes(cluster: &Cluster) -> anyhow::Result<Nodes> {
-    let status = cluster.status().await?;
-    Ok(Nodes { own: status.node, all: status.members.iter().map(|member| member.node).collect() })
-}
-
 /// Returns the time of the cluster on its leader, and `None` on other nodes. A wrong clock cannot change it while most others are right.
 fn leader_time(cluster: &Cluster) -> Option<OffsetDateTime> {
     // Until a majority has reported its clocks, there is only that of this node.
@@ -514,7 +540,6 @@ mod tests {
     use time::macros::{date, datetime};
 
     use super::known::{CURRENT_FOR, KNOWN_BYTES_MAX};
-    use super::last_uses::RecordingHistory;
     use super::record::PackedCounts;
     use super::*;
 
@@ -531,7 +556,7 @@ mod tests {
         let all: Vec<u64> = (1..=N as u64).collect();
         let nodes = std::array::from_fn(|place| Node {
             downloads: Downloads::new(RecordStore::directory(directory.path().to_owned())),
-            nodes: Nodes { own: all[place], all: all.clone() },
+            nodes: Nodes { own: all[place], all: all.clone(), ..Nodes::default() },
         });
         (directory, nodes)
     }
@@ -577,7 +602,7 @@ mod tests {
         }
 
         async fn uses(&self, now: OffsetDateTime) -> LastUses {
-            self.downloads.last_uses_at(now, RecordingHistory::default()).await
+            self.downloads.last_uses_at(now, |uses| uses).await
         }
 
         /// Returns the last use of what `pull` downloads, and since when uses are known. Both are days after `NOON`.
@@ -929,6 +954,80 @@ mod tests {
         leader.lead(next).await;
         assert_eq!(leader.uses(next).await.unknown, None);
         assert_eq!(leader.last_use(next).await, (Some(0), 0));
+    }
+
+    #[tokio::test]
+    async fn no_one_waits_for_a_stopped_node_until_it_starts_again() {
+        let (_store, [mut leader, replica]) = cluster();
+        replica.pull();
+        replica.share(NOON).await;
+        replica.downloads.announce_stop().await.unwrap();
+        leader.nodes.absent = vec![2];
+        for now in (0..=100).map(|day| NOON + day * DAY) {
+            leader.lead(now).await;
+            assert_eq!(leader.uses(now).await.unknown, None);
+        }
+        let now = NOON + 100 * DAY;
+        assert_eq!(leader.last_use(now).await, (Some(0), 0));
+
+        // It reaches the leader, but not the store.
+        leader.nodes.absent.clear();
+        leader.lead(now).await;
+        assert!(leader.uses(now).await.unknown.is_some());
+
+        // It crashes.
+        replica.restarted().share(now).await;
+        leader.nodes.absent = vec![2];
+        leader.lead(now + DAY).await;
+        assert!(leader.uses(now + DAY).await.unknown.is_some());
+    }
+
+    #[tokio::test]
+    async fn missing_days_are_a_pause_only_if_all_nodes_have_stopped() {
+        let (_store, mut nodes) = cluster::<2>();
+        let first = day_number(NOON.date());
+        // The day of a start, the last gap, the paused days, and how many nodes stop afterwards.
+        for (day, gap, paused, stopping) in
+            [(0, 0, 0, 2), (0, 0, 0, 2), (1, 0, 0, 2), (4, 0, 2, 1), (7, 7, 2, 0)]
+        {
+            let now = NOON + day * DAY;
+            nodes = nodes.map(|node| node.restarted());
+            for node in &nodes {
+                node.lead(now).await;
+                let uses = node.uses(now).await;
+                let days = uses.pauses.iter().cloned().flatten().count();
+                assert_eq!((uses.known_since - first, days), (gap, paused), "day {day}");
+                assert_eq!(uses.running_since() - first, if paused > 0 { day } else { 0 });
+            }
+            for node in &nodes[..stopping] {
+                node.downloads.announce_stop().await.unwrap();
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn the_last_pull_of_an_image_is_known_after_other_uses() {
+        let (_store, [node]) = cluster();
+        let (image, first) = (id("image:a/b"), day_number(NOON.date()));
+        node.downloads.count(&image, "pulled", false);
+        node.lead(NOON).await;
+        let digests = ["pulled", "checked"];
+        for digest in digests {
+            node.downloads.note_use(&image, digest);
+        }
+
+        for now in (1..20).map(|day| NOON + day * DAY) {
+            node.lead(now).await;
+            let uses = node.uses(now).await;
+            assert_eq!(digests.map(|it| uses.recorded(&image, it)), [Some(first + 1); 2]);
+            assert_eq!(digests.map(|it| uses.pulled(&image, it)), [Some(first), None]);
+
+            let mut existing = ExistingReleases::new(&uses);
+            for digest in digests {
+                existing.add(&image, digest);
+            }
+            node.downloads.forget_all_but(existing);
+        }
     }
 
     #[tokio::test]

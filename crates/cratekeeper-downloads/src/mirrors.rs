@@ -82,7 +82,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let node = || Downloads::new(RecordStore::directory(directory.path().to_owned()));
         let share = async |downloads: &Downloads, own| {
-            let nodes = Nodes { own, all: vec![1, 2] };
+            let nodes = Nodes { own, all: vec![1, 2], ..Nodes::default() };
             let sharing = downloads.share_at(OffsetDateTime::now_utc(), nodes);
             sharing.await.unwrap();
         };

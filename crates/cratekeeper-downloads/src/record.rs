@@ -126,11 +126,12 @@ impl Counts {
         self.lacks_some |= others.lacks_some;
     }
 
-    /// Adds the versions of others without their numbers and accounts, so repeating it changes nothing.
+    /// Adds the versions of others without their numbers and accounts, which may be in a record already. An image keeps one pull, which gives it its rank.
     pub(super) fn add_uses(&mut self, others: &Counts) {
-        for (package, version, _) in others.iter() {
+        for (package, version, count) in others.iter() {
             if !package.contains(BY) {
-                self.add(package, version, Count::default());
+                let all = u64::from(is_image(package) && count.all > 0);
+                self.add(package, version, Count { all, by_jobs: 0 });
             }
         }
     }
@@ -197,6 +198,10 @@ impl Counts {
         }
         Some(())
     }
+}
+
+pub(super) fn is_image(package: &str) -> bool {
+    package.starts_with("image:")
 }
 
 fn write_line(text: &mut String, package: &str, versions: &Versions) -> fmt::Result {

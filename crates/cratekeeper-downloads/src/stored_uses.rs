@@ -14,7 +14,8 @@ use cratekeeper_store::RecordStore;
 use parking_lot::Mutex;
 
 use super::known::{KnownRecords, day_number};
-use super::use_table::{UseTable, key_of};
+use super::last_uses::LastUses;
+use super::use_table::{NOT_PULLED, UseTable, key_of};
 
 /// Name of the object among the records of downloads.
 pub const LAST_USES: &str = "last-uses";
@@ -60,13 +61,13 @@ pub struct ExistingReleases {
 }
 
 impl ExistingReleases {
-    pub fn add(&mut self, package: &PackageId, release: &str) {
-        self.keys.push(key_of(package.as_str(), release));
+    /// Begins the list for a pass with this snapshot.
+    pub fn new(uses: &LastUses) -> ExistingReleases {
+        ExistingReleases { today: uses.today, keys: Vec::new() }
     }
 
-    pub(super) fn on(today: u32) -> ExistingReleases {
-        let keys = Vec::new();
-        ExistingReleases { today, keys }
+    pub fn add(&mut self, package: &PackageId, release: &str) {
+        self.keys.push(key_of(package.as_str(), release));
     }
 }
 
@@ -178,7 +179,7 @@ impl FoldedUses {
             // A release that was used lately may have been published after the pass.
             let is_recent = |day: u32| day + REPEATED_DAYS >= existing.today;
             let exists = |key: u64| existing.keys.binary_search(&key).is_ok();
-            self.table.retain(|key, day| is_recent(day) || exists(key));
+            self.table.retain(|key, day| is_recent(day) || exists(key) || exists(key ^ NOT_PULLED));
         }
         let removed = self.table.shorten(ENTRIES_MAX).unwrap_or_default();
         self.span.known_since = self.span.known_since.max(removed);

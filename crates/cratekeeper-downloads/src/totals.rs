@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_domain::{Checksum, Format};
+use cratekeeper_domain::Checksum;
 use cratekeeper_store::{RecordStore, RecordStoreError};
 use futures::future::try_join_all;
 use parking_lot::Mutex;
@@ -23,7 +23,7 @@ use time::Date;
 
 use super::known::KnownRecords;
 use super::record::{
-    Count, Counts, INCOMPLETE, RECORD_BYTES_MAX, counts_in, find, for_each_package, pack,
+    Count, Counts, INCOMPLETE, RECORD_BYTES_MAX, counts_in, find, for_each_package, is_image, pack,
     parse_day, text_of,
 };
 
@@ -214,8 +214,7 @@ pub(super) fn place_of(package: &str) -> u8 {
 
 /// Returns the version under which a download is added to the total. Images have only one number, because pipelines push new manifests all the time.
 pub(super) fn counted_as<'a>(package: &str, version: &'a str) -> &'a str {
-    let format = package.split_once(':').map(|(format, _)| format);
-    if format == Some(Format::Image.as_str()) { OTHER_VERSIONS } else { version }
+    if is_image(package) { OTHER_VERSIONS } else { version }
 }
 
 fn add(counts: &mut Counts, package: &str, version: &str, count: Count) {

@@ -1,11 +1,13 @@
 //! The last day of use of many releases, in 8 bytes each: 48 bits of a hash of package and release, and 16 bits for the day. Releases with the same
-//! hash share an entry, which has the later day.
+//! hash share an entry, which has the later day. A manifest has a second entry for uses that are not pulls.
 
 use cratekeeper_domain::Checksum;
 
-use super::record::{Counts, PackedCounts, counts_in};
+use super::record::{Count, Counts, PackedCounts, counts_in, is_image};
 
 const DAY_MASK: u64 = 0xFFFF;
+/// The bit in which the key of that second entry differs.
+pub(super) const NOT_PULLED: u64 = DAY_MASK + 1;
 
 /// Sorted, with one entry for each hash.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -30,14 +32,15 @@ impl UseTable {
     pub(super) fn add_record(&mut self, day: u32, counts: &PackedCounts) {
         let mut entries = Vec::new();
         counts.for_each_package(|package, versions| {
-            let keys = counts_in(versions).map(|(release, _)| key_of(package, release));
+            let keys =
+                counts_in(versions).map(|(release, count)| key_of_use(package, release, count));
             entries.extend(keys.map(|key| entry(key, day)));
         });
         self.add(entries);
     }
 
     pub(super) fn add_counts(&mut self, day: u32, counts: &Counts) {
-        let keys = counts.iter().map(|(id, release, _)| key_of(id, release));
+        let keys = counts.iter().map(|(id, release, count)| key_of_use(id, release, count));
         self.add(keys.map(|key| entry(key, day)));
     }
 
@@ -82,6 +85,11 @@ pub(super) fn key_of(package: &str, release: &str) -> u64 {
     let Checksum(hash) = Checksum::of([package, release].join(" ").as_bytes());
     let first = hash.first_chunk::<8>().copied().unwrap_or_default();
     u64::from_be_bytes(first) & !DAY_MASK
+}
+
+pub(super) fn key_of_use(package: &str, release: &str, count: Count) -> u64 {
+    let key = key_of(package, release);
+    if count.all == 0 && is_image(package) { key ^ NOT_PULLED } else { key }
 }
 
 pub(super) fn entry(key: u64, day: u32) -> u64 {

@@ -2,6 +2,7 @@
 //! Metrics, the ops port and the files of backups are left out, because they need threads or a real clock.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,6 +20,7 @@ pub struct SimulatedNode {
     pub cluster: Cluster,
     app: Arc<App>,
     stop: CancellationToken,
+    shares_downloads: AtomicBool,
 }
 
 /// A history in memory, with which another cluster can begin.
@@ -69,12 +71,13 @@ pub async fn start(
     let restore = |store: &Store| restored.map(|backup| backup.restore(store));
     let app = serve::simulate(settings, restore, stop.clone()).await?;
     let cluster = app.cluster.clone();
-    Ok(SimulatedNode { cluster, app, stop })
+    Ok(SimulatedNode { cluster, app, stop, shares_downloads: false.into() })
 }
 
 impl SimulatedNode {
     /// Shares the downloads, without which no retention rule runs. That needs so many requests that other simulations leave it out.
     pub fn share_downloads(&self) {
+        self.shares_downloads.store(true, Ordering::Relaxed);
         let (app, stop) = (Arc::clone(&self.app), self.stop.clone());
         tokio::spawn(async move {
             let sharing = Box::pin(app.downloads.keep_sharing(&app.cluster));
@@ -90,6 +93,9 @@ impl SimulatedNode {
             tracing::warn!(%error, "leadership was not transferred");
         }
         self.stop.cancel();
+        if self.shares_downloads.load(Ordering::Relaxed) {
+            Box::pin(serve::record_last_uses(&self.app)).await;
+        }
         self.cluster.shutdown().await;
     }
 }

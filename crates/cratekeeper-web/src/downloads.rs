@@ -41,8 +41,7 @@ pub(super) fn recent_of(downloads: &PackageDownloads, version: &str) -> Download
 
 /// Returns the beginning of the last day on which a manifest was pulled.
 pub(super) fn pulled_on_ms(downloads: &PackageDownloads, digest: &ContentDigest) -> Option<u64> {
-    let days = downloads.versions.get(&digest.to_string())?;
-    days.keys().next_back().map(|day| begin_ms(*day))
+    downloads.used_on.get(&digest.to_string()).map(|day| begin_ms(*day))
 }
 
 /// Returns the downloads of a package in the last 90 days, for lists. They are up to a minute old.

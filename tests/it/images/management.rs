@@ -150,7 +150,7 @@ async fn pulls_are_counted_and_survive_a_restart() {
     let content = small_image(1);
     image.push("1.0.0", &content).await;
     image.assert_has("1.0.0", &content).await;
-    // A node that has the image only asks whether it still exists.
+    // A node that has the image only asks whether it still exists, which is not a pull.
     assert_eq!(image.head("manifests/1.0.0").await.status, 200);
     let path = format!("manifests/{}", content.digest());
     assert_eq!(image.head(&path).await.status, 200);
@@ -168,7 +168,7 @@ async fn pulls_are_counted_and_survive_a_restart() {
     let found = overview(&admin).await;
     let manifest = &found["manifests"][0];
     let pulls = [&manifest["downloads"], &manifest["pipeline_downloads"]];
-    assert_eq!(pulls, [4, 1], "{found}");
+    assert_eq!(pulls, [2, 1], "{found}");
     assert_eq!(manifest["downloaded_on"], found["downloads"]["today"]);
     // Counting began today, so there may have been pulls before.
     assert_eq!(found["downloads"]["complete_since"], Value::Null);
@@ -183,7 +183,7 @@ async fn pulls_are_counted_and_survive_a_restart() {
     cluster.nodes[0].start_and_wait().await;
     let known = "the node has read how often the image was pulled";
     wait_until_within(known, BEFORE_FALLBACK, async || {
-        overview(&admin).await["manifests"][0]["downloads"] == 4
+        overview(&admin).await["manifests"][0]["downloads"] == 2
     })
     .await;
 }

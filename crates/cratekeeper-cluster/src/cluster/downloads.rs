@@ -16,13 +16,14 @@ impl Cluster {
         self.node.answer_last_downloads(reader);
     }
 
-    /// Asks all members, including this one.
+    /// Asks all members, including this one, except for the `stopped` ones.
     pub fn last_downloads<'a>(
         &'a self,
         package: &'a PackageId,
+        stopped: &'a [u64],
         deadline: Instant,
     ) -> BoxFuture<'a, Result<DownloadsOfNodes, ReadError>> {
-        self.node.last_downloads(package, deadline).boxed()
+        self.node.last_downloads(package, stopped, deadline).boxed()
     }
 
     /// Sets how this node answers [`Cluster::new_downloaders`]. Until then, it does not answer.

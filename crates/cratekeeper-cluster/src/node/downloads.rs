@@ -26,10 +26,12 @@ impl Node {
     pub(crate) async fn last_downloads(
         &self,
         package: &PackageId,
+        stopped: &[u64],
         deadline: Instant,
     ) -> Result<DownloadsOfNodes, ReadError> {
         let member = self.member().ok_or(ReadError::NotReady)?;
-        let asked = member.members().into_iter().map(|(node, at)| async move {
+        let running = member.members().into_iter().filter(|(node, _)| !stopped.contains(node));
+        let asked = running.map(|(node, at)| async move {
             let answer = if node == member.identity.node {
                 let own = self.own_last_downloads(package.clone()).await;
                 own.ok_or(QuestionError::Failed)

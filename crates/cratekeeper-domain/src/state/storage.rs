@@ -13,10 +13,10 @@ pub struct Storage {
     /// The last sets of rules, oldest first. Each was in force until the next one was applied. The time before the first counts as one without rules.
     pub rule_sets: Vec<Arc<AppliedRules>>,
     pub last_run: Option<CompletedRun>,
-    /// The level that was reported last, for the teams for which that is not [`QuotaLevel::Normal`].
-    pub quota_levels: BTreeMap<TeamName, QuotaLevel>,
-    /// When an account has last left `ignore_downloads_by`. Its earlier downloads are unknown.
-    pub unignored_at_ms: Option<u64>,
+    /// The level that was reported last, and when, for the teams for which that is not [`QuotaLevel::Normal`].
+    pub quota_levels: BTreeMap<TeamName, (QuotaLevel, u64)>,
+    /// When each login has left `ignore_downloads_by`, unless it is back. Its earlier downloads are unknown.
+    pub unignored_at_ms: BTreeMap<Login, u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,7 +48,7 @@ impl Storage {
     }
 
     pub fn quota_level(&self, team: &TeamName) -> QuotaLevel {
-        self.quota_levels.get(team).copied().unwrap_or_default()
+        self.quota_levels.get(team).map_or(QuotaLevel::Normal, |(level, _)| *level)
     }
 
     pub(crate) fn fold(&mut self, event: &StorageEvent, recorded: &RecordedEvent) {
@@ -63,17 +63,16 @@ impl Storage {
             StorageEvent::QuotaLevelChanged { team, level, .. } => {
                 match level {
                     QuotaLevel::Normal => self.quota_levels.remove(team),
-                    _ => self.quota_levels.insert(team.clone(), *level),
+                    _ => self.quota_levels.insert(team.clone(), (*level, recorded.time_ms)),
                 };
             }
         }
     }
 
     fn apply(&mut self, rules: &RetentionRules, recorded: &RecordedEvent) {
-        let has_left = |login| !rules.ignore_downloads_by.contains(login);
-        if self.rules().ignore_downloads_by.iter().any(has_left) {
-            self.unignored_at_ms = Some(recorded.time_ms);
-        }
+        let ignored = self.rules().ignore_downloads_by.clone();
+        self.unignored_at_ms.extend(ignored.into_iter().map(|login| (login, recorded.time_ms)));
+        self.unignored_at_ms.retain(|login, _| !rules.ignore_downloads_by.contains(login));
 
         if RULE_SETS_MAX <= self.rule_sets.len() {
             self.rule_sets.remove(0);

@@ -41,7 +41,7 @@ impl Store {
     fn node_with(&self, own: u64, count: u64, batch: Batch) -> DownloadedBy {
         let mut node = DownloadedBy::with(RecordStore::directory(self.0.path().to_owned()), batch);
         let all = (1..=count).collect();
-        node.writer.get_mut().nodes = Some(Nodes { own, all });
+        node.writer.get_mut().nodes = Some(Nodes { own, all, ..Nodes::default() });
         *node.form.get_mut() = Form::Numbers;
         node
     }

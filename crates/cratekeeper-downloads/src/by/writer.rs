@@ -20,7 +20,7 @@ use super::record::{Reader, read_header};
 use super::table::{Form, Table, pack};
 use super::{Batch, DownloadedBy, name_of};
 use crate::known::Nodes;
-use crate::{ATTEMPTS_MAX, SHARE_INTERVAL, nodes};
+use crate::{ATTEMPTS_MAX, SHARE_INTERVAL};
 
 /// Time between two checks whether a write is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -80,7 +80,7 @@ impl DownloadedBy {
 
     async fn note_cluster(&self, cluster: &Cluster) {
         self.note_level(cluster);
-        if let Ok(current) = nodes(cluster).await {
+        if let Ok(current) = Nodes::of(cluster).await {
             self.writer.lock().await.nodes = Some(current);
         }
     }

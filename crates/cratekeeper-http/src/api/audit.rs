@@ -21,6 +21,7 @@ use crate::api::package::{PackageParameter, ReleaseParameter};
 use crate::api::sbom::{READING, name_ecosystems, receive};
 use crate::error::ApiError;
 use crate::request::caller::{Caller, visibility_for};
+use crate::request::downloader::note_locked;
 use crate::request::extractors::KnownReader;
 use crate::request::lookup::releases::resolve;
 use crate::request::lookup::{as_published, catch_up, owners};
@@ -128,8 +129,19 @@ pub(crate) async fn file(
         }
     }
 
-    let list = receive(&app, &caller, request).await?;
-    name_ecosystems(&app, &caller, &list).await?;
+    let received = receive(&app, &caller, request).await?;
+    name_ecosystems(&app, &caller, &received).await?;
+    let (node, visible) = (Arc::clone(&app), visibility.clone());
+    let noting = read_blocking(move || {
+        for component in received.components().filter(|it| !it.is_public) {
+            if let Some(id) = component.package_id() {
+                note_locked(&node, Some(&caller), &visible, &id, &component.version)?;
+            }
+        }
+        Ok(received)
+    });
+    let list = noting.await?;
+
     let gaps = Gap::in_list(&list, None);
     let contents = Contents {
         list,

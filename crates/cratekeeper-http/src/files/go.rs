@@ -111,8 +111,8 @@ async fn read(request: &PackageRequest, id: &PackageId, part: Part) -> Result<Re
                 lists::info(module.package, &lists::find(module, &name)?)
             };
             let found = document(request, id, &kind, JSON, render).await;
-            if found.is_ok() && !is_branch(&wanted) {
-                request.note_use(id, &wanted);
+            if found.is_ok() {
+                request.note_use(id, &resolve(request, id, &wanted).await?);
             }
             found.map_err(|error| or_removed(request, id, VersionRequest::Named(&wanted), error))
         }
@@ -125,6 +125,21 @@ async fn read(request: &PackageRequest, id: &PackageId, part: Part) -> Result<Re
             file(request, id, Some(&version), &name, "application/zip").await
         }
     }
+}
+
+/// Returns the version that a client means, also by a branch or a commit.
+async fn resolve(
+    request: &PackageRequest,
+    id: &PackageId,
+    wanted: &str,
+) -> Result<String, ApiError> {
+    if !is_branch(wanted) {
+        return Ok(wanted.to_owned());
+    }
+    let name = wanted.to_owned();
+    let render = move |module: &PackageListing<'_>| lists::find(module, &name).map(Vec::from);
+    let found = rendered(request, id, &format!("version {wanted}"), render).await?;
+    Ok(String::from_utf8_lossy(&found.bytes).into_owned())
 }
 
 /// Returns the versions that the highest one retracts, if `go` cannot find that one because it was yanked or removed. Also returns its name, on which the

@@ -120,8 +120,10 @@ async fn redirect_to_latest(
         ))
     })?;
 
-    // A relative URL also works at an old address, and keeps the credentials in the client's URL.
     let version = String::from_utf8_lossy(&resolved.bytes);
+    request.note_use(&wanted.package, &version);
+
+    // A relative URL also works at an old address, and keeps the credentials in the client's URL.
     let upward = "../".repeat(wanted.name.split('/').count());
     found(&format!("{upward}{version}/{}", encode(&wanted.name)))
 }
@@ -143,6 +145,7 @@ async fn list_checksums(request: &PackageRequest, wanted: &OwnPath) -> Result<Re
     let Some(list) = known.and_then(|it| path::checksums(it, &wanted.name)) else {
         return small_file(request, id, Some(version), &wanted.name, BINARY).await;
     };
+    request.note_use(id, version);
     let document =
         Document { etag: format!("\"{}\"", Checksum::of(list.as_bytes())), bytes: list.into() };
     Ok(answer(request, read_access(app, id), BINARY, document))

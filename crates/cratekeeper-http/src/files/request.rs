@@ -17,7 +17,7 @@ use crate::request::authorization::unauthenticated;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::client_address::ClientAddress;
 use crate::request::credential::sent_secret;
-use crate::request::downloader::is_counted;
+use crate::request::downloader::note_use;
 use crate::request::old_address::{OldToken, old_token};
 use crate::request::probe::end_probe;
 use crate::request::refusal::Requester;
@@ -148,9 +148,7 @@ impl PackageRequest {
 
     /// Notes that a build needs a version without downloading it, so that retention keeps it.
     pub(super) fn note_use(&self, id: &PackageId, version: &str) {
-        if is_counted(&self.app, self.sender()) {
-            self.app.downloads.note_use(id, version);
-        }
+        note_use(&self.app, self.sender(), id, version);
     }
 
     /// For clients that send their token only after a 401. If a reading limit could hide packages of this format, those without a token get this

@@ -1,16 +1,41 @@
 //! Counts downloads, and notes who downloads a version. A job counts for its project, because one account can serve all projects of a company.
 
-use cratekeeper_domain::{Actor, PackageId, Scope};
+use cratekeeper_cluster::ReadError;
+use cratekeeper_domain::{Actor, PackageId, PackagePart, Scope, Visibility};
 use cratekeeper_downloads::{Downloadable, Downloader};
 use cratekeeper_services::app::App;
 
 use crate::request::caller::Caller;
+use crate::request::lookup::visible_parts;
 
 /// Counts the download of one of our own releases. For an image, `release` is the digest of the manifest.
 pub fn count_download(app: &App, caller: Option<&Caller>, id: &PackageId, release: &str) {
     if is_counted(app, caller) {
         app.downloads.count(id, release, caller.is_some_and(Caller::is_job));
     }
+}
+
+/// Notes that a build needs a release without downloading it, so that retention keeps it.
+pub(crate) fn note_use(app: &App, caller: Option<&Caller>, id: &PackageId, release: &str) {
+    if is_counted(app, caller) {
+        app.downloads.note_use(id, release);
+    }
+}
+
+/// Notes the use of a version that a lock file names. It must exist, or any client could fill the record of the day.
+pub(crate) fn note_locked(
+    app: &App,
+    caller: Option<&Caller>,
+    visibility: &Visibility,
+    id: &PackageId,
+    version: &str,
+) -> Result<(), ReadError> {
+    if let Some(package) = visible_parts(app, visibility, id, &[PackagePart::Mark(version)])? {
+        for (published, _) in package.equal_versions(id.format(), version) {
+            note_use(app, caller, id, published);
+        }
+    }
+    Ok(())
 }
 
 /// Returns false for the accounts in `ignore_downloads_by`, such as scanners, which would keep everything in use.
@@ -29,7 +54,7 @@ pub fn note_download(app: &App, caller: Option<&Caller>, id: &impl Downloadable,
     app.downloaded_by.note(id, version, &downloader(app, caller));
 }
 
-/// Notes the versions of a package that a client has named in an audit. They do not count as used.
+/// Notes for recalls which versions of a package a client has named in an audit.
 pub(crate) fn note_audit<'a>(
     app: &App,
     caller: Option<&Caller>,

@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, post};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::AUDIT_BYTES_MAX;
-use cratekeeper_domain::{Format, Visibility};
+use cratekeeper_domain::{Format, PackageId, Visibility};
 use cratekeeper_formats::npm;
 use cratekeeper_formats::npm::audit::{Audit, Findings, Shape};
 use cratekeeper_mirror::public::owner::{deciding_id, is_public};
@@ -21,7 +21,7 @@ use crate::error::{ApiError, NPM_NOTICE};
 use crate::files::request::PackageRequest;
 use crate::limits::{AUDITS_BYTES_MAX, AUDITS_MAX};
 use crate::request::body::IncomingBody;
-use crate::request::downloader::note_audit;
+use crate::request::downloader::{note_audit, note_locked};
 use crate::request::lookup::public_packages::seems_public;
 
 static AUDITS: Semaphore = Semaphore::const_new(AUDITS_MAX);
@@ -45,14 +45,8 @@ async fn audit(
 ) -> Result<Response, ApiError> {
     let visibility = request.reader()?;
     let (bytes, memory) = receive(body).await?;
+    let advisories = must_have_advisories(&request.app).await;
     let osv = &request.app.mirrors.osv;
-    // pnpm repeats a request for a minute after a 503, and does not show the reason of a 404.
-    if !osv.status(Format::Npm).is_some_and(|it| it.has_source) {
-        return Err(ApiError::forbidden(
-            "cannot audit: this registry has no source of advisories about npm. Ask its administrator to set policy.osv, and an upstream for npm",
-        ));
-    }
-    osv.ready(Format::Npm).await?;
     let gap = Gap::of_advisories(osv, Format::Npm.into(), None, request.app.cluster.time_ms());
     let notice = gap.filter(|it| !it.is_pending()).map(|it| [(NPM_NOTICE, it.to_string())]);
 
@@ -60,11 +54,40 @@ async fn audit(
     let answering = spawn_blocking(move || {
         // Held until the work is finished, even if the client has disconnected.
         let _held = (turn, memory);
-        answer(&request, &visibility, &Audit::parse(shape, &bytes)?)
+        let audit = Audit::parse(shape, &bytes)?;
+        note_uses(&request, &visibility, &audit)?;
+        advisories?;
+        answer(&request, &visibility, &audit)
     });
     let answered = answering.await;
     let json = answered.map_err(|fault| ApiError::broken("the audit failed", fault))??;
     Ok((notice, [(CONTENT_TYPE, JSON_TYPE)], json).into_response())
+}
+
+async fn must_have_advisories(app: &App) -> Result<(), ApiError> {
+    // pnpm repeats a request for a minute after a 503, and does not show the reason of a 404.
+    if !app.mirrors.osv.status(Format::Npm).is_some_and(|it| it.has_source) {
+        return Err(ApiError::forbidden(
+            "cannot audit: this registry has no source of advisories about npm. Ask its administrator to set policy.osv, and an upstream for npm",
+        ));
+    }
+    app.mirrors.osv.ready(Format::Npm).await?;
+    Ok(())
+}
+
+/// With a warm cache, the audit is all that `npm ci` sends. So it counts even if it gets no answer.
+fn note_uses(
+    request: &PackageRequest,
+    visibility: &Visibility,
+    audit: &Audit,
+) -> Result<(), ApiError> {
+    for (name, versions) in &audit.packages {
+        let Ok(id) = PackageId::new(Format::Npm, name) else { continue };
+        for version in versions {
+            note_locked(&request.app, request.sender(), visibility, &id, version)?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the body, or its beginning if it is too large. npm does not announce its size, so each piece reserves its own memory.
