@@ -1,7 +1,7 @@
 //! Answers stay true while the survey lags behind the registry.
 
 use cratekeeper_tests::{
-    Client, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, wait_for, wait_until,
+    Client, NpmPackage, NpmUpstream, OsvDatabase, OsvReport, Visitor, wait_for, wait_until,
 };
 use futures::future::join_all;
 use serde_json::{Value, json};
@@ -98,6 +98,7 @@ async fn malware_hides_no_vulnerability(registry: &Registry) {
     let admin = registry.cluster.admin();
     let needs = WORMS.into_iter().chain(["pad"]).map(|name| (name, "0.1.0"));
     publish(&admin, "basket", "1.0.0", Value::from_iter(needs)).await;
-    let page = admin.get("/vulnerabilities?kind=vulnerable").await.text();
+    let visitor = Visitor::new(&registry.cluster.public_url).with_token(admin.token());
+    let page = visitor.get("/vulnerabilities?kind=vulnerable").await.text();
     assert!(page.contains("npm:basket") && !page.contains("npm:shop"), "{page}");
 }
