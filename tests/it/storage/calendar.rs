@@ -131,7 +131,7 @@ impl Calendar {
         if let Some(name) = id.strip_prefix("image:") {
             return admin.image(name).tags(None).await;
         }
-        let answer = admin.get(&format!("/api/v1/package?id={id}")).await;
+        let answer = admin.get(&format!("/api/v1/package?id={id}&limit=1000")).await;
         let package = answer.expect_ok(id).json();
         let all = package["versions"].as_array().expect("versions").iter();
         let left = all.filter(|it| it["state"] != "removed");
