@@ -27,8 +27,14 @@ pub(crate) fn ask_first(action: &str, object: &str, consequence: &str, button: &
 }
 
 /// The form with which administrators remove a version permanently. It is sent to `address`, the page of the version. A snapshot can be deployed again.
-pub(crate) fn removal_form(address: &str, version: &str, is_snapshot: bool) -> Markup {
+pub(crate) fn removal_form(
+    address: &str,
+    version: &str,
+    is_snapshot: bool,
+    is_kept: bool,
+) -> Markup {
     let form = html! {
+        @if is_kept { p { strong { "An owner keeps this version, so it is probably still needed." } } }
         form.stack method="post" action=(address) {
             label {
                 "Reason"

@@ -17,6 +17,7 @@ use maud::{Markup, html};
 use packages::{of_image, of_ownership, of_package};
 use public::of_public;
 use storage::of_storage;
+pub(crate) use storage::run_results;
 
 use crate::addresses::{account, mirrored, package};
 use crate::words::named_rule;

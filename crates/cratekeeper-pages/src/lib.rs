@@ -82,11 +82,11 @@ pub use neighbors::Neighbors;
 pub use news::{News, NewsScope};
 pub use owners::{Contact, Contacts};
 pub use package::{
-    Attachment, CleanUpPage, ContentsPage, DependenciesPage, DependencyRow, DependencySource,
-    DependentRow, DependentsPage, EventRow, FileAbout, ImageAbout, OverviewPage, PackageHead,
-    PackageHistoryPage, PackageStoragePage, PlatformRow, Referrers, ReleaseList, ReleaseRow,
-    ReleaseStatus, RemovableRow, RuleRemoval, ShownImage, ShownVersion, Specifics, StorageNotices,
-    TagRow, TagsPage, Usage, UsedLine, VersionRow, VersionsPage, dependents_address, need_of_crate,
+    Attachment, ContentsPage, DependenciesPage, DependencyRow, DependencySource, DependentRow,
+    DependentsPage, EventRow, FileAbout, ImageAbout, OverviewPage, PackageHead, PackageHistoryPage,
+    PackageStoragePage, PlatformRow, Referrers, ReleaseList, ReleaseRow, ReleaseStatus,
+    RuleRemoval, ShownImage, ShownVersion, Specifics, StorageNotices, TagRow, TagsPage, Usage,
+    UsedLine, VersionRow, VersionsPage, dependents_address, need_of_crate,
 };
 pub use package_list::{CrateTargets, ListedPackage, Matches, PackageList, PackageOrigin};
 pub use pipelines::{CiKind, PipelineFields};
@@ -107,8 +107,8 @@ pub use settings::{CiSystem, OwnerRow, SettingsPage};
 pub use setup::{ClientSetup, FittingToken, NewToken, Setup, SetupPage, TokenSource};
 pub use sign_in::{ChooseLoginPage, ConfirmLoginPage, SignInPage, SignedOutPage};
 pub use storage::{
-    LeavingPackage, LeavingPackages, QuotaUse, ReleaseState, RemovedRequestRow, RetentionOverview,
-    StoragePage, StorageProblems, TeamStorage, storage_address,
+    LeavingPackage, LeavingPackages, QuotaUse, RetentionOverview, StoragePage, StorageProblems,
+    TeamStorage, storage_address,
 };
 pub use team::{Administrator, InvitationOptions, Member, TeamPage, TeamsPage};
 pub use user::UserPage;

@@ -2,7 +2,6 @@
 
 mod block;
 mod cells;
-mod clean_up;
 mod contents;
 mod dependencies;
 mod dependents;
@@ -18,7 +17,6 @@ mod used_by;
 mod versions;
 
 pub(crate) use cells::{nothing, version_with_state};
-pub use clean_up::{CleanUpPage, RemovableRow};
 pub use contents::{Attachment, ContentsPage, PlatformRow, ShownImage};
 pub(crate) use dependencies::details;
 pub use dependencies::{DependenciesPage, DependencyRow, DependencySource, need_of_crate};

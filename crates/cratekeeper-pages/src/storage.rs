@@ -16,7 +16,7 @@ pub(crate) use figures::figures;
 pub(crate) use leaving::{COMPUTING, releases, storage_tab};
 pub use leaving::{LeavingPackage, LeavingPackages};
 use maud::{Markup, html};
-pub use problems::{ReleaseState, RemovedRequestRow, StorageProblems};
+pub use problems::StorageProblems;
 pub use quota::QuotaUse;
 pub use rules::RetentionOverview;
 pub(crate) use rules::rule_list;
@@ -119,9 +119,6 @@ impl StoragePage {
                 @if let Some(store) = &usage.store {
                     p.footnote {
                         "These files need " (format_size(store.bytes)) " in the blob storage, where shared layers count once."
-                        @if store.restorable_bytes > 0 {
-                            " Removed versions hold another " (format_size(store.restorable_bytes)) " while they can be restored."
-                        }
                     }
                 }
             }

@@ -93,8 +93,7 @@ async fn of_image(
             let may_restore = open.may_restore(visit);
             history::page(visit, open.head, may_restore).await
         }
-        "storage" => storage::page(visit, open, RefusedForm::default()).await,
-        "clean-up" => clean_up::page(visit, open, image).await,
+        "storage" | "clean-up" => storage::page(visit, open, RefusedForm::default()).await,
         _ => tags::overview(visit, inspector, open, image).await,
     }
 }

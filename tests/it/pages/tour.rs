@@ -281,7 +281,6 @@ impl Tour {
         self.visit("package-settings", &format!("{package}?tab=settings")).await;
         self.visit("me-for-npm", "/me?format=npm").await;
         self.visit("image-settings", &format!("{image}?tab=settings")).await;
-        self.visit("image-clean-up", &format!("{image}?tab=clean-up")).await;
         let users = format!("{ROCKETS}?tab=users");
         self.visit("mirrored-with-users", &users).await;
         self.visit("mirror-administrator", "/mirrors/crates-io").await;

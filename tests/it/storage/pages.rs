@@ -3,7 +3,7 @@
 use cratekeeper_domain::format_size;
 use cratekeeper_tests::{Client, Setup, Visitor, wait_for};
 
-use super::calendar::Calendar;
+use super::calendar::{Calendar, WAITING_DAYS};
 use crate::images::small_index;
 use crate::packages::names::versions::published;
 
@@ -42,20 +42,28 @@ async fn assert_sent(visitor: &Visitor, path: &str, form: &[(&str, &str)], statu
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pages_lead_from_the_notice_to_the_restore() {
+async fn pages_lead_from_the_notice_to_the_deletion() {
     let setup = Setup::nodes(1).set("registry.read_access", "authenticated");
     let Some(calendar) = Calendar::start(setup).await else {
         return;
     };
     let mut story = Story::begin(calendar).await;
-    story.read_the_notice().await;
+    story.apply_rules().await;
     story.look_for_the_hidden_package().await;
     story.keep().await;
 
     story.calendar.run_after(9).await;
-    story.restore_a_version().await;
-    story.restore_an_image_that_was_missed().await;
+    story.read_the_notice().await;
+    story.cancel_a_deletion().await;
+
+    story.calendar.run_after(WAITING_DAYS).await;
+    story.read_about_the_deletion().await;
+    story.remove_a_kept_image().await;
     story.fill_the_quota().await;
+
+    assert!(story.idle_seconds().await.is_some_and(|seconds| seconds < 86_400.0));
+    story.calendar.apply("rule = []").await;
+    assert_eq!(story.idle_seconds().await, None);
 }
 
 impl Story {
@@ -89,18 +97,42 @@ impl Story {
         }
     }
 
-    async fn read_the_notice(&self) {
+    /// Returns the metric of the alert about missing runs.
+    async fn idle_seconds(&self) -> Option<f64> {
+        let text = self.calendar.cluster.nodes[0].metrics().await;
+        text.lines()
+            .find_map(|line| line.strip_prefix("cratekeeper_retention_idle_seconds ")?.parse().ok())
+    }
+
+    async fn apply_rules(&self) {
         page_with(&self.admin, "/storage", &["There are no rules yet", "retention apply"]).await;
         self.calendar.apply(RULES).await;
 
-        page_with(&self.bob, PAGE, &["will remove 2 versions within 14 days"]).await;
-        let version = format!("{PAGE}?version=1.0.0-rc.1");
-        page_with(&self.alice, &version, &["“nightlies” will remove 1.0.0-rc.1 on", "you keep it"])
-            .await;
-        page_with(&self.alice, "/teams/web", &["2 versions, starting", "Rule: nightlies"]).await;
-        page_with(&self.alice, IMAGE_TAB, &[">git-1</a>", "commits"]).await;
+        page_with(&self.bob, TAB, &["is not due for the rule", "keep = 1, unused"]).await;
         page_with(&self.admin, "/admin/problems", &["Retention is held back", "This ends on"])
             .await;
+        assert!(self.idle_seconds().await.is_some());
+    }
+
+    async fn read_the_notice(&self) {
+        assert_eq!(self.calendar.versions(UI).await.len(), 4);
+        for (query, part) in [
+            ("", "will delete 1 version, starting"),
+            ("?version=1.0.0-rc.1", "“nightlies” will delete 1.0.0-rc.1 on"),
+            ("?version=1.0.0-rc.1", "you keep it"),
+            ("?tab=versions", "will be deleted"),
+            ("?tab=history", "1.0.0-rc.1 for deletion on"),
+            ("?tab=storage", "To cancel a deletion, download the version"),
+            ("?tab=storage&show=removed", "Will be deleted on"),
+        ] {
+            page_with(&self.alice, &format!("{PAGE}{query}"), &[part]).await;
+        }
+        page_with(&self.alice, "/teams/web", &["2 versions, starting", "Rule: nightlies"]).await;
+        page_with(&self.admin, "/storage", &["It removed nothing. It marked"]).await;
+        for path in ["/storage", "/teams/web"] {
+            let page = page_with(&self.bob, path, &["1 version, starting"]).await;
+            assert!(!page.contains("secret"), "{page}");
+        }
     }
 
     /// The sums are those of the API for the same account.
@@ -121,7 +153,7 @@ impl Story {
         }
         let hidden = "/packages/npm:@secret/plans?tab=storage";
         assert_eq!(self.bob.get(hidden).await.status, 404);
-        assert_sent(&self.bob, hidden, &[("change", "restore"), ("release", "1.0.0")], 404).await;
+        assert_sent(&self.bob, hidden, &[("change", "keep"), ("release", "1.0.0")], 404).await;
     }
 
     async fn keep(&self) {
@@ -153,45 +185,42 @@ impl Story {
         )
         .await;
         assert!(!kept.contains("Stop keeping"), "{kept}");
+        let version = format!("{PAGE}?version=1.0.0-rc.2");
+        page_with(&self.admin, &version, &["An owner keeps this version"]).await;
     }
 
-    async fn restore_a_version(&self) {
+    /// The page does not wait for the next run.
+    async fn cancel_a_deletion(&self) {
+        let leaving = format!("{IMAGE_TAB}&show=leaving");
+        let page = page_with(&self.alice, &leaving, &[">git-1</a>", "Rule: commits"]).await;
+        assert_eq!(page.matches("Will be deleted on").count(), 1, "platforms have no rows: {page}");
+
+        self.bobs_client.image("shop/api").assert_has("git-1", &small_index(10)).await;
+        page_with(&self.alice, &leaving, &["Nothing will be deleted"]).await;
+    }
+
+    async fn read_about_the_deletion(&self) {
         assert_eq!(self.calendar.versions(UI).await, ["1.0.0", "1.0.0-rc.2", "1.0.0-rc.3"]);
-        let parts = ["“nightlies” removed version 1.0.0-rc.1", "can restore it until", ">Restore<"];
+        let parts = ["“nightlies” removed version 1.0.0-rc.1"];
         let page = page_with(&self.alice, &format!("{PAGE}?version=1.0.0-rc.1"), &parts).await;
-        assert!(!page.contains("administrator removed"), "{page}");
-        page_with(&self.alice, &format!("{TAB}&show=removed"), &["Restore 1.0.0-rc.1"]).await;
-        page_with(&self.admin, "/storage", &["Last run: ", " of 3 packages, with "]).await;
-
-        let restore = [("change", "restore"), ("release", "1.0.0-rc.1")];
-        assert_sent(&self.bob, TAB, &restore, 403).await;
-        assert_sent(&self.alice, TAB, &restore, 303).await;
-        assert_eq!(self.calendar.versions(UI).await.len(), 4);
+        assert!(!page.contains("administrator removed") && !page.contains("restore"), "{page}");
+        page_with(&self.admin, "/storage", &["Last run: ", " of 2 packages, with "]).await;
     }
 
-    async fn restore_an_image_that_was_missed(&self) {
-        let removed =
-            page_with(&self.alice, &format!("{IMAGE_TAB}&show=removed"), &["Restore git-1"]).await;
-        assert_eq!(removed.matches(">Restore<").count(), 1, "platforms have no rows: {removed}");
-        let image = self.bobs_client.image("shop/api");
-        assert_eq!(image.get("manifests/git-1").await.status, 404);
-
-        let problems = "/admin/problems";
-        page_with(&self.admin, problems, &["Restore shop/api git-1", "by bob"]).await;
-        assert_sent(
-            &self.admin,
-            problems,
-            &[("package", "image:shop/api"), ("release", "git-1")],
-            303,
-        )
-        .await;
-        page_with(&self.admin, problems, &["available again"]).await;
-        image.assert_has("git-1", &small_index(10)).await;
-
+    async fn remove_a_kept_image(&self) {
         let keep = [("change", "keep"), ("release", "git-1"), ("reason", "runs")];
         assert_sent(&self.alice, IMAGE_TAB, &keep, 303).await;
         let tag = "/packages/image:shop/api?tag=git-1";
         page_with(&self.bob, tag, &["No retention rule removes git-1"]).await;
+
+        let (digest, seen) = (small_index(10).digest(), u64::MAX.to_string());
+        let remove = [("change", "remove"), ("digest", &digest), ("seen", &seen)];
+        assert_sent(&self.alice, IMAGE_TAB, &remove, 409).await;
+        let stop = [("change", "stop-keeping"), ("release", &digest)];
+        assert_sent(&self.alice, IMAGE_TAB, &stop, 303).await;
+        assert_sent(&self.alice, IMAGE_TAB, &remove, 303).await;
+        let page = page_with(&self.alice, IMAGE_TAB, &[">git-2</a>"]).await;
+        assert_eq!(page.matches(r#"name="digest""#).count(), 1, "no platform is left: {page}");
     }
 
     async fn fill_the_quota(&self) {
@@ -201,7 +230,7 @@ impl Story {
         assert_sent(&self.admin, team, &[("change", "quota"), ("size", "much")], 400).await;
 
         for (bytes, warning) in
-            [(used * 10 / 9, "uses 90% of its quota"), (used, "New uploads fail.")]
+            [(used * 10 / 9, "uses 90% of its quota"), (used, "New uploads fail")]
         {
             assert_sent(
                 &self.admin,

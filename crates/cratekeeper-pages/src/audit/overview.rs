@@ -42,7 +42,7 @@ pub struct ProblemRow {
 impl ProblemsPage<'_> {
     pub fn render(&self, frame: &Frame<'_>) -> String {
         let (malware, more_malware) = self.malware;
-        let of_registry = html! { (self.gaps.card()) (self.storage.cards(frame.now_ms)) };
+        let of_registry = html! { (self.gaps.card()) (self.storage.cards()) };
         let content = html! {
             div.title-row { h1 { "Problems" } a.button href="/recall" { "Recall a version" } }
             p.lead {

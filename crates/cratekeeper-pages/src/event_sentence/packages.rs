@@ -1,11 +1,12 @@
 //! Sentences for events about packages: their owners, their versions, and what images contain.
 
 use cratekeeper_domain::{
-    ContentDigest, ImageEvent, Login, Mark, Owner, OwnershipEvent, PackageEvent, Tag, utc_date,
+    ContentDigest, ImageEvent, Login, Mark, Owner, OwnershipEvent, PackageEvent, Tag, start_of_day,
 };
 use maud::{Markup, html};
 
 use super::by;
+use crate::moment::day;
 use crate::owners::owner;
 use crate::words::{plural, short_release};
 
@@ -77,14 +78,19 @@ pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: 
                 None => { (by) " removed the tag " (tag) " from " (package) }
             }
         },
-        PackageEvent::VersionRetired { version, rule, restorable_until_ms } => {
-            removal(rule, &html! { (package) " " (version) }, *restorable_until_ms)
+        PackageEvent::DeletionScheduled { releases, deletion } => html! {
+            "The retention rule “" (deletion.rule) "” marked " (package) " " (first_release(releases))
+            " for deletion on " (day(start_of_day(deletion.delete_on)))
+        },
+        PackageEvent::DeletionCanceled { releases } => {
+            html! { "The deletion of " (package) " " (first_release(releases)) " was canceled" }
         }
+        PackageEvent::VersionRetired { version, rule, .. } => removal(rule, package, version),
         PackageEvent::VersionRestored { version } => {
             html! { (by) " restored " (package) " " (version) }
         }
         PackageEvent::VersionExpired { version } => {
-            html! { (package) " " (version) " can no longer be restored" }
+            html! { (package) " " (version) " is deleted permanently" }
         }
         PackageEvent::KeepSet { release, reason } => {
             let name = short_release(release);
@@ -124,23 +130,26 @@ pub(super) fn of_image(event: &ImageEvent, author: Option<&Login>, image: &Marku
             let count = plural(digests.len() as u64, "layer or file", "layers and files");
             html! { (by) " removed " (count) " from " (image) }
         }
-        ImageEvent::ManifestRetired { digest, tags, rule, restorable_until_ms } => removal(
-            rule,
-            &html! { (image) " " (tag_or_digest(tags, digest)) },
-            *restorable_until_ms,
-        ),
+        ImageEvent::ManifestRetired { digest, tags, rule, .. } => {
+            removal(rule, image, &tag_or_digest(tags, digest))
+        }
         ImageEvent::ManifestRestored { digest, tags } => {
             html! { (by) " restored " (image) " " (tag_or_digest(tags, digest)) }
         }
         ImageEvent::ManifestExpired { digest } => {
-            html! { (image) " " (start(digest)) " can no longer be restored" }
+            html! { (image) " " (start(digest)) " is deleted permanently" }
         }
     }
 }
 
-fn removal(rule: &str, release: &Markup, restorable_until_ms: u64) -> Markup {
+fn removal(rule: &str, package: &Markup, release: &str) -> Markup {
+    html! { "The retention rule “" (rule) "” removed " (package) " " (release) }
+}
+
+/// Returns `1.0.0-rc.1 and 12 more`.
+fn first_release(releases: &[String]) -> Markup {
     html! {
-        "The retention rule “" (rule) "” removed " (release) ", which can be restored until " (utc_date(restorable_until_ms))
+        @if let [first, others @ ..] = releases { (short_release(first)) @if !others.is_empty() { " and " (others.len()) " more" } }
     }
 }
 

@@ -1,10 +1,11 @@
 //! Sentences for events about retention rules, their runs, and quotas.
 
-use cratekeeper_domain::{Login, QuotaLevel, StorageEvent, format_size};
+use cratekeeper_domain::{Login, QuotaLevel, RunSummary, StorageEvent, format_size, start_of_day};
 use maud::{Markup, html};
 
 use super::by;
 use crate::addresses::team as team_link;
+use crate::moment::day;
 use crate::words::{counted, number};
 
 pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Markup {
@@ -16,8 +17,7 @@ pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Markup
             html! { (by(author)) " applied " (counted(rules.rules.len() as u64, "retention rule")) }
         }
         StorageEvent::RunCompleted { summary } => html! {
-            "The daily run of the retention rules removed " (counted(summary.retired(), "version"))
-            @if summary.restored > 0 { ", and restored " (number(summary.restored)) }
+            "The daily run of the retention rules " (run_results(summary))
         },
         StorageEvent::QuotaLevelChanged { team, level: QuotaLevel::Normal, .. } => {
             html! { "The warning about the quota of the team " (team_link(team)) " has ended" }
@@ -25,5 +25,16 @@ pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Markup
         StorageEvent::QuotaLevelChanged { team, used_bytes, quota_bytes, .. } => html! {
             "The team " (team_link(team)) " uses " (format_size(*used_bytes)) " of " (format_size(*quota_bytes))
         },
+    }
+}
+
+/// Continues a sentence whose subject is the run.
+pub(crate) fn run_results(run: &RunSummary) -> Markup {
+    html! {
+        @if run.retired() == 0 { "removed nothing" }
+        @else { "removed " (counted(run.retired(), "version")) " of " (counted(run.packages, "package")) ", with " (format_size(run.retired_bytes())) }
+        @if run.scheduled > 0 { ". It marked " (counted(run.scheduled, "version")) " for deletion on " (day(start_of_day(run.delete_on))) }
+        @if run.restored > 0 { ". It canceled " (counted(run.restored, "deletion")) }
+        @if run.postponed > 0 { ". It left " (number(run.postponed)) " for the next run" }
     }
 }

@@ -142,7 +142,6 @@ impl PackageHead {
         };
         let title = match (tab, tab.names(self.id.format())) {
             (PackageTab::Overview, _) => subject,
-            (PackageTab::CleanUp, (name, _)) => format!("{name} {subject}"),
             (_, (name, _)) => format!("{name} of {subject}"),
         };
         frame.document(&title, &html! { (self.render(frame, tab)) (body) })
@@ -161,7 +160,7 @@ impl PackageHead {
                 }
             }
             @if let Some(block) = self.block.as_ref().filter(|_| tab.is_about_version()) { (block::notice(frame, &self.id, block)) }
-            (self.notices(tab, frame.now_ms))
+            (self.notices(tab))
             (self.storage_notices(frame, tab))
             // The other pages about a version mark what has a problem.
             @if tab == PackageTab::Overview { (self.warning()) }
@@ -234,11 +233,11 @@ impl PackageHead {
         html! { @if !text.0.is_empty() { div.notice.bad { (text) } } }
     }
 
-    fn notices(&self, tab: PackageTab, now_ms: u64) -> Markup {
+    fn notices(&self, tab: PackageTab) -> Markup {
         let format = self.id.format();
         html! {
             @if let Some(shown) = &self.shown {
-                @if let Some(removal) = &shown.removal { (self.removal_notice(&shown.version, removal, now_ms)) } @else { (shown.notice(format, tab)) }
+                @if let Some(removal) = &shown.removal { (self.removal_notice(&shown.version, removal)) } @else { (shown.notice(format, tab)) }
             }
             @if self.newest.is_none() && self.versions > Some(0) {
                 p.notice.bad { "All versions of this " (format.noun()) " are yanked or removed, so new projects cannot use it." }

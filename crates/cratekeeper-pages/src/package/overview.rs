@@ -207,7 +207,12 @@ impl OverviewPage {
             (Specifics::Image(image), _) => image.removal(head),
             (_, Some(version)) if frame.administers() && head.is_available() => {
                 let address = head.address(PackageTab::Overview, Some(version));
-                removal_form(&address, version, head.id.is_snapshot(version))
+                removal_form(
+                    &address,
+                    version,
+                    head.id.is_snapshot(version),
+                    head.storage.keep.is_some(),
+                )
             }
             _ => Markup::default(),
         };

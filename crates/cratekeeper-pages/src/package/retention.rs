@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use cratekeeper_domain::limits::FORECAST_DAYS;
 use cratekeeper_domain::{Keep, Retirement, start_of_day};
 use maud::{Markup, html};
 
@@ -10,7 +9,6 @@ use super::{PackageHead, PackageTab};
 use crate::addresses::{account, encode_value};
 use crate::moment::day;
 use crate::package_list::beginning;
-use crate::refused_form::form_name;
 use crate::storage::{COMPUTING, releases, storage_tab};
 use crate::{Frame, QuotaUse};
 
@@ -26,7 +24,7 @@ pub struct StorageNotices {
     pub due: BTreeMap<String, (u32, String)>,
     /// Set if an owner keeps the shown version.
     pub keep: Option<Keep>,
-    /// True if the visitor may keep and restore releases.
+    /// True if the visitor may keep releases, and remove images.
     pub may_change: bool,
 }
 
@@ -34,6 +32,7 @@ pub struct StorageNotices {
 #[derive(Debug, Clone)]
 pub struct RuleRemoval {
     pub retirement: Retirement,
+    /// True if release 0.5.0 has hidden it, and no run has brought it back yet.
     pub is_restorable: bool,
 }
 
@@ -50,71 +49,39 @@ impl PackageHead {
             @if notices.is_computing { p.notice role="status" { (COMPUTING) } }
             @if let Some((version, (on, rule))) = due {
                 p.notice.warn {
-                    strong { "The retention rule “" (rule) "” will remove " (version) " on " (day(start_of_day(*on))) "." }
-                    " It stays if someone downloads it before then, or if "
-                    @if notices.may_change { a href=(self.keep_address(version)) { "you keep it" } } @else { "an owner keeps it" } "."
+                    strong { "The retention rule “" (rule) "” will delete " (version) " on " (day(start_of_day(*on))) "." }
+                    " It stays if someone downloads it before that day, or if "
+                    @if notices.may_change { a href=(self.keep_address(version)) { "you keep it" } } @else { "an owner keeps it" } ". Afterward, no one can bring it back."
                 }
             } @else if let Some((count, first)) = notices.leaving.filter(|_| !self.is_chosen) {
                 p.notice.warn[notices.may_change] {
-                    "Retention rules will remove " (releases(self.id.format(), count)) " within " (FORECAST_DAYS) " days, starting "
+                    "Retention rules will delete " (releases(self.id.format(), count)) ", starting "
                     (day(start_of_day(first))) ". " a href=(storage_tab(&self.id)) { "See which, and how to keep them" } "."
                 }
             }
         }
     }
 
-    /// Says which rule has removed a version, and how it comes back.
-    pub(super) fn removal_notice(
-        &self,
-        version: &str,
-        removal: &RuleRemoval,
-        now_ms: u64,
-    ) -> Markup {
+    /// Says which rule has removed a version, and when.
+    pub(super) fn removal_notice(&self, version: &str, removal: &RuleRemoval) -> Markup {
         let retirement = &removal.retirement;
         html! {
-            div.notice.bad.done {
-                p {
-                    "The retention rule “" (retirement.rule) "” removed version " (version) " on " (day(retirement.retired_at_ms))
-                    ", so it cannot be downloaded. "
-                    @if removal.is_restorable { "An owner can restore it " (deadline(retirement, now_ms)) "." }
-                    @else { "It can no longer be restored." }
-                }
-                @if removal.is_restorable && self.storage.may_change {
-                    form method="post" action={ (storage_tab(&self.id)) "&show=removed" } {
-                        (form_name("restore")) button name="release" value=(version) { "Restore" }
-                    }
-                }
+            p.notice.bad {
+                "The retention rule “" (retirement.rule) "” removed version " (version) " on " (day(retirement.retired_at_ms))
+                ", so it cannot be downloaded."
+                @if removal.is_restorable { " An owner can undo that with " code { "cratekeeper package restore " (self.id) " " (version) } "." }
             }
         }
     }
 
     /// Marks a version or a tag that goes soon.
     pub(super) fn due_badge(&self, version: &str) -> Markup {
-        html! { @if let Some((on, _)) = self.storage.due.get(version) { " " span.badge.warn { "until " (day(start_of_day(*on))) } } }
+        html! { @if let Some((on, _)) = self.storage.due.get(version) { " " span.badge.warn { "will be deleted " (day(start_of_day(*on))) } } }
     }
 
     /// Returns the address of the form that keeps this release.
     pub(super) fn keep_address(&self, release: &str) -> String {
         format!("{}&keep={}", storage_tab(&self.id), encode_value(release))
-    }
-}
-
-impl RuleRemoval {
-    /// For the table of versions.
-    pub(super) fn in_brief(&self, now_ms: u64) -> Markup {
-        html! {
-            "By the retention rule “" (self.retirement.rule) "”."
-            @if self.is_restorable { " Can be restored " (deadline(&self.retirement, now_ms)) "." }
-        }
-    }
-}
-
-/// Returns `until Nov 21, 2026`. A removal becomes final with a later run.
-pub(super) fn deadline(retirement: &Retirement, now_ms: u64) -> String {
-    if now_ms <= retirement.restorable_until_ms {
-        format!("until {}", day(retirement.restorable_until_ms))
-    } else {
-        "until the next run of the rules".to_owned()
     }
 }
 

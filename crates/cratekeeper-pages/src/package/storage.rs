@@ -1,20 +1,20 @@
-//! `/packages/{id}?tab=storage`: the size of a package, and what retention does with its releases. Owners keep and restore them here.
+//! `/packages/{id}?tab=storage`: the size of a package, and what retention does with its releases. Owners keep and remove them here.
 
 use cratekeeper_api::UsageLine;
 use cratekeeper_domain::limits::{FORECAST_DAYS, REASON_CHARS_MAX};
-use cratekeeper_domain::{Format, Keep, RetentionRule, Retirement, format_size, start_of_day};
+use cratekeeper_domain::{Format, Keep, RetentionRule, format_size, start_of_day};
 use maud::{Markup, html};
 
-use super::retention::{deadline, keeper};
+use super::retention::keeper;
 use super::{PackageHead, PackageTab};
 use crate::addresses::encode_value;
-use crate::changes::notice;
+use crate::changes::{ask_first, notice};
 use crate::krate::table;
 use crate::moment::day;
 use crate::package_list::beginning;
 use crate::refused_form::form_name;
 use crate::storage::{COMPUTING, figures, rule_list};
-use crate::words::{number, short_release, with_code};
+use crate::words::{number, plural, short_release, with_code};
 use crate::{Frame, Neighbors, RefusedForm, storage_address};
 
 /// Number of tags of one image that are named.
@@ -31,30 +31,34 @@ pub struct PackageStoragePage {
     /// True if it has rules, but no forecast yet.
     pub is_computing: bool,
     /// Number of releases in each of [`ReleaseList::ALL`].
-    pub counts: [usize; 4],
+    pub counts: [usize; 3],
     pub list: ReleaseList,
     pub rows: Vec<ReleaseRow>,
     pub neighbors: Neighbors,
     /// The release with which the form for keeping begins.
     pub to_keep: Option<String>,
-    /// What the visitor has just done: the name of a form, and a release.
+    /// When the newest tag was set that the visitor can know. The form that removes images sends it back.
+    pub seen_ms: u64,
+    /// What the visitor has just done: the name of a form, and a release or a number of them.
     pub done: Option<(String, String)>,
     pub refused: RefusedForm,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReleaseList {
+    All,
     Leaving,
-    Staying,
     Kept,
-    Removed,
 }
 
+/// A version with its platforms, or an image with its parts and signatures.
 #[derive(Debug)]
 pub struct ReleaseRow {
     /// A version, or a digest.
     pub release: String,
     pub tags: Vec<String>,
+    pub used_on: u32,
+    pub bytes: u64,
     pub status: ReleaseStatus,
 }
 
@@ -63,22 +67,25 @@ pub enum ReleaseStatus {
     Leaving {
         day: u32,
         rule: String,
-        used_on: u32,
-        bytes: u64,
     },
-    /// `reason` continues "stays, because it".
-    Staying {
-        reason: String,
-        used_on: u32,
-        bytes: u64,
-    },
-    Kept(Keep),
-    Removed(Retirement),
+    /// The reason continues "stays, because it".
+    Staying(String),
+    /// With the version or digest that the owner has named, which can be that of one platform.
+    Kept(String, Keep),
+    /// A rule matches it, and it is not known yet whether others depend on it.
+    Unknown,
 }
 
 impl ReleaseList {
-    pub const ALL: [ReleaseList; 4] =
-        [ReleaseList::Leaving, ReleaseList::Staying, ReleaseList::Kept, ReleaseList::Removed];
+    pub const ALL: [ReleaseList; 3] = [ReleaseList::All, ReleaseList::Leaving, ReleaseList::Kept];
+
+    pub fn contains(self, row: &ReleaseRow) -> bool {
+        match self {
+            ReleaseList::All => true,
+            ReleaseList::Leaving => matches!(row.status, ReleaseStatus::Leaving { .. }),
+            ReleaseList::Kept => matches!(row.status, ReleaseStatus::Kept(..)),
+        }
+    }
 
     /// Returns the word for it in addresses.
     pub fn word(self) -> &'static str {
@@ -87,34 +94,22 @@ impl ReleaseList {
 
     fn names(self) -> (&'static str, &'static str) {
         match self {
-            ReleaseList::Leaving => ("leaving", "Will be removed"),
-            ReleaseList::Staying => ("staying", "Will stay"),
+            ReleaseList::All => ("all", "All"),
+            ReleaseList::Leaving => ("leaving", "Will be deleted"),
             ReleaseList::Kept => ("kept", "Kept"),
-            ReleaseList::Removed => ("removed", "Can be restored"),
-        }
-    }
-
-    /// Returns the columns between the release and its action.
-    fn columns(self) -> &'static [&'static str] {
-        match self {
-            ReleaseList::Leaving => &["Will be removed on", "Rule", "Last use", "Size"],
-            ReleaseList::Staying => &["Why it stays", "Last use", "Size"],
-            ReleaseList::Kept => &["Reason", "Kept by"],
-            ReleaseList::Removed => &["Removed on", "Rule", "Can be restored"],
         }
     }
 }
 
 impl PackageStoragePage {
     pub fn render(&self, frame: &Frame<'_>) -> String {
-        let has_lists = !self.rules.is_empty() || self.counts.iter().any(|count| *count > 0);
         let content = html! {
             @if self.may_change() { (self.confirmation()) }
-            (self.refused.reason("restore"))
+            (self.refused.reason("remove"))
             (self.refused.reason("stop-keeping"))
             div.pile.storage {
                 @if let Some(usage) = &self.usage { (self.summary(usage, frame)) }
-                @if has_lists { (self.releases(frame.now_ms)) }
+                (self.releases())
                 @if self.may_change() { (self.keep_form()) }
                 section.card {
                     h2 { "Retention rules" }
@@ -134,23 +129,23 @@ impl PackageStoragePage {
         self.head.storage.may_change
     }
 
+    fn is_image(&self) -> bool {
+        self.head.id.format() == Format::Image
+    }
+
     /// Says what the visitor has just changed.
     fn confirmation(&self) -> Markup {
         let Some((change, release)) = &self.done else {
             return Markup::default();
         };
         let name = beginning(short_release(release));
-        let keep = |text: &str| html! { a href=(self.head.keep_address(release)) { (text) } };
         let message = match change.as_str() {
             "keep" => html! { strong { (name) " is kept." } " No rule removes it." },
             "stop-keeping" => {
-                html! { strong { (name) " is no longer kept." } " The next run of the rules can remove it. " (keep("Keep it again")) "." }
+                html! { strong { (name) " is no longer kept." } " Rules can delete it. " a href=(self.head.keep_address(release)) { "Keep it again" } "." }
             }
-            "restore" => {
-                html! { strong { (name) " is restored." } " Rules can remove it again if no one uses it. " (keep("Keep it")) " to prevent that." }
-            }
-            "restore-untagged" => {
-                html! { strong { (name) " is restored, but not all of its tags." } " Those that someone has set since stay as they are. " (keep("Keep it")) " if it must stay." }
+            "remove" => {
+                html! { strong { (plural(release.parse().unwrap_or_default(), "image is", "images are")) " removed." } }
             }
             _ => return Markup::default(),
         };
@@ -169,125 +164,117 @@ impl PackageStoragePage {
         }
     }
 
-    fn releases(&self, now_ms: u64) -> Markup {
-        let is_planned = |list| matches!(list, ReleaseList::Leaving | ReleaseList::Staying);
-        let mut columns = vec![self.noun()];
-        columns.extend(self.list.columns());
+    fn releases(&self) -> Markup {
+        let noun = if self.is_image() { "Image" } else { "Version" };
+        let mut columns = vec![noun, "Retention", "Last use", "Size"];
         columns.extend(self.may_change().then_some("Action"));
-        let rows = html! { @for row in &self.rows { (self.row(row, now_ms)) } };
+        let rows = html! { @for row in &self.rows { (self.row(row)) } };
         let sheet = table(self.list.names().1, &columns, &rows);
+
         html! {
             section.card.sheet.fates {
                 div.toolbar {
-                    h2.hidden { (self.list.names().1) }
+                    h2.hidden { (noun) "s" }
                     nav aria-label="Lists" {
                         @for (list, count) in ReleaseList::ALL.into_iter().zip(self.counts) {
-                            @if !(is_planned(list) && self.rules.is_empty()) {
-                                a href={ "?tab=storage&show=" (list.word()) } aria-current=[(list == self.list).then_some("true")] {
-                                    (list.names().1)
-                                    @if !(is_planned(list) && self.is_computing) { " " span.count { (number(count as u64)) } }
-                                }
+                            a href={ "?tab=storage&show=" (list.word()) } aria-current=[(list == self.list).then_some("true")] {
+                                (list.names().1)
+                                @if !(list == ReleaseList::Leaving && self.is_computing) { " " span.count { (number(count as u64)) } }
                             }
                         }
                     }
                 }
-                @if self.is_computing && is_planned(self.list) { p.nothing role="status" { (COMPUTING) } }
-                @else if self.rows.is_empty() { p.nothing { (self.nothing()) } }
-                @else {
-                    p.footnote { (self.advice()) }
-                    @match self.list {
-                        // Without an address, a form is sent to the address of the page.
-                        ReleaseList::Kept if self.may_change() => form method="post" { (form_name("stop-keeping")) (sheet) },
-                        ReleaseList::Removed if self.may_change() => form method="post" { (form_name("restore")) (sheet) },
-                        _ => (sheet),
+                @if self.is_computing { p.footnote role="status" { (COMPUTING) } }
+                @if !self.rows.is_empty() {
+                    @if self.rows.iter().any(|row| ReleaseList::Leaving.contains(row)) {
+                        p.footnote { "To cancel a deletion, download the " (noun.to_lowercase()) " before that day. An owner can also keep it. Afterward, no one can bring it back." }
                     }
-                }
+                    // Without an address, a form is sent to the address of the page.
+                    @if self.may_change() { form method="post" { (form_name("stop-keeping")) (sheet) } } @else { (sheet) }
+                    @if self.rows.iter().any(|row| self.may_remove(row)) { (self.removal_form()) }
+                } @else if !self.is_computing { p.nothing { (self.nothing()) } }
                 (self.neighbors.render("Previous", "Next"))
             }
         }
     }
 
-    fn noun(&self) -> &'static str {
-        match self.head.id.format() {
-            Format::Image => "Image",
-            _ => "Version",
-        }
-    }
-
     fn nothing(&self) -> String {
         match self.list {
-            ReleaseList::Leaving => format!("Nothing will be removed within {FORECAST_DAYS} days."),
-            ReleaseList::Staying => "There is nothing else.".to_owned(),
+            ReleaseList::All => "Everything has been removed.".to_owned(),
+            ReleaseList::Leaving => format!("Nothing will be deleted within {FORECAST_DAYS} days."),
             ReleaseList::Kept => "No owner keeps anything here.".to_owned(),
-            ReleaseList::Removed => "There is nothing to restore.".to_owned(),
         }
     }
 
-    fn advice(&self) -> &'static str {
-        match self.list {
-            ReleaseList::Leaving => {
-                "Each of these stays if someone downloads it before its date, or if an owner keeps it. After the removal, an owner can still restore it for some days."
-            }
-            ReleaseList::Staying => {
-                "Downloads, publishes and restores count as uses. So does the last day whose downloads are unknown."
-            }
-            ReleaseList::Kept => "No rule removes these, or what they depend on.",
-            ReleaseList::Removed => {
-                "No one can download these. An owner can restore them, with what they depend on. After that date, they are gone for good."
-            }
-        }
+    fn may_remove(&self, row: &ReleaseRow) -> bool {
+        self.may_change() && self.is_image() && !ReleaseList::Kept.contains(row)
     }
 
-    fn row(&self, row: &ReleaseRow, now_ms: u64) -> Markup {
-        let usage = |used_on: u32, bytes: u64| html! { td data-column="Last use" { (day(start_of_day(used_on))) } td { (format_size(bytes)) } };
+    fn row(&self, row: &ReleaseRow) -> Markup {
         html! {
             tr {
-                th scope="row" { (self.name(row)) }
-                @match &row.status {
-                    ReleaseStatus::Leaving { day: on, rule, used_on, bytes } => {
-                        td data-column="On" { span.state.warn { (day(start_of_day(*on))) } }
-                        td data-column="Rule" { (rule) }
-                        (usage(*used_on, *bytes))
+                th scope="row" {
+                    @if self.may_remove(row) {
+                        input type="checkbox" form="remove" name="digest" value=(row.release) aria-label={ "Choose " (row.name()) }; " "
                     }
-                    ReleaseStatus::Staying { reason, used_on, bytes } => { td { "It " (with_code(&beginning(reason))) } (usage(*used_on, *bytes)) }
-                    ReleaseStatus::Kept(keep) => { td { (beginning(&keep.reason)) } td data-column="By" { (keeper(keep)) ", " (day(keep.kept_at_ms)) } }
-                    ReleaseStatus::Removed(retirement) => {
-                        td data-column="Removed" { (day(retirement.retired_at_ms)) }
-                        td data-column="Rule" { (retirement.rule) }
-                        td data-column="Can be restored" { (deadline(retirement, now_ms)) }
+                    (self.link(row))
+                }
+                td {
+                    @match &row.status {
+                        ReleaseStatus::Leaving { day: on, rule } => {
+                            span.state.warn { "Will be deleted on " (day(start_of_day(*on))) } " " small { "Rule: " (rule) }
+                        }
+                        ReleaseStatus::Staying(reason) => { "Stays: it " (with_code(&beginning(reason))) }
+                        ReleaseStatus::Kept(_, keep) => {
+                            "Kept by " (keeper(keep)) " since " (day(keep.kept_at_ms)) " " small { "“" (beginning(&keep.reason)) "”" }
+                        }
+                        ReleaseStatus::Unknown => "Being computed",
                     }
                 }
+                td data-column="Last use" { (day(start_of_day(row.used_on))) }
+                td { (format_size(row.bytes)) }
                 @if self.may_change() { td { (row.action()) } }
             }
         }
     }
 
-    fn name(&self, row: &ReleaseRow) -> Markup {
+    fn link(&self, row: &ReleaseRow) -> Markup {
         let release = encode_value(&row.release);
-        if self.head.id.format() != Format::Image {
+        if !self.is_image() {
             return html! { a.name href={ "?version=" (release) } { (row.release) } };
         }
         let tags = row.tags[..row.tags.len().min(TAGS_MAX)].join(", ");
-        let name = html! { @if tags.is_empty() { "no tag" } @else { (beginning(&tags)) } };
         html! {
-            @if self.list == ReleaseList::Removed { (name) } @else { a.name href={ "?tab=contents&digest=" (release) } { (name) } }
+            a.name href={ "?tab=contents&digest=" (release) } { @if tags.is_empty() { "no tag" } @else { (beginning(&tags)) } }
             @if TAGS_MAX < row.tags.len() { " and " (row.tags.len() - TAGS_MAX) " more" }
             " " span.version { (short_release(&row.release)) }
         }
     }
 
+    fn removal_form(&self) -> Markup {
+        let button = html! { button.danger { "Remove permanently" } };
+        let consequence = "No one can pull them any more, not even by their digests. Their platforms and signatures are removed, too. \
+                           You cannot undo this. The space is free some days later, because backups can still need it.";
+        html! {
+            form.manage #remove method="post" {
+                (form_name("remove"))
+                input type="hidden" name="seen" value=(self.seen_ms);
+                (ask_first("Remove the chosen images now", "", consequence, &button))
+            }
+        }
+    }
+
     fn keep_form(&self) -> Markup {
         let release = self.refused.typed("keep", "release").or(self.to_keep.as_deref());
-        let is_image = self.head.id.format() == Format::Image;
         html! {
             section.card #keep {
-                h2 { @if is_image { "Keep an image" } @else { "Keep a version" } }
+                h2 { @if self.is_image() { "Keep an image" } @else { "Keep a version" } }
                 p.footnote { "Keep what is still needed although no one downloads it, such as what runs at a customer. No rule then removes it." }
                 (self.refused.reason("keep"))
                 form.line method="post" action="?tab=storage&show=kept" {
                     (form_name("keep"))
                     label {
-                        @if is_image { "Tag or digest" } @else { "Version" }
+                        @if self.is_image() { "Tag or digest" } @else { "Version" }
                         input name="release" value=[release] required autocomplete="off" autocapitalize="none" spellcheck="false";
                     }
                     label {
@@ -306,24 +293,27 @@ impl ReleaseRow {
     /// Returns about how many bytes the row needs. Its links repeat the release.
     pub fn bytes(&self) -> usize {
         let text = match &self.status {
-            ReleaseStatus::Leaving { rule, .. } => rule,
-            ReleaseStatus::Staying { reason, .. } => reason,
-            ReleaseStatus::Kept(keep) => &keep.reason,
-            ReleaseStatus::Removed(retirement) => &retirement.rule,
+            ReleaseStatus::Leaving { rule: text, .. } | ReleaseStatus::Staying(text) => {
+                text.as_str()
+            }
+            ReleaseStatus::Kept(_, keep) => &keep.reason,
+            ReleaseStatus::Unknown => "",
         };
         let tags: usize = self.tags.iter().take(TAGS_MAX).map(String::len).sum();
         // The page needs a third of its space for other cards.
-        3 * (350 + 4 * self.release.len() + 2 * tags + text.len().min(300)) / 2
+        3 * (350 + 4 * self.release.len() + 3 * tags + text.len().min(300)) / 2
+    }
+
+    fn name(&self) -> &str {
+        self.tags.first().map_or(short_release(&self.release), String::as_str)
     }
 
     fn action(&self) -> Markup {
-        let name = self.tags.first().map_or(short_release(&self.release), String::as_str);
-        let button = |text: &str| html! { button.small name="release" value=(self.release) aria-label={ (text) " " (name) } { (text) } };
-        match self.status {
-            ReleaseStatus::Kept(_) => button("Stop keeping"),
-            ReleaseStatus::Removed(_) => button("Restore"),
-            _ => {
-                html! { a.button.small href={ "?tab=storage&keep=" (encode_value(&self.release)) } aria-label={ "Keep " (name) } { "Keep" } }
+        html! {
+            @if let ReleaseStatus::Kept(release, _) = &self.status {
+                button.small name="release" value=(release) aria-label={ "Stop keeping " (self.name()) } { "Stop keeping" }
+            } @else {
+                a.button.small href={ "?tab=storage&keep=" (encode_value(&self.release)) } aria-label={ "Keep " (self.name()) } { "Keep" }
             }
         }
     }
@@ -333,26 +323,28 @@ impl ReleaseRow {
 mod tests {
     use super::*;
 
-    fn page(may_change: bool, is_computing: bool) -> String {
-        let mut head = PackageHead::example("npm:@acme/ui");
+    fn page(id: &str, releases: &[&str], may_change: bool, is_computing: bool) -> String {
+        let mut head = PackageHead::example(id);
         head.storage.may_change = may_change;
-        let status = ReleaseStatus::Leaving {
-            day: 20_780,
-            rule: "nightlies".to_owned(),
+        let rows = releases.iter().map(|release| ReleaseRow {
+            release: (*release).to_owned(),
+            tags: (0..7).map(|number| format!("git-{number}")).collect(),
             used_on: 20_700,
             bytes: 2048,
-        };
+            status: ReleaseStatus::Leaving { day: 20_780, rule: "nightlies".to_owned() },
+        });
         let page = PackageStoragePage {
             head,
             usage: None,
             notes: Vec::new(),
             rules: Vec::new(),
             is_computing,
-            counts: [10_000, 0, 0, 0],
+            counts: [10_000, 10_000, 0],
             list: ReleaseList::Leaving,
-            rows: vec![ReleaseRow { release: "1.0.0-rc.1+a".to_owned(), tags: Vec::new(), status }],
+            rows: rows.collect(),
             neighbors: Neighbors::default(),
             to_keep: None,
+            seen_ms: 7,
             done: None,
             refused: RefusedForm::default(),
         };
@@ -362,7 +354,7 @@ mod tests {
     #[test]
     fn readers_see_date_and_rule_and_only_owners_can_keep() {
         for may_change in [false, true] {
-            let text = page(may_change, false);
+            let text = page("npm:@acme/ui", &["1.0.0-rc.1+a"], may_change, false);
             assert!(text.contains("Nov 23, 2026") && text.contains("nightlies"), "{text}");
             assert_eq!(text.contains("keep=1.0.0-rc.1%2Ba"), may_change);
             assert_eq!(text.contains(r#"name="reason""#), may_change);
@@ -370,8 +362,21 @@ mod tests {
     }
 
     #[test]
+    fn only_owners_can_remove_images_and_are_asked_first() {
+        let digest = format!("sha256:{}", "00".repeat(32));
+        for may_change in [false, true] {
+            let text = page("image:shop/api", &[digest.as_str(); 20], may_change, false);
+            assert!(text.contains("git-0, git-1, git-2</a> and 4 more"), "{text}");
+            for part in [r#"name="digest""#, r#"name="seen" value="7""#, "You cannot undo this."] {
+                assert_eq!(text.contains(part), may_change, "{part} in {text}");
+            }
+            assert!(text.len() < 30_000, "{} bytes", text.len());
+        }
+    }
+
+    #[test]
     fn a_missing_forecast_promises_nothing() {
-        let text = page(true, true);
-        assert!(text.contains(COMPUTING) && !text.contains("Nothing will be removed"));
+        let text = page("npm:@acme/ui", &[], true, true);
+        assert!(text.contains(COMPUTING) && !text.contains("Nothing will be deleted"));
     }
 }

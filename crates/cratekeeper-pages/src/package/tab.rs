@@ -25,12 +25,11 @@ pub(crate) enum PackageTab {
     Downloads,
     History,
     Storage,
-    CleanUp,
     Settings,
 }
 
 impl PackageTab {
-    const ALL: [PackageTab; 12] = [
+    const ALL: [PackageTab; 11] = [
         PackageTab::Overview,
         PackageTab::Versions,
         PackageTab::Dependencies,
@@ -41,7 +40,6 @@ impl PackageTab {
         PackageTab::Downloads,
         PackageTab::History,
         PackageTab::Storage,
-        PackageTab::CleanUp,
         PackageTab::Settings,
     ];
 
@@ -62,7 +60,6 @@ impl PackageTab {
             (PackageTab::Downloads, _) => ("Downloads", "downloads"),
             (PackageTab::History, _) => ("History", "history"),
             (PackageTab::Storage, _) => ("Storage", "storage"),
-            (PackageTab::CleanUp, _) => ("Clean up", "clean-up"),
             (PackageTab::Settings, _) => ("Settings", "settings"),
         }
     }
@@ -151,7 +148,6 @@ impl PackageHead {
             PackageTab::Downloads => format == Format::Crate,
             // No rule removes a crate.
             PackageTab::Storage => format != Format::Crate,
-            PackageTab::CleanUp => self.manages && is_image,
             PackageTab::Settings => self.manages,
         }
     }
@@ -208,7 +204,7 @@ mod tests {
         );
         assert_eq!(
             names("image:api", true),
-            "Overview, Tags, Contents, Vulnerabilities, History, Storage, Clean up, Settings"
+            "Overview, Tags, Contents, Vulnerabilities, History, Storage, Settings"
         );
     }
 

@@ -106,7 +106,7 @@ impl TagsPage {
     fn removal_notice(&self, tag: &Tag) -> Markup {
         let message = html! {
             strong { "The tag " (tag) " is removed." } " Its content can still be pulled by its digest. "
-            a href="?tab=clean-up" { "Remove that, too" }
+            a href="?tab=storage&show=all" { "Remove that, too" }
         };
         let undo = html! { button name="restore" value=(tag) { "Undo" } };
         notice(&message, Some(&undo).filter(|_| self.may_restore))
@@ -204,7 +204,7 @@ pub(super) mod tests {
             "<td>12 MiB</td>",
             r#"<td data-column="Pulled">Nov 18, 2026</td>"#,
             "<td>1 signature, 2 attachments</td>",
-            r#"<a href="?tab=clean-up">Remove that, too</a>"#,
+            r#"<a href="?tab=storage&amp;show=all">Remove that, too</a>"#,
             "<strong>The tag 1.3.0 is removed.</strong>",
             r#"<button name="restore" value="1.3.0">Undo</button>"#,
         ] {

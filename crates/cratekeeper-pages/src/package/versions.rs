@@ -95,7 +95,7 @@ impl VersionsPage {
                     @for tag in &row.tags { " " span.badge { (tag) } }
                     (self.head.due_badge(version))
                     (version_marks(&row.problems))
-                    @if let Some(removal) = &about.removal { small { (removal.in_brief(now_ms)) } }
+                    @if let Some(removal) = &about.removal { small { "By the retention rule “" (removal.retirement.rule) "”." } }
                     @else if !about.message.is_empty() { small { (shorten(&about.message, VersionRow::MESSAGE_CHARS_MAX)) } }
                 }
                 td {

@@ -1,6 +1,5 @@
 //! The packages from which retention rules will soon remove something.
 
-use cratekeeper_domain::limits::FORECAST_DAYS;
 use cratekeeper_domain::{Format, PackageId, format_size, start_of_day};
 use maud::{Markup, html};
 
@@ -57,7 +56,7 @@ impl LeavingPackages {
             @if self.is_computing || self.total > 0 {
                 section.card.leaving #leaving {
                     h2 {
-                        "Will be removed within " (FORECAST_DAYS) " days"
+                        "Will be deleted soon"
                         @if self.total > 0 { " " small { (counted(self.total as u64, "package")) } }
                     }
                     (self.list())
@@ -71,7 +70,7 @@ impl LeavingPackages {
         html! {
             @if self.is_computing { p.muted role="status" { (COMPUTING) } }
             @else {
-                p.footnote { "A version stays if someone downloads it. Owners can also open a package and choose " strong { "Keep" } "." }
+                p.footnote { "A version stays if someone downloads it before its day. Owners can also open a package and choose " strong { "Keep" } "." }
                 ul.rows { @for package in &self.packages { (package.row()) } }
             }
         }

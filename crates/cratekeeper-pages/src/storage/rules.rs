@@ -1,20 +1,19 @@
-//! The retention rules in plain sentences, and their last run.
+//! The retention rules, and their last run.
 
-use cratekeeper_domain::limits::NOTICE_DAYS;
-use cratekeeper_domain::{Format, Login, RetentionRule, RunSummary, VersionSelection, format_size};
+use cratekeeper_domain::{Login, RetentionRule, RetentionRules, RunSummary};
+use cratekeeper_formats::retention::rules_file;
 use maud::{Markup, html};
 
 use crate::Frame;
 use crate::diff::fitting;
+use crate::event_sentence::run_results;
 use crate::moment::ago;
-use crate::package_list::beginning;
+use crate::package_list::{beginning, cut};
 use crate::setup::copyable;
-use crate::words::{alternatives, counted, crates_in_words, number};
+use crate::words::counted;
 
-/// Maximum size of the sentences about all rules.
+/// Maximum size of the text of all rules.
 const RULES_BYTES_MAX: usize = 3_000;
-/// Number of patterns of tags that a sentence names.
-const TAGS_MAX: usize = 4;
 
 const FIRST_RULES: &str = r#"[[rule]]
 name = "commits"
@@ -70,13 +69,7 @@ impl RetentionOverview {
         html! {
             "The rules run once a day. "
             @if let Some(time_ms) = self.last_run_ms { "Last run: " (ago(now_ms, time_ms)) "." } @else { "No run has been recorded yet." }
-            @if let Some(run) = &self.last_run {
-                @if run.retired() == 0 { " It removed nothing." }
-                @else { " It removed " (counted(run.retired(), "version")) " of " (counted(run.packages, "package")) ", with " (format_size(run.retired_bytes())) "." }
-                @if run.restored > 0 { " It restored " (number(run.restored)) " that others need." }
-                @if run.expired > 0 { " " (counted(run.expired, "earlier removal")) " became final." }
-                @if run.postponed > 0 { " It left " (number(run.postponed)) " for the next run." }
-            }
+            @if let Some(run) = &self.last_run { " It " (run_results(run)) "." }
         }
     }
 }
@@ -85,7 +78,7 @@ fn first_steps(frame: &Frame<'_>) -> Markup {
     html! {
         p {
             "There are no rules yet, so every version stays forever. A rule removes old builds that no one downloads any more. "
-            "It removes nothing in its first " (NOTICE_DAYS) " days, and owners can keep or restore each version."
+            "These pages announce each deletion at least a week ahead, and a download cancels it."
         }
         @if frame.administers() {
             (copyable("1. Save this as rules.toml, and adapt it", FIRST_RULES))
@@ -96,45 +89,20 @@ fn first_steps(frame: &Frame<'_>) -> Markup {
     }
 }
 
+/// Shows rules as `retention show` prints them.
 pub(crate) fn rule_list(rules: &[RetentionRule]) -> Markup {
-    let (items, others) = fitting(rules.iter().map(item).collect(), RULES_BYTES_MAX);
+    let file = rules_file::render(&RetentionRules {
+        ignore_downloads_by: Vec::new(),
+        rules: rules.to_vec(),
+    });
+    let lines = file.lines().map(|line| html! { (cut(line, RULES_BYTES_MAX / 4)) "\n" });
+    let (shown, others) = fitting(lines.collect(), RULES_BYTES_MAX);
     html! {
-        ul.rules { @for rule in items { (rule) } }
-        @if others > 0 { p { "And " (counted(others as u64, "other rule")) "." } }
+        pre.rules { code { @for line in shown { (line) } @if others > 0 { "# and " (counted(others as u64, "more line")) } } }
         p.footnote {
+            "A rule deletes what no one has used for the time in " code { "unused" } ", except for the " code { "keep" } " newest of each package. "
             "These always stay: crates, the highest release, what has another tag, what an owner keeps, and what the remaining versions depend on. "
             "If several rules match a version, all must agree."
-        }
-    }
-}
-
-fn item(rule: &RetentionRule) -> Markup {
-    let has_images = rule.packages.iter().any(|it| it.format() == Format::Image);
-    html! {
-        li {
-            strong { (rule.name) } " removes " (selection(rule, has_images)) " that no one has downloaded for "
-            (counted(rule.unused_days.into(), "day")) ". It keeps the newest " (number(rule.keep.into())) " of each package"
-            @if has_images { ", and as many images that were pulled last" } ". "
-            small { "Applies to " (beginning(&crates_in_words(&rule.packages))) }
-        }
-    }
-}
-
-/// Returns what a rule matches, such as `prereleases, and images tagged git-*`.
-fn selection(rule: &RetentionRule, has_images: bool) -> Markup {
-    let has_files = rule.packages.iter().any(|it| it.format() != Format::Image);
-    let first = rule.tags.iter().take(TAGS_MAX);
-    let mut tags: Vec<Markup> = first.map(|tag| html! { code { (tag) } }).collect();
-    if TAGS_MAX < rule.tags.len() {
-        tags.push(html! { (counted((rule.tags.len() - TAGS_MAX) as u64, "other pattern")) });
-    }
-    html! {
-        @if has_files { @if rule.versions == VersionSelection::All { "releases and prereleases" } @else { "prereleases" } }
-        @if has_files && has_images { " and " }
-        @if has_images {
-            "images"
-            @if !tags.is_empty() { " tagged " (alternatives(&tags)) @if rule.untagged { " or" } }
-            @if rule.untagged { " without a tag" }
         }
     }
 }

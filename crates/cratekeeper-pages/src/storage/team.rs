@@ -1,7 +1,6 @@
 //! The card about space on the page of a team. Administrators set the quota here.
 
 use cratekeeper_api::UsageLine;
-use cratekeeper_domain::limits::FORECAST_DAYS;
 use cratekeeper_domain::{TeamName, format_size};
 use maud::{Markup, html};
 
@@ -38,7 +37,7 @@ impl TeamStorage {
             @if let Some(total) = &self.total { (figures(total, &self.notes, self.has_rules)) }
             @if let Some(quota) = &self.quota { (quota.outlook(growth_bytes)) }
             @if leaving.is_computing || leaving.total > 0 {
-                h3 { "Will be removed within " (FORECAST_DAYS) " days" }
+                h3 { "Will be deleted soon" }
                 (leaving.list())
                 @if others > 0 { p.footnote { "And versions of " (counted(others as u64, "other package")) "." } }
             }

@@ -101,9 +101,9 @@ fn a_large_registry_fits_on_the_page() {
         "85% of 200 GiB",
         "10,000 images, starting Nov 24, 2026. Rule: commits",
         "the largest of 10,000",
-        "removes prereleases and images tagged <code>git-*</code> or without a tag that no one has downloaded for 90 days.",
-        "Applies to all images, npm:@acme/*",
-        "other rules.",
+        "packages = [&quot;image:*&quot;, &quot;npm:@acme/*&quot;]",
+        "keep = 20, unused = &quot;90d&quot;",
+        "more lines",
     ];
     assert_has(&text, &parts);
     assert!(text.len() < 30_000, "{} bytes", text.len());
@@ -137,7 +137,10 @@ fn a_quota_warns_from_80_percent_and_names_the_day() {
     let warning = |used| quota(used).warning(&Frame::EXAMPLE, true).into_string();
     assert_eq!(warning(799), "");
     assert_has(&warning(999), &["uses 99% of its quota", "At 100%"]);
-    assert_has(&warning(1000), &["New uploads fail.", "ask an administrator"]);
+    assert_has(
+        &warning(1000),
+        &["New uploads fail", "Only administrators", "ask an administrator"],
+    );
 
     let outlook = |growth| quota(800).outlook(growth).into_string();
     assert_has(&outlook(300), &["full in about 20 days"]);

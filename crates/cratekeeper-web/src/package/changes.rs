@@ -9,7 +9,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::Caller;
 
 use super::restoration::restore;
-use super::{OpenPackage, clean_up, storage};
+use super::{OpenPackage, storage};
 use crate::admin::administrator;
 use crate::form::{Form, report_change, unknown_change};
 use crate::visit::Visit;
@@ -34,7 +34,7 @@ impl OpenPackage {
 pub(crate) async fn change(visit: Visit, Path(id): Path<String>, body: Body) -> Response {
     match visit.parameter("tab").as_deref() {
         Some("settings") => settings::change(visit, Path(id), body).await,
-        Some("storage") => storage::change(visit, id, body).await,
+        Some("storage" | "clean-up") => storage::change(visit, id, body).await,
         Some("vulnerabilities") => audit::of_package(&visit, &id, Some(body)).await,
         _ => visit.respond(change_content(&visit, &id, body).await),
     }
@@ -46,9 +46,6 @@ async fn change_content(visit: &Visit, id: &str, body: Body) -> Result<Response,
     let form = visit.form(body).await?;
     let open = OpenPackage::load(visit, &PackageId::parse(id)?, None).await?;
     let changed = match open.head.id.image() {
-        Some(image) if visit.parameter("tab").as_deref() == Some("clean-up") => {
-            clean_up::remove(visit, &open, image, &form).await?
-        }
         Some(image) => change_tag(visit, image, &form).await?,
         None => change_version(visit, &open, &form).await?,
     };

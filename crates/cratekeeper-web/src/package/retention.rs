@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cratekeeper_domain::limits::FORECAST_DAYS;
-use cratekeeper_domain::{PackageId, PackageVersion, Tag};
+use cratekeeper_domain::{PackageId, PackageVersion, Tag, day_of};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::RuleRemoval;
 use cratekeeper_services::app::App;
@@ -12,44 +12,45 @@ use cratekeeper_services::retention::{Fate, Forecast, PlannedRelease, forecast, 
 use super::OpenPackage;
 
 impl OpenPackage {
-    /// Adds the notices about retention. `lists_releases` is true if the page shows older ones. Does nothing for a package without rules.
+    /// Adds the notices about retention. `lists_releases` is true if the page shows older ones.
     pub(super) async fn add_retention(
         &mut self,
         app: &Arc<App>,
         lists_releases: bool,
     ) -> Result<(), ApiError> {
         let head = &mut self.head;
-        let storage = app.cluster.storage();
-        if !storage.rules().rules.iter().any(|it| it.covers(&head.id)) {
-            return Ok(());
-        }
-        let release = match (head.id.image(), head.version().filter(|_| head.is_chosen)) {
-            (Some(image), Some(tag)) => {
-                let stored = app.cluster.image_tag(&image, &Tag::parse(tag)?)?;
-                stored.map(|it| it.digest.to_string())
-            }
-            (_, version) => version.map(str::to_owned),
-        };
+        let release =
+            match (head.id.image(), head.version().filter(|_| !self.package.keeps.is_empty())) {
+                (Some(image), Some(tag)) => {
+                    let stored = app.cluster.image_tag(&image, &Tag::parse(tag)?)?;
+                    stored.map(|it| it.digest.to_string())
+                }
+                (_, version) => version.map(str::to_owned),
+            };
         head.storage.keep = release.and_then(|it| self.package.keeps.get(&it)).cloned();
 
-        let Some(known) = forecast(app).await else {
-            head.storage.is_computing = true;
+        if !app.cluster.storage().rules().rules.iter().any(|it| it.covers(&head.id)) {
             return Ok(());
-        };
-
-        let sums = known.packages.get(&head.id).filter(|it| it.leaving > 0);
-        head.storage.leaving = sums.and_then(|it| Some((it.leaving, it.first_day?)));
-        if head.storage.leaving.is_none() || !(lists_releases || head.is_chosen) {
+        }
+        let known = forecast(app).await;
+        head.storage.is_computing = known.is_none();
+        let sums = known.as_ref().and_then(|it| it.packages.get(&head.id));
+        let leaving =
+            sums.filter(|it| it.leaving > 0).and_then(|it| Some((it.leaving, it.first_day?)));
+        // A plan reads the whole package, so most visits go without one.
+        if !(lists_releases || head.is_chosen) || (known.is_some() && leaving.is_none()) {
+            head.storage.leaving = leaving;
             return Ok(());
         }
 
-        let last_day = last_day_of(&known);
+        let last_day = last_announced_day(app, head.storage.is_computing);
         for planned in releases(app, &head.id, known).await? {
             if let Fate::Goes { day, rule } = planned.fate
-                && day <= last_day
+                && (planned.is_marked || Some(day) <= last_day)
             {
-                let names =
-                    if head.id.image().is_some() { planned.tags } else { vec![planned.release] };
+                let (count, first_day) = head.storage.leaving.unwrap_or((0, day));
+                head.storage.leaving = Some((count + 1, first_day.min(day)));
+                let names = if head.id.image().is_some() { planned.tags } else { planned.members };
                 head.storage.due.extend(names.into_iter().map(|name| (name, (day, rule.clone()))));
             }
         }
@@ -57,17 +58,17 @@ impl OpenPackage {
     }
 }
 
-/// Returns the last day whose removals pages announce.
-pub(super) fn last_day_of(forecast: &Forecast) -> u32 {
-    forecast.today.saturating_add(FORECAST_DAYS)
+/// Returns the last day for which pages announce deletions without a mark. Only a forecast knows whether others need such a release.
+pub(super) fn last_announced_day(app: &App, is_computing: bool) -> Option<u32> {
+    (!is_computing).then(|| day_of(app.cluster.time_ms()).saturating_add(FORECAST_DAYS))
 }
 
 pub(super) async fn releases(
     app: &Arc<App>,
     id: &PackageId,
-    forecast: Arc<Forecast>,
+    forecast: Option<Arc<Forecast>>,
 ) -> Result<Vec<PlannedRelease>, ApiError> {
-    let planned = plan(app, id, Some(forecast)).await;
+    let planned = plan(app, id, forecast).await;
     planned.map_err(|error| {
         ApiError::disturbed(
             "cannot find out what the retention rules will remove; try again in a moment",
