@@ -943,6 +943,28 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname="CratekeeperImageSweepTooOld", alertstate="firing"})
         eval_time: 150m
         exp_samples: []
+  - name: "CratekeeperRetentionNotRunning fires: no run for ten days"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_retention_idle_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '870000+60x200'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperRetentionNotRunning", alertstate="firing"})
+        eval_time: 150m
+        exp_samples:
+          - labels: '{alertname="CratekeeperRetentionNotRunning"}'
+            value: 1
+  - name: "CratekeeperRetentionNotRunning stays quiet: runs pause for a week, and one node lags"
+    interval: 1m
+    input_series:
+      - series: 'cratekeeper_retention_idle_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.1:9090", pod="cratekeeper-0"}'
+        values: '700000+60x200'
+      - series: 'cratekeeper_retention_idle_seconds{namespace="registry", job="cratekeeper", instance="10.0.0.2:9090", pod="cratekeeper-1"}'
+        values: '870000+60x200'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="CratekeeperRetentionNotRunning", alertstate="firing"})
+        eval_time: 150m
+        exp_samples: []
   - name: "CratekeeperHighErrorRate fires: one request of thirty fails"
     interval: 1m
     input_series:

@@ -535,7 +535,7 @@ const TARBALLS: &[Metric] = &[
     gauge(
         "cratekeeper_usage_bytes",
         &["state"],
-        "Size of all packages and mirrors in the store, each file once, except for mirrored crates. The state `restorable` is what retention rules have removed, and `live` is the rest. All nodes have the same values.",
+        "Size of all packages and mirrors in the store, each file once, except for mirrored crates. The state `restorable` is what the retention of release 0.5.0 has hidden, and `live` is the rest. All nodes have the same values.",
     ),
     gauge(
         "cratekeeper_image_stored_bytes",
@@ -558,7 +558,13 @@ const TARBALLS: &[Metric] = &[
     counter(
         "cratekeeper_retention_releases_total",
         &["outcome"],
-        "Versions and manifests that daily runs on this node have changed. The label `outcome` is `removed`, `restored` (another one needs it) or `expired` (removed for good).",
+        "Versions and manifests that daily runs on this node have changed. The label `outcome` is `marked`, `restored` (its mark no longer counts) or `removed` (deleted). `expired` equals `removed`.",
+    )
+    .only("with retention rules"),
+    gauge(
+        "cratekeeper_retention_idle_seconds",
+        &[],
+        "Time for which there have been retention rules, but no completed run.",
     )
     .only("with retention rules"),
     gauge(

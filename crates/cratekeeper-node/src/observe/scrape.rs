@@ -23,10 +23,7 @@ pub(crate) async fn scrape(
     if let Ok(level) = cluster.feature_level() {
         samples.put("cratekeeper_feature_level", f64::from(level));
     }
-    if let Some(last) = &cluster.storage().last_run {
-        let seconds = last.completed_at_ms as f64 / 1e3;
-        samples.put("cratekeeper_retention_last_run_timestamp_seconds", seconds);
-    }
+    retention(&mut samples, cluster);
     samples.put("cratekeeper_log_lines_dropped_total", log_queue::dropped_lines() as f64);
     usage(&mut samples, cluster);
     let gauges = cluster.gauges().await;
@@ -36,6 +33,21 @@ pub(crate) async fn scrape(
     let mut text = recorded.render();
     samples.render(&mut text);
     text
+}
+
+fn retention(samples: &mut Samples, cluster: &Cluster) {
+    let storage = cluster.storage();
+    let last_run_ms = storage.last_run.as_ref().map(|run| run.completed_at_ms);
+    if let Some(time_ms) = last_run_ms {
+        samples.put("cratekeeper_retention_last_run_timestamp_seconds", time_ms as f64 / 1e3);
+    }
+
+    // That time is missing if no run ever succeeds, and remains after retention has ended. So the alert needs another metric.
+    let with_rules = storage.rule_sets.iter().rev().take_while(|set| !set.rules.rules.is_empty());
+    if let Some(began_ms) = with_rules.map(|set| set.applied_at_ms).min() {
+        let idle_ms = cluster.time_ms().saturating_sub(began_ms.max(last_run_ms.unwrap_or(0)));
+        samples.put("cratekeeper_retention_idle_seconds", idle_ms as f64 / 1e3);
+    }
 }
 
 /// Reports nothing while the rows catch up, because the sums are then those of the past.

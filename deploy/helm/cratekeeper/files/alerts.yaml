@@ -302,6 +302,16 @@ groups:
           summary: Unused files are not deleted
           description: "{{ $labels.job }} {{ $labels.namespace }} has not deleted unused files of images, packages and documentation for 3 days, so its tarball store grows."
           runbook_url: https://cratekeeper.example/runbooks/cratekeeper-image-sweep-too-old.md
+      # Runs pause for a week after a gap in the downloads, which includes the first week of a registry.
+      - alert: CratekeeperRetentionNotRunning
+        expr: min by (namespace, job) (cratekeeper_retention_idle_seconds) > 10 * 86400
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: The retention rules do not run
+          description: "{{ $labels.job }} {{ $labels.namespace }} has not completed a run of its retention rules for 10 days, so old versions fill its storage and quotas."
+          runbook_url: https://cratekeeper.example/runbooks/cratekeeper-retention-not-running.md
   - name: cratekeeper-requests
     rules:
       - alert: CratekeeperHighErrorRate
