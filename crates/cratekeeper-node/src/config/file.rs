@@ -515,6 +515,7 @@ pub(super) struct Images {
     pub(super) blob_bytes_max: u64,
     /// How many days the files of removed images, removed versions, old snapshot builds and replaced documentation are kept, so that you can
     /// restore a backup of that age completely. This applies to all formats, also without images. With 0, their space is free within 3 days.
+    /// A version that a retention rule has marked also waits this long for its deletion, but at least 7 days.
     pub(super) restorable_days: u64,
     /// Whether tags that are versions, such as `1.4.0` and `v1.4.0-rc.1`, never get other content, even after their removal.
     pub(super) fixed_versions: bool,
