@@ -25,7 +25,7 @@ pub struct Restoration {
     pub package: String,
     /// The version, or the digest of the manifest.
     pub release: String,
-    /// The release, and its hidden platforms and signatures. Empty if it was neither marked nor hidden.
+    /// The release, and its hidden platforms and signatures. Below feature level 23, empty if nothing was hidden.
     pub restored: Vec<String>,
     /// Versions that it needs. Only release 0.5.0 lists any.
     pub dependencies: Vec<RestoredDependency>,
@@ -33,7 +33,7 @@ pub struct Restoration {
     pub tags: Vec<String>,
     /// Tags that they had, but that someone has set since. A restore never replaces those.
     pub skipped_tags: Vec<String>,
-    /// Digests of other removed manifests that once had the requested tag. They can be restored by their digests.
+    /// Digests of other removed manifests that once had the requested tag. Only release 0.5.0 lists any.
     pub earlier_manifests: Vec<String>,
 }
 

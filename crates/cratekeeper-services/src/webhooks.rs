@@ -5,6 +5,7 @@ mod affected;
 mod chat;
 mod delivery;
 mod event_type;
+mod expiring;
 mod findings;
 mod message;
 mod payload;
@@ -31,7 +32,7 @@ pub use receiver::{Receiver, Secret};
 pub struct Webhook {
     pub name: String,
     pub format: MessageFormat,
-    /// Empty: all types, except that chats do not learn about documentation. A worker can write that of hundreds of crates in a row.
+    /// Empty: all types, except those that would flood this receiver.
     pub events: Vec<EventType>,
     /// Empty: all packages without a reading limit.
     pub packages: Vec<Pattern>,
@@ -49,9 +50,7 @@ impl Webhook {
         recorded: &RecordedEvent,
     ) -> Result<Option<EventType>, ReadError> {
         let kind = EventType::of(recorded);
-        let is_default = |kind: &EventType| {
-            self.events.is_empty() && !(self.format.is_chat() && *kind == EventType::DocsStored)
-        };
+        let is_default = |kind: &EventType| self.events.is_empty() && !self.is_flooded_by(*kind);
         let is_chosen = |kind: &EventType| is_default(kind) || self.events.contains(kind);
         let Some(kind) = kind.filter(is_chosen) else {
             return Ok(None);
@@ -67,6 +66,16 @@ impl Webhook {
         let is_selected = self.may_name(&id, &cluster.access())
             && self.follows_owner(cluster, &id, &recorded.event)?;
         Ok(is_selected.then_some(kind))
+    }
+
+    fn is_flooded_by(&self, kind: EventType) -> bool {
+        match kind {
+            // A worker can document hundreds of crates in a row.
+            EventType::DocsStored => self.format.is_chat(),
+            // A run can mark versions of thousands of packages, and this receiver gets their sum.
+            EventType::VersionExpiring => self.packages.is_empty() && self.owners.is_empty(),
+            _ => false,
+        }
     }
 
     /// Sums are about no single package. So a receiver for some packages gets only the warnings of its teams, and what its `events` name.

@@ -45,15 +45,15 @@ async fn publish_version(client: &Client, format: &str, version: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_cancels_an_announced_deletion() {
-    let (everything, only_npm) = (WebhookReceiver::start().await, WebhookReceiver::start().await);
-    let mut filtered = only_npm.settings();
-    filtered.insert("packages".to_owned(), vec!["npm:*"].into());
+    let (everything, team) = (WebhookReceiver::start().await, WebhookReceiver::start().await);
+    let mut filtered = team.settings();
+    filtered.insert("packages".to_owned(), vec![NPM, IMAGE].into());
     // The sweep deletes as early as it can.
     let setup = Setup::nodes(1)
         .set("images.restorable_days", 0)
         .set("registry.read_access", "authenticated")
         .set("webhook.everything", everything.settings())
-        .set("webhook.npm", filtered);
+        .set("webhook.team", filtered);
     let Some(mut calendar) = Calendar::start(setup).await else {
         return;
     };
@@ -64,7 +64,7 @@ async fn a_restore_cancels_an_announced_deletion() {
 
     let day = calendar.today() + Duration::days(WAITING_DAYS);
     commands_show_and_cancel_marks(&calendar, day).await;
-    webhooks_get_the_day_and_restores(&everything, &only_npm, day).await;
+    webhooks_get_the_day_and_restores(&everything, &team, day).await;
     calendar.run_after(WAITING_DAYS - 1).await;
     for format in FORMATS {
         restore(&alice, &id(format, "kit"), &prerelease(format, 2)).await.expect_ok(format);
@@ -140,14 +140,13 @@ async fn commands_show_and_cancel_marks(calendar: &Calendar, day: Date) {
         assert!(
             cluster.command(&command).await.starts_with(&format!("restored {package} {release}"))
         );
-        assert!(cluster.command(&command).await.contains("not marked"));
         assert!(!is_announced().await, "{package}");
     }
 }
 
 async fn webhooks_get_the_day_and_restores(
     everything: &WebhookReceiver,
-    only_npm: &WebhookReceiver,
+    team: &WebhookReceiver,
     day: Date,
 ) {
     let news = async |receiver: &WebhookReceiver| {
@@ -171,7 +170,15 @@ async fn webhooks_get_the_day_and_restores(
     ]);
     assert_eq!(Value::from_iter(subjects), expected);
     assert_eq!(messages[0]["data"]["delete_on"], day.to_string());
-    assert_eq!(news(only_npm).await, &messages[2..]);
+
+    let selected = news(team).await;
+    assert_eq!(selected[2..], messages[1..]);
+    for (package, versions) in [(IMAGE, ["git-1", "git-2"]), (NPM, [OLD, "2.0.0-rc.2"])] {
+        let first = selected.iter().find(|it| it["data"]["name"] == package).expect(package);
+        assert_eq!(first["type"], "version.expiring");
+        assert_eq!(first["data"]["versions"], json!(versions));
+        assert_eq!(first["data"]["delete_on"], day.to_string());
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -186,7 +193,7 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
     {
         image.push(tags, &small_image(number)).await;
     }
-    for version in ["1.0.0", OLD, "2.0.0-rc.2", "2.0.0-rc.3"] {
+    for version in ["1.0.0", "2.0.0-rc.0", OLD, "2.0.0-rc.2", "2.0.0-rc.3"] {
         published(&alice, NPM, version).await;
     }
     let next = "/npm/-/package/@acme%2fkit/dist-tags/next";
@@ -204,12 +211,13 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
     image.push("git-6", &small_image(6)).await;
     calendar.cluster.command(&["package", "remove", IMAGE, "canary"]).await;
     alice.put_json(next, &json!("2.0.0-rc.3")).await.expect_ok(next);
+    restore(&alice, NPM, "2.0.0-rc.0").await.expect_ok("a restore before the mark");
     calendar.delete_after(1).await;
     assert_eq!(
         calendar.versions(IMAGE).await,
         ["git-2", "git-3", "git-4", "git-6", "prod", "stable"]
     );
-    assert_eq!(calendar.versions(NPM).await, ["1.0.0", "2.0.0-rc.2", "2.0.0-rc.3"]);
+    assert_eq!(calendar.versions(NPM).await, ["1.0.0", "2.0.0-rc.0", "2.0.0-rc.2", "2.0.0-rc.3"]);
 
     for (command, warning) in [
         (

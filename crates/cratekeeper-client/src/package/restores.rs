@@ -89,15 +89,11 @@ fn show(reference: &str, done: &Restoration) {
     let name = name(package, reference, &done.release);
     let others = done.restored.iter().filter(|it| **it != done.release);
     line(match (done.restored.is_empty(), others.count()) {
-        (true, _) => format!("{name} is not removed, and not marked for deletion"),
+        (true, _) => format!("{name} is not removed"),
         (false, 0) => format!("restored {name}"),
         (false, count) => format!("restored {name} with its platforms and signatures ({count})"),
     });
 
-    for needed in &done.dependencies {
-        let (id, version) = (&needed.package, &needed.version);
-        line(format!("restored its dependency {id} {version}"));
-    }
     if !done.tags.is_empty() {
         line(format!("restored tags: {}", commas(&done.tags)));
     }
@@ -105,11 +101,6 @@ fn show(reference: &str, done: &Restoration) {
         note(format!(
             "These tags were not set again, because someone has used them since: {}. Pull the image by its digest",
             commas(&done.skipped_tags)
-        ));
-    }
-    for digest in &done.earlier_manifests {
-        note(format!(
-            "A rule has removed an earlier image with this tag. To get it back, run `cratekeeper package restore {package} {digest}`"
         ));
     }
 }

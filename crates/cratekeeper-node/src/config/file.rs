@@ -733,7 +733,8 @@ pub(super) struct Webhook {
     /// File that contains the secret for signatures: `whsec_` and 24 to 64 random bytes in base64. A second line can contain the previous secret,
     /// until the receiver has the new one.
     pub(super) secret_file: Option<String>,
-    /// Types of events to send, such as `version.published`. Default: all, except `docs.stored` for chats.
+    /// Types of events to send, such as `version.published`. Default: all, except `docs.stored` for chats, and `version.expiring` without
+    /// `packages` or `owners`.
     #[serde(deserialize_with = "list")]
     pub(super) events: Vec<String>,
     /// Packages whose events are sent: IDs such as `anvils` and `image:shop/cart`, or prefixes such as `forge-*` and `npm:*`. A package with a

@@ -23,16 +23,13 @@ pub struct RestorePlan {
     pub releases: Vec<String>,
     /// The tags that these manifests had, and their digests.
     pub tags: Vec<(Tag, ContentDigest)>,
-    /// Other retired manifests that once had the tag with which the release was named.
-    pub earlier: Vec<String>,
 }
 
 impl RestorePlan {
-    /// Reads the whole package, so it blocks for a while. `release` is what [`find_release`] has returned for `reference`.
+    /// Reads the whole package, so it blocks for a while. `release` is what [`find_release`] has returned.
     pub fn read(
         cluster: &Cluster,
         id: &PackageId,
-        reference: &str,
         release: &str,
     ) -> Result<RestorePlan, ReadError> {
         let (Some(name), Ok(digest)) = (id.image(), ContentDigest::parse(release)) else {
@@ -50,11 +47,8 @@ impl RestorePlan {
         };
         let restored: BTreeSet<String> = plan.releases.iter().cloned().collect();
         for (digest, retired) in &image.retired {
-            let tags = retired.tags.iter();
             if restored.contains(&digest.to_string()) {
-                plan.tags.extend(tags.map(|tag| (tag.clone(), *digest)));
-            } else if tags.map(Tag::as_str).any(|tag| tag == reference) {
-                plan.earlier.push(digest.to_string());
+                plan.tags.extend(retired.tags.iter().map(|tag| (tag.clone(), *digest)));
             }
         }
         Ok(plan)
@@ -83,6 +77,8 @@ pub fn find_release(
 }
 
 /// Turns all hidden releases into marked ones. Reads their packages, so it blocks its thread.
+///
+/// A failure must stop the run, because no plan protects the platforms of a hidden index.
 pub(super) async fn unhide_all(app: &App) -> anyhow::Result<()> {
     for id in app.cluster.packages_with_hidden_releases()? {
         let (hidden, tags_max) = if let Some(name) = id.image() {

@@ -2,7 +2,7 @@
 
 use cratekeeper_domain::{
     CrateEvent, Event, FindingsEvent, ImageEvent, Mark, OwnershipEvent, PackageEvent, PublicEvent,
-    QuotaLevel, RecordedEvent, StorageEvent,
+    QuotaLevel, RecordedEvent, StorageEvent, day_of,
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -12,6 +12,8 @@ pub enum EventType {
     VersionUnyanked,
     VersionDeprecated,
     VersionRemoved,
+    /// A retention rule has marked versions of one package.
+    VersionExpiring,
     /// A person has canceled a deletion by a retention rule.
     VersionRestored,
     /// The policy refuses mirrored versions that are in use.
@@ -30,12 +32,13 @@ pub enum EventType {
 
 impl EventType {
     /// The types that a configuration can select.
-    pub const ALL: [EventType; 13] = [
+    pub const ALL: [EventType; 14] = [
         EventType::VersionPublished,
         EventType::VersionYanked,
         EventType::VersionUnyanked,
         EventType::VersionDeprecated,
         EventType::VersionRemoved,
+        EventType::VersionExpiring,
         EventType::VersionRestored,
         EventType::VersionRefused,
         EventType::DocsStored,
@@ -53,6 +56,7 @@ impl EventType {
             EventType::VersionUnyanked => "version.unyanked",
             EventType::VersionDeprecated => "version.deprecated",
             EventType::VersionRemoved => "version.removed",
+            EventType::VersionExpiring => "version.expiring",
             EventType::VersionRestored => "version.restored",
             EventType::VersionRefused => "version.refused",
             EventType::DocsStored => "docs.stored",
@@ -88,7 +92,13 @@ impl EventType {
                 Mark::Yanked => EventType::VersionYanked,
                 Mark::Removed => EventType::VersionRemoved,
             },
-            // What the daily run does to single releases is only in its sums.
+            // What release 0.5.0 has hidden comes back with an earlier mark, which no plan has checked yet.
+            Event::Package(PackageEvent::DeletionScheduled { deletion, .. })
+                if deletion.scheduled_on == day_of(recorded.time_ms) =>
+            {
+                EventType::VersionExpiring
+            }
+            // What else the daily run does to single releases is only in its sums.
             Event::Package(PackageEvent::VersionRestored { .. })
             | Event::Image(ImageEvent::ManifestRestored { .. })
                 if recorded.actor.login.is_some() =>

@@ -13,10 +13,10 @@ use cratekeeper_domain::{
     Access, CrateEvent, Event, ImageEvent, Mark, OwnershipEvent, PackageEvent, PackageId,
     PackagePart, RecordedEvent, StreamId, Tag, Version,
 };
-use cratekeeper_formats::image::attached::subject_of;
 use serde::Serialize;
 
 use super::chat::{Line, Link, joined, shortened, slack, teams};
+use super::expiring::{ExpiringData, shown_name};
 use super::findings::FindingsData;
 use super::refused::{RefusedVersion, RefusedVersions, refused_by};
 use super::storage::StorageData;
@@ -41,6 +41,7 @@ pub struct Message {
 #[serde(untagged)]
 enum Data {
     Package(PackageData),
+    Expiring(ExpiringData),
     Refused(RefusedData),
     Storage(StorageData),
     Findings(FindingsData),
@@ -107,6 +108,10 @@ impl Message {
             StorageData::new(cluster, event, recorded, public_url)?.map(Data::Storage)
         } else if let Event::Findings(event) = &recorded.event {
             FindingsData::new(app, webhook, event, recorded.sequence)?.map(Data::Findings)
+        } else if let Event::Package(PackageEvent::DeletionScheduled { releases, deletion }) =
+            &recorded.event
+        {
+            ExpiringData::new(app, releases, deletion, recorded)?.map(Data::Expiring)
         } else if is_part_of_another(cluster, webhook, recorded)? {
             None
         } else {
@@ -127,7 +132,7 @@ impl Message {
         match &mut self.data {
             Data::Refused(data) => data.refused.recall.remove_hidden(webhook, access),
             Data::Findings(data) => data.remove_hidden(webhook, access),
-            Data::Package(_) | Data::Storage(_) | Data::Test { .. } => {}
+            Data::Package(_) | Data::Expiring(_) | Data::Storage(_) | Data::Test { .. } => {}
         }
     }
 
@@ -169,6 +174,7 @@ impl Message {
     fn lines(&self) -> Vec<Line> {
         match &self.data {
             Data::Package(data) => vec![data.line(self.kind)],
+            Data::Expiring(data) => vec![data.line()],
             Data::Refused(data) => data.lines(),
             Data::Storage(data) => vec![data.line()],
             Data::Findings(data) => data.lines(),
@@ -329,14 +335,11 @@ fn is_part_of_another(
         Event::Crate(CrateEvent::VersionYanked { version }) => {
             is_import(cluster, &recorded.stream, recorded, version)
         }
-        Event::Image(ImageEvent::ManifestRestored { digest, tags }) => {
+        Event::Image(ImageEvent::ManifestRestored { digest, .. }) => {
             let StreamId::Image(image) = &recorded.stream else {
                 return Ok(false);
             };
-            let known = cluster.image_manifest(image, digest)?;
-            let belongs = known.is_some_and(|it| it.indexes > 0 || it.manifest.subject.is_some());
-            let has_own_tag = tags.iter().any(|tag| subject_of(tag.as_str()).is_none());
-            Ok(!has_own_tag && (belongs || !tags.is_empty()))
+            Ok(shown_name(cluster, &image.id(), &digest.to_string())?.is_none())
         }
         // An import only yanks and deprecates.
         Event::Package(PackageEvent::VersionMarked { version, mark, message })

@@ -171,8 +171,11 @@ impl ImageLog {
     }
 
     fn restore(&mut self, digest: &ContentDigest, tags: &[Tag]) -> Result<(), String> {
-        self.retirements.restore(&digest.to_string())?;
+        self.retirements.restore(&digest.to_string());
         self.manifests.extend(self.retired.remove_entry(digest));
+        if !self.manifests.contains_key(digest) {
+            return Err(format!("the image has no manifest {digest}"));
+        }
         for tag in tags {
             if self.tags.insert(tag.clone(), *digest).is_some_and(|it| it != *digest) {
                 return Err(format!("the restore replaces the tag `{tag}`"));

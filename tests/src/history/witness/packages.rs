@@ -98,7 +98,13 @@ impl PackageLog {
                 }
                 self.retirements.retire(version, *restorable_until_ms, recorded)
             }
-            PackageEvent::VersionRestored { version } => self.retirements.restore(version),
+            PackageEvent::VersionRestored { version } => {
+                if self.versions.get(version).is_none_or(|it| it.mark == Mark::Removed) {
+                    return Err(format!("there is no version {version}"));
+                }
+                self.retirements.restore(version);
+                Ok(())
+            }
             PackageEvent::VersionExpired { version } => {
                 self.retirements.expire(version, recorded)?;
                 self.versions.entry(version.clone()).or_default().mark = Mark::Removed;

@@ -51,11 +51,11 @@ impl RetirementLog {
         Ok(())
     }
 
-    pub(super) fn restore(&mut self, release: &str) -> Result<(), String> {
-        if self.end(release).is_err() && self.marks.remove(release).is_none() {
-            return Err(format!("{release} is neither retired nor marked"));
+    /// A hidden release keeps the mark that it has just got.
+    pub(super) fn restore(&mut self, release: &str) {
+        if self.end(release).is_err() {
+            self.marks.remove(release);
         }
-        Ok(())
     }
 
     pub(super) fn retire(

@@ -279,6 +279,20 @@ fn a_hidden_version_returns_with_the_mark_that_a_run_gives() {
 }
 
 #[test]
+fn a_hidden_package_with_a_public_name_neither_returns_nor_expires() {
+    use crate::{AccessCommand, NameOwner, Pattern};
+
+    let mut registry = registry();
+    publish(&mut registry, UI, "1.0.0");
+    hide(&mut registry, UI, "1.0.0", &[]);
+    let patterns = vec![Pattern::parse(UI).unwrap()];
+    registry.ask("root", AccessCommand::ClaimNamespace { patterns, owner: NameOwner::Public });
+
+    registry.now_ms += 100 * DAY_MS;
+    assert_eq!(unhide(&mut registry, UI, &["1.0.0"]), "nothing to do");
+}
+
+#[test]
 fn a_version_is_deleted_only_on_its_day_and_then_for_good() {
     let mut registry = registry();
     publish(&mut registry, UI, "1.0.0");

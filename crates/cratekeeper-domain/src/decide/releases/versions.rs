@@ -31,8 +31,7 @@ pub(super) fn unhide(target: &Target<'_>, versions: &BTreeSet<&str>) -> Vec<Pack
 
     // Builds get the public package with this name by now. A version that comes back would replace it.
     if target.package.available_versions() == 0 && must_be_ours(target.id, target.view).is_err() {
-        let overdue = hidden.filter(|(_, mark)| target.must_have_reached(mark.delete_on).is_ok());
-        return overdue.map(|(version, _)| PackageEvent::VersionExpired { version }).collect();
+        return Vec::new();
     }
 
     let mut events = marking(hidden.clone());

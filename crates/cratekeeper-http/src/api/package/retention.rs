@@ -69,7 +69,7 @@ pub(crate) async fn delete_keep(
     Ok(Json(keep(&app, &caller, &id, &reference, None).await?))
 }
 
-/// Cancel the deletion of a release that a retention rule has marked.
+/// Cancel the deletion of a release by a retention rule, whether or not it is marked yet.
 ///
 /// This counts as a use, so its platforms, signatures and dependencies stay, too. It also brings back what release 0.5.0 has hidden. Needs the
 /// scope `yank` and ownership.
@@ -135,23 +135,26 @@ fn restore<'a>(
 ) -> BoxFuture<'a, Result<Restoration, ApiError>> {
     Box::pin(async move {
         let release = find(app, caller, id, reference).await?;
-        let (cluster, package) = (app.cluster.clone(), id.clone());
-        let (named, meant) = (reference.to_owned(), release.clone());
-        let reading = move || Ok(RestorePlan::read(&cluster, &package, &named, &meant)?);
+        let (cluster, package, meant) = (app.cluster.clone(), id.clone(), release.clone());
+        let reading = move || Ok(RestorePlan::read(&cluster, &package, &meant)?);
         let mut plan = read_blocking(reading).await?;
-
-        // The leader checks the rights, and explains why a release cannot come back.
-        let mut all = plan.releases.clone();
-        if !all.contains(&release) {
-            all.push(release.clone());
-        }
-        for releases in all.chunks(RELEASES_PER_COMMAND_MAX).map(<[String]>::to_vec) {
+        for releases in plan.releases.chunks(RELEASES_PER_COMMAND_MAX).map(<[String]>::to_vec) {
             let change = ReleaseChange::Restore { releases };
             caller.execute_another(change.of(id.clone())).await?;
         }
-        if cancel_deletion(app, caller, id, &release).await? {
-            plan.releases = all;
-        }
+
+        // The leader checks the rights, and explains why a release cannot come back.
+        let releases = vec![release.clone()];
+        let change = if app.cluster.feature_level()? < Feature::SCHEDULED_DELETIONS.level {
+            ReleaseChange::Restore { releases }
+        } else {
+            if !plan.releases.contains(&release) {
+                plan.releases.push(release.clone());
+            }
+            // Pages announce a deletion days before its mark, so this is a use even without one.
+            ReleaseChange::Unschedule { releases }
+        };
+        caller.execute_another(change.of(id.clone())).await?;
 
         let mut answer = Restoration {
             package: id.to_string(),
@@ -160,7 +163,7 @@ fn restore<'a>(
             restored: plan.releases,
             tags: Vec::new(),
             skipped_tags: Vec::new(),
-            earlier_manifests: plan.earlier,
+            earlier_manifests: Vec::new(),
         };
         if let Some(image) = id.image() {
             for (tag, digest) in plan.tags {
@@ -172,27 +175,6 @@ fn restore<'a>(
         }
         Ok(answer)
     })
-}
-
-/// Returns false if the release is not marked. What belongs to it loses its marks in the next run, because this is a use.
-async fn cancel_deletion(
-    app: &App,
-    caller: &Caller,
-    id: &PackageId,
-    release: &str,
-) -> Result<bool, ApiError> {
-    if app.cluster.feature_level()? < Feature::SCHEDULED_DELETIONS.level {
-        return Ok(false);
-    }
-
-    let (cluster, package) = (app.cluster.clone(), id.clone());
-    let marks = read_blocking(move || Ok(cluster.release_marks(&package)?)).await?;
-    let is_marked = marks.scheduled.contains_key(release);
-    if is_marked {
-        let change = ReleaseChange::Unschedule { releases: vec![release.to_owned()] };
-        caller.execute_another(change.of(id.clone())).await?;
-    }
-    Ok(is_marked)
 }
 
 /// Returns the version or the digest that the caller means.

@@ -134,7 +134,7 @@ mod tests {
         missing URL of the webhook: expected an http or https URL, such as "https://ci.example.com/hooks/crates". Set webhook.ci.url.
         invalid URL of the webhook: expected an http or https URL, such as "https://ci.example.com/hooks/crates". Correct webhook.ci.url.
         invalid webhook format "discord": expected "standard", "slack" or "teams". Correct webhook.ci.format.
-        invalid type of events "published": expected version.published, version.yanked, version.unyanked, version.deprecated, version.removed, version.restored, version.refused, docs.stored, owner.added, owner.removed, retention.completed, quota.warning, vulnerability.found. Correct webhook.ci.events.
+        invalid type of events "published": expected version.published, version.yanked, version.unyanked, version.deprecated, version.removed, version.expiring, version.restored, version.refused, docs.stored, owner.added, owner.removed, retention.completed, quota.warning, vulnerability.found. Correct webhook.ci.events.
         invalid crate pattern `*-sys`: expected a crate name, or the start of one followed by `*`. Correct webhook.ci.packages.
         invalid account or team `team:`: expected a login such as `alice`, or a team of this registry such as `team:platform`. Correct webhook.ci.owners.
         invalid secret of the webhook: expected `whsec_` and 24 to 64 random bytes in base64, on one or two lines. Correct webhook.ci.secret_file.
