@@ -34,10 +34,8 @@ const AUDIT_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) async fn verdict_of(visit: &Visit, head: &PackageHead) -> Option<ReleaseVerdict> {
     let release = head.version().filter(|_| head.is_available())?;
     let verdicts = Verdicts::recent(&visit.app, visit.visibility()).await;
-    verdicts
-        .of(&head.id, release)
-        .ok()
-        .and_then(|(verdict, is_current)| is_current.then_some(verdict))
+    let (verdict, is_current) = verdicts.of(&head.id, release).ok()?;
+    is_current.then_some(verdict)
 }
 
 /// Audits a release that has no verdict yet. Only pages with an install command are worth that work.

@@ -113,8 +113,7 @@ async fn noise_is_folded(admin: &Client) {
         "pkg:deb/debian/linux-libc-dev@6.1-1?distro=debian-99&upstream=linux",
     ];
     let report = audit_file(admin, "", &urls).await;
-    let expected =
-        ["critical evil -", "critical taken -", "high openssl 3.0.15-1", "high lodash 4.18.0"];
+    let expected = ["critical evil -", "high openssl 3.0.15-1", "high lodash 4.18.0"];
     assert_eq!(upgrades(&report), expected);
     let summary = "5 packages; 1 is malware; 2 upgrades fix 3 vulnerabilities";
     assert_eq!(report["summary"], summary);

@@ -66,7 +66,6 @@ async fn assert_accounted_for(registry: &Registry, kinds: &[InputKind], dice: &m
 
     let doubts = Vec::from_iter(outcomes.iter().filter(|it| ![CHECKED, PROJECT].contains(&it.0)));
     let must_fail = doubts.iter().any(|it| it.0 == "guessed_name")
-        || files.contains(&"requirements.txt")
         || kinds.iter().any(|(.., forms)| forms.iter().all(|it| it.0 != CHECKED));
     if must_fail || doubts.len() <= 3 {
         assert_eq!(report["gaps"] != json!([]), must_fail, "{files:?}: {report}");
@@ -88,15 +87,12 @@ async fn partial_files_are_named_and_their_gaps_can_be_accepted() {
     let registry = start().await;
     let admin = registry.cluster.admin();
     let python = registry.write("requirements.txt", "flask==3.0.3\n");
-    let partial = audit(&registry, &[&python]).await;
-    assert_eq!(outcome(&partial, &python), "no_indirect_dependencies");
-    assert_eq!(partial["verdict"], "unchecked");
-
-    registry.write(&python, "flask==3.0.3\n    # via -r requirements.in\n");
+    let flat = registry.write("requirements.lock", "# --no-deps\nflask==3.0.3\n# via -r a.in\n");
     let go = registry.write("go.sum", "a.example/b v1.0.0 h1:a=\n");
     let leaf = registry.write("Cargo.lock", "version = 4\n");
-    let report = audit(&registry, &[&python, &go, &leaf, "--fail-on=low"]).await;
+    let report = audit(&registry, &[&python, &flat, &go, &leaf, "--fail-on=low"]).await;
     assert_eq!(outcome(&report, &leaf), "empty_file");
+    assert_eq!([&python, &flat].map(|it| outcome(&report, it)), ["no_indirect_dependencies"; 2]);
     assert_eq!(outcome(&report, &go), "no_standard_library");
     assert_eq!(
         report["summary"],
@@ -164,6 +160,7 @@ async fn the_worker_marks_guesses_and_what_other_packages_contain() {
     let report = settled_audit(&admin, "image:shop/api", "1").await;
     let outcomes = ["entry00", "entry01", "broken.jar"].map(|name| outcome(&report, name));
     assert_eq!(outcomes, [CHECKED, "guessed_name", "unreadable"], "{report}");
+    assert!(!report.to_string().contains("._0.jar"), "{report}");
     let recall = registry.succeeds(&["recall", "CVE-2022-46337"]).await;
     assert!(recall.contains("have guessed names"), "{recall}");
     assert_eq!(report["gaps"][1]["kind"], "unchecked_entries", "{report}");
@@ -175,6 +172,14 @@ async fn the_worker_marks_guesses_and_what_other_packages_contain() {
     let settled = settled_audit(&admin, "image:shop/api", "1").await;
     assert_eq!((outcome(&settled, "entry01"), &settled["gaps"][1]), (CHECKED, &Value::Null));
     assert!(settled["gaps"][0].to_string().contains("cannot read a Java archive"), "{settled}");
+
+    // A pipe in place of the workers' record blocks its readers for ten seconds.
+    let record = registry.cluster.scratch.path().join("tarballs/sbom/workers.json");
+    std::fs::remove_file(&record).expect("the worker has sent a heartbeat");
+    assert!(std::process::Command::new("mkfifo").arg(record).status().is_ok());
+    registry.publish("late", "1.0.0").await;
+    let (limit, asking) = (std::time::Duration::from_secs(8), admin.get("/api/v1/problems"));
+    tokio::time::timeout(limit, asking).await.expect("an answer in time").expect_ok("problems");
 }
 
 /// Returns a layer in which the application, Debian and another vendor have JARs. One of them does not state its group.
@@ -187,7 +192,7 @@ fn layer_with_jars() -> Vec<u8> {
         let text = format!("groupId=org.a\nartifactId={artifact}\nversion=1.0.0\n");
         let mut files = vec![("META-INF/MANIFEST.MF", "Manifest-Version: 1.0\n")];
         files.extend((number != 1).then_some((pom.as_str(), text.as_str())));
-        layer = layer.file(&path(number), &zip(&files));
+        layer = layer.file(&path(number), &zip(&files)).file(&format!("opt/._{number}.jar"), b"x");
     }
 
     let mut status = String::new();

@@ -164,7 +164,8 @@ pub(super) fn requirements(text: &str) -> Result<LockFile, Rejection> {
         Some(())
     })?;
     // Resolvers explain indirect dependencies, and with hashes, pip installs nothing else.
-    let is_resolved = text.contains("# via") || text.contains("--hash");
+    let is_resolved =
+        (text.contains("# via") && !text.contains("--no-deps")) || text.contains("--hash");
     lock.is_partial = !is_resolved && (!lock.packages.is_empty() || !lock.others.is_empty());
     lock.pins.retain(|pin| has_url(pin) || !pin.version.is_empty());
     // The option counts for all lines, also for those before it.

@@ -10,7 +10,7 @@ use cratekeeper_mirror::{Coverage, Osv};
 
 /// Maximum number of guesses that the list of a build can leave open, such as the JAR of the application itself.
 const OPEN_GUESSES_MAX: usize = 3;
-const JAVA_ARCHIVES: [&str; 5] = [".jar", ".war", ".ear", ".hpi", ".jpi"];
+const JAVA_ARCHIVES: [&str; 8] = [".jar", ".war", ".ear", ".hpi", ".jpi", ".kar", ".nar", ".sar"];
 
 /// Something that was not checked. It displays as sentences, which name no package that could be hidden. The origin of a list is `None` for a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,7 +30,6 @@ pub enum Gap {
     /// Most entries of this type are unchecked.
     UncheckedKind(String),
     UncheckedFile(String),
-    PartialFile(String),
     UnreadableArchive,
     OldList,
     GuessedGroups,
@@ -84,8 +83,7 @@ impl Gap {
         let marked = |doubt| list.components().filter(move |it| it.doubt == Some(doubt));
         let file = |doubt| marked(doubt).next().map(|it| it.name.clone());
         gaps.extend(file(Doubt::OldList).map(|_| Gap::OldList));
-        // Unlike other single entries, these two can stand for any number of packages.
-        gaps.extend(file(Doubt::NoIndirectDependencies).map(Gap::PartialFile));
+        // Unlike other single entries, an archive can stand for any number of packages.
         let is_archive = |it: &Component| JAVA_ARCHIVES.iter().any(|end| it.name.ends_with(end));
         gaps.extend(marked(Doubt::Unreadable).any(is_archive).then_some(Gap::UnreadableArchive));
         // One such gap is enough, because the notes of an audit name all entries.
@@ -153,7 +151,6 @@ impl Gap {
             Gap::UncheckedKind(kind) if kind.is_empty() => ("unchecked_entries", "Most entries of a list have no package URL, or come from no registry.".to_owned()),
             Gap::UncheckedKind(kind) => ("unchecked_entries", format!("Most `{kind}` packages of a list lack an exact version or a supported ecosystem.")),
             Gap::UncheckedFile(name) => ("unchecked_entries", format!("`{name}` is empty, or most of its packages of one type cannot be checked.")),
-            Gap::PartialFile(name) => ("unchecked_entries", format!("`{name}` can lack indirect dependencies. Pass a lock file instead, or the output of `uv pip compile`.")),
             Gap::UnreadableArchive => ("unchecked_entries", "syft cannot read a Java archive in the image. Repair or remove that file.".to_owned()),
             Gap::OldList => ("unchecked_entries", "Cratekeeper 0.5.0 has left entries out of a list. Send its files again with a newer CLI.".to_owned()),
             Gap::GuessedGroups => ("unchecked_entries", "The groups of some JARs are guessed, or were listed by Cratekeeper 0.5.0. Add the SBOM that Maven or Gradle writes, with `cratekeeper sbom upload` or as another file. JARs that no build names need a dismissal of `unchecked`.".to_owned()),

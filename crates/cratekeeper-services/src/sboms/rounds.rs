@@ -160,8 +160,7 @@ impl Rounds {
             return Ok(last);
         }
 
-        let new = Survey::new(app, self.revision, &self.usage, &mut self.comparisons)?;
-        let survey = Arc::new(new);
+        let survey = Arc::new(Survey::new(app, self.revision, &self.usage, &mut self.comparisons)?);
         *app.sboms.survey.write() = Arc::clone(&survey);
         self.is_outdated = false;
         self.is_reported = false;
@@ -182,8 +181,7 @@ impl Rounds {
                 named.insert((stored.list.checksum, origin), stored.list);
             }
         }
-        let has_many = named.len() > SMALL_RELEASES_MAX;
-        app.sboms.has_many_lists.store(has_many, Ordering::Relaxed);
+        app.sboms.has_many_lists.store(named.len() > SMALL_RELEASES_MAX, Ordering::Relaxed);
 
         let mut index = app.sboms.index.write();
         index.retain(|key| named.contains_key(key));
@@ -252,8 +250,10 @@ impl Rounds {
             }
         }
 
-        if usage.packages.keys().any(|id| id.image().is_some()) {
-            usage.workers = Workers::running(app).await;
+        // Recalls and the list of problems wait for this round, even while the store hangs.
+        let has_images = usage.packages.keys().any(|id| id.image().is_some());
+        if has_images && let Ok(workers) = timeout(TICK, Workers::running(app)).await {
+            usage.workers = workers;
         }
         usage.basis.writes = writes;
         usage.prune_platforms();

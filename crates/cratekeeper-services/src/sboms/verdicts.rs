@@ -36,13 +36,10 @@ pub struct Verdicts {
 impl Verdicts {
     /// Waits only if something has changed and a round is quick.
     pub async fn recent(app: &Arc<App>, visibility: Visibility) -> Verdicts {
-        let (sboms, is_slow) = (&app.sboms, app.sboms.is_slow.load(Ordering::Relaxed));
-        let (verdicts, is_exact) =
-            Verdicts::within(app, visibility, (!is_slow).then_some(PAGE_WAIT_MAX)).await;
-        if !is_exact {
-            sboms.wants_pass.store(true, Ordering::Relaxed);
-            sboms.is_slow.store(true, Ordering::Relaxed);
-        }
+        let limit = (!app.sboms.is_slow.load(Ordering::Relaxed)).then_some(PAGE_WAIT_MAX);
+        let (verdicts, is_exact) = Verdicts::within(app, visibility, limit).await;
+        app.sboms.wants_pass.fetch_or(!is_exact, Ordering::Relaxed);
+        app.sboms.is_slow.fetch_or(!is_exact, Ordering::Relaxed);
         verdicts
     }
 

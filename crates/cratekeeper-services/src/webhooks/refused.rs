@@ -68,13 +68,8 @@ pub(super) fn refused_by(
                 refused_by_advisories(app, webhook, recorded)?
             } else {
                 let policies = app.mirrors.past_policy.around(&app.cluster, recorded)?;
-                let (patterns, time_ms) = (&webhook.packages, recorded.time_ms);
-                public_uses(app).newly_refused(
-                    patterns,
-                    policies.each_ref(),
-                    time_ms,
-                    RECALLED_MAX,
-                )?
+                let (uses, time_ms) = (public_uses(app), recorded.time_ms);
+                uses.newly_refused(&webhook.packages, policies.each_ref(), time_ms, RECALLED_MAX)?
             }
         }
     };

@@ -45,7 +45,7 @@ const DETAILS: &str = r#"{"bomFormat": "CycloneDX", "components": [{{with .distr
 {{toJson $url}}: {{toJson (toString .maintainer)}}, {{end}}{{end}}{{end}}"-": ""}
 {{range .files}}{{$path := .location.path}}{{range .unknowns}}{{toJson (list $path .)}}
 {{end}}{{end}}"#;
-/// How errors begin that mean a package of which syft knows nothing.
+/// How errors begin that mean a package of which syft knows nothing. A file such as `._app.jar` is only metadata from macOS.
 const UNREADABLE: [&str; 2] =
     ["java-archive-cataloger: unable to", "javascript-package-cataloger: failed to"];
 
@@ -138,7 +138,7 @@ fn complete(spdx: &[u8], details: &str) -> anyhow::Result<Sbom> {
 
     for line in errors.lines() {
         let (path, error): (String, String) = serde_json::from_str(line)?;
-        if UNREADABLE.iter().any(|start| error.starts_with(start)) {
+        if UNREADABLE.iter().any(|start| error.starts_with(start)) && !path.contains("/._") {
             // Read permissions can hide the name of a package, but not a path that contains it.
             let place = path.trim_end_matches("/package.json");
             let parts = place.rsplit_once("node_modules/").or(place.rsplit_once('/'));
