@@ -20,6 +20,9 @@ use super::record::Counts;
 use super::stored_uses::{ExistingReleases, FoldedUses};
 use super::use_table::{NOT_PULLED, UseTable, entry, key_of, key_of_use};
 
+/// A longer pause may be a wrong clock. Shorter ones can happen every week.
+const SHORT_PAUSE_DAYS_MAX: usize = 6;
+
 /// A snapshot of the last uses. Days count from 1970, by the time of the cluster.
 #[derive(Debug, Clone)]
 pub struct LastUses {
@@ -76,9 +79,10 @@ impl LastUses {
         self.last_day(key_of(image.as_str(), digest))
     }
 
-    /// Returns the day since which the cluster has run without a gap or a pause.
+    /// Returns the day since which the cluster has run without a gap or a long pause.
     pub fn running_since(&self) -> u32 {
-        self.pauses.iter().map(|pause| pause.end).fold(self.known_since, u32::max)
+        let long = self.pauses.iter().filter(|pause| SHORT_PAUSE_DAYS_MAX < pause.len());
+        long.map(|pause| pause.end).fold(self.known_since, u32::max)
     }
 
     /// Returns the snapshot for these rules. If they count the downloads of an account that was ignored, its earlier ones are a gap.

@@ -85,8 +85,7 @@ pub struct Downloads {
     sums: Mutex<Sums>,
     /// The time of the cluster, and when this node has last learned it.
     clock: Mutex<Option<(OffsetDateTime, Instant)>>,
-    unshared_file: Option<PathBuf>,
-    has_stopped: tokio::sync::Mutex<bool>,
+    data_dir: Option<PathBuf>,
 }
 
 /// What this node has counted.
@@ -118,8 +117,7 @@ impl Downloads {
             known: Mutex::default(),
             sums: Mutex::new(Sums::unknown()),
             clock: Mutex::default(),
-            unshared_file: None,
-            has_stopped: false.into(),
+            data_dir: None,
         }
     }
 
@@ -325,7 +323,7 @@ impl Downloads {
         shared.is_ok()
     }
 
-    /// Shares what is left when the node no longer serves anything, and tells the others not to wait for it.
+    /// Shares what is left when the node no longer serves anything.
     pub async fn share_last(&self, cluster: &Cluster) {
         // With only its own clock, this node could overwrite the record of another day.
         let knows_time = self.learn_time(cluster).is_some() || self.clock.lock().is_some();
@@ -335,18 +333,12 @@ impl Downloads {
 
         // There is little time to ask for the nodes of the cluster again.
         let (known, waiting) = self.all(Counts::clone);
-        let has_shared = match known.nodes {
-            Some(nodes) => waiting.iter().all(Counts::is_empty) || self.share(Ok(nodes)).await,
-            None => self.share(Nodes::of(cluster).await).await,
+        let nodes = match known.nodes {
+            Some(_) if waiting.iter().all(Counts::is_empty) => return,
+            Some(nodes) => Ok(nodes),
+            None => Nodes::of(cluster).await,
         };
-
-        // Release 0.5.0 would start without withdrawing this.
-        if has_shared
-            && has_level(cluster, Feature::SCHEDULED_DELETIONS.level)
-            && let Err(error) = self.announce_stop().await
-        {
-            tracing::warn!(%error, "cannot record the stop of this node, so retention waits for it");
-        }
+        self.share(nodes).await;
     }
 
     async fn share_at(&self, now: OffsetDateTime, mut nodes: Nodes) -> anyhow::Result<()> {
@@ -365,10 +357,9 @@ impl Downloads {
         let is_reading = self.known.lock().is_reading;
         if is_reading || !nodes.absent.is_empty() {
             let today = day_number(now.date());
-            let stops = self.change_stops(false, |it| it.add_running(&nodes, today)).await?;
+            let stops = self.note_running(&nodes, today).await?;
             let mut known = self.known.lock();
-            nodes.stopped = stops.among(&nodes);
-            nodes.stopped.retain(|node, at_ms| known.includes(*node, *at_ms));
+            nodes.stopped = stops.among(&nodes, &known);
             known.pauses = stops.pauses.into_iter().filter(|it| it.end <= today).collect();
         }
 
@@ -961,7 +952,7 @@ mod tests {
         let (_store, [mut leader, replica]) = cluster();
         replica.pull();
         replica.share(NOON).await;
-        replica.downloads.announce_stop().await.unwrap();
+        replica.downloads.note_stopped().await.unwrap();
         leader.nodes.absent = vec![2];
         for now in (0..=100).map(|day| NOON + day * DAY) {
             leader.lead(now).await;
@@ -975,8 +966,11 @@ mod tests {
         leader.lead(now).await;
         assert!(leader.uses(now).await.unknown.is_some());
 
-        // It crashes.
-        replica.restarted().share(now).await;
+        // It stops with a download that it has not shared.
+        let restarted = replica.restarted();
+        restarted.share(now).await;
+        restarted.pull();
+        restarted.downloads.note_stopped().await.unwrap();
         leader.nodes.absent = vec![2];
         leader.lead(now + DAY).await;
         assert!(leader.uses(now + DAY).await.unknown.is_some());
@@ -997,11 +991,30 @@ mod tests {
                 let uses = node.uses(now).await;
                 let days = uses.pauses.iter().cloned().flatten().count();
                 assert_eq!((uses.known_since - first, days), (gap, paused), "day {day}");
-                assert_eq!(uses.running_since() - first, if paused > 0 { day } else { 0 });
+                assert_eq!(uses.running_since() - first, gap);
             }
             for node in &nodes[..stopping] {
-                node.downloads.announce_stop().await.unwrap();
+                node.downloads.note_stopped().await.unwrap();
             }
+        }
+    }
+
+    #[tokio::test]
+    async fn a_copy_of_the_store_from_an_earlier_stop_is_a_gap() {
+        let (store, [mut node]) = cluster();
+        let (records, data) = (node.downloads.records.clone(), tempfile::tempdir().unwrap());
+        node.lead(NOON).await;
+        node.downloads.note_stopped().await.unwrap();
+        let copy = std::fs::read(store.path().join("stops")).unwrap();
+
+        for (day, gap) in [(2, 0), (4, 4)] {
+            let now = NOON + day * DAY;
+            node.downloads = Downloads::resume(records.clone(), data.path());
+            node.lead(now).await;
+            assert_eq!(node.last_use(now).await, (None, gap));
+
+            std::fs::write(store.path().join("stops"), &copy).unwrap();
+            std::fs::remove_file(store.path().join(name_of(now.date()))).unwrap();
         }
     }
 
@@ -1085,7 +1098,7 @@ mod tests {
         node.lead(NOON).await;
         assert_eq!(node.last_use(NOON).await, (Some(0), 0));
         node.downloads.save_unshared().await;
-        assert_eq!(std::fs::read_dir(data.path()).unwrap().count(), 0);
+        assert!(!data.path().join("unshared-uses").exists());
     }
 
     #[tokio::test]

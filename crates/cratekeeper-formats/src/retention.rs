@@ -12,7 +12,7 @@ mod tags;
 mod tests;
 mod versions;
 
-pub use candidates::first_day_unused;
+pub use candidates::{after_pauses, first_day_unused};
 pub use manifests::ManifestGraph;
 pub use outcome::{Fate, StayReason, Unit};
 pub use planner::{overrules, plan};

@@ -4,6 +4,7 @@
 //! result is the [`Forecast`] that people read, and the work of the daily [`run`].
 
 mod basis;
+mod batches;
 mod build_times;
 mod daily_run;
 mod dependencies;
@@ -19,7 +20,7 @@ use std::sync::Arc;
 use cratekeeper_domain::RunSummary;
 use parking_lot::Mutex;
 
-pub use basis::{notice_ends, waiting_days};
+pub use basis::{forecast_ends, notice_ends, waiting_days};
 use build_times::BuildTimes;
 pub use daily_run::run;
 use dependencies::Dependencies;

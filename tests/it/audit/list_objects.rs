@@ -104,8 +104,8 @@ async fn store_and_discard(cluster: &Cluster, backup: &[&str]) -> Objects {
     unused
 }
 
-/// Lets a rule remove two images, although the worker pulls them, and restores one. Returns the list of the other.
-async fn retire_and_expire(calendar: &mut Calendar) -> Objects {
+/// Lets a rule mark two images, although the worker pulls them, and restores one. Returns the list of the other.
+async fn mark_and_delete(calendar: &mut Calendar) -> Objects {
     let admin = calendar.cluster.admin();
     let mut lists = Vec::new();
     for number in 1..=3 {
@@ -126,16 +126,18 @@ async fn retire_and_expire(calendar: &mut Calendar) -> Objects {
     let users = recall(&admin, &format!("{IMAGE}@git-3")).await.to_string();
     assert!(users.contains("alice") && !users.contains("lister"), "{users}");
     calendar.run_after(4).await;
-    assert_eq!(calendar.versions(IMAGE).await, ["again", "git-3"]);
+    assert_eq!(calendar.marked(IMAGE).await.len(), 2);
 
-    calendar.apply("rule = []").await;
     for _ in 0..2 {
         calendar.sweep_after(2).await;
     }
     let left = objects(&calendar.cluster);
-    assert!(lists.iter().all(|it| it.is_subset(&left)), "a retired image has lost its list");
+    assert!(lists.iter().all(|it| it.is_subset(&left)), "a marked image has lost its list");
     calendar.cluster.command(&["package", "restore", IMAGE, "git-2"]).await;
     calendar.run_after(5).await;
+    assert_eq!(calendar.versions(IMAGE).await, ["again", "git-2", "git-3"]);
+
+    calendar.apply("rule = []").await;
     lists.swap_remove(0)
 }
 
@@ -161,7 +163,7 @@ async fn sweep_and_backups_keep_exactly_the_lists_in_use() {
     let create = |place| ["backup", "create", "--check-tarballs", "all", "--to", place];
 
     let mut unused = store_and_discard(&calendar.cluster, &create(&places[0])).await;
-    unused.extend(retire_and_expire(&mut calendar).await);
+    unused.extend(mark_and_delete(&mut calendar).await);
     for _ in 0..5 {
         if !objects(&calendar.cluster).is_disjoint(&unused) {
             calendar.sweep_after(2).await;

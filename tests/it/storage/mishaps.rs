@@ -79,3 +79,26 @@ async fn frozen_nodes_and_wrong_clocks_lose_no_version() {
     a_wrong_clock_ends_no_deadline(&mut calendar).await;
     the_run_waits_for_a_frozen_node(&mut calendar).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_weekend_without_nodes_adds_only_its_length() {
+    let Some(mut calendar) = before_deletions(Setup::nodes(1), Scratch::new(), 2).await else {
+        return;
+    };
+    start_again_after(&mut calendar, 3).await;
+    assert_eq!(calendar.versions(KIT).await.len(), 4, "owners have lost days to object");
+    calendar.run_after(1).await;
+    assert_eq!(calendar.versions(KIT).await.len(), 1);
+
+    // A longer pause may be a wrong clock.
+    start_again_after(&mut calendar, 8).await;
+    let shown = calendar.cluster.command(&["retention", "show"]).await;
+    assert!(shown.contains("The registry was off until"), "{shown}");
+}
+
+async fn start_again_after(calendar: &mut Calendar, days: i64) {
+    calendar.cluster.nodes[0].stop().await;
+    calendar.jump(days);
+    calendar.cluster.nodes[0].start_and_wait().await;
+    calendar.wait_for_run().await;
+}

@@ -108,7 +108,7 @@ impl Story {
         page_with(&self.admin, "/storage", &["There are no rules yet", "retention apply"]).await;
         self.calendar.apply(RULES).await;
 
-        page_with(&self.bob, TAB, &["is not due for the rule", "keep = 1, unused"]).await;
+        page_with(&self.bob, TAB, &["Will be deleted on", "keep = 1, unused"]).await;
         page_with(&self.admin, "/admin/problems", &["Retention is held back", "This ends on"])
             .await;
         assert!(self.idle_seconds().await.is_some());
@@ -215,7 +215,9 @@ impl Story {
 
         let (digest, seen) = (small_index(10).digest(), u64::MAX.to_string());
         let remove = [("change", "remove"), ("digest", &digest), ("seen", &seen)];
-        assert_sent(&self.alice, IMAGE_TAB, &remove, 409).await;
+        let refused = self.alice.submit(IMAGE_TAB, &remove).await;
+        assert_eq!(refused.status, 409);
+        assert!(refused.text().contains("<code>git-1</code> is kept"), "{}", refused.text());
         let stop = [("change", "stop-keeping"), ("release", &digest)];
         assert_sent(&self.alice, IMAGE_TAB, &stop, 303).await;
         assert_sent(&self.alice, IMAGE_TAB, &remove, 303).await;

@@ -1,5 +1,5 @@
 //! The promise of retention, over generated days with restarts, changed rules and a replica that comes and goes: nothing is deleted that was
-//! requested within its `unused` time, or that a remaining version needs.
+//! requested within its `unused` time, that a remaining version needs, or that was not announced. The rest goes.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +15,7 @@ use super::calendar::{Calendar, WAITING_DAYS};
 pub(crate) const FEW_ROUNDS: usize = 6;
 const PACKAGES: [&str; 4] = ["npm:base", "npm:lib", "npm:app", "image:api"];
 const RELEASES_PER_ROUND: usize = 12;
+const UNUSED_DAYS_MAX: i64 = 20;
 const REPLICA: usize = 1;
 
 /// A package, and a version or tag.
@@ -24,6 +25,7 @@ struct Release {
     path: String,
     used_on: Date,
     needs: Option<Name>,
+    announced_on: Option<Date>,
 }
 
 struct Rule {
@@ -95,8 +97,10 @@ impl Company {
             admin.image("api").push(&tag, &content).await;
             (tag, format!("/v2/api/manifests/{}", content.digest()), None)
         };
-        self.remaining
-            .insert((id, version), Release { path, used_on: self.calendar.today(), needs });
+        self.remaining.insert(
+            (id, version),
+            Release { path, used_on: self.calendar.today(), needs, announced_on: None },
+        );
     }
 
     async fn request_some(&mut self) {
@@ -131,7 +135,8 @@ impl Company {
             Incident::ScaleReplica => nodes[REPLICA].start_and_wait().await,
             Incident::ChangeRule => {
                 let rule = &mut self.rules[self.random.usize(..2)];
-                (rule.keep, rule.unused_days) = (rule.keep % 3 + 1, self.random.i64(7..=20));
+                (rule.keep, rule.unused_days) =
+                    (rule.keep % 3 + 1, self.random.i64(7..=UNUSED_DAYS_MAX));
                 rule.changed_on = self.calendar.today();
                 self.apply_rules().await;
             }
@@ -155,12 +160,37 @@ impl Company {
                     "a requested version is deleted: {name:?}, after {idle} days"
                 );
                 assert!(15 < notice, "a rule deletes {name:?} only {notice} days after its change");
+                let warning = release.announced_on.map_or(0, days_since);
+                assert!(WAITING_DAYS <= warning, "{name:?} was announced for only {warning} days");
+            }
+
+            let marked = self.calendar.marked(id).await;
+            for (name, release) in self.remaining.iter_mut().filter(|(name, _)| name.0 == id) {
+                let is_marked = marked.iter().any(|it| *it == name.1 || release.path.ends_with(it));
+                let since = release.announced_on.unwrap_or(self.calendar.today());
+                release.announced_on = is_marked.then_some(since);
             }
         }
 
         for (name, release) in &self.remaining {
             let missing = release.needs.as_ref().filter(|it| !self.remaining.contains_key(*it));
             assert_eq!(missing, None, "a needed version is deleted, but {name:?} remains");
+        }
+    }
+
+    /// Without requests, only the newest versions remain, and what they need.
+    async fn check_that_the_rest_goes(&mut self) {
+        for days in [UNUSED_DAYS_MAX + 1, WAITING_DAYS] {
+            self.calendar.run_after(days).await;
+            self.check_deletions().await;
+        }
+
+        let needed = Vec::from_iter(self.remaining.values().filter_map(|it| it.needs.as_ref()));
+        for id in PACKAGES.into_iter().filter(|id| id.starts_with("npm:")) {
+            let left = Vec::from_iter(
+                self.remaining.keys().filter(|it| it.0 == id && !needed.contains(it)),
+            );
+            assert!(left.len() <= usize::from(self.rules[0].keep), "these never go: {left:?}");
         }
     }
 }
@@ -202,6 +232,7 @@ pub(crate) async fn check_promise(setup: Setup, scratch: Scratch, rounds: usize)
     figure("generated days of retention", (company.calendar.today() - first_day).whole_days());
     figure("deletions checked", deleted);
     assert!(rounds <= deleted, "the rules have deleted only {deleted} releases");
+    company.check_that_the_rest_goes().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,7 +10,7 @@ use cratekeeper_tests::{
 use reqwest::Method;
 use serde_json::json;
 
-use super::calendar::Calendar;
+use super::calendar::{Calendar, WAITING_DAYS};
 use crate::documentation::{documentation, store};
 use crate::images::{small_image, small_index};
 use crate::mirror::{mirroring, tarball_path};
@@ -142,7 +142,7 @@ async fn usage_equals_the_store() {
     sweep(&mut calendar).await;
     equals_the_store(&calendar.cluster, "after removals and a sweep").await;
 
-    retire_and_restore(&mut calendar).await;
+    mark_and_delete(&mut calendar).await;
 
     let before = usage(&admin, "").await.total.bytes;
     calendar.jump(40);
@@ -154,7 +154,7 @@ async fn usage_equals_the_store() {
     assert!(series.ends_with(&[before, last.total.bytes]), "{series:?}");
 }
 
-async fn retire_and_restore(calendar: &mut Calendar) {
+async fn mark_and_delete(calendar: &mut Calendar) {
     let admin = calendar.cluster.admin();
     for number in 1..=2 {
         published(&admin, UI, &format!("1.0.0-rc.{number}")).await;
@@ -170,18 +170,11 @@ async fn retire_and_restore(calendar: &mut Calendar) {
     })
     .await;
     calendar.run_after(9).await;
-    let retired = equals_the_store(&calendar.cluster, "after a run").await;
-    assert_eq!(retired, (all - freed, freed));
-    let metric = r#"cratekeeper_usage_bytes{state="restorable"}"#;
-    let exported = calendar.cluster.nodes[0].metric(metric).await;
-    assert_eq!(exported, Some(freed as f64));
+    assert_eq!(equals_the_store(&calendar.cluster, "after the marks").await, (all, 0));
 
-    for (package, release) in [(UI, "1.0.0-rc.1"), ("image:shop", "git-1")] {
-        let restore = ["package", "restore", package, release];
-        calendar.cluster.command(&restore).await;
-    }
-    let restored = equals_the_store(&calendar.cluster, "after restores").await;
-    assert_eq!(restored, (all, 0));
+    calendar.run_after(WAITING_DAYS).await;
+    sweep(calendar).await;
+    assert_eq!(equals_the_store(&calendar.cluster, "after the deletions").await, (all - freed, 0));
     calendar.apply("rule = []").await;
 }
 

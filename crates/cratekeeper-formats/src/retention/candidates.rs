@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use cratekeeper_domain::{RetentionRule, VersionSelection};
+use cratekeeper_domain::{RetentionRule, VersionSelection, day_of};
 
 use super::outcome::{Fate, StayReason};
 use super::release::ReleaseTag;
@@ -82,8 +82,11 @@ pub(super) fn apply<'a>(
 
         let rivals = Vec::from_iter(counted.map(|(_, at)| &candidates[*at]));
         let scanned_on = day_of_scan(&rivals, keep);
-        let ranks = |day: &u32| scanned_on != Some(*day);
-        let pulls = rivals.iter().filter_map(|it| it.pulls.certain).filter(ranks);
+        // After a scan, only the newest stay. They can be running, because a busy day looks the same once older images are gone.
+        let rank = |image: &Candidate, day: Option<u32>| {
+            Some((day?, (day == scanned_on).then_some(image.published_at_ms)))
+        };
+        let pulls = rivals.iter().filter_map(|it| rank(it, it.pulls.certain));
         let is_pulled_last = among_highest(pulls.collect(), keep);
 
         for (time_ms, at) in matched {
@@ -92,7 +95,7 @@ pub(super) fn apply<'a>(
             let is_new =
                 is_newest((time_ms, at)) || build(&(time_ms, at)).is_some_and(&is_built_last);
             let was_pulled_last =
-                candidate.pulls.possible.filter(ranks).is_some_and(&is_pulled_last);
+                rank(candidate, candidate.pulls.possible).is_some_and(&is_pulled_last);
             let reason = (candidate.protection)
                 .or(other_tag.copied().map(|tag| StayReason::Tag(&tag.name)))
                 .or(is_new.then_some(StayReason::Newest(&rule.name)))
@@ -109,11 +112,15 @@ pub(super) fn apply<'a>(
 }
 
 /// Returns the first day on which a rule can mark what was last used on this one. That may have been in the morning, and the next use may be in the
-/// evening of the last day. `pauses` are the days on which the registry was off, in ascending order. They do not count.
+/// evening of the last day.
 pub fn first_day_unused(used_on: u32, rule: &RetentionRule, pauses: &[Range<u32>]) -> u32 {
-    let mut day = used_on.saturating_add(rule.unused_days).saturating_add(1);
+    after_pauses(used_on, used_on.saturating_add(rule.unused_days).saturating_add(1), pauses)
+}
+
+/// Returns the end of a wait that would end on `day`. `pauses` are the days on which the registry was off, in ascending order. They do not count.
+pub fn after_pauses(began_on: u32, mut day: u32, pauses: &[Range<u32>]) -> u32 {
     for pause in pauses {
-        if used_on < pause.start && pause.start <= day {
+        if began_on < pause.start && pause.start <= day {
             day = day.saturating_add(pause.end - pause.start);
         }
     }
@@ -124,10 +131,9 @@ pub fn first_day_unused(used_on: u32, rule: &RetentionRule, pauses: &[Range<u32>
 fn day_of_scan(images: &[&Candidate], keep: usize) -> Option<u32> {
     let day = images.iter().filter_map(|it| it.pulls.certain).min()?;
     let scanned = images.iter().filter(|it| it.pulls.certain == Some(day));
-    let newest_ms = scanned.clone().map(|it| it.published_at_ms).max()?;
 
     let is_complete =
-        images.iter().all(|it| it.pulls.certain.is_some() || newest_ms < it.published_at_ms);
+        images.iter().all(|it| it.pulls.certain.is_some() || day <= day_of(it.published_at_ms));
     (is_complete && SCANNED_IMAGES_MIN.max(keep.saturating_add(1)) <= scanned.count())
         .then_some(day)
 }

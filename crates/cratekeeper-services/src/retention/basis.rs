@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use cratekeeper_domain::limits::{DAY_MS, NOTICE_DAYS, RESTORABLE_DAYS_MIN};
+use cratekeeper_domain::limits::{DAY_MS, FORECAST_DAYS, NOTICE_DAYS, RESTORABLE_DAYS_MIN};
 use cratekeeper_domain::{Format, PackageId, RetentionRules, Storage, day_of, start_of_day};
 use cratekeeper_downloads::LastUses;
-use cratekeeper_formats::retention::{Fate, Unit, plan};
+use cratekeeper_formats::retention::{Fate, Unit, after_pauses, plan};
 
 use super::dependencies::{Departure, NEVER};
 use super::inventory::Inventory;
@@ -111,7 +111,8 @@ impl Basis {
         let announced = unit.releases.iter().try_fold(today, |latest, at| {
             let mark = inventory.marks.get(&inventory.releases[*at].name)?;
             let counts = due_on <= mark.scheduled_on;
-            counts.then_some(latest.max(mark.delete_on))
+            let delete_on = after_pauses(mark.scheduled_on, mark.delete_on, &self.uses.pauses);
+            counts.then_some(latest.max(delete_on))
         });
         Deadline {
             day: announced.unwrap_or(due_on.max(today).saturating_add(self.waiting_days)),
@@ -133,6 +134,13 @@ impl Basis {
 /// Returns the first day on which rules that were applied at this time mark something. Their first day was not a full one.
 pub fn notice_ends(applied_at_ms: u64) -> u32 {
     day_of(applied_at_ms).saturating_add(NOTICE_DAYS + 1)
+}
+
+/// Returns the last day for which deletions without a mark are announced. People look for the first ones right after a change of the rules.
+pub fn forecast_ends(app: &App, today: u32) -> u32 {
+    let applied_at_ms = app.cluster.storage().rule_sets.last().map_or(0, |set| set.applied_at_ms);
+    let first_deletion = notice_ends(applied_at_ms).saturating_add(waiting_days(app));
+    first_deletion.max(today.saturating_add(FORECAST_DAYS))
 }
 
 /// Returns the number of days from a mark to its deletion. The day of the mark is not a full one.

@@ -11,20 +11,21 @@ use anyhow::{Context, bail, ensure};
 use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_cluster::{ExecuteError, Request};
 use cratekeeper_domain::limits::{
-    RELEASE_TAGS_PER_COMMAND_MAX, RELEASES_PER_COMMAND_MAX, REMOVALS_PER_DAY_MAX,
-    RESTORABLE_DAYS_MIN,
+    RELEASES_PER_COMMAND_MAX, REMOVALS_PER_DAY_MAX, RESTORABLE_DAYS_MIN,
 };
 use cratekeeper_domain::{
     Actor, Command, DueRelease, Format, PackageId, RejectionKind, ReleaseChange, RuleSummary,
     RunSummary, StorageCommand, day_of,
 };
 use cratekeeper_downloads::LastUses;
-use cratekeeper_formats::retention::{Fate, ReleaseFacts, Unit, date};
+use cratekeeper_formats::retention::date;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep};
 
 use super::basis::{Action, Basis};
+use super::batches::{Batch, batches};
+use super::build_times;
 use super::dependencies::{Departure, Departures, Protection};
 use super::inventory::Inventory;
 use super::restore::unhide_all;
@@ -50,15 +51,14 @@ struct DailyRun<'a> {
     reduced: BTreeSet<PackageId>,
 }
 
-/// The releases of one command, each with the space that it frees.
-type Batch = Vec<(DueRelease, u64)>;
-
 /// Does the run of a day. The caller must be the leader, and the store must belong to its history. After a failure, another call does the rest.
 pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
     let node = Arc::clone(app);
     let running = async move {
         let app = &node;
-        if trusts_calendar(&app.downloads.recording(&app.cluster), today) {
+        // An event with the date of a wrong clock would date all later ones, so there is none at all.
+        let is_trusted = trusts_calendar(&app.downloads.recording(&app.cluster), today);
+        if is_trusted {
             unhide_all(app).await?;
         }
 
@@ -70,6 +70,10 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
             bail!("{why}");
         }
         ensure!(basis.uses.today == today, "the day has changed");
+        ensure!(
+            trusts_calendar(&basis.uses, today) == is_trusted,
+            "the records of downloads have changed"
+        );
 
         let (scheduled, scheduled_bytes) = work.marked_today;
         let earlier = std::mem::take(&mut *app.retention.unreported.lock());
@@ -83,10 +87,12 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
             allowance: REMOVALS_PER_DAY_MAX.saturating_sub(usize::try_from(scheduled)?),
             reduced: BTreeSet::new(),
         };
-        let result = run.execute_all(&work.steps, &work.to_unmark).boxed().await;
-        let summary = run.summary;
-        result.inspect_err(|_| app.retention.unreported.lock().clone_from(&summary))?;
+        if is_trusted {
+            let result = run.execute_all(&work.steps, &work.to_unmark).boxed().await;
+            result.inspect_err(|_| app.retention.unreported.lock().clone_from(&run.summary))?;
+        }
 
+        let summary = run.summary;
         tracing::info!(
             releases = forecast.releases,
             pass_seconds = forecast.cost.as_secs_f64(),
@@ -104,7 +110,7 @@ pub fn run(app: &Arc<App>, today: u32) -> BoxFuture<'_, anyhow::Result<()>> {
     on_own_thread(running.boxed()).boxed()
 }
 
-/// Returns whether the cluster has really run for the week before this day. If it was off, or its clock has jumped, no one could cancel a deletion.
+/// Returns whether the cluster had no gap and no long pause in the week before this day. A clock that has jumped looks like either.
 pub(super) fn trusts_calendar(uses: &LastUses, day: u32) -> bool {
     uses.running_since().saturating_add(RESTORABLE_DAYS_MIN) <= day
 }
@@ -115,15 +121,13 @@ impl<'a> DailyRun<'a> {
         steps: &BTreeMap<Step, usize>,
         to_unmark: &BTreeSet<PackageId>,
     ) -> anyhow::Result<()> {
-        // An event with the date of a wrong clock would date all later ones, so there is none at all.
-        if !trusts_calendar(&self.basis.uses, self.summary.day) {
-            return Ok(());
-        }
-
         // Versions that need each other have no safe order, so their downloads must be known before the first one goes.
         let deletions = steps.keys().filter(|step| step.action == Action::Delete);
         let packages = BTreeSet::from_iter(deletions.map(|step| &step.package));
         for id in packages {
+            if id.format() == Format::Image {
+                continue;
+            }
             for version in self.last_downloads(id).await?.keys() {
                 self.protection.hold(id, version);
             }
@@ -174,14 +178,17 @@ impl<'a> DailyRun<'a> {
         all.filter(move |it| it.order <= order && (it.day <= today) == deletes)
     }
 
-    /// Plans the package again, and marks or deletes what is still due. Returns false if it has changed meanwhile, or at the limit of the day.
+    /// Plans the package again, and marks or deletes what is still due. Returns false if it has changed or cannot be read, or at the limit of the day.
     async fn try_step(
         &mut self,
         step: &Step,
         changed: &mut BTreeSet<String>,
     ) -> anyhow::Result<bool> {
         let id = &step.package;
-        let mut inventory = Inventory::read(self.app, id, self.basis).await?;
+        let mut inventory = Inventory::read(self.app, id, self.basis)?;
+        if build_times::add(self.app, id, self.basis, &mut inventory.releases).await.is_err() {
+            return Ok(false);
+        }
         let last_downloads = self.last_downloads(id).await?;
         for release in &mut inventory.releases {
             let late = last_downloads.get(&release.name).copied();
@@ -268,7 +275,9 @@ impl<'a> DailyRun<'a> {
         let mut holds = self.forecast.holds_of(id).to_vec();
         holds.retain(|hold| hold.held_by.is_some());
 
-        let inventory = Inventory::read(self.app, id, self.basis).await?;
+        let mut inventory = Inventory::read(self.app, id, self.basis)?;
+        // A failure only leaves more marks, which each deletion checks again.
+        let _ = build_times::add(self.app, id, self.basis, &mut inventory.releases).await;
         let mut void = BTreeSet::from_iter(inventory.marks.keys().cloned());
         for (unit, deadline) in self.basis.plan(id, &inventory, &holds) {
             for name in inventory.names(&unit).filter(|_| deadline.is_marked) {
@@ -337,82 +346,9 @@ impl<'a> DailyRun<'a> {
     }
 }
 
-/// Packs whole units into commands, in order, and up to `allowance` releases. Also returns whether some are left out.
-fn batches(
-    units: &[&Unit],
-    freed_bytes: Vec<u64>,
-    all: &[ReleaseFacts],
-    allowance: usize,
-) -> (Vec<Batch>, bool) {
-    let mut commands: Vec<Batch> = Vec::new();
-    let (mut left, mut tags) = (allowance, 0);
-    for (unit, mut bytes) in units.iter().zip(freed_bytes) {
-        let Fate::Goes { rule, .. } = unit.fate else {
-            continue;
-        };
-        let Some(rest) = left.checked_sub(unit.releases.len()) else {
-            return (commands, true);
-        };
-        left = rest;
-
-        // Only an image with hundreds of parts or signatures needs several commands.
-        for part in unit.releases.chunks(RELEASES_PER_COMMAND_MAX) {
-            let new_tags: usize = part.iter().map(|at| all[*at].tags.len()).sum();
-            let due = part.iter().map(|at| {
-                let release = DueRelease { release: all[*at].name.clone(), rule: rule.to_owned() };
-                (release, std::mem::take(&mut bytes))
-            });
-            tags += new_tags;
-            match commands.last_mut() {
-                Some(last)
-                    if last.len() + part.len() <= RELEASES_PER_COMMAND_MAX
-                        && tags <= RELEASE_TAGS_PER_COMMAND_MAX =>
-                {
-                    last.extend(due);
-                }
-                _ => {
-                    commands.push(due.collect());
-                    tags = new_tags;
-                }
-            }
-        }
-    }
-    (commands, false)
-}
-
 /// Adds a number to the metric, and returns it.
 fn count(outcome: &'static str, releases: usize) -> u64 {
     metrics::counter!("cratekeeper_retention_releases_total", "outcome" => outcome)
         .increment(releases as u64);
     releases as u64
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Returns the sizes of the commands for units of these sizes.
-    fn packed(sizes: &[usize], allowance: usize) -> (Vec<usize>, bool) {
-        let unit = |size: &usize| Unit {
-            releases: vec![0; *size],
-            used_on: 0,
-            fate: Fate::Goes { day: 0, rule: "a" },
-        };
-        let units: Vec<Unit> = sizes.iter().map(unit).collect();
-        let (commands, is_cut) = batches(
-            &Vec::from_iter(&units),
-            vec![0; sizes.len()],
-            &[ReleaseFacts::default()],
-            allowance,
-        );
-        (commands.iter().map(Vec::len).collect(), is_cut)
-    }
-
-    #[test]
-    fn an_image_goes_with_its_parts_or_not_at_all() {
-        assert_eq!(packed(&[300, 200, 1], 501), (vec![500, 1], false));
-        assert_eq!(packed(&[300, 201], 501), (vec![300, 201], false));
-        assert_eq!(packed(&[3, 3, 1], 5), (vec![3], true));
-        assert_eq!(packed(&[501], 501), (vec![500, 1], false));
-    }
 }

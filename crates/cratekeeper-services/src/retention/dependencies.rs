@@ -112,14 +112,9 @@ impl Protection {
                     && let Event::Package(event) = recorded.event
                     && let Some(graph) = self.graphs.get_mut(&id.format())
                 {
-                    match event {
-                        PackageEvent::FilesPublished { upload } => {
-                            graph.hold(&id, Some(&upload.version));
-                            new.entry(id).or_default().insert(upload.version);
-                        }
-                        // After a yank or a removal, requirements can resolve to other versions.
-                        PackageEvent::VersionMarked { .. } => graph.hold(&id, None),
-                        _ => {}
+                    graph.follow(&id, &event);
+                    if let PackageEvent::FilesPublished { upload } = event {
+                        new.entry(id).or_default().insert(upload.version);
                     }
                 }
             }

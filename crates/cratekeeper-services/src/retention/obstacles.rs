@@ -84,11 +84,11 @@ fn waits(storage: &Storage, uses: &LastUses, waiting_days: u32) -> Vec<Obstacle>
             until: Some(first_day(next)),
         });
     }
-    if let Some(pause) = uses.pauses.last() {
-        let (started, days) = (date(pause.end), RESTORABLE_DAYS_MIN);
+    if uses.known_since < uses.running_since() {
+        let (started, days) = (date(uses.running_since()), RESTORABLE_DAYS_MIN);
         found.push(Obstacle {
             reason: format!("The registry was off until {started}. Nothing is marked or deleted until it has run for {days} days."),
-            until: Some(pause.end.saturating_add(days)),
+            until: Some(uses.running_since().saturating_add(days)),
         });
     }
     if let Some(last) = storage.rule_sets.last() {

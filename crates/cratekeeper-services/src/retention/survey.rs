@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::limits::FORECAST_DAYS;
 use cratekeeper_domain::{Format, PackageId, RetentionRules};
 use cratekeeper_downloads::ExistingReleases;
 use cratekeeper_formats::retention::{Fate, Unit};
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
-use super::basis::{Action, Basis, Deadline};
+use super::basis::{Action, Basis, Deadline, forecast_ends};
+use super::build_times;
 use super::dependencies::{Departure, Departures, NEVER, Protection};
 use super::inventory::Inventory;
 use crate::app::App;
@@ -20,15 +20,17 @@ use crate::own_thread::on_own_thread;
 
 /// [`PackageForecast::unused_bytes`] is about this time.
 pub const UNUSED_DAYS: u32 = 90;
+/// After so many failures, a pass reads no more images from the blob storage. Each can take until a timeout.
+const UNREADABLE_IMAGES_MAX: usize = 3;
 
-/// What the rules have marked, or will delete within [`FORECAST_DAYS`], unless someone uses it. With proposed rules, it covers all later days, too.
+/// What the rules have marked, or will delete until [`forecast_ends`], unless someone uses it. With proposed rules, it covers all later days, too.
 pub struct Forecast {
     pub today: u32,
     /// Images and file packages. For those that are missing, all sums are 0.
     pub packages: BTreeMap<PackageId, PackageForecast>,
     /// The same by the name of the rule, without unused bytes. Only for proposed rules.
     pub by_rule: BTreeMap<(String, PackageId), PackageForecast>,
-    /// Sentences about dependencies that are not known. They name hidden packages, too.
+    /// Sentences about dependencies and images that cannot be read. They name hidden packages, too.
     pub problems: Vec<String>,
     pub(super) proposed: Option<Arc<RetentionRules>>,
     /// The versions that others need for longer than the rules keep them.
@@ -122,11 +124,19 @@ pub(super) async fn survey(
         let basis = Basis::new(&app, uses, proposed);
         let ids = app.cluster.package_ids()?.ok_or(ReadError::NotReady)?;
 
-        let mut pass = Pass::new(&basis, began_at, sequence);
+        let mut pass = Pass::new(&app, &basis, began_at, sequence);
         let mut existing = ExistingReleases::new(&basis.uses);
         for format in BTreeSet::from_iter(ids.iter().map(PackageId::format)) {
             for id in ids.iter().filter(|id| id.format() == format) {
-                let inventory = Inventory::read(&app, id, &basis).await?;
+                let mut inventory = Inventory::read(&app, id, &basis)?;
+                if pass.forecast.problems.len() < UNREADABLE_IMAGES_MAX
+                    && let Err(why) =
+                        build_times::add(&app, id, &basis, &mut inventory.releases).await
+                {
+                    let problem = format!("Nothing of {id} is removed at the moment: {why:#}.");
+                    pass.forecast.problems.push(problem);
+                }
+
                 for name in inventory.releases.iter().map(|it| &it.name).chain(&inventory.hidden) {
                     existing.add(id, name);
                 }
@@ -145,7 +155,7 @@ pub(super) async fn survey(
             app.downloads.forget_all_but(existing);
         }
         let Pass { mut forecast, mut work, .. } = pass;
-        forecast.problems = std::mem::take(&mut work.protection.problems);
+        forecast.problems.append(&mut work.protection.problems);
         forecast.cost = began_at.elapsed();
         Ok((basis, Arc::new(forecast), work))
     };
@@ -153,7 +163,7 @@ pub(super) async fn survey(
 }
 
 impl<'a> Pass<'a> {
-    fn new(basis: &'a Basis, began_at: Instant, sequence: u64) -> Pass<'a> {
+    fn new(app: &App, basis: &'a Basis, began_at: Instant, sequence: u64) -> Pass<'a> {
         Pass {
             basis,
             forecast: Forecast {
@@ -172,7 +182,7 @@ impl<'a> Pass<'a> {
             work: Work { protection: Protection::new(sequence), ..Work::default() },
             last_day: match basis.proposed {
                 Some(_) => NEVER - 1,
-                None => basis.uses.today.saturating_add(FORECAST_DAYS),
+                None => forecast_ends(app, basis.uses.today),
             },
             units: Vec::new(),
         }

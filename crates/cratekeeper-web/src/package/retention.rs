@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use cratekeeper_domain::limits::FORECAST_DAYS;
 use cratekeeper_domain::{PackageId, PackageVersion, Tag, day_of};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::RuleRemoval;
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::{Fate, Forecast, PlannedRelease, forecast, plan};
+use cratekeeper_services::retention::{
+    Fate, Forecast, PlannedRelease, forecast, forecast_ends, plan,
+};
 
 use super::OpenPackage;
 
@@ -44,7 +45,12 @@ impl OpenPackage {
         }
 
         let last_day = last_announced_day(app, head.storage.is_computing);
-        for planned in releases(app, &head.id, known).await? {
+        let all = match releases(app, &head.id, known).await {
+            // A node that still builds its rows has no plan either, and the page says so already.
+            Err(_) if head.storage.is_computing => return Ok(()),
+            planned => planned?,
+        };
+        for planned in all {
             if let Fate::Goes { day, rule } = planned.fate
                 && (planned.is_marked || Some(day) <= last_day)
             {
@@ -60,7 +66,7 @@ impl OpenPackage {
 
 /// Returns the last day for which pages announce deletions without a mark. Only a forecast knows whether others need such a release.
 pub(super) fn last_announced_day(app: &App, is_computing: bool) -> Option<u32> {
-    (!is_computing).then(|| day_of(app.cluster.time_ms()).saturating_add(FORECAST_DAYS))
+    (!is_computing).then(|| forecast_ends(app, day_of(app.cluster.time_ms())))
 }
 
 pub(super) async fn releases(

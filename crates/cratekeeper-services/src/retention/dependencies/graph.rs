@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
-use cratekeeper_domain::PackageId;
+use cratekeeper_domain::{PackageEvent, PackageId};
 use cratekeeper_formats::requirements::Needs;
 
 use super::{Departure, NEVER, Release};
@@ -163,6 +163,21 @@ impl Graph {
         if let Some(at) = self.find(id, version) {
             self.vertices[at as usize].day = NEVER;
             self.spread(at);
+        }
+    }
+
+    /// Holds what stays because of an event after the pass. In a cycle, the next plan of its own package would find that too late.
+    pub(super) fn follow(&mut self, id: &PackageId, event: &PackageEvent) {
+        match event {
+            PackageEvent::FilesPublished { upload } => self.hold(id, Some(&upload.version)),
+            PackageEvent::KeepSet { release: version, .. }
+            | PackageEvent::VersionRestored { version }
+            | PackageEvent::DistTagSet { version: Some(version), .. } => {
+                self.hold(id, Some(version))
+            }
+            // After a yank or a removal, requirements can resolve to other versions.
+            PackageEvent::VersionMarked { .. } => self.hold(id, None),
+            _ => {}
         }
     }
 
@@ -356,6 +371,19 @@ mod tests {
         let sentence =
             "`npm:a` a2 keeps all versions of `npm:e`, because it is unclear which one it needs.";
         assert_eq!(Vec::from_iter(graph.problems()), [sentence]);
+    }
+
+    #[test]
+    fn a_keep_a_restore_or_a_tag_after_the_pass_holds_a_whole_cycle() {
+        for event in [
+            PackageEvent::KeepSet { release: "b1".into(), reason: Some("in use".into()) },
+            PackageEvent::VersionRestored { version: "b1".into() },
+            PackageEvent::DistTagSet { tag: "next".into(), version: Some("b1".into()) },
+        ] {
+            let (mut graph, _) = plan(&[("a1", 10, "b1"), ("a2", 10, ""), ("b1", 10, "a1")]);
+            graph.follow(&id("b"), &event);
+            assert_eq!(["a1", "a2"].map(|it| graph.stays(&id(it), it)), [true, false], "{event:?}");
+        }
     }
 
     #[test]
