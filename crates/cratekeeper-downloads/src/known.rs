@@ -28,7 +28,7 @@ pub(super) struct Nodes {
     /// Those that the leader does not hear from.
     pub(super) absent: Vec<u64>,
     /// Those of them that have stopped cleanly, and whose last write is known.
-    pub(super) stopped: WriteTimes,
+    pub(super) stopped: Vec<u64>,
 }
 
 impl Nodes {
@@ -39,13 +39,13 @@ impl Nodes {
             own: status.node,
             all: status.members.iter().map(|member| member.node).collect(),
             absent: absent.map(|member| member.node).collect(),
-            stopped: WriteTimes::new(),
+            stopped: Vec::new(),
         })
     }
 
     /// Returns those that may have downloads to share.
     fn awaited(&self) -> impl Iterator<Item = u64> {
-        self.all.iter().copied().filter(|node| !self.stopped.contains_key(node))
+        self.all.iter().copied().filter(|node| !self.stopped.contains(node))
     }
 }
 

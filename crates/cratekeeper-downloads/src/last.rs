@@ -67,13 +67,18 @@ impl Downloads {
     ) -> Result<CollectedDownloads, ReadError> {
         let _turn = QUESTIONS.acquire().await;
         // This comes first, so that the answer of this node includes everything up to these times.
-        let shared = self.known.lock().last_shared();
+        let known = self.known.lock().clone();
+        let shared = known.last_shared();
         let nodes = Nodes::of(cluster).await?;
-        let reading = timeout(ANSWER_TIMEOUT, self.last_of_stopped(&nodes, package));
-        let (stopped, versions) = reading.await.ok().flatten().unwrap_or_default();
+        let mut stopped = Vec::new();
+        if !nodes.absent.is_empty()
+            && let Ok(Ok((stops, _))) = timeout(ANSWER_TIMEOUT, self.read_stops()).await
+        {
+            stopped = stops.among(&nodes, &known);
+        }
 
         let answers = cluster.last_downloads(package, &stopped, Instant::now() + ANSWER_TIMEOUT);
-        let mut collected = CollectedDownloads { versions, missing: Vec::new() };
+        let mut collected = CollectedDownloads::default();
         for (node, answer) in answers.await? {
             match answer {
                 Ok(versions) => collected.add(versions),
@@ -92,29 +97,6 @@ impl Downloads {
             }
         }
         Ok(collected)
-    }
-
-    /// Returns the stopped nodes, and those of their last downloads that this node may not know yet. `None` if all nodes must be asked.
-    async fn last_of_stopped(
-        &self,
-        nodes: &Nodes,
-        package: &PackageId,
-    ) -> Option<(Vec<u64>, LastDownloads)> {
-        if nodes.absent.is_empty() {
-            return None;
-        }
-        let mut stopped = self.read_stops().await.ok()?.0.among(nodes);
-        let (mut known, today) = (self.known.lock().clone(), self.now().date());
-
-        let mut versions = LastDownloads::new();
-        if stopped.iter().any(|(node, at_ms)| !known.includes(*node, *at_ms)) {
-            for day in [today.previous_day()?, today] {
-                known.add(day, self.read_packed(day).await.ok()?, false);
-            }
-            stopped.retain(|node, at_ms| known.includes(*node, *at_ms));
-            versions = last_days(package.as_str(), today, &known, &[])?;
-        }
-        Some((stopped.into_keys().collect(), versions))
     }
 
     /// Returns the versions that this node knows to be used today or yesterday. `None` if it may have forgotten some of its own downloads.

@@ -6,19 +6,23 @@
 //! paused 20779 20781
 //! ```
 
+use std::fs;
 use std::ops::Range;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
-use cratekeeper_domain::day_of;
+use cratekeeper_domain::{Feature, day_of};
 use cratekeeper_store::{RecordStoreError, Stamp};
 use tokio::time::sleep;
 
-use super::Downloads;
-use super::known::Nodes;
-use super::record::WriteTimes;
+use super::known::{KnownRecords, Nodes};
+use super::record::{Counts, WriteTimes};
+use super::{Downloads, has_level};
 
 const NAME: &str = "stops";
+/// File in the data directory with the last day on which this node has shared.
+const DAY_FILE: &str = "downloads-shared-on";
 /// End of a pause until a node shares again.
 const OPEN: u32 = u32::MAX;
 const PAUSES_MAX: usize = 1000;
@@ -34,18 +38,22 @@ pub(super) struct Stops {
 }
 
 impl Stops {
-    /// Returns the stopped nodes with their last writes. One that reaches the leader has started again, even if it cannot write that.
-    pub(super) fn among(&self, nodes: &Nodes) -> WriteTimes {
-        nodes.absent.iter().filter_map(|node| Some((*node, *self.nodes.get(node)?))).collect()
+    /// Returns the stopped nodes whose last write is known. One that reaches the leader has started again, even if it cannot write that.
+    pub(super) fn among(&self, nodes: &Nodes, known: &KnownRecords) -> Vec<u64> {
+        let has_stopped =
+            |node: &u64| self.nodes.get(node).is_some_and(|at_ms| known.includes(*node, *at_ms));
+        nodes.absent.iter().copied().filter(has_stopped).collect()
     }
 
-    /// Notes that this node runs today.
-    pub(super) fn add_running(&mut self, nodes: &Nodes, today: u32) {
+    /// Notes that this node runs today, and has last run on the day `shared_on`.
+    fn add_running(&mut self, nodes: &Nodes, shared_on: Option<u32>, today: u32) {
         // A node with a higher ID may just have joined.
         let is_member =
             |node: &u64| nodes.all.contains(node) || nodes.all.iter().all(|it| it < node);
         self.nodes.retain(|node, _| *node != nodes.own && is_member(node));
 
+        // If this node ran during the pause, the store is an older copy, and these days are lost.
+        self.pauses.retain(|pause| pause.end != OPEN || shared_on < Some(pause.start));
         for pause in &mut self.pauses {
             // A pause contains today if a clock that was ahead has ended it.
             if pause.end == OPEN || pause.contains(&today) {
@@ -94,7 +102,7 @@ impl Downloads {
     pub(super) async fn announce_start(&self, cluster: &Cluster) {
         loop {
             if let Ok(Nodes { own, .. }) = Nodes::of(cluster).await
-                && self.change_stops(false, |it| it.nodes.retain(|id, _| *id != own)).await.is_ok()
+                && self.change_stops(|it| it.nodes.retain(|id, _| *id != own)).await.is_ok()
             {
                 return;
             }
@@ -102,13 +110,38 @@ impl Downloads {
         }
     }
 
-    /// Call this only if the node has shared all its downloads.
-    pub(super) async fn announce_stop(&self) -> anyhow::Result<()> {
-        let known = self.known.lock().clone();
-        if let Some(nodes) = &known.nodes
+    /// Ends a pause, and returns the new content.
+    pub(super) async fn note_running(&self, nodes: &Nodes, today: u32) -> anyhow::Result<Stops> {
+        let file = self.data_dir.as_ref().map(|it| it.join(DAY_FILE));
+        let path = file.clone();
+        let shared_on =
+            spawn_blocking(|| fs::read_to_string(path?).ok()?.parse::<u32>().ok()).await?;
+        let stops = self.change_stops(|it| it.add_running(nodes, shared_on, today)).await?;
+
+        if let Some(file) = file.filter(|_| shared_on != Some(today))
+            && let Err(error) = spawn_blocking(move || fs::write(file, today.to_string())).await?
+        {
+            tracing::warn!(%error, "cannot save the day on which this node has shared its downloads");
+        }
+        Ok(stops)
+    }
+
+    /// Lets the others stop waiting for this node. Call this only after its listener and [`Downloads::keep_sharing`] have ended.
+    pub async fn announce_stop(&self, cluster: &Cluster) -> anyhow::Result<()> {
+        // Release 0.5.0 would start without withdrawing this.
+        if has_level(cluster, Feature::SCHEDULED_DELETIONS.level) {
+            self.note_stopped().await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn note_stopped(&self) -> anyhow::Result<()> {
+        let (known, waiting) = self.all(Counts::clone);
+        if waiting.iter().all(Counts::is_empty)
+            && let Some(nodes) = &known.nodes
             && let Some(written_ms) = known.last_shared().remove(&nodes.own)
         {
-            self.change_stops(true, |it| it.add_stopped(nodes, written_ms)).await?;
+            self.change_stops(|it| it.add_stopped(nodes, written_ms)).await?;
         }
         Ok(())
     }
@@ -118,21 +151,13 @@ impl Downloads {
         Ok((bytes.and_then(|it| Stops::parse(&it)).unwrap_or_default(), stamp))
     }
 
-    /// Returns the new content. Nothing is written after a change that `is_last`, because the tasks of a stopping node run a little longer.
-    pub(super) async fn change_stops(
-        &self,
-        is_last: bool,
-        change: impl Fn(&mut Stops),
-    ) -> anyhow::Result<Stops> {
-        let mut has_stopped = self.has_stopped.lock().await;
-        let is_late = *has_stopped;
-        *has_stopped |= is_last;
-
+    /// Returns the new content.
+    async fn change_stops(&self, change: impl Fn(&mut Stops)) -> anyhow::Result<Stops> {
         for _ in 0..ATTEMPTS_MAX {
             let (stored, stamp) = self.read_stops().await?;
             let mut stops = stored.clone();
             change(&mut stops);
-            if is_late || stops == stored {
+            if stops == stored {
                 return Ok(stops);
             }
             match self.records.replace(NAME, stops.render().into(), stamp.as_ref()).await {

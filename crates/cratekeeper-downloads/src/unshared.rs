@@ -28,7 +28,7 @@ impl Downloads {
                 None => waiting.lacks_some = true,
             }
         }
-        downloads.unshared_file = Some(file);
+        downloads.data_dir = Some(data_dir.to_owned());
         downloads
     }
 
@@ -58,7 +58,7 @@ impl Downloads {
     }
 
     async fn save(&self, content: Content) {
-        let Some(file) = self.unshared_file.clone() else {
+        let Some(file) = self.data_dir.as_ref().map(|it| it.join(FILE)) else {
             return;
         };
         if let Ok(Err(error)) = spawn_blocking(move || replace(&file, &content)).await {

@@ -268,6 +268,7 @@ impl Node {
             }
         }
         drop(self.background);
+        Box::pin(record_stop(&self.app)).await;
         self.ops.stop(OPS_GRACE).await;
         if let Err(error) = level.expect_raft_to_stop() {
             tracing::warn!(%error, "Raft may log errors while it stops");
@@ -440,6 +441,14 @@ pub(crate) async fn record_last_uses(app: &App) {
     }
     if last_downloads.is_err() {
         tracing::warn!("cannot record the last downloads");
+    }
+}
+
+/// Records a clean stop. A removal is none, because it can fail, and then the node keeps serving.
+pub(crate) async fn record_stop(app: &App) {
+    let announcing = timeout(LAST_RECORDS_TIMEOUT, app.downloads.announce_stop(&app.cluster));
+    if !matches!(announcing.await, Ok(Ok(()))) {
+        tracing::warn!("cannot record the stop of this node, so retention waits for it");
     }
 }
 

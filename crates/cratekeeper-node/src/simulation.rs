@@ -95,6 +95,7 @@ impl SimulatedNode {
         self.stop.cancel();
         if self.shares_downloads.load(Ordering::Relaxed) {
             Box::pin(serve::record_last_uses(&self.app)).await;
+            Box::pin(serve::record_stop(&self.app)).await;
         }
         self.cluster.shutdown().await;
     }

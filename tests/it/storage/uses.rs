@@ -57,6 +57,7 @@ async fn descriptions_and_audits_are_uses_unless_the_account_is_ignored() {
     admin.get("/go/example.com/acme/kit/@v/abcdef123451.info").await.expect_ok("a commit");
     assert_eq!(used(&admin, &module).await, ["v1.0.0", &commit]);
 
+    published(&admin, "anvils", "1.0.0").await;
     for (client, locked, listed) in [(&admin, "2.0.0", "2.1.0"), (&scanner, "3.0.0", "3.1.0")] {
         published(&admin, KIT, locked).await;
         let audit = json!({"@acme/kit": [locked, "9.9.9"]});
@@ -65,11 +66,12 @@ async fn descriptions_and_audits_are_uses_unless_the_account_is_ignored() {
 
         published(&admin, KIT, listed).await;
         let component = json!({"name": "kit", "purl": format!("pkg:npm/%40acme/kit@{listed}")});
-        let list =
-            json!({"bomFormat": "CycloneDX", "specVersion": "1.5", "components": [component]});
+        let krate = json!({"name": "anvils", "purl": "pkg:cargo/anvils@1.0.0"});
+        let list = json!({"bomFormat": "CycloneDX", "specVersion": "1.5", "components": [component, krate]});
         client.post("/api/v1/audit", &list).await.expect_ok("an audit");
     }
     assert_eq!(used(&admin, KIT).await, ["1.0.0", "2.0.0", "2.1.0"]);
+    assert!(used(&admin, "anvils").await.is_empty(), "its spellings could fill the record");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -123,7 +125,6 @@ async fn only_a_replica_that_has_stopped_cleanly_is_not_waited_for() {
     let [first, last] = [1, 3].map(|number| prerelease("npm", number));
     calendar.cluster.admin_at(1).get(&address("npm", &first)).await.expect_ok(&first);
     calendar.cluster.nodes[1].stop().await;
-    assert_eq!(used(&admin, KIT).await, [first.as_str()]);
     calendar.run_after(8).await;
     assert_eq!(calendar.versions(KIT).await, [first, last]);
 

@@ -133,7 +133,7 @@ pub(crate) async fn file(
     name_ecosystems(&app, &caller, &received).await?;
     let (node, visible) = (Arc::clone(&app), visibility.clone());
     let noting = read_blocking(move || {
-        for component in received.components().filter(|it| !it.is_public) {
+        for component in received.components() {
             if let Some(id) = component.package_id() {
                 note_locked(&node, Some(&caller), &visible, &id, &component.version)?;
             }

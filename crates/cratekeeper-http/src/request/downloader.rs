@@ -1,7 +1,7 @@
 //! Counts downloads, and notes who downloads a version. A job counts for its project, because one account can serve all projects of a company.
 
 use cratekeeper_cluster::ReadError;
-use cratekeeper_domain::{Actor, PackageId, PackagePart, Scope, Visibility};
+use cratekeeper_domain::{Actor, Format, PackageId, PackagePart, Scope, Visibility};
 use cratekeeper_downloads::{Downloadable, Downloader};
 use cratekeeper_services::app::App;
 
@@ -30,7 +30,10 @@ pub(crate) fn note_locked(
     id: &PackageId,
     version: &str,
 ) -> Result<(), ReadError> {
-    if let Some(package) = visible_parts(app, visibility, id, &[PackagePart::Mark(version)])? {
+    // No rule covers crates, and each spelling of their names would get its own entry.
+    if id.format() != Format::Crate
+        && let Some(package) = visible_parts(app, visibility, id, &[PackagePart::Mark(version)])?
+    {
         for (published, _) in package.equal_versions(id.format(), version) {
             note_use(app, caller, id, published);
         }
