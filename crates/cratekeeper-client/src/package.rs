@@ -5,7 +5,6 @@ mod history;
 mod listing;
 mod prune;
 mod removal;
-mod removed_manifests;
 mod restores;
 mod versions;
 
@@ -100,7 +99,7 @@ pub(super) enum PackageCommand {
         #[arg(long)]
         undo: bool,
     },
-    /// Cancel the deletion of versions or images that a retention rule has marked. Their platforms, signatures and dependencies stay, too.
+    /// Cancel the deletion of versions or images by a retention rule, as a download does. Their platforms, signatures and dependencies stay, too.
     Restore {
         /// ID of the package, such as `npm:@acme/ui` or `image:platform/api`.
         package: String,

@@ -5,8 +5,10 @@ use cratekeeper_tests::{Cluster, ImageContent, Outcome, Setup, avoid_midnight};
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use super::calendar::Calendar;
 use crate::images::small_image;
 use crate::packages::names::versions::published;
+use crate::packages::objects::{objects_in, store_of};
 
 const PATH: &str = "/api/v1/retention";
 const RULES: &str = r#"ignore_downloads_by = ["scanner"]
@@ -197,6 +199,42 @@ async fn rules_hold_releases_and_the_newest_builds_but_no_scanned_images() {
     };
     assert_eq!(staying("").await, "0b 0b 1.4 3f2a9c1 f3 f3 latest s10 v1.3");
     assert_eq!(staying("versions = 'all'").await, "0b 0b 1.4 3f2a9c1 f3 f3 latest s10");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unavailable_configuration_stops_only_the_removals_of_its_image() {
+    let Some(mut calendar) = Calendar::start(Setup::nodes(1)).await else { return };
+    let admin = calendar.cluster.admin();
+    for name in ["failing", "moved"] {
+        for (tag, day) in [("git-0", "09"), ("git-3", "02"), ("git-f", "unknown")] {
+            let text = json!({"created": format!("2024-05-{day}T10:00:00Z"), "author": name});
+            admin.image(name).push(tag, &ImageContent::with(vec![text.to_string().into()])).await;
+        }
+    }
+    let store = store_of(&calendar.cluster);
+    for path in objects_in(&store).iter().map(|it| store.join("images").join(it)) {
+        if std::fs::read_to_string(&path).unwrap().contains("failing") {
+            // Not even root can read a link to itself.
+            std::fs::remove_file(&path).unwrap();
+            std::os::unix::fs::symlink(&path, &path).unwrap();
+        }
+    }
+
+    calendar.apply(RULES).await;
+    calendar.delete_after(31).await;
+    assert_eq!(calendar.versions("image:moved").await, ["git-0", "git-f"]);
+    assert_eq!(calendar.versions("image:failing").await.len(), 3);
+    admin.get("/packages/image:failing?tab=storage").await.expect_ok("the page");
+    let shown = calendar.cluster.command(&["retention", "show"]).await;
+    assert_has(&shown, &["Nothing of image:failing is removed"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_rule_is_stored_that_the_previous_release_rejects() {
+    let cluster = Setup::nodes(1).set("cluster.feature_level_max", 21).start().await;
+    let refused = apply(&cluster, RULES.replace(r#""30d""#, "'1y', versions = 'all'"), &[]).await;
+    assert_has(&refused.stderr, &["cannot apply `versions` to images yet", "feature level 23"]);
+    applied(&cluster, RULES, &[]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

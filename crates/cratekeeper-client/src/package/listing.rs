@@ -40,6 +40,25 @@ pub(super) fn releases(package: &Package) -> anyhow::Result<Vec<ReleaseFacts>> {
     Ok(all)
 }
 
+/// Returns what rules of release 0.5.0 have hidden. It could not be restored without its parts.
+pub(super) async fn hidden_manifests(
+    id: &PackageId,
+    api: &Api,
+) -> anyhow::Result<Vec<ReleaseFacts>> {
+    // Earlier releases ignore the parameter, and return none.
+    let query = [("id", id.to_string()), ("removed", "true".into()), ("limit", "1000".into())];
+    let found: Package = parse(&api.all(&["package"], &query, "removed_manifests").await?)?;
+
+    let facts = found.removed_manifests.into_iter().map(|manifest| ReleaseFacts {
+        name: manifest.digest,
+        tags: manifest.tags.into_iter().map(|name| ReleaseTag { name, set_at_ms: 0 }).collect(),
+        parts: manifest.platforms,
+        subject: manifest.subject,
+        ..ReleaseFacts::default()
+    });
+    Ok(facts.collect())
+}
+
 fn manifest_facts(manifest: &Manifest, package: &Package) -> anyhow::Result<ReleaseFacts> {
     let tags = manifest.tags.iter().map(|tag| {
         anyhow::Ok(ReleaseTag { name: tag.name.clone(), set_at_ms: time_ms(&tag.set_at)? })

@@ -7,12 +7,12 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use cratekeeper_api::{Manifest, Package};
 use cratekeeper_domain::PackageId;
-use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts, ReleaseTag};
+use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use reqwest::{Method, StatusCode};
 use serde::Serialize;
 use serde_json::json;
 
-use super::{listing, read, removed_manifests};
+use super::{listing, read};
 use crate::Output;
 use crate::client::{Api, TryAgain, if_found, parse, status};
 use crate::persistent::retry;
@@ -42,7 +42,7 @@ pub(super) async fn run(
         "`{id}` is not an image: expected an ID such as `image:platform/api`"
     );
     let mut manifests = listing::releases(&listing::read_all(&id, api).await?)?;
-    manifests.extend(hidden_manifests(&id, api).await?);
+    manifests.extend(listing::hidden_manifests(&id, api).await?);
 
     let mut removed = Removed::default();
     for reference in references {
@@ -96,22 +96,6 @@ async fn read_manifest(id: &PackageId, reference: &str, api: &Api) -> anyhow::Re
     let query = Some(("reference", reference.to_owned()));
     let Package { manifests, .. } = parse(&read(id.as_str(), query, api).await?)?;
     manifests.into_iter().next().context("the registry returned no manifest")
-}
-
-/// Returns what rules of release 0.5.0 have hidden. It could not be restored without its parts.
-pub(super) async fn hidden_manifests(
-    id: &PackageId,
-    api: &Api,
-) -> anyhow::Result<Vec<ReleaseFacts>> {
-    let hidden = removed_manifests::read(id.as_str(), api).await?;
-    let facts = hidden.into_iter().map(|manifest| ReleaseFacts {
-        name: manifest.digest,
-        tags: manifest.tags.into_iter().map(|name| ReleaseTag { name, set_at_ms: 0 }).collect(),
-        parts: manifest.platforms,
-        subject: manifest.subject,
-        ..ReleaseFacts::default()
-    });
-    Ok(facts.collect())
 }
 
 /// An image in the registry, and its manifests as they were listed.

@@ -9,7 +9,7 @@ use super::candidates::{Candidate, Kind, Pulls};
 use super::outcome::{Fate, StayReason, Unit};
 use super::release::{ReleaseFacts, ReleaseTag};
 use super::tags::highest_version_tags;
-use crate::image::attached::subject_of;
+use crate::image::attached::{subject_of, tags_about};
 
 /// The manifests of an image, by their positions in the list. A manifest belongs to the indexes that name it, and to what it describes.
 pub struct ManifestGraph<'a> {
@@ -75,10 +75,16 @@ impl<'a> ManifestGraph<'a> {
 
     /// Returns the parts and signatures of a removed manifest that nothing needs without those that are `gone`.
     pub fn left_over(&self, removed: usize, gone: &BTreeSet<usize>) -> BTreeSet<usize> {
+        let digest = &self.manifests[removed].name;
         let is_left_over = |at: &usize| {
-            let links = &self.links[*at];
+            let (manifest, links) = (&self.manifests[*at], &self.links[*at]);
+            // A tag such as `sha256-….backup` is not one of cosign.
+            let has_belonged = links.indexes.contains(&removed)
+                || manifest.subject.as_ref() == Some(digest)
+                || tags_about(digest).any(|(tag, _)| manifest.tags.iter().any(|it| it.name == tag));
             let has_own_tag = links.own_tags.iter().any(|tag| subject_of(&tag.name).is_none());
-            !gone.contains(at) && !has_own_tag && links.holders().all(|it| gone.contains(&it))
+            let is_needed = has_own_tag || links.holders().any(|it| !gone.contains(&it));
+            has_belonged && !is_needed && !gone.contains(at)
         };
         self.links[removed].belongings.iter().copied().filter(is_left_over).collect()
     }

@@ -185,17 +185,17 @@ fn tags_like_versions_go_only_with_all_versions() {
 }
 
 #[test]
-fn a_scan_of_all_images_gives_no_rank() {
+fn a_scan_of_all_images_holds_only_the_newest() {
     let scanned =
         |at| ReleaseFacts { pulled_on: Some(50), ..release(&format!("{at:x} git-{at}"), at) };
     let mut images = Vec::from_iter((0..12).map(scanned));
     images.push(release("later git-later", 60));
-    assert_eq!(going(&images, "tags = 'git-*'"), "0 1 2 3 4 5 6 7 8 9 a b");
+    assert_eq!(going(&images, "tags = 'git-*'"), "0 1 2 3 4 5 6 7 8 9 a");
 
     // These can all be running.
     assert_eq!(going(&images[8..], "tags = 'git-*'"), "");
-    images[3].pulled_on = None;
-    assert_eq!(going(&images, "tags = 'git-*'"), "3");
+    images[11].pulled_on = None;
+    assert_eq!(going(&images, "tags = 'git-*'"), "b");
 }
 
 #[test]
@@ -205,6 +205,7 @@ fn only_what_no_other_manifest_needs_is_left_over() {
     all[0].parts = ["own", "shared", "arm"].map(str::to_owned).into();
     all[1].parts = vec!["shared".to_owned()];
     all[6].subject = Some("own".to_owned());
+    all.push(release("copy sha256-1.backup", 9));
 
     let graph = ManifestGraph::new(&all);
     assert_eq!(graph.left_over(0, &[0].into()), BTreeSet::from([2, 5]));

@@ -9,7 +9,9 @@ use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{self as api, Retention, RetentionDryRun, RetentionNotice, RetentionRun};
 use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{Pattern, RetentionRules, StorageCommand};
+use cratekeeper_domain::{
+    Feature, Format, Pattern, RetentionRules, StorageCommand, VersionSelection,
+};
 use cratekeeper_formats::retention::date;
 use cratekeeper_services::app::App;
 use cratekeeper_services::retention;
@@ -82,6 +84,15 @@ pub(crate) async fn apply(
 ) -> Result<Json<RetentionNotice>, ApiError> {
     let rules = read_rules(body).await?;
     catch_up(&app).await?;
+
+    // After a rollback, release 0.5.0 could neither show nor apply such a rule.
+    let mut for_all = rules.rules.iter().filter(|rule| rule.versions == VersionSelection::All);
+    if for_all.any(|rule| rule.packages.iter().all(|it| it.format() == Format::Image))
+        && let Err(refusal) = Feature::SCHEDULED_DELETIONS.check(app.cluster.feature_level()?)
+    {
+        return Err(ApiError::invalid(format!("cannot apply `versions` to images yet: {refusal}")));
+    }
+
     let notice = notice::about(&app, &rules).await?;
     caller.execute(StorageCommand::ApplyRules { rules }).await?;
     Ok(Json(notice))

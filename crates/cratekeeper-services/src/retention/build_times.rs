@@ -3,13 +3,14 @@
 use anyhow::Context;
 use cratekeeper_base::SizedCache;
 use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{ContentDigest, ImageName, PackageId, RetentionRule};
+use cratekeeper_domain::{ContentDigest, ImageName, PackageId};
 use cratekeeper_formats::image::contents::Manifest;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts};
 use cratekeeper_store::StoreError;
 use futures::TryStreamExt;
 use parking_lot::Mutex;
 
+use super::basis::Basis;
 use crate::app::App;
 use crate::platforms::{platforms, read_manifest};
 
@@ -28,31 +29,43 @@ impl Default for BuildTimes {
 }
 
 /// Sets `built_at_ms` where it can change what `keep` holds. Usually, that needs the configuration of one image.
+///
+/// Fails if the blob storage is unavailable. A plan can then name too many images, so it may be shown, but not carried out.
 pub(super) async fn add(
     app: &App,
     id: &PackageId,
-    rules: &[RetentionRule],
+    basis: &Basis,
     releases: &mut [ReleaseFacts],
 ) -> anyhow::Result<()> {
     let Some(image) = id.image() else { return Ok(()) };
-    for rule in rules {
+    let mut times = Vec::new();
+    for rule in &basis.rules().rules {
         if !rule.covers(id) {
             continue;
         }
         let contenders = ManifestGraph::new(releases).contenders(rule);
-        let Some((held, others @ [_, ..])) = contenders.split_at_checked(rule.keep as usize) else {
+        let Some((held, others @ [next, ..])) = contenders.split_at_checked(rule.keep as usize)
+        else {
             continue;
         };
         let Some(&(_, last)) = held.last() else { continue };
-        let Some(last_ms) = built_at_ms(app, &image, &releases[last]).await? else { continue };
+        let mut sample = built_at_ms(app, &image, &releases[last]).await?;
+        if sample.is_none() {
+            sample = built_at_ms(app, &image, &releases[next.1]).await?;
+        }
+        let Some(last_ms) = sample else { continue };
 
         // What was tagged before the last of the held images was built is older than it.
         let doubtful = others.partition_point(|(tagged_ms, _)| last_ms < *tagged_ms);
         if doubtful > 0 {
             for &(_, at) in &contenders[..held.len() + doubtful] {
-                releases[at].built_at_ms = built_at_ms(app, &image, &releases[at]).await?;
+                times.push((at, built_at_ms(app, &image, &releases[at]).await?));
             }
         }
+    }
+
+    for (at, time_ms) in times {
+        releases[at].built_at_ms = time_ms;
     }
     Ok(())
 }

@@ -9,7 +9,6 @@ use cratekeeper_domain::{
 use cratekeeper_formats::retention::{ReleaseFacts, ReleaseTag, Unit};
 
 use super::basis::Basis;
-use super::build_times;
 use crate::app::App;
 
 #[derive(Default)]
@@ -28,11 +27,7 @@ pub(super) struct Inventory {
 
 impl Inventory {
     /// Reads the whole package, so it blocks for a while.
-    pub(super) async fn read(
-        app: &App,
-        id: &PackageId,
-        basis: &Basis,
-    ) -> anyhow::Result<Inventory> {
+    pub(super) fn read(app: &App, id: &PackageId, basis: &Basis) -> anyhow::Result<Inventory> {
         let (cluster, mut inventory) = (&app.cluster, Inventory::default());
         if let Some(name) = id.image() {
             let image = cluster.image_inventory(&name)?;
@@ -54,7 +49,6 @@ impl Inventory {
             release.downloaded_on = release.downloaded_on.max(recorded);
             release.restored_on = marks.touched_on.get(&release.name).copied();
         }
-        build_times::add(app, id, &basis.rules().rules, &mut inventory.releases).await?;
         Ok(inventory)
     }
 

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use cratekeeper_base::run_in_place;
 use cratekeeper_domain::{Feature, Format, PackageId, day_of};
@@ -12,6 +13,7 @@ use futures::future::BoxFuture;
 use tokio::sync::Semaphore;
 
 use super::basis::{Basis, Deadline};
+use super::build_times;
 use super::dependencies::{Departure, NEVER, Release};
 use super::forecasts::last_forecast;
 use super::inventory::Inventory;
@@ -21,6 +23,8 @@ use crate::own_thread::on_own_thread;
 
 /// Maximum number of packages that are planned for people at the same time. Each needs a thread, and all its releases in memory.
 const PLANS_MAX: usize = 2;
+/// Pages must work without the blob storage.
+const BUILD_TIMES_WITHIN: Duration = Duration::from_secs(1);
 
 static PLANS: Semaphore = Semaphore::const_new(PLANS_MAX);
 
@@ -69,7 +73,10 @@ pub fn plan<'a>(
             let uses = node.downloads.last_uses_of(&node.cluster, &package);
             let proposed = forecast.as_ref().and_then(|it| it.proposed.clone());
             let basis = Basis::new(&node, uses, proposed);
-            let inventory = Inventory::read(&node, &package, &basis).await?;
+            let mut inventory = Inventory::read(&node, &package, &basis)?;
+            let reading = build_times::add(&node, &package, &basis, &mut inventory.releases);
+            let _ = tokio::time::timeout(BUILD_TIMES_WITHIN, reading).await;
+
             let holds = forecast.as_ref().map(|it| it.holds_of(&package));
             Ok(releases(&package, &inventory, &basis, holds.unwrap_or_default()))
         };

@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 use super::rule::Rule;
 use crate::client::Api;
 use crate::package::listing;
-use crate::package::removal::hidden_manifests;
 use crate::print::{commas, or_dash, table};
 
 /// Length of `sha256:` and 12 digits, with which people can recognize a manifest.
 const DIGEST_SHOWN_CHARS: usize = 19;
 
+#[derive(Clone)]
 pub(super) struct Plan {
     pub(super) id: PackageId,
     /// The position of the package when it was read.
@@ -29,7 +29,7 @@ impl Plan {
     pub(super) async fn read(id: &PackageId, rule: &Rule, api: &Api) -> anyhow::Result<Plan> {
         let mut plan = Plan::new(&listing::read_all(id, api).await?, rule)?;
         if id.format() == Format::Image {
-            plan.releases.extend(hidden_manifests(id, api).await?);
+            plan.releases.extend(listing::hidden_manifests(id, api).await?);
             let graph = ManifestGraph::new(&plan.releases);
             for verdict in plan.verdicts.iter_mut().filter(|it| graph.belongs(it.release)) {
                 verdict.stays.get_or_insert("is part of an image that can be restored".to_owned());

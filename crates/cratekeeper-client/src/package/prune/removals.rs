@@ -1,12 +1,11 @@
 //! Removes what the plans have shown, unless it was used or changed since.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use cratekeeper_api::{ClusterStatus, Package, Removal};
 use cratekeeper_base::timestamp::parse_rfc3339;
-use cratekeeper_domain::{Feature, Format, Mark, PackageId};
+use cratekeeper_domain::{Feature, Format, Mark};
 use cratekeeper_formats::retention::prune::Verdict;
 use cratekeeper_formats::retention::{ReleaseFacts, date};
 use reqwest::{Method, StatusCode};
@@ -28,19 +27,6 @@ const REASON: &str = "old prerelease, removed by `cratekeeper package prune`";
 /// Each publish to the package makes an attempt fail, and so can an upgrade of the registry.
 const ATTEMPTS_MAX: u32 = 10;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-
-/// The versions of a package that can be removed as long as it has this position.
-struct Removable {
-    position: Option<u64>,
-    versions: BTreeSet<String>,
-}
-
-impl Removable {
-    fn new(plan: &Plan) -> Removable {
-        let versions = plan.going().map(|it| plan.releases[it.release].name.clone()).collect();
-        Removable { position: plan.position, versions }
-    }
-}
 
 pub(super) struct Removals<'a> {
     pub(super) api: &'a Api,
@@ -74,11 +60,12 @@ impl Removals<'_> {
         for verdict in plan.going() {
             let name = format!("{} {}", plan.id, plan.releases[verdict.release].name);
             let mut is_used = self.is_used(plan, verdict).await?;
+            let Some(known) = image.manifest(verdict.release).await? else { continue };
             // The node that answers can know a pull since the plan, also without `--unpulled`.
-            for at in &verdict.together {
-                let Some(known) = image.manifest(*at).await? else { continue };
-                is_used |= known.downloaded_on > plan.downloaded_on(verdict)
-                    || (*at == verdict.release && image.is_needed(*at, &known));
+            let planned_on = plan.downloaded_on(verdict);
+            is_used |= image.is_needed(verdict.release, &known) || known.downloaded_on > planned_on;
+            for at in verdict.together.iter().filter(|at| **at != verdict.release) {
+                is_used |= image.manifest(*at).await?.and_then(|it| it.downloaded_on) > planned_on;
             }
             if is_used {
                 note(format!("{name} stays, because it was just used"));
@@ -102,13 +89,13 @@ impl Removals<'_> {
         let can_succeed = |error: &anyhow::Error| {
             error.is::<TryAgain>() || status(error) == Some(StatusCode::PRECONDITION_FAILED)
         };
-        let mut removable = Removable::new(plan);
+        let mut current = plan.clone();
         for verdict in plan.going() {
             let version = &plan.releases[verdict.release];
             let name = format!("{} {}", plan.id, version.name);
             let is_used = self.is_used(plan, verdict).await?;
 
-            let attempt = async || self.remove_version(&plan.id, version, &mut removable).await;
+            let attempt = async || self.remove_version(version, &mut current).await;
             let is_removed = !is_used
                 && retry(ATTEMPTS_MAX, RETRY_DELAY, can_succeed, attempt)
                     .await
@@ -125,17 +112,16 @@ impl Removals<'_> {
     /// Removes a version unless it was used since it was planned, or a change of its package lets it stay. Returns whether it is removed.
     async fn remove_version(
         &self,
-        id: &PackageId,
         planned: &ReleaseFacts,
-        removable: &mut Removable,
+        plan: &mut Plan,
     ) -> anyhow::Result<bool> {
         let reference = Some(("reference", planned.name.clone()));
-        let package: Package = parse(&read(id.as_str(), reference, self.api).await?)?;
+        let package: Package = parse(&read(plan.id.as_str(), reference, self.api).await?)?;
         // Any change can matter, such as a tag, a new platform of a gem, or a yank of the version that was to stay.
-        if package.position != removable.position {
-            *removable = Removable::new(&Plan::read(id, self.rule, self.api).await?);
+        if package.position != plan.position {
+            *plan = Plan::read(&plan.id, self.rule, self.api).await?;
         }
-        let (Some(known), Some(position)) = (package.versions.first(), removable.position) else {
+        let (Some(known), Some(position)) = (package.versions.first(), plan.position) else {
             bail!("a node of the registry is older than 0.4.0. Run this again after its upgrade");
         };
 
@@ -143,7 +129,7 @@ impl Removals<'_> {
         if known.state == Mark::Removed.as_str() {
             return Ok(true);
         }
-        if !removable.versions.contains(&planned.name)
+        if !plan.going().any(|it| plan.releases[it.release].name == planned.name)
             || known.updated_at.as_deref().and_then(parse_rfc3339) != Some(planned.published_at_ms)
             || known.downloaded_on > planned.downloaded_on.map(date)
         {
@@ -151,7 +137,7 @@ impl Removals<'_> {
         }
 
         let query = [
-            ("id", id.to_string()),
+            ("id", plan.id.to_string()),
             ("version", planned.name.clone()),
             // The leader refuses if the package has changed since.
             ("position", position.to_string()),
@@ -159,7 +145,7 @@ impl Removals<'_> {
         let body = Removal { reason: REASON.to_owned() };
         self.api.send_with(Method::DELETE, &["package", "version"], &query, body).await?;
         // The plan still holds if this removal is the only change.
-        removable.position = Some(position + 1);
+        plan.position = Some(position + 1);
         Ok(true)
     }
 }
