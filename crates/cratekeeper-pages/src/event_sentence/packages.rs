@@ -90,7 +90,7 @@ pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: 
             html! { (by) " restored " (package) " " (version) }
         }
         PackageEvent::VersionExpired { version } => {
-            html! { (package) " " (version) " is deleted permanently" }
+            html! { "The removal of " (package) " " (version) " became final" }
         }
         PackageEvent::KeepSet { release, reason } => {
             let name = short_release(release);
@@ -137,7 +137,7 @@ pub(super) fn of_image(event: &ImageEvent, author: Option<&Login>, image: &Marku
             html! { (by) " restored " (image) " " (tag_or_digest(tags, digest)) }
         }
         ImageEvent::ManifestExpired { digest } => {
-            html! { (image) " " (start(digest)) " is deleted permanently" }
+            html! { "The removal of " (image) " " (start(digest)) " became final" }
         }
     }
 }

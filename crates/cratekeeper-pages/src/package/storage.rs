@@ -187,7 +187,7 @@ impl PackageStoragePage {
                 @if self.is_computing { p.footnote role="status" { (COMPUTING) } }
                 @if !self.rows.is_empty() {
                     @if self.rows.iter().any(|row| ReleaseList::Leaving.contains(row)) {
-                        p.footnote { "To cancel a deletion, download the " (noun.to_lowercase()) " before that day. An owner can also keep it. Afterward, no one can bring it back." }
+                        p.footnote { "To cancel a deletion, download the " (noun.to_lowercase()) " before that day, and not from a cache. An owner can also keep it. Afterward, no one can bring it back." }
                     }
                     // Without an address, a form is sent to the address of the page.
                     @if self.may_change() { form method="post" { (form_name("stop-keeping")) (sheet) } } @else { (sheet) }

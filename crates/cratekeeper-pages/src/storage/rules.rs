@@ -102,7 +102,7 @@ pub(crate) fn rule_list(rules: &[RetentionRule]) -> Markup {
         p.footnote {
             "A rule deletes what no one has used for the time in " code { "unused" } ", except for the " code { "keep" } " newest of each package. "
             "These always stay: crates, the highest release, what has another tag, what an owner keeps, and what the remaining versions depend on. "
-            "If several rules match a version, all must agree."
+            "A Helm chart does not keep its images. If several rules match a version, all must agree."
         }
     }
 }

@@ -46,7 +46,8 @@ pub(super) async fn remove(
         let belongs =
             graph.belongs(at).then(|| "belongs to another one; remove that first".to_owned());
         if let Some(reason) = objection(cluster, image, &all[at], seen_ms)?.or(belongs) {
-            let sentence = format!("nothing was removed, because one of these images {reason}");
+            let name = all[at].tags.first().map_or(&all[at].name, |tag| &tag.name);
+            let sentence = format!("nothing was removed, because the image `{name}` {reason}");
             return Err(Rejection::new(RejectionKind::Conflict, sentence).into());
         }
     }
