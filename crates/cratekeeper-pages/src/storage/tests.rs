@@ -136,7 +136,7 @@ fn a_quota_warns_from_80_percent_and_names_the_day() {
     let quota = |used_bytes| QuotaUse { team: "web".to_owned(), used_bytes, quota_bytes: 1000 };
     let warning = |used| quota(used).warning(&Frame::EXAMPLE, true).into_string();
     assert_eq!(warning(799), "");
-    assert_has(&warning(999), &["uses 99% of its quota", "At 100%"]);
+    assert_has(&warning(999), &["uses 99% of its quota", "An hour after 100%"]);
     assert_has(
         &warning(1000),
         &["New uploads fail", "Only administrators", "ask an administrator"],
