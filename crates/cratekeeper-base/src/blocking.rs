@@ -6,7 +6,11 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinHandle};
+
+/// The message of every error that stands for a [`JoinError`]. The log has the place of the panic.
+pub const TASK_PANICKED: &str = "an internal task failed";
 
 type AnyOutput = Box<dyn Any + Send>;
 type AnyWork = Box<dyn FnOnce() -> AnyOutput + Send>;
@@ -48,6 +52,28 @@ fn spawn_any(work: AnyWork) -> JoinHandle<AnyOutput> {
     tokio::spawn(async move { work() })
 }
 
+/// Limits how many pieces of one kind of blocking work run at the same time. Work must not wait for other work of its own pool.
+pub struct BlockingPool(Semaphore);
+
+impl BlockingPool {
+    pub const fn new(permits: usize) -> BlockingPool {
+        BlockingPool(Semaphore::const_new(permits))
+    }
+
+    /// Waits for a permit, and runs `work` on a separate thread. The work keeps the permit until it ends, even if the caller stops waiting.
+    pub async fn run<T: Send + 'static>(
+        &'static self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, JoinError> {
+        let permit = self.0.acquire().await;
+        spawn_blocking(move || {
+            let _permit = permit;
+            work()
+        })
+        .await
+    }
+}
+
 /// Runs work that blocks for a while on this thread. Another one takes over the other tasks of the runtime, if it has several threads.
 pub fn run_in_place<T>(work: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
@@ -60,6 +86,8 @@ pub fn run_in_place<T>(work: impl FnOnce() -> T) -> T {
 mod tests {
     use std::sync::mpsc;
     use std::time::Duration;
+
+    use futures::FutureExt;
 
     use super::*;
 
@@ -93,6 +121,18 @@ mod tests {
 
         let panic = failed.expect_err("it panics").into_panic();
         assert_eq!(panic.downcast_ref(), Some(&"a defect"));
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn abandoned_work_keeps_its_permit_until_it_ends() {
+        static POOL: BlockingPool = BlockingPool::new(1);
+        let (release, released) = mpsc::channel();
+
+        assert!(POOL.run(move || released.recv()).now_or_never().is_none());
+        assert_eq!(POOL.0.available_permits(), 0);
+
+        release.send(()).expect("the work still waits");
+        assert_eq!(POOL.run(|| 7).await.expect("it does not panic"), 7);
     }
 
     #[tokio::test]

@@ -4,15 +4,21 @@
 
 mod blocking;
 mod causes;
+mod compute;
 mod dns;
+mod latest;
 pub mod log_queue;
+mod own_thread;
 mod random;
 pub mod shell;
 mod sized_cache;
 pub mod timestamp;
 
-pub use blocking::{BlockingTask, run_in_place, spawn_blocking};
+pub use blocking::{BlockingPool, BlockingTask, TASK_PANICKED, run_in_place, spawn_blocking};
 pub use causes::with_causes;
+pub use compute::compute;
 pub use dns::resolve_host;
+pub use latest::{Freshness, Latest, Reading};
+pub use own_thread::on_own_thread;
 pub use random::random_bytes;
 pub use sized_cache::SizedCache;

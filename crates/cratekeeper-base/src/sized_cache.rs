@@ -4,26 +4,82 @@ use std::borrow::Borrow;
 use std::hash::Hash;
 
 use lru::LruCache;
+use parking_lot::Mutex;
 
 /// Size of an entry without its value, roughly.
 const ENTRY_BYTES: usize = 256;
 
+/// Threads can share the cache. Each call is atomic.
 pub struct SizedCache<K: Hash + Eq, V> {
+    entries: Mutex<Entries<K, V>>,
+    bytes_max: usize,
+}
+
+struct Entries<K: Hash + Eq, V> {
     values: LruCache<K, (V, usize)>,
     bytes: usize,
-    bytes_max: usize,
 }
 
 impl<K: Hash + Eq, V: Clone> SizedCache<K, V> {
     pub fn new(bytes_max: usize) -> SizedCache<K, V> {
-        SizedCache { values: LruCache::unbounded(), bytes: 0, bytes_max }
+        let entries = Entries { values: LruCache::unbounded(), bytes: 0 };
+        SizedCache { entries: Mutex::new(entries), bytes_max }
     }
 
-    pub fn get(&mut self, key: &K) -> Option<V> {
-        self.values.get(key).map(|(value, _)| value.clone())
+    /// Creates a cache that is limited by the number of its values. Add them with [`SizedCache::put`].
+    pub fn with_entries(entries_max: usize) -> SizedCache<K, V> {
+        SizedCache::new(entries_max * ENTRY_BYTES)
     }
 
-    pub fn remove<Q: Hash + Eq + ?Sized>(&mut self, key: &Q)
+    pub fn get(&self, key: &K) -> Option<V> {
+        self.entries.lock().values.get(key).map(|(value, _)| value.clone())
+    }
+
+    /// Like [`SizedCache::get`], but does not count as a use.
+    pub fn peek(&self, key: &K) -> Option<V> {
+        self.entries.lock().values.peek(key).map(|(value, _)| value.clone())
+    }
+
+    pub fn remove<Q: Hash + Eq + ?Sized>(&self, key: &Q)
+    where
+        K: Borrow<Q>,
+    {
+        self.entries.lock().remove(key);
+    }
+
+    pub fn clear(&self) {
+        let mut entries = self.entries.lock();
+        entries.values.clear();
+        entries.bytes = 0;
+    }
+
+    /// Adds a value whose size does not count.
+    pub fn put(&self, key: K, value: V) {
+        self.insert(key, value, 0);
+    }
+
+    /// Adds a value of this size. One that is too large by itself is not kept, because it would replace all others.
+    pub fn insert(&self, key: K, value: V, value_bytes: usize) {
+        self.insert_if(key, value, value_bytes, |_| true);
+    }
+
+    /// Like [`SizedCache::insert`], if `condition` accepts the current value of the key. It runs under the lock, and must not use the cache.
+    pub fn insert_if(
+        &self,
+        key: K,
+        value: V,
+        value_bytes: usize,
+        condition: impl FnOnce(Option<&V>) -> bool,
+    ) {
+        let mut entries = self.entries.lock();
+        if condition(entries.values.get(&key).map(|(current, _)| current)) {
+            entries.replace(key, value, ENTRY_BYTES + value_bytes, self.bytes_max);
+        }
+    }
+}
+
+impl<K: Hash + Eq, V> Entries<K, V> {
+    fn remove<Q: Hash + Eq + ?Sized>(&mut self, key: &Q)
     where
         K: Borrow<Q>,
     {
@@ -32,25 +88,17 @@ impl<K: Hash + Eq, V: Clone> SizedCache<K, V> {
         }
     }
 
-    pub fn clear(&mut self) {
-        self.values.clear();
-        self.bytes = 0;
-    }
-
-    /// Adds a value of this size. One that is too large by itself is not kept, because it would replace all others.
-    pub fn insert(&mut self, key: K, value: V, value_bytes: usize) {
+    fn replace(&mut self, key: K, value: V, bytes: usize, bytes_max: usize) {
         self.remove(&key);
-        let bytes = ENTRY_BYTES + value_bytes;
-        if bytes > self.bytes_max {
+        if bytes > bytes_max {
             return;
         }
 
         self.bytes += bytes;
         self.values.put(key, (value, bytes));
-        while self.bytes > self.bytes_max {
-            let Some((_, (_, removed))) = self.values.pop_lru() else {
-                break;
-            };
+        while self.bytes > bytes_max
+            && let Some((_, (_, removed))) = self.values.pop_lru()
+        {
             self.bytes -= removed;
         }
     }
@@ -62,7 +110,7 @@ mod tests {
 
     #[test]
     fn the_least_recently_used_value_is_removed_first() {
-        let mut cache = SizedCache::new(30_000);
+        let cache = SizedCache::new(30_000);
         for key in ["first", "second", "second"] {
             cache.insert(key, key.len(), 10_000);
         }
@@ -70,10 +118,30 @@ mod tests {
         cache.insert("third", 0, 10_000);
         assert_eq!(cache.get(&"second"), None);
         assert!(cache.get(&"first").is_some() && cache.get(&"third").is_some());
-        assert!(cache.bytes <= 30_000);
+        assert!(cache.entries.lock().bytes <= 30_000);
         cache.insert("too large", 0, 40_000);
         assert!(cache.get(&"too large").is_none() && cache.get(&"third").is_some());
         cache.insert("third", 1, 40_000);
         assert_eq!(cache.get(&"third"), None, "the old value is outdated");
+    }
+
+    #[test]
+    fn peeking_does_not_keep_a_value() {
+        let cache = SizedCache::with_entries(2);
+        cache.put(1, "first");
+        cache.put(2, "second");
+        assert_eq!(cache.peek(&1), Some("first"));
+
+        cache.put(3, "third");
+        assert_eq!([1, 2, 3].map(|key| cache.peek(&key)), [None, Some("second"), Some("third")]);
+    }
+
+    #[test]
+    fn a_condition_protects_the_current_value() {
+        let cache = SizedCache::with_entries(1);
+        for new in [2, 3, 1] {
+            cache.insert_if("key", new, 0, |current| current.is_none_or(|it| *it < new));
+        }
+        assert_eq!(cache.get(&"key"), Some(3));
     }
 }
