@@ -113,7 +113,7 @@ pub fn routes() -> Router<Arc<App>> {
 fn admin_routes() -> Router<Arc<App>> {
     Router::new()
         .route("/admin/cluster", get(admin::cluster::cluster))
-        .route("/admin/problems", get(problems::show))
+        .route("/admin/problems", get(problems::show).post(storage::problems::restore))
         .route("/admin/history", get(admin::history::history))
         .route("/admin/history.jsonl", get(admin::history::download))
         .route("/admin/accounts", get(admin::accounts::list).post(admin::accounts::invite))

@@ -127,6 +127,7 @@ const PAGES: &[Page] = &[
     send("/packages/{*id}", "/packages/image:platform/api?tab=settings", Admin, &[("change", "add-owner"), ("owner", "admin")], 303),
     open("/admin/cluster", "/admin/cluster", Admin, 200),
     open("/admin/problems", "/admin/problems", Admin, 200),
+    send("/admin/problems", "/admin/problems", Admin, &[("package", "image:platform/api"), ("release", "none")], 404),
     open("/admin/history", "/admin/history", Admin, 200),
     open("/admin/history.jsonl", "/admin/history.jsonl", Admin, 200),
     open("/admin/accounts", "/admin/accounts", Admin, 200),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use cratekeeper_tests::{
-    Answer, Client, ImageContent, NpmPackage, Setup, WebhookReceiver, wait_until,
+    Answer, Client, ImageContent, NpmPackage, Setup, Visitor, WebhookReceiver, wait_until,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -193,7 +193,7 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
     {
         image.push(tags, &small_image(number)).await;
     }
-    for version in ["1.0.0", "2.0.0-rc.0", OLD, "2.0.0-rc.2", "2.0.0-rc.3"] {
+    for version in ["1.0.0", "2.0.0-beta.1", "2.0.0-rc.0", OLD, "2.0.0-rc.2", "2.0.0-rc.3"] {
         published(&alice, NPM, version).await;
     }
     let next = "/npm/-/package/@acme%2fkit/dist-tags/next";
@@ -212,12 +212,19 @@ async fn losing_a_tag_is_a_use_and_ends_no_keep() {
     calendar.cluster.command(&["package", "remove", IMAGE, "canary"]).await;
     alice.put_json(next, &json!("2.0.0-rc.3")).await.expect_ok(next);
     restore(&alice, NPM, "2.0.0-rc.0").await.expect_ok("a restore before the mark");
+    let admin =
+        Visitor::new(&calendar.cluster.public_url).with_token(&calendar.cluster.admin_token);
+    let form = [("package", NPM), ("release", "2.0.0-beta.1")];
+    assert_eq!(admin.submit("/admin/problems", &form).await.status, 303, "the form of 0.5.0");
     calendar.delete_after(1).await;
     assert_eq!(
         calendar.versions(IMAGE).await,
         ["git-2", "git-3", "git-4", "git-6", "prod", "stable"]
     );
-    assert_eq!(calendar.versions(NPM).await, ["1.0.0", "2.0.0-rc.0", "2.0.0-rc.2", "2.0.0-rc.3"]);
+    assert_eq!(
+        calendar.versions(NPM).await,
+        ["1.0.0", "2.0.0-beta.1", "2.0.0-rc.0", "2.0.0-rc.2", "2.0.0-rc.3"]
+    );
 
     for (command, warning) in [
         (
