@@ -23,6 +23,7 @@ use http::header::{
 use http::{HeaderName, HeaderValue, StatusCode};
 use hyper::ext::ReasonPhrase;
 use serde_json::json;
+use tokio::task::JoinError;
 
 use crate::limits::RETRY_AFTER_SECONDS;
 
@@ -30,6 +31,8 @@ use crate::limits::RETRY_AFTER_SECONDS;
 const X_CACHE: HeaderName = HeaderName::from_static("x-cache");
 /// npm prints this header of any answer.
 pub(crate) const NPM_NOTICE: HeaderName = HeaderName::from_static("npm-notice");
+/// What clients learn about a panic. The log has the cause.
+const PANIC_MESSAGE: &str = "internal error while answering the request";
 
 /// The reason why a request failed.
 #[derive(Debug)]
@@ -54,6 +57,49 @@ pub struct ApiError {
     is_removal: bool,
     /// Size of the file that lacks the requested range.
     file_bytes: Option<u64>,
+}
+
+/// The category of an [`ApiError`]. Callers decide by it, never by a message or a label.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErrorKind {
+    /// The request is malformed.
+    Invalid,
+    /// The request exceeds a size limit.
+    TooLarge,
+    /// The credential is missing or invalid.
+    Unauthenticated,
+    /// The caller lacks a permission, or the policy refuses the request.
+    Forbidden,
+    /// The requested thing does not exist, or has been removed.
+    Missing,
+    /// The request contradicts the current state.
+    Conflict,
+    /// The client stopped sending.
+    TooSlow,
+    /// A retry may succeed.
+    Unavailable,
+    /// The change may or may not have been applied.
+    OutcomeUnknown,
+    /// The registry or an upstream is broken.
+    Fault,
+}
+
+impl ErrorKind {
+    /// Returns the value for the label `outcome` of a metric.
+    pub fn label(self) -> &'static str {
+        match self {
+            ErrorKind::Invalid => "invalid",
+            ErrorKind::TooLarge => "too_large",
+            ErrorKind::Unauthenticated => "unauthenticated",
+            ErrorKind::Forbidden => "forbidden",
+            ErrorKind::Missing => "missing",
+            ErrorKind::Conflict => "conflict",
+            ErrorKind::TooSlow => "too_slow",
+            ErrorKind::Unavailable => "unavailable",
+            ErrorKind::OutcomeUnknown => "unknown",
+            ErrorKind::Fault => "fault",
+        }
+    }
 }
 
 /// What clients show of an error.
@@ -266,21 +312,23 @@ impl ApiError {
         self.status == StatusCode::PRECONDITION_FAILED
     }
 
-    /// Returns the outcome in one word, for a metric.
-    pub fn outcome(&self) -> &'static str {
+    /// Returns the category of the error.
+    pub fn kind(&self) -> ErrorKind {
         match self.status {
-            _ if self.unknown => "unknown",
+            _ if self.unknown => ErrorKind::OutcomeUnknown,
             StatusCode::BAD_REQUEST
             | StatusCode::METHOD_NOT_ALLOWED
-            | StatusCode::RANGE_NOT_SATISFIABLE => "invalid",
-            StatusCode::PAYLOAD_TOO_LARGE => "too_large",
-            StatusCode::UNAUTHORIZED => "unauthenticated",
-            StatusCode::FORBIDDEN => "forbidden",
-            StatusCode::NOT_FOUND | StatusCode::IM_A_TEAPOT => "missing",
-            StatusCode::CONFLICT | StatusCode::PRECONDITION_FAILED => "conflict",
-            StatusCode::REQUEST_TIMEOUT => "too_slow",
-            StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS => "unavailable",
-            _ => "fault",
+            | StatusCode::RANGE_NOT_SATISFIABLE => ErrorKind::Invalid,
+            StatusCode::PAYLOAD_TOO_LARGE => ErrorKind::TooLarge,
+            StatusCode::UNAUTHORIZED => ErrorKind::Unauthenticated,
+            StatusCode::FORBIDDEN => ErrorKind::Forbidden,
+            StatusCode::NOT_FOUND | StatusCode::IM_A_TEAPOT => ErrorKind::Missing,
+            StatusCode::CONFLICT | StatusCode::PRECONDITION_FAILED => ErrorKind::Conflict,
+            StatusCode::REQUEST_TIMEOUT => ErrorKind::TooSlow,
+            StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS => {
+                ErrorKind::Unavailable
+            }
+            _ => ErrorKind::Fault,
         }
     }
 
@@ -313,6 +361,16 @@ impl From<Rejection> for ApiError {
             RejectionKind::NotYet => StatusCode::SERVICE_UNAVAILABLE,
         };
         ApiError::new(status, rejection.sentence)
+    }
+}
+
+impl From<JoinError> for ApiError {
+    fn from(error: JoinError) -> ApiError {
+        if error.is_panic() {
+            return ApiError::broken(PANIC_MESSAGE, error);
+        }
+        // A task is only canceled when the process stops.
+        ApiError::unavailable("this node is shutting down; try again in a moment")
     }
 }
 
@@ -541,9 +599,9 @@ pub(crate) fn outcome_of(response: &Response) -> &'static str {
         return "accepted";
     }
     match response.extensions().get::<Failure>() {
-        Some(Failure(error)) => error.outcome(),
+        Some(Failure(error)) => error.kind().label(),
         // An error of axum or tower.
-        None => ApiError::new(status, "").outcome(),
+        None => ApiError::new(status, "").kind().label(),
     }
 }
 
@@ -567,7 +625,7 @@ pub fn panicked(panic: Box<dyn Any + Send + 'static>) -> Response {
         .map(ToString::to_string)
         .or_else(|| panic.downcast_ref::<String>().cloned())
         .unwrap_or_else(|| "a panic without a message".to_owned());
-    ApiError::broken("internal error while answering the request", message).into_response()
+    ApiError::broken(PANIC_MESSAGE, message).into_response()
 }
 
 /// Answers that the client's copy is current.
@@ -781,6 +839,24 @@ mod tests {
         assert!(text.starts_with("503") && !text.contains("fail"), "{text}");
         // cargo reports this after a publish whose answer was lost.
         assert!(text.contains("already exists"), "{text}");
+    }
+
+    #[test]
+    fn an_unknown_outcome_has_a_kind_of_its_own() {
+        assert_eq!(ApiError::from(ExecuteError::NoLeader).kind(), ErrorKind::Unavailable);
+        assert_eq!(ApiError::from(ExecuteError::OutcomeUnknown).kind(), ErrorKind::OutcomeUnknown);
+    }
+
+    #[tokio::test]
+    async fn a_panic_is_a_fault_but_a_canceled_task_is_not() {
+        let panic = tokio::spawn(async { panic!("secret") }).await.expect_err("a panic");
+        let text = shown(ApiError::from(panic).into_response()).await;
+        assert!(text.starts_with("500") && !text.contains("secret"), "{text}");
+
+        let task = tokio::spawn(std::future::pending::<()>());
+        task.abort();
+        let canceled = task.await.expect_err("no result");
+        assert_eq!(ApiError::from(canceled).kind(), ErrorKind::Unavailable);
     }
 
     #[tokio::test]

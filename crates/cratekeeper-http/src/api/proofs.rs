@@ -65,14 +65,15 @@ pub(crate) async fn prove(
             seen.as_ref().map(|seen| SeenLog { history: seen.history(), size: seen.head.size });
         let visibility = visibility_for(&app, caller.as_ref());
         let proven = app.cluster.prove_versions(&versions, known, &visibility)?;
-        let outcome = outcome(seen.as_ref().map(|seen| seen.head), proven.since.as_ref());
-        metrics::counter!("cratekeeper_log_checks_total", "outcome" => outcome).increment(1);
-        if outcome == "conflict" {
+        let continuity = continuity(seen.as_ref().map(|seen| seen.head), proven.since.as_ref());
+        metrics::counter!("cratekeeper_log_checks_total", "outcome" => continuity.label())
+            .increment(1);
+        if continuity == Continuity::Conflict {
             let login = caller.map(|caller| caller.account.login.to_string());
             let size = seen.map(|seen| seen.head.size);
             tracing::warn!(login, size, "a client has seen another version log");
         }
-        Ok(answer(&app, proven, outcome == "continued"))
+        Ok(answer(&app, proven, continuity == Continuity::Continued))
     });
     Ok(Json(proofs.await?))
 }
@@ -89,16 +90,37 @@ fn valid(named: &NamedVersion) -> Option<(CanonicalName, Version)> {
     Some((name.canonical(), Version::parse(&named.version).ok()?))
 }
 
-/// Returns how the log continues what the client has seen, in one word for a metric.
-fn outcome(seen: Option<TreeHead>, since: Option<&LogSince>) -> &'static str {
-    let Some(seen) = seen else { return "first" };
+/// How the log continues what the client has seen.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Continuity {
+    First,
+    Foreign,
+    Continued,
+    Restored,
+    Conflict,
+}
+
+impl Continuity {
+    fn label(self) -> &'static str {
+        match self {
+            Continuity::First => "first",
+            Continuity::Foreign => "foreign",
+            Continuity::Continued => "continued",
+            Continuity::Restored => "restored",
+            Continuity::Conflict => "conflict",
+        }
+    }
+}
+
+fn continuity(seen: Option<TreeHead>, since: Option<&LogSince>) -> Continuity {
+    let Some(seen) = seen else { return Continuity::First };
     let Some(LogSince { restores, growth }) = since else {
-        return "foreign";
+        return Continuity::Foreign;
     };
     match growth {
-        Some((then, _)) if *then == seen => "continued",
-        None if restores.iter().any(|restore| restore.kept < seen.size) => "restored",
-        _ => "conflict",
+        Some((then, _)) if *then == seen => Continuity::Continued,
+        None if restores.iter().any(|restore| restore.kept < seen.size) => Continuity::Restored,
+        _ => Continuity::Conflict,
     }
 }
 

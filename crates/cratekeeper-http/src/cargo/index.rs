@@ -19,7 +19,7 @@ use http_body_util::Full;
 use metrics::Counter;
 use serde::Serialize;
 
-use crate::error::ApiError;
+use crate::error::{ApiError, ErrorKind};
 use crate::request::caller::{Caller, LoginForLog};
 use crate::request::credential::reader_now;
 use crate::request::extractors::{KnownReader, Reader, UrlHere};
@@ -174,7 +174,7 @@ impl Outcomes {
         let counter = match answer {
             Ok(response) if response.status().is_success() => &self.sent,
             Ok(_) => &self.unchanged,
-            Err(error) if error.outcome() == "missing" => &self.missing,
+            Err(error) if error.kind() == ErrorKind::Missing => &self.missing,
             Err(_) => &self.failed,
         };
         counter.increment(1);

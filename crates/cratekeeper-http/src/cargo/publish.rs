@@ -71,7 +71,7 @@ async fn measured(
     let outcome = publishing.await;
     measured.outcome = match &outcome {
         Ok((_, outcome)) => *outcome,
-        Err(error) => error.outcome(),
+        Err(error) => error.kind().label(),
     };
     outcome.map(|(published, _)| Json(published))
 }

@@ -13,7 +13,7 @@ use cratekeeper_domain::{Credential, Feature, SessionCommand, SessionId, TokenTe
 use cratekeeper_identity::{VerifiedToken, exchanged};
 use cratekeeper_services::app::App;
 
-use crate::error::{ApiError, no_content};
+use crate::error::{ApiError, ErrorKind, no_content};
 use crate::request::authorization::unauthenticated;
 use crate::request::body::IncomingBody;
 use crate::request::caller::Caller;
@@ -129,7 +129,7 @@ pub(crate) async fn revoke(
         Ok(())
     };
     match revoked.await {
-        Err(error) if error.outcome() != "unauthenticated" => Err(error),
+        Err(error) if error.kind() != ErrorKind::Unauthenticated => Err(error),
         _ => Ok(no_content()),
     }
 }

@@ -17,7 +17,7 @@ use sha2::{Digest, Sha256};
 use tempfile::NamedTempFile;
 
 use super::request::PackageRequest;
-use crate::error::ApiError;
+use crate::error::{ApiError, ErrorKind};
 use crate::limits::PACKAGE_UPLOAD_TIME_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
@@ -111,7 +111,7 @@ pub(super) async fn admit_upload(
     let change = PackageChange::Publish { upload: Box::new(expected), tag: None };
     match caller.dry_run(change.of(id.clone())).await {
         Ok(Some(_)) => used_up(&request.app, id).await,
-        Err(error) if error.outcome() == "forbidden" && may_repeat(request, caller, id)? => {
+        Err(error) if error.kind() == ErrorKind::Forbidden && may_repeat(request, caller, id)? => {
             Ok(None)
         }
         predicted => predicted.map(|_| None),

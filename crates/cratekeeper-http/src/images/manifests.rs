@@ -23,7 +23,7 @@ use super::client::Reader;
 use super::content::read_small;
 use super::repair::{must_have_parts, must_have_text, repair_manifest};
 use super::{CONTENT_DIGEST, ImageRequest};
-use crate::error::{ApiError, accepted, created, not_modified};
+use crate::error::{ApiError, ErrorKind, accepted, created, not_modified};
 use crate::limits::MANIFESTS_READ_MAX;
 use crate::request::body::IncomingBody;
 use crate::request::caller::Caller;
@@ -279,7 +279,7 @@ pub(super) async fn remove(
     match (caller.execute(change.of(image.clone())).await, digest) {
         (Ok(_), _) => Ok(accepted()),
         // The leader does not look for what is in the way, because an image can have thousands of manifests.
-        (Err(error), Some(digest)) if error.outcome() == "invalid" => {
+        (Err(error), Some(digest)) if error.kind() == ErrorKind::Invalid => {
             let named = named_by(&request.app, image, digest).await;
             Err(named.ok().flatten().unwrap_or(error))
         }

@@ -18,7 +18,7 @@ use http::header::AUTHORIZATION;
 use http::request::Parts;
 use tokio::time::Instant;
 
-use crate::error::ApiError;
+use crate::error::{ApiError, ErrorKind};
 use crate::limits::TOKEN_CONFIRMATION_TIME_MAX;
 use crate::request::authorization::unauthenticated;
 use crate::request::browser::{is_from_page, is_password};
@@ -296,7 +296,7 @@ impl Caller {
         let found = find_reader(app, &hashes, krate.as_ref()).await;
         match Caller::counted(found.map_err(NotKnown::Unknown), parts, app) {
             Ok(caller) => Ok(Some(caller).filter(|caller| caller.authenticate().is_ok())),
-            Err(error) if error.outcome() == "unauthenticated" => Ok(None),
+            Err(error) if error.kind() == ErrorKind::Unauthenticated => Ok(None),
             Err(error) => Err(error),
         }
     }
@@ -348,7 +348,9 @@ impl Caller {
             Ok(caller) if caller.authenticate().is_ok() => "accepted",
             Ok(_) => "refused",
             Err(NotKnown::Malformed(_)) => "malformed",
-            Err(NotKnown::Unknown(error)) if error.outcome() == "unauthenticated" => "unknown",
+            Err(NotKnown::Unknown(error)) if error.kind() == ErrorKind::Unauthenticated => {
+                "unknown"
+            }
             Err(NotKnown::Unknown(_)) => "failed",
         };
         metrics::counter!("cratekeeper_token_checks_total", "outcome" => outcome).increment(1);

@@ -32,7 +32,7 @@ pub(crate) async fn measured(
     let answered = answering.await;
     measured.outcome = match &answered {
         Ok(_) => "accepted",
-        Err(error) => error.outcome(),
+        Err(error) => error.kind().label(),
     };
     answered
 }

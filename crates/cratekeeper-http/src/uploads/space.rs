@@ -124,6 +124,7 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
+    use crate::error::ErrorKind;
     use crate::error::{ErrorBody, render, with_detail};
 
     fn login(name: &str) -> Login {
@@ -143,7 +144,7 @@ mod tests {
         let bob = login("bob");
         let refused = space.take(&bob, 1).await.map(drop);
         let refused = refused.expect_err("there is no more");
-        assert_eq!(refused.outcome(), "unavailable");
+        assert_eq!(refused.kind(), ErrorKind::Unavailable);
         let asked = Instant::now();
         let (waited, ()) = tokio::join!(space.take(&bob, 1), async {
             tokio::task::yield_now().await;

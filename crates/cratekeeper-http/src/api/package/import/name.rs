@@ -14,7 +14,7 @@ use cratekeeper_services::app::App;
 use http::Uri;
 
 use crate::api::package::{PackageParameter, texts};
-use crate::error::ApiError;
+use crate::error::{ApiError, ErrorKind};
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::extractors::Admin;
 use crate::request::lookup::plain::is_in_folder;
@@ -59,7 +59,12 @@ pub(crate) async fn show(
     };
     match admit(&app, &caller, &id, &[]).await {
         Ok(owners) => answer.owners = texts(owners),
-        Err(error) if matches!(error.outcome(), "forbidden" | "conflict" | "missing") => {
+        Err(error)
+            if matches!(
+                error.kind(),
+                ErrorKind::Forbidden | ErrorKind::Conflict | ErrorKind::Missing
+            ) =>
+        {
             answer.refusal = Some(error.described());
             // An administrator has given it to the public on purpose, so no more than this name should come back.
             answer.claim = match namespace {
