@@ -1,5 +1,6 @@
 //! Parameters that several calls have in common.
 
+use cratekeeper_domain::{CrateName, Rejection, Version};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -20,6 +21,12 @@ pub struct VersionPath {
     /// Version as published, including build metadata.
     #[param(example = "1.0.0", max_length = 150)]
     pub version: String,
+}
+
+impl VersionPath {
+    pub(crate) fn parse(&self) -> Result<(CrateName, Version), Rejection> {
+        Ok((CrateName::parse(&self.name)?, Version::parse(&self.version)?))
+    }
 }
 
 #[derive(Deserialize, IntoParams)]

@@ -31,9 +31,9 @@ use crate::error::ApiError;
 #[derive(Clone)]
 pub struct Uploads {
     slots: Arc<Semaphore>,
-    /// Of files that are being stored.
+    /// Locks that let only one upload at a time store the same bytes.
     turns: Arc<Turns<Checksum>>,
-    /// Of publications, by their first file.
+    /// Locks for publications, by the checksum of their first file.
     publications: Arc<Turns<Option<Checksum>>>,
 }
 

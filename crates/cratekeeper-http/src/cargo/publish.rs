@@ -1,6 +1,10 @@
 //! `PUT /api/v1/crates/new`: publishes a version of a crate.
+//!
+//! The node that gets the request does all expensive work: it receives, validates and stores the tarball. The leader only decides the command,
+//! which names the tarball by its checksum.
 
 pub(crate) mod joint;
+mod outcome;
 mod public_names;
 mod warnings;
 
@@ -8,15 +12,16 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Extension, FromRequestParts, Request, State};
-use cratekeeper_api::{PublishResponse, Warnings};
-use cratekeeper_cluster::CommandOutcome;
+use cratekeeper_api::PublishResponse;
+use cratekeeper_cluster::Request as ClusterRequest;
 use cratekeeper_domain::{
-    CrateCommand, CrateName, Publish, PublishFrame, Rejection, RejectionKind, Scope,
-    ValidatedUpload, validate_upload,
+    CrateCommand, Publish, PublishFrame, Rejection, RejectionKind, Scope, ValidatedUpload,
+    validate_upload,
 };
 use cratekeeper_faults::point;
 use cratekeeper_services::app::App;
 use cratekeeper_store::spool::SpooledFile;
+use outcome::{Outcome, Receipt, respond};
 use tokio::time::{Instant, timeout_at};
 use warnings::{warn_if_yanked, warn_of_own_crates};
 
@@ -25,6 +30,10 @@ use crate::request::body::IncomingBody;
 use crate::request::caller::{Caller, visibility_for};
 use crate::uploads::quotas::admit_events;
 use crate::uploads::{Slot, Uploads, receive_file, validate_file};
+
+/// Size of the two length fields in a frame.
+const FRAME_OVERHEAD_BYTES: u64 = 8;
+const SLOW_STORE_MESSAGE: &str = "storing the tarball takes longer than cargo waits. Nothing was published yet, but this node continues to store it; publish again in a minute";
 
 /// A completely received body.
 struct Upload {
@@ -60,102 +69,67 @@ pub(crate) async fn publish(
     Extension(uploads): Extension<Uploads>,
     request: Request,
 ) -> Result<Json<PublishResponse>, ApiError> {
-    measured(publish_one(app, uploads, request)).await
-}
-
-/// Waits for a publish and measures it. Its result contains the outcome for the metrics.
-async fn measured(
-    publishing: impl Future<Output = Result<(PublishResponse, &'static str), ApiError>>,
-) -> Result<Json<PublishResponse>, ApiError> {
-    let mut measured = Measured { started: Instant::now(), outcome: "abandoned" };
-    let outcome = publishing.await;
-    measured.outcome = match &outcome {
-        Ok((_, outcome)) => *outcome,
-        Err(error) => error.kind().label(),
-    };
-    outcome.map(|(published, _)| Json(published))
-}
-
-/// Counts every publish, even if the client disconnects.
-struct Measured {
-    started: Instant,
-    outcome: &'static str,
-}
-
-impl Drop for Measured {
-    fn drop(&mut self) {
-        metrics::counter!("cratekeeper_publishes_total", "outcome" => self.outcome).increment(1);
-        metrics::histogram!("cratekeeper_publish_duration_seconds")
-            .record(self.started.elapsed().as_secs_f64());
-    }
+    respond(publish_one(&app, &uploads, request)).await
 }
 
 async fn publish_one(
-    app: Arc<App>,
-    uploads: Uploads,
+    app: &Arc<App>,
+    uploads: &Uploads,
     request: Request,
-) -> Result<(PublishResponse, &'static str), ApiError> {
-    let (mut parts, body) = request.into_parts();
-    let incoming = IncomingBody::new(&parts.headers, body, app.settings.body_idle_timeout);
-    let caller = Caller::from_request_parts(&mut parts, &app).await?;
-    may_publish_something(&caller)?;
-    let upload = receive(&app, &uploads, incoming).await?;
+) -> Result<Receipt, ApiError> {
+    let (caller, body) = identify_publisher(app, request).await?;
+    let upload = receive(app, uploads, body).await?;
     point!("body-spooled");
 
     let deadline = Instant::now() + upload.slot.answer_within;
-    let (validated, tarball, slot) = validate(&app, upload).await?;
-    may_publish(&caller, &validated.facts.name)?;
-    if validated.imported.is_some() {
-        caller.require(Scope::Admin, None)?;
+    let (validated, tarball, slot) = validate(app, upload).await?;
+    authorize(&caller, &validated)?;
+
+    let ValidatedUpload { facts, imported, mut warnings } = validated;
+    warnings.extend(warn_of_own_crates(app, &visibility_for(app, Some(&caller)), &facts)?);
+    warnings.extend(public_names::compare(app, &[(&facts.name, tarball.checksum)]).await?);
+
+    let krate = facts.name.clone();
+    let version = facts.version.clone();
+    let publish =
+        Publish { facts, checksum: tarball.checksum, tarball_bytes: tarball.bytes, imported };
+    let request = caller.request(CrateCommand::Publish(Box::new(publish))).await?;
+    preflight(app, &caller, &request, deadline).await?;
+
+    let store = uploads.store(&app.store, tarball, slot);
+    let outcome = commit(app, store, request, deadline, SLOW_STORE_MESSAGE).await?;
+    if outcome == Outcome::AlreadyPublished {
+        warnings.extend(warn_if_yanked(app, &krate, &version));
     }
-    let mut warnings = validated.warnings;
-    let visibility = visibility_for(&app, Some(&caller));
-    warnings.extend(warn_of_own_crates(&app, &visibility, &validated.facts)?);
-    let crates = [(&validated.facts.name, tarball.checksum)];
-    warnings.extend(public_names::compare(&app, &crates).await?);
+    Ok(Receipt { outcome, warnings })
+}
 
-    let (name, version) = (validated.facts.name.clone(), validated.facts.version.clone());
-    let command = CrateCommand::Publish(Box::new(Publish {
-        facts: validated.facts,
-        checksum: tarball.checksum,
-        tarball_bytes: tarball.bytes,
-        imported: validated.imported,
-    }));
-    // Check first whether the leader would reject the publish, so that no unused tarball is stored.
-    let request = caller.request(command).await?;
-    let predicted = app.cluster.dry_run(&request, deadline).await?;
-    admit_events(&app, &caller, &predicted).await?;
+/// Rejects a caller who may publish nothing, before the body is received. Handlers use no extractor for this, so that metrics count the rejection.
+async fn identify_publisher(
+    app: &Arc<App>,
+    request: Request,
+) -> Result<(Caller, IncomingBody), ApiError> {
+    let (mut parts, body) = request.into_parts();
+    let caller = Caller::from_request_parts(&mut parts, app).await?;
 
-    point!("tarball-before-put");
-    // Store the tarball first. A tarball without an event only wastes space, but an event without its tarball would be a broken version.
-    let stored = uploads.store(&app.store, tarball, slot);
-    timeout_at(deadline, stored).await.map_err(|_| {
-        ApiError::unavailable("storing the tarball takes longer than cargo waits. Nothing was published yet, but this node continues to store it; publish again in a minute")
-    })??;
-    point!("tarball-put");
-    let executed = app.cluster.execute(request, deadline).await?;
-    point!("publish-before-answer");
-    if executed.events.is_empty() {
-        warnings.extend(warn_if_yanked(&app, &name, &version));
+    let grant = caller.authenticate()?;
+    if !caller.account.role.allows(Scope::PublishUpdate) {
+        // Another token would not help, so the error must name the role.
+        caller.require(Scope::PublishUpdate, None)?;
+    } else if !grant.has(Scope::PublishUpdate) && !grant.has(Scope::PublishNew) {
+        return Err(ApiError::forbidden(
+            "this token has neither the scope `publish-new` nor `publish-update`; use one that has them",
+        ));
     }
-    Ok((published(warnings), outcome(&executed)))
+    Ok((caller, IncomingBody::new(&parts.headers, body, app.settings.body_idle_timeout)))
 }
 
-/// Returns the outcome of a successful publish for the metrics.
-fn outcome(executed: &CommandOutcome) -> &'static str {
-    if executed.events.is_empty() { "already" } else { "accepted" }
-}
-
-fn published(warnings: Vec<String>) -> PublishResponse {
-    let warnings =
-        Warnings { invalid_categories: Vec::new(), invalid_badges: Vec::new(), other: warnings };
-    PublishResponse { warnings }
-}
-
-/// Receives the whole body.
+/// Waits for a slot, and then receives the whole body.
 async fn receive(app: &App, uploads: &Uploads, incoming: IncomingBody) -> Result<Upload, ApiError> {
     let settings = &app.settings;
-    let bytes_max = 8 + u64::from(settings.json_bytes_max) + u64::from(settings.tarball_bytes_max);
+    let bytes_max = FRAME_OVERHEAD_BYTES
+        + u64::from(settings.json_bytes_max)
+        + u64::from(settings.tarball_bytes_max);
     if incoming.claimed_bytes.is_some_and(|claimed| claimed > bytes_max) {
         return Err(Rejection::new(
             RejectionKind::TooLarge,
@@ -173,6 +147,7 @@ async fn receive(app: &App, uploads: &Uploads, incoming: IncomingBody) -> Result
     Ok(Upload { json: frame.finish()?, tarball, slot })
 }
 
+/// Validates the tarball, and compares its manifest with the JSON document.
 async fn validate(
     app: &Arc<App>,
     upload: Upload,
@@ -188,27 +163,43 @@ async fn validate(
     Ok((validated, tarball, slot))
 }
 
-/// Checks whether the token may publish anything, before the body is received.
-fn may_publish_something(caller: &Caller) -> Result<(), ApiError> {
-    let grant = caller.authenticate()?;
-    if !caller.account.role.allows(Scope::PublishUpdate) {
-        // Such a person cannot create a token that may publish.
-        return caller.require(Scope::PublishUpdate, None);
-    }
-    if grant.has(Scope::PublishUpdate) || grant.has(Scope::PublishNew) {
-        return Ok(());
-    }
-    Err(Rejection::new(
-        RejectionKind::Forbidden,
-        "this token has neither the scope `publish-new` nor `publish-update`; use one that has them",
-    )
-    .into())
-}
-
 /// Checks permissions with the data of this node, only to reject early. The leader decides whether the crate is new and who owns it.
-fn may_publish(caller: &Caller, krate: &CrateName) -> Result<(), ApiError> {
-    let package = krate.id();
+fn authorize(caller: &Caller, upload: &ValidatedUpload) -> Result<(), ApiError> {
+    let package = upload.facts.name.id();
     caller
         .require(Scope::PublishUpdate, Some(&package))
-        .or_else(|_| caller.require(Scope::PublishNew, Some(&package)))
+        .or_else(|_| caller.require(Scope::PublishNew, Some(&package)))?;
+    if upload.imported.is_some() {
+        caller.require(Scope::Admin, None)?;
+    }
+    Ok(())
+}
+
+/// Fails if the leader would reject the request or a quota is used up, so that no unused tarball is stored.
+async fn preflight(
+    app: &Arc<App>,
+    caller: &Caller,
+    request: &ClusterRequest,
+    deadline: Instant,
+) -> Result<(), ApiError> {
+    let events = app.cluster.dry_run(request, deadline).await?;
+    admit_events(app, caller, &events).await
+}
+
+/// Waits for `store` to write the tarballs, and only then executes the request. A tarball without an event only wastes space, but an event without
+/// its tarball would be a broken version.
+async fn commit(
+    app: &App,
+    store: impl Future<Output = Result<(), ApiError>>,
+    request: ClusterRequest,
+    deadline: Instant,
+    slow_store_message: &str,
+) -> Result<Outcome, ApiError> {
+    point!("tarball-before-put");
+    timeout_at(deadline, store).await.map_err(|_| ApiError::unavailable(slow_store_message))??;
+    point!("tarball-put");
+
+    let executed = app.cluster.execute(request, deadline).await?;
+    point!("publish-before-answer");
+    Ok(if executed.events.is_empty() { Outcome::AlreadyPublished } else { Outcome::Published })
 }

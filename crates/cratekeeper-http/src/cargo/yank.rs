@@ -27,11 +27,10 @@ use crate::schema::VersionPath;
 )]
 pub(crate) async fn yank(
     caller: Caller,
-    Path(VersionPath { name, version }): Path<VersionPath>,
+    Path(path): Path<VersionPath>,
     body: IncomingBody,
 ) -> Result<Json<Acknowledgment>, ApiError> {
-    ignore(body).await?;
-    let (krate, version) = asked_for(&caller, &name, &version)?;
+    let (krate, version) = admit_yank(&caller, &path, body).await?;
     caller.execute(CrateCommand::Yank { krate, version }).await?;
     Ok(Json(Acknowledgment::DONE))
 }
@@ -52,11 +51,10 @@ pub(crate) async fn yank(
 )]
 pub(crate) async fn unyank(
     caller: Caller,
-    Path(VersionPath { name, version }): Path<VersionPath>,
+    Path(path): Path<VersionPath>,
     body: IncomingBody,
 ) -> Result<Json<Acknowledgment>, ApiError> {
-    ignore(body).await?;
-    let (krate, version) = asked_for(&caller, &name, &version)?;
+    let (krate, version) = admit_yank(&caller, &path, body).await?;
     caller.execute(CrateCommand::Unyank { krate, version }).await?;
     Ok(Json(Acknowledgment::DONE))
 }
@@ -78,28 +76,25 @@ pub(crate) async fn unyank(
 )]
 pub(crate) async fn remove(
     Admin(caller): Admin,
-    Path(VersionPath { name, version }): Path<VersionPath>,
+    Path(path): Path<VersionPath>,
     body: IncomingBody,
 ) -> Result<Json<Acknowledgment>, ApiError> {
-    let removal: Removal = body.json().await?;
-    let command = CrateCommand::RemoveVersion {
-        krate: CrateName::parse(&name)?,
-        version: Version::parse(&version)?,
-        reason: removal.reason,
-    };
-    caller.execute(command).await?;
+    let Removal { reason } = body.json().await?;
+    let (krate, version) = path.parse()?;
+    caller.execute(CrateCommand::RemoveVersion { krate, version, reason }).await?;
     Ok(Json(Acknowledgment::DONE))
 }
 
-/// Ignores the body. Depending on its version, cargo sends nothing, an empty chunked body, or an empty body declared as JSON.
-async fn ignore(body: IncomingBody) -> Result<(), ApiError> {
+/// Returns the version to yank or unyank, if the caller's credential allows that. The leader checks who owns the crate.
+async fn admit_yank(
+    caller: &Caller,
+    path: &VersionPath,
+    body: IncomingBody,
+) -> Result<(CrateName, Version), ApiError> {
+    // The body has no meaning. Depending on its version, cargo sends none, an empty chunked one, or an empty one declared as JSON.
     body.read_small().await?;
-    Ok(())
-}
 
-fn asked_for(caller: &Caller, name: &str, version: &str) -> Result<(CrateName, Version), ApiError> {
-    let krate = CrateName::parse(name)?;
-    let version = Version::parse(version)?;
+    let (krate, version) = path.parse()?;
     caller.require(Scope::Yank, Some(&krate.id()))?;
     Ok((krate, version))
 }

@@ -23,10 +23,11 @@ pub struct IncomingBody {
     body: Body,
     idle: Duration,
     deadline: Instant,
-    /// When the first of it was asked for, and how much has come since.
+    /// Time of the first read.
     began: Option<Instant>,
+    /// Number of bytes received so far.
     bytes: u64,
-    /// What the client said it would send.
+    /// The `content-length`, if the client has sent one.
     pub claimed_bytes: Option<u64>,
 }
 
@@ -51,10 +52,10 @@ impl IncomingBody {
     /// Returns the next bytes, or `None` at the end of the body.
     pub async fn next(&mut self) -> Result<Option<Bytes>, ApiError> {
         loop {
-            let until = self.patience();
-            let frame = timeout_at(until, self.body.frame()).await.map_err(|_| {
-                ApiError::too_slow("the request body stopped arriving; send it again")
-            })?;
+            let frame =
+                timeout_at(self.next_deadline(), self.body.frame()).await.map_err(|_| {
+                    ApiError::too_slow("the request body stopped arriving; send it again")
+                })?;
             match frame {
                 None => return Ok(None),
                 Some(Ok(frame)) => {
@@ -95,7 +96,7 @@ impl IncomingBody {
     }
 
     /// Returns the time by which the next bytes must arrive.
-    fn patience(&mut self) -> Instant {
+    fn next_deadline(&mut self) -> Instant {
         let now = Instant::now();
         let began = *self.began.get_or_insert(now);
         let pace = Duration::from_secs(self.bytes / BODY_BYTES_PER_SECOND_MIN);
@@ -109,8 +110,7 @@ impl FromRequest<Arc<App>> for IncomingBody {
 
     async fn from_request(request: Request, app: &Arc<App>) -> Result<IncomingBody, Infallible> {
         let (parts, body) = request.into_parts();
-        let idle = app.settings.body_idle_timeout;
-        Ok(IncomingBody::new(&parts.headers, body, idle))
+        Ok(IncomingBody::new(&parts.headers, body, app.settings.body_idle_timeout))
     }
 }
 

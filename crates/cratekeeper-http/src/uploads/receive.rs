@@ -27,8 +27,7 @@ pub async fn receive_file(
     }
     let mut spool = new_spool(app);
     while let Some(piece) = incoming.next().await? {
-        let written = spool.write(file_part(&piece)?).await;
-        written.map_err(no_disk_access)?;
+        spool.write(file_part(&piece)?).await.map_err(no_disk_access)?;
     }
     spool.finish().await.map_err(no_disk_access)
 }

@@ -10,7 +10,7 @@ use super::Uploads;
 use crate::error::ApiError;
 use crate::limits::PUBLISH_WAIT_MAX;
 
-/// Held until the file is in the store.
+/// The permit for one upload. It is held until the file is in the store.
 pub(crate) struct Slot {
     _permit: OwnedSemaphorePermit,
     /// Time from the end of the body to the answer.
@@ -18,15 +18,15 @@ pub(crate) struct Slot {
 }
 
 impl Uploads {
-    /// Waits for a slot. The wait is subtracted from `deadline`: cargo may have sent a small body already, and then its timeout
+    /// Waits for a slot. The wait is subtracted from `time_max`: cargo may have sent a small body already, and then its timeout
     /// includes the wait.
-    pub(crate) async fn slot(&self, deadline: Duration) -> Result<Slot, ApiError> {
-        let asked = Instant::now();
-        let patience = PUBLISH_WAIT_MAX.min(deadline / 2);
-        match timeout(patience, Arc::clone(&self.slots).acquire_owned()).await {
+    pub(crate) async fn slot(&self, time_max: Duration) -> Result<Slot, ApiError> {
+        let started = Instant::now();
+        let wait_max = PUBLISH_WAIT_MAX.min(time_max / 2);
+        match timeout(wait_max, Arc::clone(&self.slots).acquire_owned()).await {
             Ok(Ok(permit)) => Ok(Slot {
                 _permit: permit,
-                answer_within: deadline.saturating_sub(asked.elapsed()),
+                answer_within: time_max.saturating_sub(started.elapsed()),
             }),
             Ok(Err(_)) | Err(_) => Err(ApiError::unavailable(
                 "this node is busy with other uploads. Nothing was published; try again in a moment",
@@ -56,9 +56,9 @@ mod tests {
         let second = second.expect("a slot after 8 s");
         assert!(second.answer_within <= DEADLINE - waited);
 
-        let asked = Instant::now();
+        let started = Instant::now();
         let short = Duration::from_secs(4);
         assert!(uploads.slot(short).await.is_err(), "there is no third slot");
-        assert!(asked.elapsed() < short, "cargo is answered in time");
+        assert!(started.elapsed() < short, "cargo is answered in time");
     }
 }

@@ -9,25 +9,24 @@ use super::{Uploads, stopped};
 use crate::error::ApiError;
 
 impl Uploads {
-    /// Returns when the file is in the store. Storing continues if the caller stops waiting, and keeps what is held for the upload. It ends when
+    /// Returns when the file is in the store. Storing continues if the caller stops waiting, and still holds `permits`. It ends when
     /// the store's time limit is reached or the node stops.
     pub async fn store(
         &self,
         store: &Store,
         file: SpooledFile,
-        held: impl Send + 'static,
+        permits: impl Send + 'static,
     ) -> Result<(), ApiError> {
         // After another upload of the same bytes, the store has them already.
         let turn = self.turns.of(file.checksum).lock_owned().await;
         let store = store.clone();
         let storing = async move {
-            let source = file.source.clone();
-            let stored = store.put(&file.checksum, source, file.bytes).await;
+            let stored = store.put(&file.checksum, file.source.clone(), file.bytes).await;
             if let Err(error) = &stored {
-                // Perhaps no one waits for it anymore.
+                // The caller may have stopped waiting, and then cannot log the error.
                 tracing::warn!(checksum = %file.checksum, error = %with_causes(error), "cannot store a tarball");
             }
-            drop((file, held, turn));
+            drop((file, permits, turn));
             stored
         };
         let stored = tokio::spawn(storing.in_current_span()).await;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{Extension, FromRequestParts, Request, State};
+use axum::extract::{Extension, Request, State};
 use cratekeeper_api::{PackedVersion, PublishResponse};
 use cratekeeper_domain::{
     Command, Feature, Publish, PublishFrame, Rejection, RejectionKind, ValidatedUpload,
@@ -14,11 +14,11 @@ use cratekeeper_services::app::App;
 use cratekeeper_store::spool::SpooledFile;
 use cratekeeper_wire::encode_command;
 use futures::{StreamExt, TryStreamExt, stream};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
-use super::public_names;
+use super::outcome::{Outcome, Receipt, respond};
 use super::warnings::warn_of_own_crates;
-use super::{may_publish_something, measured, outcome, published};
+use super::{commit, identify_publisher, preflight, public_names};
 use crate::error::ApiError;
 use crate::limits::{
     JOINT_CALLS_MAX, JOINT_FACTS_BYTES_MAX, JOINT_JSON_BYTES_MAX, JOINT_PUBLISH_TIME_MAX,
@@ -27,17 +27,18 @@ use crate::limits::{
 use crate::request::body::{IncomingBody, parse_json};
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::query::parameter;
-use crate::uploads::quotas::admit_events;
 use crate::uploads::{Slot, Uploads, new_spool, no_disk_access, validate_file};
 
+const SLOW_STORE_MESSAGE: &str = "storing the tarballs takes too long. Nothing was published yet, but this node continues to store them; publish again in a minute";
+
 /// A completely received version.
-struct Received {
+struct ReceivedVersion {
     packed: PackedVersion,
     tarball: SpooledFile,
 }
 
 /// A version whose tarball is valid.
-struct Validated {
+struct ValidatedVersion {
     /// Name and version, for messages.
     label: String,
     upload: ValidatedUpload,
@@ -74,51 +75,42 @@ pub(crate) async fn publish_all(
     Extension(uploads): Extension<Uploads>,
     request: Request,
 ) -> Result<Json<PublishResponse>, ApiError> {
-    measured(publish_together(app, uploads, request)).await
+    respond(publish_together(&app, &uploads, request)).await
 }
 
 async fn publish_together(
-    app: Arc<App>,
-    uploads: Uploads,
+    app: &Arc<App>,
+    uploads: &Uploads,
     request: Request,
-) -> Result<(PublishResponse, &'static str), ApiError> {
-    let (mut parts, body) = request.into_parts();
-    let is_dry_run = is_dry_run(parts.uri.query())?;
-    let incoming = IncomingBody::new(&parts.headers, body, app.settings.body_idle_timeout);
-    let caller = Caller::from_request_parts(&mut parts, &app).await?;
-    may_publish_something(&caller)?;
+) -> Result<Receipt, ApiError> {
+    let is_dry_run = is_dry_run(request.uri().query())?;
+    let (caller, body) = identify_publisher(app, request).await?;
     Feature::JOINT_PUBLISHES.check(app.cluster.feature_level()?)?;
+
     // Held until everything is stored, also if the client disconnects.
     let slot = Arc::new(uploads.slot(JOINT_PUBLISH_TIME_MAX).await?);
-    let received = receive(&app, incoming).await?;
+    let received = receive(app, body).await?;
     point!("body-spooled");
     if received.is_empty() {
-        return Ok((published(Vec::new()), "checked"));
+        return Ok(Receipt { outcome: Outcome::DryRun, warnings: Vec::new() });
     }
 
     let deadline = Instant::now() + slot.answer_within;
-    let validated = validate(&app, received, &slot).await?;
-    let warnings = warnings(&app, &caller, &validated).await?;
+    let validated = validate(app, received, &slot).await?;
+    let warnings = warnings(app, &caller, &validated).await?;
+
     let (versions, tarballs): (Vec<_>, Vec<_>) =
-        validated.into_iter().map(Validated::split).unzip();
+        validated.into_iter().map(ValidatedVersion::split).unzip();
     let request = caller.request(Command::PublishAll(versions)).await?;
     check_size(&request.command)?;
-    // Check first whether the leader would reject a version, so that no unused tarball is stored.
-    let predicted = app.cluster.dry_run(&request, deadline).await?;
-    admit_events(&app, &caller, &predicted).await?;
+    preflight(app, &caller, &request, deadline).await?;
     if is_dry_run {
-        return Ok((published(warnings), "checked"));
+        return Ok(Receipt { outcome: Outcome::DryRun, warnings });
     }
 
-    point!("tarball-before-put");
-    let stored = store(&app, &uploads, tarballs, &slot);
-    timeout_at(deadline, stored).await.map_err(|_| {
-        ApiError::unavailable("storing the tarballs takes too long. Nothing was published yet, but this node continues to store them; publish again in a minute")
-    })??;
-    point!("tarball-put");
-    let executed = app.cluster.execute(request, deadline).await?;
-    point!("publish-before-answer");
-    Ok((published(warnings), outcome(&executed)))
+    let store = store_all(app, uploads, tarballs, &slot);
+    let outcome = commit(app, store, request, deadline, SLOW_STORE_MESSAGE).await?;
+    Ok(Receipt { outcome, warnings })
 }
 
 fn is_dry_run(query: Option<&str>) -> Result<bool, Rejection> {
@@ -132,7 +124,7 @@ fn is_dry_run(query: Option<&str>) -> Result<bool, Rejection> {
     }
 }
 
-impl Validated {
+impl ValidatedVersion {
     fn split(self) -> (Publish, SpooledFile) {
         let publish = Publish {
             facts: self.upload.facts,
@@ -145,7 +137,7 @@ impl Validated {
 }
 
 /// Receives all frames.
-async fn receive(app: &App, mut incoming: IncomingBody) -> Result<Vec<Received>, ApiError> {
+async fn receive(app: &App, mut incoming: IncomingBody) -> Result<Vec<ReceivedVersion>, ApiError> {
     if !app.cluster.has_room() {
         return Err(ApiError::disk_full());
     }
@@ -155,7 +147,10 @@ async fn receive(app: &App, mut incoming: IncomingBody) -> Result<Vec<Received>,
         (frame, new_spool(app))
     };
     let bytes_max = u64::from(settings.tarball_bytes_max);
-    let (mut received, mut bytes, mut current) = (Vec::new(), 0, None);
+
+    let mut received = Vec::new();
+    let mut bytes = 0;
+    let mut current = None;
     while let Some(piece) = incoming.next().await? {
         let mut rest = &piece[..];
         while !rest.is_empty() {
@@ -169,7 +164,7 @@ async fn receive(app: &App, mut incoming: IncomingBody) -> Result<Vec<Received>,
             if frame.is_complete()
                 && let Some((frame, spool)) = current.take()
             {
-                received.push(Received {
+                received.push(ReceivedVersion {
                     packed: parse_json(&frame.finish()?)?,
                     tarball: spool.finish().await.map_err(no_disk_access)?,
                 });
@@ -177,7 +172,7 @@ async fn receive(app: &App, mut incoming: IncomingBody) -> Result<Vec<Received>,
         }
     }
     if let Some((frame, _)) = current {
-        // Says what is missing.
+        // The last frame is incomplete, and this error names the missing part.
         frame.finish()?;
     }
     Ok(received)
@@ -193,21 +188,22 @@ fn too_large(bytes_max: u64) -> ApiError {
 /// Validates all tarballs. The error has a line for each that is rejected.
 async fn validate(
     app: &Arc<App>,
-    received: Vec<Received>,
+    received: Vec<ReceivedVersion>,
     slot: &Arc<Slot>,
-) -> Result<Vec<Validated>, ApiError> {
-    let (mut validated, mut rejected) = (Vec::new(), Vec::new());
-    for Received { packed, tarball } in received {
+) -> Result<Vec<ValidatedVersion>, ApiError> {
+    let mut validated = Vec::new();
+    let mut rejected = Vec::new();
+    for ReceivedVersion { packed, tarball } in received {
         let label = format!("{} {}", shown(&packed.name), shown(&packed.vers));
-        let (app, slot) = (Arc::clone(app), Arc::clone(slot));
+        let app = Arc::clone(app);
+        let slot = Arc::clone(slot);
         let validating = validate_file(tarball, move |content, bytes| {
             let _slot = slot;
             let PackedVersion { name, vers, index_url } = &packed;
-            let rules = &app.settings.rules;
-            Ok(validate_packed(name, vers, index_url, content, bytes, rules))
+            Ok(validate_packed(name, vers, index_url, content, bytes, &app.settings.rules))
         });
         match validating.await? {
-            (tarball, Ok(upload)) => validated.push(Validated { label, upload, tarball }),
+            (tarball, Ok(upload)) => validated.push(ValidatedVersion { label, upload, tarball }),
             (_, Err(rejection)) => rejected.push((label, rejection)),
         }
     }
@@ -219,22 +215,22 @@ async fn validate(
 async fn warnings(
     app: &App,
     caller: &Caller,
-    validated: &[Validated],
+    validated: &[ValidatedVersion],
 ) -> Result<Vec<String>, ApiError> {
     let visibility = visibility_for(app, Some(caller));
     let mut warnings = Vec::new();
-    for Validated { label, upload, .. } in validated {
+    for ValidatedVersion { label, upload, .. } in validated {
         let own = warn_of_own_crates(app, &visibility, &upload.facts)?;
-        let all = upload.warnings.iter().chain(&own);
-        warnings.extend(all.map(|it| format!("{label}: {it}")));
+        warnings.extend(upload.warnings.iter().chain(&own).map(|it| format!("{label}: {it}")));
     }
-    let crates = validated.iter();
-    let crates: Vec<_> = crates.map(|it| (&it.upload.facts.name, it.tarball.checksum)).collect();
+
+    let crates: Vec<_> =
+        validated.iter().map(|it| (&it.upload.facts.name, it.tarball.checksum)).collect();
     warnings.extend(public_names::compare(app, &crates).await?);
     Ok(warnings)
 }
 
-/// A larger command could not be sent to the leader.
+/// Rejects a command that is too large to be sent to the leader.
 fn check_size(command: &Command) -> Result<(), Rejection> {
     let bytes = encode_command(command).len();
     if bytes <= JOINT_FACTS_BYTES_MAX {
@@ -246,15 +242,15 @@ fn check_size(command: &Command) -> Result<(), Rejection> {
     Err(Rejection::new(RejectionKind::TooLarge, sentence))
 }
 
-async fn store(
+async fn store_all(
     app: &App,
     uploads: &Uploads,
     tarballs: Vec<SpooledFile>,
     slot: &Arc<Slot>,
 ) -> Result<(), ApiError> {
-    let storing = tarballs.into_iter();
-    let storing: Vec<_> =
-        storing.map(|tarball| uploads.store(&app.store, tarball, Arc::clone(slot))).collect();
-    let storing = stream::iter(storing).buffer_unordered(JOINT_CALLS_MAX);
-    storing.try_collect().await
+    let writes: Vec<_> = tarballs
+        .into_iter()
+        .map(|tarball| uploads.store(&app.store, tarball, Arc::clone(slot)))
+        .collect();
+    stream::iter(writes).buffer_unordered(JOINT_CALLS_MAX).try_collect().await
 }

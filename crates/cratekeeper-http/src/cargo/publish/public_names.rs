@@ -16,9 +16,9 @@ use tokio::time::{Instant, timeout_at};
 use crate::error::ApiError;
 
 /// Maximum wait for all upstreams. cargo waits 30 seconds for the answer to a publish.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// Maximum number of questions at the same time. Builds need the same upstreams.
-const QUESTIONS_MAX: usize = 32;
+const UPSTREAM_WAIT_MAX: Duration = Duration::from_secs(5);
+/// Maximum number of concurrent lookups. Builds need the same upstreams.
+const LOOKUPS_MAX: usize = 32;
 /// Maximum number of names in a warning.
 const NAMED_MAX: usize = 10;
 
@@ -47,15 +47,14 @@ pub(super) async fn compare(
     crates: &[(&CrateName, Checksum)],
 ) -> Result<Vec<String>, ApiError> {
     // For all crates together, because an upstream that does not answer must not delay a large release.
-    let deadline = Instant::now() + PATIENCE;
-    let crates = crates.iter();
-    let namesakes: Vec<Namesake<'_>> = crates.flat_map(|it| namesakes(app, it)).collect();
-    let questions = namesakes.iter();
-    let questions: Vec<_> = questions.map(|it| effect(app, it, deadline)).collect();
-    let effects = stream::iter(questions).buffered(QUESTIONS_MAX);
-    let effects: Vec<Effect> = effects.collect().await;
+    let deadline = Instant::now() + UPSTREAM_WAIT_MAX;
+    let namesakes: Vec<_> = crates.iter().flat_map(|it| namesakes(app, it)).collect();
+    let lookups: Vec<_> = namesakes.iter().map(|it| effect(app, it, deadline)).collect();
+    let effects: Vec<Effect> = stream::iter(lookups).buffered(LOOKUPS_MAX).collect().await;
 
-    let (mut warnings, mut unknown, mut taken) = (Vec::new(), BTreeSet::new(), Vec::new());
+    let mut warnings = Vec::new();
+    let mut unknown = BTreeSet::new();
+    let mut taken = Vec::new();
     for (Namesake { name, krate, .. }, effect) in namesakes.iter().zip(effects) {
         match effect {
             Effect::Nothing => {}
@@ -80,8 +79,8 @@ pub(super) async fn compare(
 
 fn namesakes<'a>(app: &'a App, (name, checksum): &(&'a CrateName, Checksum)) -> Vec<Namesake<'a>> {
     let lower_name = name.as_str().to_ascii_lowercase();
-    let (hyphens, underscores) = (lower_name.replace('_', "-"), lower_name.replace('-', "_"));
-    let spellings = BTreeSet::from([lower_name, hyphens, underscores]);
+    let spellings =
+        BTreeSet::from([lower_name.replace('_', "-"), lower_name.replace('-', "_"), lower_name]);
     let mut namesakes = Vec::new();
     for mirror in app.mirrors.all() {
         for krate in spellings.iter().filter_map(|name| mirror.krate(name)) {
@@ -93,9 +92,8 @@ fn namesakes<'a>(app: &'a App, (name, checksum): &(&'a CrateName, Checksum)) -> 
 
 /// Returns one warning for all of these names.
 fn warn_of_unknown(names: &BTreeSet<&str>) -> Option<String> {
-    let named = names.iter().take(NAMED_MAX);
-    let named: Vec<String> = named.map(|name| format!("`{name}`")).collect();
-    let named = named.join(", ");
+    let quoted: Vec<_> = names.iter().take(NAMED_MAX).map(|name| format!("`{name}`")).collect();
+    let named = quoted.join(", ");
     let more = match names.len() {
         0 => return None,
         1 => {
@@ -111,7 +109,7 @@ fn warn_of_unknown(names: &BTreeSet<&str>) -> Option<String> {
     ))
 }
 
-/// Without an answer from this node, there is only no warning.
+/// Predicts the effect on builds. A failed local read counts as no effect, so that it does not fail the publish.
 async fn effect(app: &App, namesake: &Namesake<'_>, deadline: Instant) -> Effect {
     let Namesake { name, checksum, mirror, krate } = namesake;
     match app.cluster.upstream_file(krate, None).await {
@@ -134,8 +132,7 @@ async fn effect(app: &App, namesake: &Namesake<'_>, deadline: Instant) -> Effect
     if !policy.allows_only_copies(krate, now_ms) {
         return Effect::Nothing;
     }
-    let asking = mirror.has_other(krate, *checksum);
-    match timeout_at(deadline, asking).await.ok().flatten() {
+    match timeout_at(deadline, mirror.has_other(krate, *checksum)).await.ok().flatten() {
         Some(true) => Effect::BuildsFail,
         Some(false) => Effect::Nothing,
         None => Effect::Unknown,
