@@ -33,10 +33,10 @@ impl Administrators {
             // Without names, the page still says that an administrator can help.
             self.named(visit).await.unwrap_or_default()
         };
-        let publishers = app.sign_in.as_ref().map(|it| it.groups.publishers.clone());
+        let publishers = app.authentication.sign_in.as_ref().map(|it| it.groups.publishers.clone());
         InvitationOptions {
             administrators,
-            with_provider: app.sign_in.is_some(),
+            with_provider: app.authentication.sign_in.is_some(),
             publishers: publishers.filter(|groups| groups.iter().all(|group| group != "*")),
             access: app.cluster.access(),
             next: TokenId::from_random(random_bytes()),

@@ -13,7 +13,7 @@ use cratekeeper_http::api::dismissals::dismiss;
 use cratekeeper_http::api::sbom::cyclonedx_of;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{AuditPage, ListedPackage, Neighbors, PackageHead, RefusedForm};
-use cratekeeper_services::sboms::Verdicts;
+use cratekeeper_services::audit::sboms::Verdicts;
 use futures::future::BoxFuture;
 use http::Method;
 use http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE};

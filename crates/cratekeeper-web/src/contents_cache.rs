@@ -13,7 +13,6 @@ use cratekeeper_domain::{
     Checksum, CrateName, ImageContents, ImageManifest, ImageName, PackageId, PackageVersion,
 };
 use cratekeeper_formats::about::About;
-use cratekeeper_http::api::package::known_needs::KnownNeeds;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::images::content::cache_key;
 use cratekeeper_http::limits::{README_WAIT_MAX, READMES_KEPT_BYTES_MAX, READMES_WAITING_MAX};
@@ -58,9 +57,8 @@ type Reading = watch::Receiver<Option<Arc<Contents>>>;
 
 /// Reads the contents of packages, and keeps those that were shown last.
 #[derive(Default)]
-pub struct Inspector {
+pub(crate) struct Inspector {
     state: Mutex<State>,
-    pub needs: KnownNeeds,
 }
 
 struct State {

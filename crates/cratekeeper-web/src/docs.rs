@@ -12,9 +12,8 @@ mod view;
 
 use std::sync::Arc;
 
-pub use archives::Archives;
+pub(crate) use archives::Archives;
 use axum::Router;
-use axum::extract::Extension;
 use axum::routing::get;
 use cratekeeper_services::app::App;
 pub use isolation::isolated;
@@ -22,15 +21,16 @@ pub use own_host::separated;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use crate::PageState;
+
 pub fn upload_routes() -> OpenApiRouter<Arc<App>> {
     OpenApiRouter::default().routes(routes!(upload::store, upload::remove))
 }
 
 /// Returns the routes for browsers.
-pub fn routes(archives: Arc<Archives>) -> Router<Arc<App>> {
+pub fn routes() -> Router<Arc<PageState>> {
     Router::new()
         .route("/docs/{name}", get(view::newest))
         .route("/docs/{name}/{version}", get(view::version))
         .route("/docs/{name}/{version}/{*path}", get(view::file))
-        .layer(Extension(archives))
 }

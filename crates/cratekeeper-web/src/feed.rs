@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use axum::extract::{Extension, FromRequestParts, Request, State};
+use axum::extract::{FromRequestParts, Request, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use cratekeeper_base::SizedCache;
@@ -21,13 +21,13 @@ use cratekeeper_http::response::caching::freshness;
 use cratekeeper_http::response::{etag, set_header};
 use cratekeeper_pages::{Feed, FeedSubject};
 use cratekeeper_services::app::App;
-use cratekeeper_services::new_versions;
+use cratekeeper_services::releases::new_versions;
 use http::header::{CONTENT_TYPE, ETAG, VARY, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue, Uri};
 use parking_lot::Mutex;
 
-use super::accepts;
 use super::visit::Visit;
+use super::{PageState, accepts};
 
 /// What decides which packages a reader can see, in addition to the reading limits: the login, whether it is an administrator, its groups, and the
 /// patterns of a credential that can only read some packages.
@@ -36,7 +36,7 @@ pub(super) type Audience = Option<(Login, bool, BTreeSet<String>, Vec<String>)>;
 
 /// The feeds that were read last.
 #[derive(Clone)]
-pub struct Feeds(Arc<Mutex<SizedCache<(Audience, FeedSubject), Rendered>>>);
+pub(crate) struct Feeds(Arc<Mutex<SizedCache<(Audience, FeedSubject), Rendered>>>);
 
 impl Default for Feeds {
     fn default() -> Feeds {
@@ -73,25 +73,22 @@ struct Rendered {
     ),
     security((), ("token" = [])),
 )]
-pub(crate) async fn feed(
-    State(app): State<Arc<App>>,
-    Extension(feeds): Extension<Feeds>,
-    request: Request,
-) -> Response {
+pub(crate) async fn feed(State(pages): State<Arc<PageState>>, request: Request) -> Response {
+    let PageState { app, feeds, .. } = &*pages;
     let (mut parts, _body) = request.into_parts();
     // Some feed readers accept pages, too, because people also give them the address of a page.
     let is_browser = accepts(&parts.headers, "text/html") && !accepts(&parts.headers, "atom+xml");
     if is_browser {
-        let visit = match Visit::from_request_parts(&mut parts, &app).await {
+        let visit = match Visit::from_request_parts(&mut parts, &pages).await {
             Ok(visit) => visit,
             Err(sign_in) => return sign_in,
         };
-        let answer = feeds.answer(&app, visit.signed_in(), &parts.uri, &parts.headers);
+        let answer = feeds.answer(app, visit.signed_in(), &parts.uri, &parts.headers);
         return visit.respond(answer.await);
     }
     let answer = async {
-        let KnownReader(caller) = KnownReader::from_request_parts(&mut parts, &app).await?;
-        let answer = feeds.answer(&app, caller.as_ref(), &parts.uri, &parts.headers);
+        let KnownReader(caller) = KnownReader::from_request_parts(&mut parts, app).await?;
+        let answer = feeds.answer(app, caller.as_ref(), &parts.uri, &parts.headers);
         answer.await
     };
     answer.await.unwrap_or_else(ask_for_password)

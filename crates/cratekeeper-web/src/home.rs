@@ -5,7 +5,6 @@ mod own;
 
 use std::sync::Arc;
 
-use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_base::SizedCache;
 use cratekeeper_domain::{Access, Format, PackageId, Visibility};
@@ -13,15 +12,14 @@ use cratekeeper_http::api::upstreams::sees_logins;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{CachedPackages, Catalog, EntrancePage, HomePage, OwnPackages, Usability};
-use cratekeeper_services::sboms::{OverviewQuery, Verdicts};
+use cratekeeper_services::audit::sboms::{OverviewQuery, Verdicts};
 use parking_lot::Mutex;
 
 use super::audit::add_verdicts;
-use super::contents_cache::Inspector;
 use super::feed::{Audience, audience};
 use super::latest::{Latest, Recent};
 use super::mirrors::used_last_in;
-use super::problems::{KnownMalware, with_teams};
+use super::problems::with_teams;
 use super::search::list_cached;
 use super::setup;
 use super::visit::{AnyVisit, Visit};
@@ -36,8 +34,8 @@ const LISTS_BYTES: usize = 16 << 10;
 const KEPT_BYTES_MAX: usize = 16 << 20;
 
 /// The lists of the last visitors.
-#[derive(Clone, Default)]
-pub struct StartLists(Arc<Mutex<Option<KeptLists>>>);
+#[derive(Default)]
+pub(crate) struct StartLists(Mutex<Option<KeptLists>>);
 
 struct KeptLists {
     /// Lists that were read with other reading limits or teams never stand in for the current ones.
@@ -60,38 +58,29 @@ struct Lists {
     responses((status = 200, description = "The start page, or a link to sign in.", body = String, content_type = "text/html")),
     security(()),
 )]
-pub(crate) async fn home(
-    AnyVisit(visit): AnyVisit,
-    Extension(lists): Extension<StartLists>,
-    Extension(known): Extension<Arc<KnownMalware>>,
-    Extension(inspector): Extension<Arc<Inspector>>,
-) -> Response {
-    visit.answer(Box::pin(page(&visit, &lists, &known, &inspector)).await)
+pub(crate) async fn home(AnyVisit(visit): AnyVisit) -> Response {
+    visit.answer(Box::pin(page(&visit)).await)
 }
 
-async fn page(
-    visit: &Visit,
-    lists: &StartLists,
-    known: &Arc<KnownMalware>,
-    inspector: &Arc<Inspector>,
-) -> Result<String, ApiError> {
+async fn page(visit: &Visit) -> Result<String, ApiError> {
     if visit.must_sign_in() {
         return Ok(EntrancePage.render(&visit.frame()));
     }
     visit.check_reading()?;
 
+    let lists = &visit.pages.start_lists;
     let verdicts = Arc::new(Verdicts::recent(&visit.app, visit.visibility()).await);
     let (catalog, own, downloaded, public) = tokio::join!(
         async {
             let (catalog, visibility) = lists.catalog(visit).await?;
             let versions = new_versions(&catalog);
-            let headlines = inspector.headlines(&visit.app, &visibility, &versions);
+            let headlines = visit.pages.inspector.headlines(&visit.app, &visibility, &versions);
             let mut shown = Catalog::clone(&catalog);
             add_verdicts(&verdicts, shown.used.iter_mut().chain(&mut shown.new));
             Some((headlines.await, shown))
         },
-        lists.own(visit, &verdicts, inspector),
-        async { Some(known.seen_by(&visit.app, visit.signed_in()?, false).await) },
+        lists.own(visit, &verdicts),
+        async { Some(visit.pages.malware.seen_by(&visit.app, visit.signed_in()?, false).await) },
         // Without them, the page is still useful.
         async { public_in_use(visit).await.unwrap_or_default() },
     );
@@ -155,14 +144,9 @@ impl StartLists {
         Some((catalog.value, visibility))
     }
 
-    async fn own(
-        &self,
-        visit: &Visit,
-        verdicts: &Arc<Verdicts>,
-        inspector: &Arc<Inspector>,
-    ) -> Option<Recent<OwnPackages>> {
+    async fn own(&self, visit: &Visit, verdicts: &Arc<Verdicts>) -> Option<Recent<OwnPackages>> {
         let caller = visit.signed_in()?;
-        let (app, inspector) = (Arc::clone(&visit.app), Arc::clone(inspector));
+        let app = Arc::clone(&visit.app);
         let (writes, access) = (app.cluster.package_writes(), app.cluster.access());
         let (visibility, sees_all) = (visit.visibility(), sees_logins(caller));
         let lists = self.of(access, (audience(&caller.account, &visibility), sees_all));
@@ -172,7 +156,7 @@ impl StartLists {
             kind: Some("malware".to_owned()),
             ..OverviewQuery::default()
         };
-        let read = move || own::read(&app, &inspector, &visibility, &seen, &owners);
+        let read = move || own::read(&app, &visibility, &seen, &owners);
         let (changes, counted) = (writes + verdicts.changes(), Arc::clone(verdicts));
         let counting = read_blocking(move || Ok(counted.overview(&query)?.total));
         let count = lists.with_malware.recent(changes, counting).await?;

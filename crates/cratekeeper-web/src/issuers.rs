@@ -13,7 +13,7 @@ pub(super) struct KnownIssuer<'a> {
 }
 
 pub(super) fn known_issuers(app: &App) -> impl Iterator<Item = KnownIssuer<'_>> {
-    let issuers = app.issuers.all();
+    let issuers = app.authentication.issuers.all();
     issuers.map(|(name, url)| KnownIssuer { name, url })
 }
 

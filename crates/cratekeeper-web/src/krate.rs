@@ -24,16 +24,16 @@ use cratekeeper_http::request::lookup::crates::{no_version, summary};
 use cratekeeper_http::request::owners::manages;
 use cratekeeper_pages::{PackageHead, ShownVersion};
 use cratekeeper_services::app::App;
-use cratekeeper_services::problems::Examiner;
+use cratekeeper_services::audit::problems::Examiner;
 use serde::Deserialize;
 
 use super::diff::{choose, previous};
 use super::package::bare_head;
 use super::search::suggest_similar;
 use super::visit::Visit;
-use super::{audit, badge, settings};
+use super::{PageState, audit, badge, settings};
 
-pub(crate) fn routes() -> Router<Arc<App>> {
+pub(crate) fn routes() -> Router<Arc<PageState>> {
     Router::new()
         .route("/crates/{name}", get(overview::show))
         .route("/crates/{name}/{version}", get(overview::show).post(overview::remove))

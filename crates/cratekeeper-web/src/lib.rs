@@ -24,6 +24,7 @@ mod list_parts;
 mod me;
 mod mirrors;
 mod package;
+mod page_state;
 mod problems;
 mod public_package;
 mod recall;
@@ -41,13 +42,10 @@ mod visit;
 
 use std::sync::Arc;
 
-pub use admin::cluster_watch::ClusterWatch;
-use administrators::Administrators;
 use axum::Router;
-use axum::extract::{Extension, FromRequestParts, Request, State};
+use axum::extract::{FromRequestParts, Request};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-pub use contents_cache::Inspector;
 use cratekeeper_domain::Format;
 use cratekeeper_http::cargo::index;
 use cratekeeper_http::error::{self, ApiError};
@@ -56,26 +54,29 @@ use cratekeeper_http::files::{
     without_python_path,
 };
 use cratekeeper_http::response::protocol::{Protocol, format_of};
-use cratekeeper_services::app::App;
-pub use feed::Feeds;
-pub use home::StartLists;
 use http::header::{ACCEPT, ALLOW, COOKIE};
 use http::{HeaderMap, StatusCode};
-pub use problems::KnownMalware;
+pub use page_state::PageState;
+use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use visit::Visit;
 
+/// Returns the part of the document of the API that describes pages.
+pub fn described() -> OpenApi {
+    described_routes().into_openapi()
+}
+
 /// Routes of the pages that the document of the API describes.
-pub fn described_routes() -> OpenApiRouter<Arc<App>> {
+fn described_routes() -> OpenApiRouter<Arc<PageState>> {
     OpenApiRouter::default()
         .routes(routes!(home::home))
         .routes(routes!(me::me))
         .routes(routes!(feed::feed))
 }
 
-/// Routes of all other pages.
-pub fn routes() -> Router<Arc<App>> {
+/// Routes of all pages, except for documentation.
+pub fn routes() -> Router<Arc<PageState>> {
     Router::new()
         .route("/assets/{file}", get(assets::asset))
         .route("/login", get(sign_in::login))
@@ -107,10 +108,10 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(admin_routes())
         .merge(krate::routes())
         .merge(mirrors::routes())
-        .layer(Extension(Arc::new(Administrators::default())))
+        .merge(described_routes())
 }
 
-fn admin_routes() -> Router<Arc<App>> {
+fn admin_routes() -> Router<Arc<PageState>> {
     Router::new()
         .route("/admin/cluster", get(admin::cluster::cluster))
         .route("/admin/problems", get(problems::show).post(storage::problems::restore))
@@ -125,16 +126,17 @@ fn admin_routes() -> Router<Arc<App>> {
 }
 
 /// Answers requests that match no route, with a page if a browser asks.
-pub async fn no_route(State(app): State<Arc<App>>, request: Request) -> Response {
+pub async fn no_route(pages: Arc<PageState>, request: Request) -> Response {
+    let app = &pages.app;
     let path = request.uri().path();
     let is_off = |format: &Format| !app.settings.packages.formats.contains(format);
     let missing = if let Some(format) = format_of(&request).filter(is_off) {
         not_served(format)
     } else {
-        let advice = index::without_index_path(&app, path);
-        let advice = advice.or_else(|| without_maven_path(&app, path));
-        let advice = advice.or_else(|| without_python_path(&app, &request));
-        if let Some(advice) = advice.or_else(|| without_go_path(&app, path)) {
+        let advice = index::without_index_path(app, path);
+        let advice = advice.or_else(|| without_maven_path(app, path));
+        let advice = advice.or_else(|| without_python_path(app, &request));
+        if let Some(advice) = advice.or_else(|| without_go_path(app, path)) {
             return advice;
         }
         let url_here = app.settings.url_for(request.uri(), request.headers());
@@ -152,7 +154,7 @@ pub async fn no_route(State(app): State<Arc<App>>, request: Request) -> Response
     if !parts.method.is_safe() || !prefers_html(&parts.headers) {
         return missing.into_response();
     }
-    match Visit::from_request_parts(&mut parts, &app).await {
+    match Visit::from_request_parts(&mut parts, &pages).await {
         Ok(visit) => visit.answer(Err(missing)),
         Err(sign_in) => sign_in,
     }
@@ -172,12 +174,12 @@ fn not_served(format: Format) -> ApiError {
 
 /// Shows the errors of the router, its limits and its extractors to browsers as pages. Handlers of pages do that themselves.
 pub async fn explain_errors(
-    app: &Arc<App>,
+    pages: &Arc<PageState>,
     request: Request,
     answer: impl AsyncFnOnce(Request) -> Response,
 ) -> Response {
     let is_api = request.uri().path().starts_with("/api/");
-    let is_api = is_api || Protocol::of(app, &request) != Protocol::Cargo;
+    let is_api = is_api || Protocol::of(&pages.app, &request) != Protocol::Cargo;
     if is_api || !prefers_html(request.headers()) {
         return answer(request).await;
     }
@@ -191,7 +193,7 @@ pub async fn explain_errors(
         // Finding out who has sent too many requests would be the work that the limit prevents.
         visitor.headers.remove(COOKIE);
     }
-    let mut page = Visit::new(&visitor, app).await.answer(Err(error));
+    let mut page = Visit::new(&visitor, pages).await.answer(Err(error));
     if let Some(allowed) = response.headers_mut().remove(ALLOW) {
         page.headers_mut().insert(ALLOW, allowed);
     }

@@ -14,13 +14,12 @@ use cratekeeper_http::api::{accounts, tokens};
 use cratekeeper_http::error::{ApiError, see_other};
 use cratekeeper_http::request::caller::Caller;
 use cratekeeper_pages::{AccountPage, TokenOutcome};
-use cratekeeper_services::app::App;
 use http::HeaderMap;
 use http::header::AUTHORIZATION;
 
 use super::sign_in::show_form;
 use super::visit::{AnyVisit, Visit};
-use super::{accepts, setup};
+use super::{PageState, accepts, setup};
 
 /// Get help with tokens, or the caller's account.
 ///
@@ -32,20 +31,21 @@ use super::{accepts, setup};
     security((), ("token" = [])),
 )]
 pub(crate) async fn me(
-    State(app): State<Arc<App>>,
+    State(pages): State<Arc<PageState>>,
     request: Request,
 ) -> Result<Response, ApiError> {
+    let app = &pages.app;
     let (mut parts, _body) = request.into_parts();
     if !wants_json(&parts.headers) {
-        let visit = AnyVisit::from_request_parts(&mut parts, &app).await;
+        let visit = AnyVisit::from_request_parts(&mut parts, &pages).await;
         return Ok(visit.map_or_else(|refusal| refusal, |AnyVisit(visit)| page(&visit)));
     }
-    let caller = Caller::from_request_parts(&mut parts, &app).await?;
+    let caller = Caller::from_request_parts(&mut parts, app).await?;
     caller.authenticate()?;
     let account = &caller.account;
     let token = caller.token().and_then(|token| account.tokens.get(token));
     let me = Me {
-        account: accounts::to_api(&app, account),
+        account: accounts::to_api(app, account),
         token: token.map(|token| tokens::to_api(account, token)),
     };
     Ok(Json(me).into_response())
@@ -98,7 +98,7 @@ pub(super) fn account_page(
             Credential::Token(_) | Credential::Job { .. } => None,
         },
         sessions: sessions.as_deref(),
-        with_provider: app.sign_in.is_some(),
+        with_provider: app.authentication.sign_in.is_some(),
         formats,
         wanted: wanted.filter(|format| formats.contains(format)),
         lacks_groups: visit.lacks_groups,

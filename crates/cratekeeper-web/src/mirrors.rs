@@ -8,7 +8,7 @@ mod upstreams;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Extension, Path};
+use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::get;
 use cached::used_last;
@@ -18,8 +18,9 @@ use cratekeeper_http::error::{ApiError, see_other};
 use cratekeeper_pages::{MirrorsOverview, MirrorsPage, MirrorsTab, Neighbors, mirrors_address};
 use cratekeeper_services::app::App;
 pub(super) use refusals::stored_versions;
-use rules::RuleAuthors;
+pub(crate) use rules::RuleAuthors;
 
+use super::PageState;
 use super::list_parts::part_at;
 use super::public_package::sees_names;
 use super::visit::Visit;
@@ -29,22 +30,17 @@ const REFUSALS_MAX: [usize; 2] = [4, 15];
 const CACHED_MAX: [usize; 2] = [6, 40];
 const RULES_MAX: [usize; 2] = [8, 25];
 
-pub(super) fn routes() -> Router<Arc<App>> {
+pub(super) fn routes() -> Router<Arc<PageState>> {
     Router::new()
         .route("/mirrors", get(show))
         .route("/mirrors/{upstream}", get(show))
         .route("/policy", get(lead_to_rules))
         .route("/upstream", get(lead_to_all))
         .route("/upstream/{upstream}", get(lead_to_one))
-        .layer(Extension(Arc::new(RuleAuthors::default())))
 }
 
-async fn show(
-    visit: Visit,
-    Extension(authors): Extension<Arc<RuleAuthors>>,
-    upstream: Option<Path<String>>,
-) -> Response {
-    visit.answer(Box::pin(page(&visit, authors, upstream.as_deref().map(String::as_str))).await)
+async fn show(visit: Visit, upstream: Option<Path<String>>) -> Response {
+    visit.answer(Box::pin(page(&visit, upstream.as_deref().map(String::as_str))).await)
 }
 
 /// `/upstream`. People get there when they shorten the address of a public package.
@@ -65,11 +61,7 @@ async fn lead_to_rules(visit: Visit) -> Response {
     visit.respond(see_other("/mirrors?tab=rules"))
 }
 
-async fn page(
-    visit: &Visit,
-    authors: Arc<RuleAuthors>,
-    upstream: Option<&str>,
-) -> Result<String, ApiError> {
+async fn page(visit: &Visit, upstream: Option<&str>) -> Result<String, ApiError> {
     let sees_details = sees_names(visit);
     let upstreams = upstreams::list(&visit.app, sees_details);
     let named = |name| upstreams.iter().find(|it| it.status.name == name).cloned();
@@ -77,18 +69,14 @@ async fn page(
 
     let page = MirrorsPage {
         chosen: chosen.transpose()?,
-        tab: tab(visit, authors, upstream).await?,
+        tab: tab(visit, upstream).await?,
         upstreams,
         sees_details,
     };
     Ok(page.render(&visit.frame()))
 }
 
-async fn tab(
-    visit: &Visit,
-    authors: Arc<RuleAuthors>,
-    upstream: Option<&str>,
-) -> Result<MirrorsTab, ApiError> {
+async fn tab(visit: &Visit, upstream: Option<&str>) -> Result<MirrorsTab, ApiError> {
     let address = mirrors_address(upstream);
     let part = |address: String, rows_max: [usize; 2]| Part {
         address: address + "&page=",
@@ -111,7 +99,7 @@ async fn tab(
         }
         Some("rules") => {
             let part = part(address + "?tab=rules", RULES_MAX);
-            let (rules, neighbors) = rules::list(visit, authors, upstream, part).await?;
+            let (rules, neighbors) = rules::list(visit, upstream, part).await?;
             MirrorsTab::Rules(rules, neighbors)
         }
         _ => {
@@ -120,7 +108,7 @@ async fn tab(
                 refusals::list(visit, upstream, &first_refusals),
                 used_last(visit, upstream, CACHED_MAX[0]),
                 upstreams::downloads(visit, upstream),
-                rules::list(visit, authors, upstream, Part::first(RULES_MAX[0])),
+                rules::list(visit, upstream, Part::first(RULES_MAX[0])),
             );
             MirrorsTab::Overview(Box::new(MirrorsOverview {
                 refusals: refusals?.0,

@@ -18,9 +18,7 @@ mod tags;
 pub(super) mod usage;
 pub(super) mod versions;
 
-use std::sync::Arc;
-
-use axum::extract::{Extension, Path};
+use axum::extract::Path;
 use axum::response::Response;
 pub(super) use changes::change;
 use cratekeeper_domain::{Format, ImageName, PackageId};
@@ -30,23 +28,14 @@ pub(super) use head::{OpenPackage, bare_head, current_version};
 pub(super) use history::is_about_blobs;
 pub(super) use overview::{Overview, command_elements};
 
-use super::contents_cache::Inspector;
 use super::visit::Visit;
 use super::{audit, badge, settings};
 
-pub(super) async fn show(
-    visit: Visit,
-    Extension(inspector): Extension<Arc<Inspector>>,
-    Path(id): Path<String>,
-) -> Response {
-    visit.respond(Box::pin(answer(&visit, &inspector, &id)).await)
+pub(super) async fn show(visit: Visit, Path(id): Path<String>) -> Response {
+    visit.respond(Box::pin(answer(&visit, &id)).await)
 }
 
-async fn answer(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    address: &str,
-) -> Result<Response, ApiError> {
+async fn answer(visit: &Visit, address: &str) -> Result<Response, ApiError> {
     let id = PackageId::parse(address)?;
     let wanted = |key| visit.parameter(key);
     if id.format() == Format::Crate {
@@ -65,66 +54,56 @@ async fn answer(
         (_, Some(path), ..) => return files::file(visit, &id, &path).await,
         (_, _, Some(name), _) => return files::download(visit, &id, &name).await,
         ("settings", ..) => settings::page(visit, id.as_str(), RefusedForm::default()).await,
-        (.., Some(image)) => of_image(visit, inspector, image, &tab).await,
-        (.., None) => return of_file_package(visit, inspector, &id, &tab).await,
+        (.., Some(image)) => of_image(visit, image, &tab).await,
+        (.., None) => return of_file_package(visit, &id, &tab).await,
     };
     Ok(visit.answer(page))
 }
 
-async fn of_image(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    image: ImageName,
-    tab: &str,
-) -> Result<String, ApiError> {
+async fn of_image(visit: &Visit, image: ImageName, tab: &str) -> Result<String, ApiError> {
     // The history of a tag remains after its removal.
     let tag = visit.parameter("tag").filter(|_| tab != "history");
     let mut open = OpenPackage::load(visit, &image.id(), tag.as_deref()).await?;
     if !tab.is_empty() {
-        tags::try_to_describe(&visit.app, inspector, &mut open.head, &image).await?;
+        tags::try_to_describe(visit, &mut open.head, &image).await?;
     }
     if matches!(tab, "" | "versions") {
         open.add_retention(&visit.app, !tab.is_empty()).await?;
     }
     match tab {
         "versions" => tags::page(visit, open, image).await,
-        "contents" => contents::page(visit, inspector, open, image).await,
+        "contents" => contents::page(visit, open, image).await,
         "history" => {
             let may_restore = open.may_restore(visit);
             history::page(visit, open.head, may_restore).await
         }
         "storage" | "clean-up" => storage::page(visit, open, RefusedForm::default()).await,
-        _ => tags::overview(visit, inspector, open, image).await,
+        _ => tags::overview(visit, open, image).await,
     }
 }
 
-async fn of_file_package(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    id: &PackageId,
-    tab: &str,
-) -> Result<Response, ApiError> {
+async fn of_file_package(visit: &Visit, id: &PackageId, tab: &str) -> Result<Response, ApiError> {
     let version = visit.parameter("version");
     let mut open = OpenPackage::load(visit, id, version.as_deref()).await?;
-    open.head.dependents = usage::count(visit, inspector, id).await;
+    open.head.dependents = usage::count(visit, id).await;
     if matches!(tab, "" | "versions") {
         open.add_retention(&visit.app, !tab.is_empty()).await?;
     }
     let page = match tab {
         "changes" | "dependencies" | "dependents" if id.format().facts().is_opaque => {
-            overview::page(visit, inspector, open).await
+            overview::page(visit, open).await
         }
         "versions" => versions::page(visit, open).await,
         "changes" => return diff::show(visit, open).await,
         "dependencies" => dependencies::page(visit, open).await,
         "dependents" if visit.parameter("as").as_deref() == Some("csv") => {
-            return dependents::file(visit, inspector, id).await;
+            return dependents::file(visit, id).await;
         }
-        "dependents" => dependents::page(visit, inspector, open.head).await,
+        "dependents" => dependents::page(visit, open.head).await,
         "files" => return code::show(visit, open).await,
         "history" => history::page(visit, open.head, false).await,
         "storage" => storage::page(visit, open, RefusedForm::default()).await,
-        _ => overview::page(visit, inspector, open).await,
+        _ => overview::page(visit, open).await,
     };
     Ok(visit.answer(page))
 }

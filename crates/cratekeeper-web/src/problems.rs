@@ -3,9 +3,6 @@
 mod gaps;
 mod malware;
 
-use std::sync::Arc;
-
-use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_api::audit_overview::{AuditOverview, PackageOverview};
 use cratekeeper_domain::{Account, Owner, PackageId, Severity, TeamName};
@@ -13,8 +10,8 @@ use cratekeeper_http::api::usage::{format_named, team_named};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{ProblemFilter, ProblemRow, ProblemsPage};
 use cratekeeper_services::app::App;
-use cratekeeper_services::sboms::{OverviewQuery, Verdicts};
-pub use malware::KnownMalware;
+use cratekeeper_services::audit::sboms::{OverviewQuery, Verdicts};
+pub(crate) use malware::KnownMalware;
 
 use super::admin::administrator;
 use super::audit::in_parts;
@@ -29,11 +26,11 @@ const MALWARE_MAX: usize = 6;
 const TEAMS_MAX: usize = 100;
 const MALWARE_UNKNOWN: &str = "Some records were not read in time, so downloaded malware may be missing. Load this page again in a minute.";
 
-pub(super) async fn show(visit: Visit, Extension(known): Extension<Arc<KnownMalware>>) -> Response {
-    visit.answer(Box::pin(page(&visit, &known)).await)
+pub(super) async fn show(visit: Visit) -> Response {
+    visit.answer(Box::pin(page(&visit)).await)
 }
 
-async fn page(visit: &Visit, known: &Arc<KnownMalware>) -> Result<String, ApiError> {
+async fn page(visit: &Visit) -> Result<String, ApiError> {
     if visit.uri.path().starts_with("/admin/") {
         administrator(visit)?;
     } else {
@@ -44,7 +41,7 @@ async fn page(visit: &Visit, known: &Arc<KnownMalware>) -> Result<String, ApiErr
     let address = filter.address();
 
     let (listed, (mut cases, is_complete)) =
-        tokio::join!(packages(visit, &filter), known.seen_by(app, caller, true));
+        tokio::join!(packages(visit, &filter), visit.pages.malware.seen_by(app, caller, true));
     let (mut overview, rows) = listed?;
     overview.gaps.extend((!is_complete).then(|| MALWARE_UNKNOWN.to_owned()));
     // Downloads belong to no team, and malware has every severity.

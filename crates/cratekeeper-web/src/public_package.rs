@@ -11,9 +11,7 @@ mod overview;
 mod package_listing;
 mod users;
 
-use std::sync::Arc;
-
-use axum::extract::{Extension, Path};
+use axum::extract::Path;
 use axum::response::Response;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{MirroredId, MirroredPage, MirroredRow, MirroredTab, Neighbors};
@@ -21,8 +19,6 @@ use listing::{Listing, rows_max};
 use serde::Deserialize;
 pub(super) use users::sees_names;
 
-use super::administrators::Administrators;
-use super::contents_cache::Inspector;
 use super::list_parts::part_at;
 use super::search::suggest_similar;
 use super::visit::Visit;
@@ -40,12 +36,7 @@ pub(super) struct PublicPath {
     rest: Option<String>,
 }
 
-pub(super) async fn show(
-    visit: Visit,
-    Extension(inspector): Extension<Arc<Inspector>>,
-    Extension(administrators): Extension<Arc<Administrators>>,
-    Path(path): Path<PublicPath>,
-) -> Response {
+pub(super) async fn show(visit: Visit, Path(path): Path<PublicPath>) -> Response {
     let name = match (path.scope, path.rest) {
         (Some(scope), _) => format!("@{scope}/{}", path.name),
         (None, Some(rest)) => format!("{}/{rest}", path.name),
@@ -53,7 +44,7 @@ pub(super) async fn show(
     };
     let upstream = path.upstream;
 
-    let page = Box::pin(page(&visit, &inspector, &administrators, &upstream, &name)).await;
+    let page = Box::pin(page(&visit, &upstream, &name)).await;
     let is_crate = visit.app.mirrors.public_named(&upstream).is_none();
     if is_crate && page.as_ref().is_err_and(ApiError::is_missing) {
         suggest_similar(&visit, &name).await;
@@ -61,13 +52,7 @@ pub(super) async fn show(
     visit.answer(page)
 }
 
-async fn page(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    administrators: &Administrators,
-    upstream: &str,
-    name: &str,
-) -> Result<String, ApiError> {
+async fn page(visit: &Visit, upstream: &str, name: &str) -> Result<String, ApiError> {
     let typed = visit.parameter("version").unwrap_or_default();
     let asked = Some(typed.trim().to_owned()).filter(|it| !it.is_empty());
     let for_users = visit.parameter("tab").as_deref() == Some("users") && sees_names(visit);
@@ -106,7 +91,7 @@ async fn page(
             dependents::list(visit, krate, &listing).await?
         }
         _ => {
-            return Ok(overview::page(visit, inspector, administrators, listing, head, asked).await);
+            return Ok(overview::page(visit, listing, head, asked).await);
         }
     };
     Ok(MirroredPage { head, tab }.render(&visit.frame()))

@@ -3,10 +3,8 @@
 mod unrefused;
 pub(super) mod withdrawal;
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_api::RecallQuestion;
 use cratekeeper_domain::{CRATES_IO, Format};
@@ -24,7 +22,6 @@ use tokio::time::timeout;
 
 use super::form::words;
 use super::list_parts::{first_and_next, page_that_fits, skipped_rows};
-use super::problems::KnownMalware;
 use super::visit::Visit;
 
 /// Number of rows of each list in the whole answer.
@@ -42,10 +39,10 @@ struct Question {
     versions: Vec<String>,
 }
 
-pub(super) async fn show(visit: Visit, Extension(known): Extension<Arc<KnownMalware>>) -> Response {
+pub(super) async fn show(visit: Visit) -> Response {
     let question = Question::of(&visit.uri);
     if question.versions.is_empty() && parameter(visit.uri.query(), "malware").is_none() {
-        return visit.answer(Box::pin(start(&visit, &known)).await);
+        return visit.answer(Box::pin(start(&visit)).await);
     }
     match Box::pin(page(&visit, &question)).await {
         Err(error) if error.outcome() == "invalid" => visit.refuse(error, |message| {
@@ -134,10 +131,10 @@ async fn page(visit: &Visit, question: &Question) -> Result<String, ApiError> {
 }
 
 /// The form must appear even if the lists below it cannot be read.
-async fn start(visit: &Visit, known: &Arc<KnownMalware>) -> Result<String, ApiError> {
+async fn start(visit: &Visit) -> Result<String, ApiError> {
     let caller = visit.caller()?;
     let ((malware, is_complete), spots) = tokio::join!(
-        known.seen_by(&visit.app, caller, true),
+        visit.pages.malware.seen_by(&visit.app, caller, true),
         timeout(LISTS_TIMEOUT, blind_spots(&visit.app, caller))
     );
     let mirrors = &visit.app.mirrors;

@@ -6,9 +6,6 @@ mod listed;
 mod lists;
 mod people;
 
-use std::sync::Arc;
-
-use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_domain::{
     Closeness, SearchOrder, SearchQuery, SearchedTexts, TeamName, searched_name,
@@ -24,21 +21,17 @@ use lists::{PACKAGES_PER_PAGE, page_of, unusable};
 pub(super) use lists::{find, list_packages, served};
 
 use super::audit::audit_listed;
-use super::contents_cache::Inspector;
 use super::setup;
 use super::visit::Visit;
 
 /// Number of packages that the page about a missing one suggests.
 const SIMILAR_MAX: usize = 3;
 
-pub(crate) async fn search(
-    visit: Visit,
-    Extension(inspector): Extension<Arc<Inspector>>,
-) -> Response {
-    visit.answer(Box::pin(page(&visit, &inspector)).await)
+pub(crate) async fn search(visit: Visit) -> Response {
+    visit.answer(Box::pin(page(&visit)).await)
 }
 
-async fn page(visit: &Visit, inspector: &Arc<Inspector>) -> Result<String, ApiError> {
+async fn page(visit: &Visit) -> Result<String, ApiError> {
     let typed = visit.parameter("q").unwrap_or_default();
     let text = limit_query(&typed);
     let order = SearchOrder::parse(&visit.parameter("sort").unwrap_or_default());
@@ -52,7 +45,7 @@ async fn page(visit: &Visit, inspector: &Arc<Inspector>) -> Result<String, ApiEr
     let (closeness, owned) = (found.closeness, std::mem::take(&mut found.by_owner));
     let mut results = found.into_list(&address, number);
     for package in results.exact_matches(text) {
-        exact::complete(visit, inspector, package).await?;
+        exact::complete(visit, package).await?;
     }
     // This comes last, because a card can be about another version than its row.
     audit_listed(visit, &mut results.packages).await;

@@ -72,7 +72,7 @@ fn for_viewer(visit: &Visit, viewer: Option<&Viewer<'_>>) -> Setup {
     let app = &visit.app;
     let client = |format| viewer.map_or_else(|| ClientSetup::new(format), |it| it.client(format));
     let mut setup = Setup { clients: app.formats().map(client).collect(), ..Setup::default() };
-    if app.sign_in.is_some() {
+    if app.authentication.sign_in.is_some() {
         setup.tokens_from = TokenSource::Provider;
     }
     let Some(&Viewer { account, held, .. }) = viewer else {

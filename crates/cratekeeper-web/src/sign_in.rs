@@ -20,7 +20,7 @@ use cratekeeper_http::request::caller::Caller;
 use cratekeeper_http::request::cookies::{self, TOKEN_SECONDS};
 use cratekeeper_pages::{Frame, RefusedForm, SignedOutPage};
 use cratekeeper_services::app::App;
-use cratekeeper_services::sign_in::SignInSettings;
+use cratekeeper_services::authentication::sign_in::SignInSettings;
 pub(super) use docs::read_docs;
 pub(super) use ended::end_sessions;
 pub(super) use returned::complete;
@@ -36,7 +36,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(5);
 /// `GET /login`. Leads to the provider. Without one, this is the form for a token.
 pub(crate) async fn login(AnyVisit(visit): AnyVisit) -> Response {
     let next = next(&visit);
-    let Some(sign_in) = &visit.app.sign_in else {
+    let Some(sign_in) = &visit.app.authentication.sign_in else {
         return show_form(&visit, &next);
     };
     let attempts = Attempts::read(&visit.headers, &visit.app.settings.public_url);
@@ -131,7 +131,7 @@ pub(super) async fn end_session(visit: &Visit) -> Option<Option<u64>> {
 }
 
 async fn show_signed_out(visit: &Visit, open_until_ms: Option<u64>) -> Result<Response, ApiError> {
-    let at_provider = match &visit.app.sign_in {
+    let at_provider = match &visit.app.authentication.sign_in {
         Some(sign_in) => sign_in.provider.begin_sign_out().await,
         None => None,
     };

@@ -12,7 +12,7 @@ use cratekeeper_http::api::usage::{format_named, team_named};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{LeavingPackages, QuotaUse, StoragePage, TeamStorage, storage_address};
 use cratekeeper_services::app::App;
-use cratekeeper_services::usage::{UsageQuestion, report, team_of};
+use cratekeeper_services::storage::usage::{UsageQuestion, report, team_of};
 use futures::future::{BoxFuture, try_join, try_join3};
 pub(super) use rules::rules_for;
 
@@ -161,7 +161,7 @@ pub(super) async fn quota_of_package(
 /// Can block for a moment.
 fn quota_use(app: &App, team: &TeamName) -> Result<Option<QuotaUse>, ReadError> {
     let quota = app.cluster.access().teams.get(team).and_then(|it| it.quota_bytes);
-    let used = app.usage.team_bytes(&app.cluster, team)?;
+    let used = app.storage.usage.team_bytes(&app.cluster, team)?;
     Ok(used.zip(quota).map(|(used_bytes, quota_bytes)| QuotaUse {
         team: team.to_string(),
         used_bytes,

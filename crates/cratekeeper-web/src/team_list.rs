@@ -1,34 +1,23 @@
 //! `/teams`: lists the teams, those of the visitor first.
 
-use std::sync::Arc;
-
-use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{RefusedForm, TeamsPage};
 
-use super::administrators::Administrators;
 use super::list_parts::part_at;
 use super::visit::Visit;
 
 /// The row of a team with a long name has 450 bytes.
 const TEAMS_PER_PAGE: usize = 30;
 
-pub(crate) async fn list(
-    visit: Visit,
-    Extension(administrators): Extension<Arc<Administrators>>,
-) -> Response {
-    visit.answer(page(&visit, &administrators, RefusedForm::default()).await)
+pub(crate) async fn list(visit: Visit) -> Response {
+    visit.answer(page(&visit, RefusedForm::default()).await)
 }
 
 /// As in the API, every account may list the teams.
-pub(super) async fn page(
-    visit: &Visit,
-    administrators: &Administrators,
-    refused: RefusedForm,
-) -> Result<String, ApiError> {
+pub(super) async fn page(visit: &Visit, refused: RefusedForm) -> Result<String, ApiError> {
     let visitor = visit.caller()?;
-    let inviting = administrators.inviting(visit, visitor).await;
+    let inviting = visit.pages.administrators.inviting(visit, visitor).await;
     let mut all: Vec<_> = inviting.access.teams.iter().collect();
     all.sort_by_cached_key(|(_, team)| !team.has(&visitor.account));
     let number = visit.parameter("page").unwrap_or_default();

@@ -1,9 +1,7 @@
 //! `/teams/{name}`: a team with its packages and members. Administrators change it here.
 
-use std::sync::Arc;
-
 use axum::body::Body;
-use axum::extract::{Extension, Path};
+use axum::extract::Path;
 use axum::response::Response;
 use cratekeeper_domain::{
     AccessCommand, Login, Rejection, SearchQuery, Team, TeamName, parse_size,
@@ -14,7 +12,6 @@ use cratekeeper_http::response::owners::shown_name;
 use cratekeeper_pages::{Member, RefusedForm, TeamPage};
 
 use super::admin::administrators_form;
-use super::administrators::Administrators;
 use super::form::{Form, lines, report_change, same_page, unknown_change};
 use super::list_parts::{first_and_next, page_that_fits, skipped_rows};
 use super::search::find;
@@ -24,20 +21,11 @@ use super::visit::Visit;
 /// The packages need most of the page.
 const MEMBERS_PER_PAGE: usize = 12;
 
-pub(crate) async fn show(
-    visit: Visit,
-    Extension(administrators): Extension<Arc<Administrators>>,
-    Path(name): Path<String>,
-) -> Response {
-    visit.answer(page(&visit, &administrators, &name, RefusedForm::default()).await)
+pub(crate) async fn show(visit: Visit, Path(name): Path<String>) -> Response {
+    visit.answer(page(&visit, &name, RefusedForm::default()).await)
 }
 
-async fn page(
-    visit: &Visit,
-    administrators: &Administrators,
-    address: &str,
-    refused: RefusedForm,
-) -> Result<String, ApiError> {
+async fn page(visit: &Visit, address: &str, refused: RefusedForm) -> Result<String, ApiError> {
     let access = visit.app.cluster.access();
     let known = team_in(address).ok().and_then(|name| access.teams.get_key_value(&name));
     let missing = || ApiError::missing(format!("there is no team `{address}` in this registry"));
@@ -46,7 +34,7 @@ async fn page(
     let packages = find(visit, query, &format!("/teams/{name}?page=")).await?;
     let storage = storage::of_team(visit, name).await?;
     let inviting = match visit.signed_in() {
-        Some(visitor) => Some(administrators.inviting(visit, visitor).await),
+        Some(visitor) => Some(visit.pages.administrators.inviting(visit, visitor).await),
         None => None,
     };
     // The parameter `page` is that of the packages.
@@ -84,15 +72,10 @@ fn members(visit: &Visit, team: &Team, skip: usize) -> Result<Vec<Member>, ApiEr
     Ok(members)
 }
 
-pub(crate) async fn change(
-    visit: Visit,
-    Extension(administrators): Extension<Arc<Administrators>>,
-    Path(name): Path<String>,
-    body: Body,
-) -> Response {
+pub(crate) async fn change(visit: Visit, Path(name): Path<String>, body: Body) -> Response {
     let form = administrators_form(&visit, body).await;
     let change = |form| change_team(&visit, &name, form);
-    let page = |refused| page(&visit, &administrators, &name, refused);
+    let page = |refused| page(&visit, &name, refused);
     visit.answer_form(form, change, page).await
 }
 

@@ -25,7 +25,7 @@ use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use percent_encoding::percent_decode_str;
 use url::Url;
 
-use super::ClusterWatch;
+use super::PageState;
 use super::form::Form;
 
 /// Pages contain no inline scripts or styles and load nothing from other hosts.
@@ -38,6 +38,7 @@ const NO_MAJORITY: &str = "This node has no contact with a majority of the regis
 /// A visitor who may read crates.
 pub(crate) struct Visit {
     pub app: Arc<App>,
+    pub pages: Arc<PageState>,
     pub uri: Uri,
     pub headers: HeaderMap,
     caller: Option<Caller>,
@@ -61,8 +62,9 @@ pub(crate) struct Visit {
 pub(crate) struct AnyVisit(pub(crate) Visit);
 
 impl Visit {
-    pub(super) fn new<'a>(parts: &'a Parts, app: &'a Arc<App>) -> BoxFuture<'a, Visit> {
+    pub(super) fn new<'a>(parts: &'a Parts, pages: &'a Arc<PageState>) -> BoxFuture<'a, Visit> {
         Box::pin(async move {
+            let app = &pages.app;
             let secret = cookies::secret(&parts.headers, &app.settings.public_url);
             // An expired or revoked token means that the visitor is signed out, and so does a session that has ended.
             let (caller, confirmed) = match secret {
@@ -73,12 +75,12 @@ impl Visit {
             let path_and_query = parts.uri.path_and_query();
             let id = parts.extensions.get::<RequestId>().copied();
             let is_admin = caller.as_ref().is_some_and(administers);
-            let watch = parts.extensions.get::<Arc<ClusterWatch>>();
             Visit {
                 app: Arc::clone(app),
+                pages: Arc::clone(pages),
                 uri: parts.uri.clone(),
                 headers: parts.headers.clone(),
-                cluster: watch.filter(|_| is_admin).and_then(|watch| watch.state(app)),
+                cluster: if is_admin { pages.cluster_watch.state(app) } else { None },
                 caller,
                 confirmed,
                 lacks_groups: cookies::LACKS_GROUPS
@@ -262,7 +264,7 @@ impl Visit {
         let page = SignInPage {
             message,
             next,
-            with_provider: self.app.sign_in.is_some(),
+            with_provider: self.app.authentication.sign_in.is_some(),
             setup: &super::setup::of(self),
         };
         page.render(&self.frame_before(next))
@@ -354,11 +356,14 @@ fn done(parts: &Parts, public_url: &str) -> Option<String> {
     parameter(parts.uri.query(), "done").filter(|_| is_here)
 }
 
-impl FromRequestParts<Arc<App>> for AnyVisit {
+impl FromRequestParts<Arc<PageState>> for AnyVisit {
     type Rejection = Response;
 
-    async fn from_request_parts(parts: &mut Parts, app: &Arc<App>) -> Result<AnyVisit, Response> {
-        let visit = Visit::new(parts, app).await;
+    async fn from_request_parts(
+        parts: &mut Parts,
+        pages: &Arc<PageState>,
+    ) -> Result<AnyVisit, Response> {
+        let visit = Visit::new(parts, pages).await;
         if !parts.method.is_safe() {
             let checked = visit.check_origin();
             checked.map_err(|error| visit.answer(Err(error)))?;
@@ -367,11 +372,14 @@ impl FromRequestParts<Arc<App>> for AnyVisit {
     }
 }
 
-impl FromRequestParts<Arc<App>> for Visit {
+impl FromRequestParts<Arc<PageState>> for Visit {
     type Rejection = Response;
 
-    async fn from_request_parts(parts: &mut Parts, app: &Arc<App>) -> Result<Visit, Response> {
-        let AnyVisit(visit) = AnyVisit::from_request_parts(parts, app).await?;
+    async fn from_request_parts(
+        parts: &mut Parts,
+        pages: &Arc<PageState>,
+    ) -> Result<Visit, Response> {
+        let AnyVisit(visit) = AnyVisit::from_request_parts(parts, pages).await?;
         match visit.check_reading() {
             Ok(()) => Ok(visit),
             Err(error) => Err(visit.answer(Err(error))),

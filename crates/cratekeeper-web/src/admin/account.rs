@@ -109,7 +109,7 @@ impl OpenAccount {
                 account: &self.account,
                 access: &self.access,
                 tokens_sleep_at_ms: self.account.tokens_sleep_at_ms(rules),
-                with_provider: visit.app.sign_in.is_some(),
+                with_provider: visit.app.authentication.sign_in.is_some(),
                 owner: self.owner.as_ref(),
                 packages: &self.packages[..count],
                 without_owner: &self.without_owner,

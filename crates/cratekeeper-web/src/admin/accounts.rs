@@ -84,7 +84,7 @@ impl ListedAccounts {
             accounts: &self.accounts,
             neighbors: self.neighbors,
             access: &visit.app.cluster.access(),
-            with_provider: visit.app.sign_in.is_some(),
+            with_provider: visit.app.authentication.sign_in.is_some(),
             invitation,
             next: &TokenId::from_random(random_bytes()),
             refused,

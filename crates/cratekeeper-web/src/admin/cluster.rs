@@ -1,32 +1,26 @@
 //! `/admin/cluster`: the state of the cluster, as `GET /api/v1/cluster` returns it.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::Extension;
 use axum::response::Response;
+use cratekeeper_backup::{BackupStatus, BackupStatusCache};
 use cratekeeper_cluster::{MemberRole, MemberStatus};
 use cratekeeper_http::api::cluster::verdict::{Health, examine};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{ClusterHealth, ClusterPage, Frame, LastBackup, NodeRole, NodeRow};
 use cratekeeper_services::app::App;
-use cratekeeper_services::backup::{BackupStatus, BackupStatusCache};
 
 use super::check;
-use super::cluster_watch::ClusterWatch;
 use crate::visit::{AnyVisit, Visit};
 
 /// Works without a majority, because that is when administrators need it most.
-pub(crate) async fn cluster(
-    AnyVisit(visit): AnyVisit,
-    Extension(watch): Extension<Arc<ClusterWatch>>,
-) -> Response {
-    visit.answer(page(&visit, &watch).await)
+pub(crate) async fn cluster(AnyVisit(visit): AnyVisit) -> Response {
+    visit.answer(page(&visit).await)
 }
 
-async fn page(visit: &Visit, watch: &ClusterWatch) -> Result<String, ApiError> {
+async fn page(visit: &Visit) -> Result<String, ApiError> {
     check(visit.operator()?)?;
-    let (mut page, state) = watch.look(&visit.app).await?;
+    let (mut page, state) = visit.pages.cluster_watch.look(&visit.app).await?;
     let disk = visit.app.cluster.gauges().await.disk;
     if let Some(here) = page.nodes.iter_mut().find(|node| node.this_node) {
         here.disk_bytes = disk.map(|disk| disk.size_bytes);

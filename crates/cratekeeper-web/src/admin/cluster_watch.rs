@@ -3,11 +3,11 @@
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use cratekeeper_backup::BackupStatusCache;
 use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{ClusterPage, ClusterState};
 use cratekeeper_services::app::App;
-use cratekeeper_services::backup::BackupStatusCache;
 use cratekeeper_services::tasks::{Task, keep_running};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_secs(5);
 const VALID_FOR: Duration = Duration::from_secs(15);
 
 /// Begins to watch when an administrator opens the first page. So nodes whose pages no one uses send no requests for this.
-pub struct ClusterWatch {
+pub(crate) struct ClusterWatch {
     backups: Arc<BackupStatusCache>,
     task: OnceLock<Task>,
     /// With the time at which its check began.

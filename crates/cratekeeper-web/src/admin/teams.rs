@@ -1,34 +1,26 @@
 //! `/admin/teams`: the list of teams at its address for administrators, and the form that creates a team.
 
-use std::sync::Arc;
-
 use axum::body::Body;
-use axum::extract::Extension;
 use axum::response::Response;
 use cratekeeper_domain::{AccessCommand, Rejection, RejectionKind, TeamName};
 use cratekeeper_http::error::{ApiError, see_other};
 
 use super::{administrator, administrators_form};
-use crate::administrators::Administrators;
 use crate::form::{Form, lines};
 use crate::team_list;
 use crate::visit::Visit;
 
-pub(crate) async fn list(visit: Visit, administrators: Extension<Arc<Administrators>>) -> Response {
+pub(crate) async fn list(visit: Visit) -> Response {
     if let Err(error) = administrator(&visit) {
         return visit.answer(Err(error));
     }
-    team_list::list(visit, administrators).await
+    team_list::list(visit).await
 }
 
-pub(crate) async fn create(
-    visit: Visit,
-    Extension(administrators): Extension<Arc<Administrators>>,
-    body: Body,
-) -> Response {
+pub(crate) async fn create(visit: Visit, body: Body) -> Response {
     let form = administrators_form(&visit, body).await;
     let create = |form| create_team(&visit, form);
-    let page = |refused| team_list::page(&visit, &administrators, refused);
+    let page = |refused| team_list::page(&visit, refused);
     visit.answer_form(form, create, page).await
 }
 

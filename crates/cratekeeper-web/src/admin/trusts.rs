@@ -30,7 +30,7 @@ fn page(visit: &Visit, refused: &RefusedForm) -> Result<String, ApiError> {
     let mut trusts: Vec<&TrustedJobs> = trusts.collect();
     trusts.sort_by(|one, other| one.trust.login.cmp(&other.trust.login));
     let (trusts, neighbors) = part_that_fits(trusts, &visit.uri, |it| TrustsPage::bytes_of(it));
-    let issuers = visit.app.issuers.all();
+    let issuers = visit.app.authentication.issuers.all();
     let issuers: Vec<&str> = issuers.map(|(_, url)| url).collect();
     let page = TrustsPage {
         filter,

@@ -22,7 +22,7 @@ static READING: Semaphore = Semaphore::const_new(DOCS_READ_MAX);
 type Opened = Arc<OnceCell<Arc<DocsArchive>>>;
 
 /// Archives by checksum. Each is read only once, however many requests need it.
-pub struct Archives(Mutex<SizedCache<Checksum, Opened>>);
+pub(crate) struct Archives(Mutex<SizedCache<Checksum, Opened>>);
 
 impl Default for Archives {
     fn default() -> Archives {

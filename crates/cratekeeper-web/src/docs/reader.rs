@@ -15,6 +15,7 @@ use cratekeeper_services::app::{App, ReadAccess};
 use http::request::Parts;
 
 use super::own_host;
+use crate::PageState;
 
 /// Someone who opens documentation.
 pub(super) struct DocsReader {
@@ -22,10 +23,14 @@ pub(super) struct DocsReader {
     visibility: Visibility,
 }
 
-impl FromRequestParts<Arc<App>> for DocsReader {
+impl FromRequestParts<Arc<PageState>> for DocsReader {
     type Rejection = Response;
 
-    async fn from_request_parts(parts: &mut Parts, app: &Arc<App>) -> Result<DocsReader, Response> {
+    async fn from_request_parts(
+        parts: &mut Parts,
+        pages: &Arc<PageState>,
+    ) -> Result<DocsReader, Response> {
+        let app = &pages.app;
         let caller = match (app.settings.read_access, &app.settings.docs_url) {
             (ReadAccess::Public, _) => None,
             (ReadAccess::Authenticated, Some(_)) => Some(own_host::reader(parts, app).await?),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::extract::{Extension, Path};
+use axum::extract::{Path, State};
 use axum::response::Response;
 use cratekeeper_cluster::{CrateSummary, VersionSummary};
 use cratekeeper_domain::{Requirement, StoredArchive, StoredDocs, Version};
@@ -12,11 +12,11 @@ use cratekeeper_http::error::{ApiError, found};
 use http::{HeaderMap, Uri};
 use url::form_urlencoded::byte_serialize;
 
-use super::archives::Archives;
 use super::bar::{bar, in_library};
 use super::dependencies::page_of;
 use super::reader::DocsReader;
 use super::sent_file::WantedFile;
+use crate::PageState;
 
 /// Stands for the newest version that has documentation.
 const LATEST: &str = "latest";
@@ -47,7 +47,7 @@ pub(super) async fn version(
 
 pub(super) async fn file(
     reader: DocsReader,
-    Extension(archives): Extension<Arc<Archives>>,
+    State(pages): State<Arc<PageState>>,
     Path((name, version, path)): Path<(String, String, String)>,
     uri: Uri,
     headers: HeaderMap,
@@ -77,7 +77,7 @@ pub(super) async fn file(
     if let Some(response) = file.unless_known() {
         return Ok(response);
     }
-    let archive = archives.open(&reader.app, file.stored).await?;
+    let archive = pages.documentation.open(&reader.app, file.stored).await?;
     if let Some(packed) = archive.file(&path) {
         return file.send(packed).await;
     }

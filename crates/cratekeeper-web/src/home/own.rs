@@ -9,10 +9,9 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::read_blocking::not_prepared;
 use cratekeeper_pages::{OwnPackage, OwnPackages};
 use cratekeeper_services::app::App;
-use cratekeeper_services::sboms::{OverviewQuery, Verdicts};
+use cratekeeper_services::audit::sboms::{OverviewQuery, Verdicts};
 
 use super::PACKAGES_MAX;
-use crate::contents_cache::Inspector;
 use crate::package::usage::usage;
 use crate::search::{list_own, served};
 
@@ -24,7 +23,6 @@ const COMPARING_MAX: Duration = Duration::from_millis(300);
 /// Blocks for a moment.
 pub(super) fn read(
     app: &App,
-    inspector: &Inspector,
     visibility: &Visibility,
     verdicts: &Verdicts,
     owners: &[Owner],
@@ -56,7 +54,7 @@ pub(super) fn read(
     if packages.len() < PACKAGES_MAX {
         // The most used package of each owner, then the second one of each, and so on.
         others.sort_by_key(|(place, _)| *place);
-        packages.extend(compared(app, inspector, visibility, others.iter().map(|(_, id)| id))?);
+        packages.extend(compared(app, visibility, others.iter().map(|(_, id)| id))?);
         packages.truncate(PACKAGES_MAX);
     }
     Ok(OwnPackages { packages, faulty: faulty.len(), with_malware: 0, owners: counts })
@@ -80,7 +78,6 @@ fn most_used(
 /// Returns the first packages, beginning with those whose users are behind.
 fn compared<'a>(
     app: &App,
-    inspector: &Inspector,
     visibility: &Visibility,
     ids: impl Iterator<Item = &'a PackageId>,
 ) -> Result<Vec<OwnPackage>, ApiError> {
@@ -89,11 +86,8 @@ fn compared<'a>(
         let Some(listed) = list_own(app, visibility, id)? else {
             continue;
         };
-        let usage = if started.elapsed() < COMPARING_MAX {
-            usage(app, inspector, visibility, id)?
-        } else {
-            None
-        };
+        let usage =
+            if started.elapsed() < COMPARING_MAX { usage(app, visibility, id)? } else { None };
         packages.push(OwnPackage { listed, problems: 0, usage });
     }
     let behind = |it: &OwnPackage| it.usage.as_ref().map_or(0, |usage| usage.behind);

@@ -9,7 +9,7 @@ use cratekeeper_domain::{
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{DependenciesPage, DependencyRow, DependencySource, need_of_crate};
 use cratekeeper_services::app::App;
-use cratekeeper_services::problems::source_of;
+use cratekeeper_services::audit::problems::source_of;
 
 use super::{CratePath, OpenCrate, find};
 use crate::list_parts::part_that_fits;

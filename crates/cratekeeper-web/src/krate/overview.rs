@@ -1,9 +1,7 @@
 //! `/crates/{name}` and `/crates/{name}/{version}`. Administrators can remove the version there.
 
-use std::sync::Arc;
-
 use axum::body::Body;
-use axum::extract::{Extension, Path};
+use axum::extract::Path;
 use axum::response::Response;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{CrateCommand, CrateName, Version};
@@ -15,17 +13,13 @@ use cratekeeper_services::app::App;
 
 use super::{CratePath, OpenCrate, short_link};
 use crate::admin::administrators_form;
-use crate::contents_cache::{Inspector, Tarball};
+use crate::contents_cache::Tarball;
 use crate::form::unknown_change;
 use crate::package::Overview;
 use crate::visit::Visit;
 
-pub(super) async fn show(
-    visit: Visit,
-    Extension(inspector): Extension<Arc<Inspector>>,
-    Path(path): Path<CratePath>,
-) -> Response {
-    visit.answer(page(&visit, &inspector, &path.name, path.version.as_deref()).await)
+pub(super) async fn show(visit: Visit, Path(path): Path<CratePath>) -> Response {
+    visit.answer(page(&visit, &path.name, path.version.as_deref()).await)
 }
 
 /// Removes a version permanently. Its page then says so.
@@ -50,12 +44,7 @@ pub(super) async fn remove(
     visit.respond(removed.await)
 }
 
-async fn page(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    name: &str,
-    version: Option<&str>,
-) -> Result<String, ApiError> {
+async fn page(visit: &Visit, name: &str, version: Option<&str>) -> Result<String, ApiError> {
     let OpenCrate { krate, version: shown, facts, head } =
         OpenCrate::load(visit, name, version).await?;
     // A version may have been removed because of what its tarball contains.
@@ -67,7 +56,7 @@ async fn page(
             checksum: shown.checksum,
             url: VersionUrl::new(&krate.name, &shown.version),
         };
-        Some(inspector.contents(&visit.app, tarball).await)
+        Some(visit.pages.inspector.contents(&visit.app, tarball).await)
     };
     let about = About {
         license: facts.license.clone(),
@@ -94,7 +83,7 @@ async fn page(
         about,
         specifics: Specifics::Crate(Box::new(specifics)),
     };
-    overview.page(visit, inspector).await
+    overview.page(visit).await
 }
 
 /// Returns what the version log says about a version.

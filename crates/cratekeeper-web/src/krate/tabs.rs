@@ -1,12 +1,9 @@
 //! The addresses of the tabs of a crate that need nothing but its head.
 
-use std::sync::Arc;
-
-use axum::extract::{Extension, Path};
+use axum::extract::Path;
 use axum::response::Response;
 
 use super::OpenCrate;
-use crate::contents_cache::Inspector;
 use crate::package;
 use crate::visit::Visit;
 
@@ -18,26 +15,18 @@ pub(super) async fn history(visit: Visit, Path(name): Path<String>) -> Response 
     visit.answer(page.await)
 }
 
-pub(super) async fn dependents(
-    visit: Visit,
-    Extension(inspector): Extension<Arc<Inspector>>,
-    Path(name): Path<String>,
-) -> Response {
+pub(super) async fn dependents(visit: Visit, Path(name): Path<String>) -> Response {
     let page = async {
         let head = OpenCrate::load(&visit, &name, None).await?.head;
-        package::dependents::page(&visit, &inspector, head).await
+        package::dependents::page(&visit, head).await
     };
     visit.answer(page.await)
 }
 
-pub(super) async fn dependents_file(
-    visit: Visit,
-    Extension(inspector): Extension<Arc<Inspector>>,
-    Path(name): Path<String>,
-) -> Response {
+pub(super) async fn dependents_file(visit: Visit, Path(name): Path<String>) -> Response {
     let file = async {
         let id = OpenCrate::load(&visit, &name, None).await?.head.id;
-        package::dependents::file(&visit, &inspector, &id).await
+        package::dependents::file(&visit, &id).await
     };
     visit.respond(file.await)
 }

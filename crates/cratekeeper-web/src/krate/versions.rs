@@ -10,7 +10,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::Caller;
 use cratekeeper_pages::{VersionRow, VersionsPage};
 use cratekeeper_services::app::App;
-use cratekeeper_services::problems::Examiner;
+use cratekeeper_services::audit::problems::Examiner;
 
 use super::{OpenCrate, describe, find, mark_of};
 use crate::downloads::recent_of;

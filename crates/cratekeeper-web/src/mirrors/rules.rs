@@ -26,7 +26,7 @@ const DENIAL_EVENTS_MAX: u64 = 2000;
 
 /// Who has set each rule, each exception, and the newest denials.
 #[derive(Default)]
-pub(super) struct RuleAuthors(Mutex<Changes>);
+pub(crate) struct RuleAuthors(Mutex<Changes>);
 
 #[derive(Default)]
 struct Changes {
@@ -43,14 +43,14 @@ struct Change {
 
 pub(super) async fn list(
     visit: &Visit,
-    authors: Arc<RuleAuthors>,
     upstream: Option<&str>,
     part: Part,
 ) -> Result<(Rules, Neighbors), ApiError> {
     let sees_details = sees_names(visit);
     let chosen = upstream.and_then(|name| Some((name.to_owned(), format_of(&visit.app, name)?)));
+    let pages = Arc::clone(&visit.pages);
     let reading = visit.read(move |app, _| {
-        let mut changes = authors.0.lock();
+        let mut changes = pages.rule_authors.0.lock();
         let last = app.cluster.position(&StreamId::Policy)?;
         // Read second, so that it has all rules of the events up to there.
         let (policy, now_ms) = (app.cluster.policy()?, app.cluster.time_ms());

@@ -15,7 +15,7 @@ use cratekeeper_services::app::App;
 
 use super::OpenPackage;
 use super::tags;
-use crate::contents_cache::{Contents, Inspector};
+use crate::contents_cache::Contents;
 use crate::visit::Visit;
 
 /// Most people run containers on this platform.
@@ -34,14 +34,14 @@ pub(super) struct Inside {
 impl Inside {
     /// Reads a manifest. `platform` is the one that the visitor has chosen.
     pub(super) async fn read(
-        app: &Arc<App>,
-        inspector: &Arc<Inspector>,
+        visit: &Visit,
         image: &ImageName,
         known: StoredManifest,
         platform: Option<&ContentDigest>,
     ) -> Result<Inside, ApiError> {
+        let app = &visit.app;
         let manifest = known.manifest.clone();
-        let of_tag = inspector.contents_of_image(app, image, manifest).await;
+        let of_tag = visit.pages.inspector.contents_of_image(app, image, manifest).await;
         // Someone may have copied only some platforms of a public image.
         let mut platforms = Vec::new();
         for (name, digest) in of_tag.image.iter().flat_map(|it| &it.platforms) {
@@ -66,7 +66,7 @@ impl Inside {
         };
         let manifest = part.manifest.clone();
         Ok(Inside {
-            of_platform: inspector.contents_of_image(app, image, manifest).await,
+            of_platform: visit.pages.inspector.contents_of_image(app, image, manifest).await,
             of_tag,
             platform: part,
             platforms,
@@ -76,7 +76,6 @@ impl Inside {
 
 pub(super) async fn page(
     visit: &Visit,
-    inspector: &Arc<Inspector>,
     mut open: OpenPackage,
     image: ImageName,
 ) -> Result<String, ApiError> {
@@ -109,7 +108,7 @@ pub(super) async fn page(
     let missing = || ApiError::missing(format!("the image `{image}` has no content `{reference}`"));
     let known = known.ok_or_else(missing)?;
     let root = known.manifest.digest;
-    let inside = Inside::read(app, inspector, &image, known, digest.as_ref()).await?;
+    let inside = Inside::read(visit, &image, known, digest.as_ref()).await?;
     let shown = inside.platform.manifest;
     let block = app.cluster.image_block(&image, &root)?;
     open.head.block = block.or(app.cluster.image_block(&image, &shown.digest)?);

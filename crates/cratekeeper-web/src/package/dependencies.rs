@@ -6,7 +6,7 @@ use cratekeeper_http::request::lookup::public_packages::mirrored_as;
 use cratekeeper_http::request::lookup::visible_parts;
 use cratekeeper_pages::{DependenciesPage, DependencyRow, DependencySource};
 use cratekeeper_services::app::App;
-use cratekeeper_services::needs::needs_of;
+use cratekeeper_services::releases::needs::needs_of;
 
 use super::OpenPackage;
 use crate::list_parts::part_that_fits;

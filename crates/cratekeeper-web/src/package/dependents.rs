@@ -16,7 +16,6 @@ use cratekeeper_services::app::App;
 use http::Uri;
 
 use super::usage::{User, choices, counted, rows, users};
-use crate::contents_cache::Inspector;
 use crate::list_parts::part_that_fits;
 use crate::visit::Visit;
 
@@ -30,17 +29,12 @@ const COLUMNS: &str = "version,description,requires,kind,uses,can use newest,own
 /// What the page and the file read from.
 struct Reader {
     app: Arc<App>,
-    inspector: Arc<Inspector>,
     visibility: Visibility,
     id: PackageId,
 }
 
-pub(crate) async fn page(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    head: PackageHead,
-) -> Result<String, ApiError> {
-    let (reader, uri) = (Reader::new(visit, inspector, &head.id), visit.uri.clone());
+pub(crate) async fn page(visit: &Visit, head: PackageHead) -> Result<String, ApiError> {
+    let (reader, uri) = (Reader::new(visit, &head.id), visit.uri.clone());
     let reading = read_blocking(move || {
         let users = reader.users()?;
         let is_compared = users.len() <= COMPARED_MAX;
@@ -61,12 +55,8 @@ pub(crate) async fn page(
 }
 
 /// Returns all dependents as a table for spreadsheets.
-pub(crate) async fn file(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    id: &PackageId,
-) -> Result<Response, ApiError> {
-    let reader = Reader::new(visit, inspector, id);
+pub(crate) async fn file(visit: &Visit, id: &PackageId) -> Result<Response, ApiError> {
+    let reader = Reader::new(visit, id);
     let only_behind = wants_only_behind(&visit.uri);
     let reading = read_blocking(move || {
         let mut users = reader.users()?;
@@ -90,21 +80,16 @@ fn wants_only_behind(uri: &Uri) -> bool {
 }
 
 impl Reader {
-    fn new(visit: &Visit, inspector: &Arc<Inspector>, id: &PackageId) -> Reader {
-        Reader {
-            app: Arc::clone(&visit.app),
-            inspector: Arc::clone(inspector),
-            visibility: visit.visibility(),
-            id: id.clone(),
-        }
+    fn new(visit: &Visit, id: &PackageId) -> Reader {
+        Reader { app: Arc::clone(&visit.app), visibility: visit.visibility(), id: id.clone() }
     }
 
     /// Unlike a card, this page waits until the node has read all packages.
     fn users(&self) -> Result<Vec<User>, ApiError> {
         if self.id.format() != Format::Crate {
-            self.inspector.needs.catch_up(&self.app.cluster)?;
+            self.app.listings.known_needs.catch_up(&self.app.cluster)?;
         }
-        users(&self.app, &self.inspector, &self.visibility, &self.id)?.ok_or_else(not_prepared)
+        users(&self.app, &self.visibility, &self.id)?.ok_or_else(not_prepared)
     }
 
     fn read(&self, users: Vec<User>) -> Result<(Vec<DependentRow>, Usage), ApiError> {

@@ -13,7 +13,7 @@ use cratekeeper_http::request::lookup::removed::version_removal;
 use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{ComparedArchives, ComparedVersion, DiffHead};
 use cratekeeper_services::app::App;
-use cratekeeper_services::needs::needs_of;
+use cratekeeper_services::releases::needs::needs_of;
 
 use super::OpenPackage;
 use super::code::{archive_url, no_archive};

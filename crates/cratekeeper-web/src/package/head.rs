@@ -17,10 +17,10 @@ use cratekeeper_http::request::lookup::{no_package, package};
 use cratekeeper_http::request::owners::manages_package;
 use cratekeeper_pages::{PackageHead, ShownVersion};
 use cratekeeper_services::app::App;
+use cratekeeper_services::audit::problems;
 use cratekeeper_services::listings::recommended;
-use cratekeeper_services::needs::needs_of;
-use cratekeeper_services::new_versions::can_choose;
-use cratekeeper_services::problems;
+use cratekeeper_services::releases::needs::needs_of;
+use cratekeeper_services::releases::new_versions::can_choose;
 
 use super::diff::previous_version;
 use super::retention::removal_of;

@@ -14,7 +14,7 @@ use cratekeeper_services::app::App;
 use super::OpenPackage;
 use super::usage::usage;
 use crate::audit::complete_verdict;
-use crate::contents_cache::{Contents, Inspector};
+use crate::contents_cache::Contents;
 use crate::downloads::downloads_box;
 use crate::setup;
 use crate::storage::quota_of_package;
@@ -37,19 +37,14 @@ pub(crate) struct Overview {
 
 impl Overview {
     /// Adds what is the same for all formats.
-    pub(crate) async fn page(
-        mut self,
-        visit: &Visit,
-        inspector: &Arc<Inspector>,
-    ) -> Result<String, ApiError> {
+    pub(crate) async fn page(mut self, visit: &Visit) -> Result<String, ApiError> {
         Box::pin(complete_verdict(visit, &mut self.head)).await;
         self.head.storage.quota = quota_of_package(visit, &self.head.id).await?;
-        let inspector = Arc::clone(inspector);
         let setup = setup::of(visit);
         let reading = visit.read(move |app, visibility| {
             let mut head = self.head;
             let (id, contents) = (&head.id, self.contents.as_deref());
-            let usage = usage(app, &inspector, visibility, id).unwrap_or_else(|error| {
+            let usage = usage(app, visibility, id).unwrap_or_else(|error| {
                 tracing::warn!(%id, error = error.described(), "cannot show who uses a package");
                 None
             });
@@ -79,11 +74,7 @@ impl Overview {
 }
 
 /// Returns the overview of a file package.
-pub(super) async fn page(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    open: OpenPackage,
-) -> Result<String, ApiError> {
+pub(super) async fn page(visit: &Visit, open: OpenPackage) -> Result<String, ApiError> {
     let id = &open.head.id;
     let mut file = FileAbout {
         language: open.needs.language,
@@ -101,7 +92,8 @@ pub(super) async fn page(
             let files = known.files.values();
             file.files = Vec::from_iter(files.map(|it| (it.file.name.clone(), it.file.bytes)));
         }
-        let reading = inspector.contents_of_file_package(&visit.app, id, version, known);
+        let reading =
+            visit.pages.inspector.contents_of_file_package(&visit.app, id, version, known);
         contents = reading.await;
     }
     let about = contents.as_ref().map(|it| it.about.clone());
@@ -112,7 +104,7 @@ pub(super) async fn page(
         contents,
         specifics: Specifics::File(file),
     };
-    overview.page(visit, inspector).await
+    overview.page(visit).await
 }
 
 /// Returns what the command for a version needs in addition to its name.

@@ -6,7 +6,7 @@ use cratekeeper_domain::{PackageId, PackageVersion, Tag, day_of};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::RuleRemoval;
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::{
+use cratekeeper_services::storage::retention::{
     Fate, Forecast, PlannedRelease, forecast, forecast_ends, plan,
 };
 

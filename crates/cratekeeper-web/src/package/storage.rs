@@ -8,8 +8,8 @@ use cratekeeper_formats::retention::date;
 use cratekeeper_http::api::package::retention::keep;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{PackageStoragePage, RefusedForm, ReleaseList, ReleaseRow, ReleaseStatus};
-use cratekeeper_services::retention::{Fate, PlannedRelease, forecast};
-use cratekeeper_services::usage::{UsageQuestion, report};
+use cratekeeper_services::storage::retention::{Fate, PlannedRelease, forecast};
+use cratekeeper_services::storage::usage::{UsageQuestion, report};
 use futures::future::{BoxFuture, join};
 
 use super::retention::{last_announced_day, releases};

@@ -22,7 +22,6 @@ use tokio::time::timeout;
 use super::OpenPackage;
 use super::contents::Inside;
 use super::overview::Overview;
-use crate::contents_cache::Inspector;
 use crate::downloads::pulled_on_ms;
 use crate::visit::Visit;
 
@@ -69,11 +68,10 @@ pub(super) async fn page(
 
 pub(super) async fn overview(
     visit: &Visit,
-    inspector: &Arc<Inspector>,
     mut open: OpenPackage,
     image: ImageName,
 ) -> Result<String, ApiError> {
-    let inside = describe(&visit.app, inspector, &mut open.head, &image).await?;
+    let inside = describe(visit, &mut open.head, &image).await?;
     let (app, tag) = (Arc::clone(&visit.app), shown_tag(&open.head));
     let reading = read_blocking(move || {
         let (cluster, downloads) = (&app.cluster, app.downloads.of(&image.id()));
@@ -103,35 +101,34 @@ pub(super) async fn overview(
         about,
         specifics: Specifics::Image(Box::new(specifics)),
     };
-    overview.page(visit, inspector).await
+    overview.page(visit).await
 }
 
 /// Adds the description of an image to the head of another tab, if that takes no time.
 pub(super) async fn try_to_describe(
-    app: &Arc<App>,
-    inspector: &Arc<Inspector>,
+    visit: &Visit,
     head: &mut PackageHead,
     image: &ImageName,
 ) -> Result<(), ApiError> {
-    let describing = Box::pin(describe(app, inspector, head, image));
+    let describing = Box::pin(describe(visit, head, image));
     let described = timeout(DESCRIPTION_WAIT_MAX, describing).await;
     described.ok().transpose().map(drop)
 }
 
 /// Reads what the shown tag says about itself, and adds its description to the head.
 async fn describe(
-    app: &Arc<App>,
-    inspector: &Arc<Inspector>,
+    visit: &Visit,
     head: &mut PackageHead,
     image: &ImageName,
 ) -> Result<Option<Inside>, ApiError> {
+    let app = &visit.app;
     let stored = shown_tag(head).map(|tag| app.cluster.image_tag(image, &tag));
     let digest = stored.transpose()?.flatten().map(|it| it.digest);
     let known = digest.map(|digest| app.cluster.image_manifest(image, &digest));
     let Some(manifest) = known.transpose()?.flatten() else {
         return Ok(None);
     };
-    let inside = Inside::read(app, inspector, image, manifest, None).await?;
+    let inside = Inside::read(visit, image, manifest, None).await?;
     let [own, more] = [&inside.of_tag, &inside.of_platform].map(|it| it.description.clone());
     head.description = own.or(more).unwrap_or_default();
     Ok(Some(inside))

@@ -1,7 +1,5 @@
 //! Finds the packages that need one of any format, and which version each of them gets.
 
-use std::sync::Arc;
-
 use cratekeeper_cluster::Dependent;
 use cratekeeper_domain::format::ranges::Choices;
 use cratekeeper_domain::{
@@ -12,9 +10,8 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::visible;
 use cratekeeper_pages::{DependentRow, Usage};
 use cratekeeper_services::app::App;
-use cratekeeper_services::needs::dependent;
+use cratekeeper_services::releases::needs::dependent;
 
-use crate::contents_cache::Inspector;
 use crate::visit::Visit;
 
 /// With more dependents, cards and lists only count them, because they would have to read the requirements of all.
@@ -29,11 +26,10 @@ pub(super) enum User {
 /// Sums up the dependents that the visitor can see. `None` for images and plain files, and while this node has not read all packages. Blocks for a moment.
 pub(crate) fn usage(
     app: &App,
-    inspector: &Inspector,
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<Usage>, ApiError> {
-    let Some(users) = users(app, inspector, visibility, id)? else {
+    let Some(users) = users(app, visibility, id)? else {
         return Ok(None);
     };
     if users.is_empty() || users.len() > COMPARED_MAX {
@@ -45,20 +41,15 @@ pub(crate) fn usage(
 }
 
 /// Returns the number for the tab. A failure only leaves it out.
-pub(super) async fn count(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    id: &PackageId,
-) -> Option<usize> {
-    let (inspector, id) = (Arc::clone(inspector), id.clone());
-    let finding = visit.read(move |app, visibility| users(app, &inspector, visibility, &id));
+pub(super) async fn count(visit: &Visit, id: &PackageId) -> Option<usize> {
+    let id = id.clone();
+    let finding = visit.read(move |app, visibility| users(app, visibility, &id));
     Some(counted(&finding.await.ok()??))
 }
 
 /// Returns the dependents that the visitor can see: crates with the most used first, and others by name. `None` as for [`usage`].
 pub(super) fn users(
     app: &App,
-    inspector: &Inspector,
     visibility: &Visibility,
     id: &PackageId,
 ) -> Result<Option<Vec<User>>, ApiError> {
@@ -73,7 +64,7 @@ pub(super) fn users(
             all.map(|all| all.into_iter().map(User::Crate).collect())
         }
         _ => {
-            let all = inspector.needs.dependents(cluster, id, visibility)?;
+            let all = app.listings.known_needs.dependents(cluster, id, visibility)?;
             all.map(|all| all.into_iter().map(User::FilePackage).collect())
         }
     })

@@ -16,7 +16,7 @@ use cratekeeper_pages::{MirroredAnswer, MirroredId, MirroredRow, Obstacle, Versi
 use cratekeeper_services::app::App;
 
 use super::listing::{self, Listing};
-use crate::contents_cache::{Contents, Inspector, Tarball};
+use crate::contents_cache::{Contents, Tarball};
 use crate::visit::Visit;
 
 /// Number of versions whose tarball is looked for. In most cases, the first one is stored.
@@ -83,10 +83,10 @@ pub(super) fn mirror_of_crates_io<'a>(app: &'a App, id: &MirroredId) -> Option<&
 /// Returns a usable version that the mirror has stored, if possible that of the page. A private tarball does not count, even if the index of the
 /// upstream names its checksum.
 pub(super) async fn stored_package(
-    app: &Arc<App>,
-    inspector: &Arc<Inspector>,
+    visit: &Visit,
     listing: &Listing,
 ) -> Option<(Version, Arc<Contents>)> {
+    let app = &visit.app;
     let mirror = mirror_of_crates_io(app, &listing.id)?;
     let krate = mirror.krate(&listing.name.to_ascii_lowercase())?;
     let name = CrateName::parse(&listing.name).ok()?;
@@ -108,7 +108,7 @@ pub(super) async fn stored_package(
         {
             let tarball =
                 Tarball { url: VersionUrl::on_docs_rs(&name, version), name, checksum: *checksum };
-            return Some((version.clone(), inspector.contents(app, tarball).await));
+            return Some((version.clone(), visit.pages.inspector.contents(app, tarball).await));
         }
     }
     None

@@ -6,8 +6,8 @@ use cratekeeper_domain::{CanonicalName, Format, StreamId, UpstreamCrateId, Versi
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{DependentRow, MirroredTab};
 use cratekeeper_services::app::App;
-use cratekeeper_services::problems::source_of;
-use cratekeeper_services::sboms::Verdicts;
+use cratekeeper_services::audit::problems::source_of;
+use cratekeeper_services::audit::sboms::Verdicts;
 
 use super::listing::Listing;
 use crate::list_parts::part_at;

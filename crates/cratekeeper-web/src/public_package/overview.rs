@@ -1,7 +1,5 @@
 //! `/upstream/{upstream}/{name}` without a tab: whether builds can use a version, and its readme if that is stored.
 
-use std::sync::Arc;
-
 use cratekeeper_pages::{
     MirroredAnswer, MirroredHead, MirroredOverview, MirroredPackage, MirroredPage, MirroredTab,
 };
@@ -9,15 +7,11 @@ use cratekeeper_pages::{
 use super::crate_listing::{mirror_of_crates_io, stored_package};
 use super::listing::Listing;
 use super::users::{self, sees_names};
-use crate::administrators::Administrators;
-use crate::contents_cache::Inspector;
 use crate::setup;
 use crate::visit::Visit;
 
 pub(super) async fn page(
     visit: &Visit,
-    inspector: &Arc<Inspector>,
-    administrators: &Administrators,
     listing: Listing,
     mut head: MirroredHead,
     asked: Option<String>,
@@ -28,7 +22,7 @@ pub(super) async fn page(
         malware_users = Some(users::of_malware(visit, &listing).await);
     }
 
-    let stored = stored_package(&visit.app, inspector, &listing).await;
+    let stored = stored_package(visit, &listing).await;
     head.description = stored.as_ref().and_then(|(_, it)| it.description.clone());
     let package = stored.as_ref().map(|(version, contents)| MirroredPackage {
         version: version.to_string(),
@@ -40,7 +34,7 @@ pub(super) async fn page(
     let mut named = Vec::new();
     let needs_help = head.shown.as_ref().is_some_and(|row| !row.is_usable());
     if let Some(visitor) = visit.signed_in().filter(|_| needs_help) {
-        named = administrators.inviting(visit, visitor).await.administrators;
+        named = visit.pages.administrators.inviting(visit, visitor).await.administrators;
     }
 
     let instead = listing.instead().map(|row| row.version.clone());

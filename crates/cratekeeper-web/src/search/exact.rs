@@ -1,26 +1,18 @@
 //! Reads what the command for a package needs whose name was searched. That would cost too much for each row of a list.
 
-use std::sync::Arc;
-
 use cratekeeper_domain::{CrateName, Format, PackageId};
 use cratekeeper_http::cargo::crates::max_version;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::{crates, visible_listed};
 use cratekeeper_pages::{CrateTargets, ListedPackage, Readme, VersionUrl};
 
-use crate::contents_cache::{Inspector, Tarball};
+use crate::contents_cache::Tarball;
 use crate::package::{command_elements, current_version};
 use crate::visit::Visit;
 
-pub(super) async fn complete(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    listed: &mut ListedPackage,
-) -> Result<(), ApiError> {
+pub(super) async fn complete(visit: &Visit, listed: &mut ListedPackage) -> Result<(), ApiError> {
     match listed.own().cloned() {
-        Some(id) if id.format() == Format::Crate => {
-            listed.targets = targets(visit, inspector, &id).await
-        }
+        Some(id) if id.format() == Format::Crate => listed.targets = targets(visit, &id).await,
         Some(id) if id.format() != Format::Image => show_current(visit, id, listed).await?,
         _ => {}
     }
@@ -51,11 +43,7 @@ async fn show_current(
 }
 
 /// Finds out whether a crate is a library or a program. Returns `None` if its tarball cannot be read in time. The result then has no command.
-async fn targets(
-    visit: &Visit,
-    inspector: &Arc<Inspector>,
-    id: &PackageId,
-) -> Option<CrateTargets> {
+async fn targets(visit: &Visit, id: &PackageId) -> Option<CrateTargets> {
     let name = CrateName::parse(id.name()).ok()?;
     let looking =
         visit.read(move |app, visibility| Ok(crates::visible_listed(app, visibility, &name)?));
@@ -67,7 +55,7 @@ async fn targets(
         checksum: newest.checksum,
         url: VersionUrl::new(&krate.name, &newest.version),
     };
-    let contents = inspector.contents(&visit.app, tarball).await;
+    let contents = visit.pages.inspector.contents(&visit.app, tarball).await;
     let is_read = !matches!(contents.readme, Readme::Later);
     is_read.then(|| CrateTargets {
         has_library: contents.has_library,

@@ -18,7 +18,7 @@ use crate::visit::{AnyVisit, Visit};
 
 /// `GET`. Before the first sign-in, newcomers can choose another login than the one from the provider.
 pub(crate) async fn choice(AnyVisit(visit): AnyVisit) -> Result<Response, ApiError> {
-    if visit.app.sign_in.is_none() {
+    if visit.app.authentication.sign_in.is_none() {
         return see_other("/me");
     }
     let next = next(&visit);
@@ -82,7 +82,7 @@ async fn confirm(
     attempts: Attempts,
     answer: Attempt,
 ) -> Result<Response, ApiError> {
-    let sign_in = visit.app.sign_in.as_ref().ok_or_else(no_provider)?;
+    let sign_in = visit.app.authentication.sign_in.as_ref().ok_or_else(no_provider)?;
     let (provider_url, pending) = sign_in.provider.begin().await?;
     let page = ConfirmLoginPage { login, provider_url: &provider_url };
     let mut response = visit.answer(Ok(page.render(&visit.frame_before(&answer.next))));

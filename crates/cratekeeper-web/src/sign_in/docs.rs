@@ -4,7 +4,7 @@ use axum::response::{IntoResponse, Response};
 use cratekeeper_domain::Credential;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::cookies::{TOKEN_SECONDS, admit_to_docs};
-use cratekeeper_services::docs_url::SIGNED_IN;
+use cratekeeper_services::addresses::docs_url::SIGNED_IN;
 use http::HeaderValue;
 use http::header::REFRESH;
 

@@ -8,30 +8,31 @@ use axum::extract::State;
 use cratekeeper_domain::{AccountCommand, Actor, IdentityHash};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_identity::IdentityFault;
-use cratekeeper_services::app::App;
 use http::HeaderMap;
 
 use super::no_provider;
 use super::returned::find_account;
+use crate::PageState;
 use crate::form::Form;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Ends all sessions of the person.
 pub(crate) async fn end_sessions(
-    State(app): State<Arc<App>>,
+    State(pages): State<Arc<PageState>>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<(), ApiError> {
-    let sign_in = app.sign_in.as_ref().ok_or_else(no_provider)?;
-    let form = Form::read(&app, &headers, body).await?;
+    let app = &pages.app;
+    let sign_in = app.authentication.sign_in.as_ref().ok_or_else(no_provider)?;
+    let form = Form::read(app, &headers, body).await?;
     let signed_out = sign_in.provider.signed_out(form.text("logout_token")).await;
     // Providers expect 400 for a token that is not accepted.
     let (issuer, subject) = signed_out.map_err(|fault| match fault {
         IdentityFault::Invalid(_) => ApiError::invalid(fault.to_string()),
         IdentityFault::Unavailable(_) | IdentityFault::Misconfigured(_) => fault.into(),
     })?;
-    let (_, account) = find_account(&app, &IdentityHash::of(&issuer, &subject)).await?;
+    let (_, account) = find_account(app, &IdentityHash::of(&issuer, &subject)).await?;
     if let Some(account) = account {
         let command = AccountCommand::EndSessions { login: account.login.clone() };
         app.cluster.execute_within(Actor::default(), command.into(), TIMEOUT).await?;

@@ -16,7 +16,7 @@ use cratekeeper_http::request::caller::Caller;
 use cratekeeper_http::request::cookies::{self, LACKS_GROUPS, SIGNING_IN};
 use cratekeeper_identity::Person;
 use cratekeeper_services::app::App;
-use cratekeeper_services::sign_in::{Rights, SignInSettings};
+use cratekeeper_services::authentication::sign_in::{Rights, SignInSettings};
 use tokio::time::Instant;
 
 use super::attempt::{Attempt, Attempts, code};
@@ -54,7 +54,7 @@ impl<E: Into<ApiError>> From<E> for Refusal {
 }
 
 pub(crate) async fn complete(AnyVisit(visit): AnyVisit) -> Response {
-    let Some(sign_in) = &visit.app.sign_in else {
+    let Some(sign_in) = &visit.app.authentication.sign_in else {
         return visit.answer(Err(no_provider()));
     };
     let mut attempts = Attempts::read(&visit.headers, &visit.app.settings.public_url);

@@ -6,8 +6,8 @@ use cratekeeper_api::NO_TEAM;
 use cratekeeper_domain::{Format, TeamName};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{LeavingPackage, LeavingPackages};
-use cratekeeper_services::retention::forecast;
-use cratekeeper_services::usage::team_of;
+use cratekeeper_services::storage::retention::forecast;
+use cratekeeper_services::storage::usage::team_of;
 
 use super::has_rules;
 use crate::visit::Visit;

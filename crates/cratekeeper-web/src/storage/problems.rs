@@ -8,7 +8,7 @@ use cratekeeper_domain::{PackageId, QuotaLevel};
 use cratekeeper_http::api::package::retention;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::StorageProblems;
-use cratekeeper_services::retention::{forecast, obstacles};
+use cratekeeper_services::storage::retention::{forecast, obstacles};
 use futures::future::BoxFuture;
 
 use super::{has_rules, quota_use, watched_teams};

@@ -5,7 +5,7 @@ use cratekeeper_domain::{PackageId, Pattern, RetentionRule, Visibility};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::RetentionOverview;
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::obstacles;
+use cratekeeper_services::storage::retention::obstacles;
 
 use super::has_rules;
 use crate::visit::Visit;
