@@ -28,7 +28,7 @@ pub fn index_file_at_once<B>(
     peer: SocketAddr,
     request: &http::Request<B>,
 ) -> Option<http::Response<Full<Bytes>>> {
-    index::at_once(app, peer, request).or_else(|| mirror::index::at_once(app, peer, request))
+    index::fast_path(app, peer, request).or_else(|| mirror::index::fast_path(app, peer, request))
 }
 
 /// Routes that are answered from this node's own state, within the request timeout.
@@ -70,7 +70,7 @@ pub fn quick_routes() -> OpenApiRouter<Arc<App>> {
 pub fn index_routes() -> OpenApiRouter<Arc<App>> {
     OpenApiRouter::default()
         .routes(routes!(index::config))
-        .routes(routes!(index::git_refs))
+        .routes(routes!(index::wrong_url::git_refs))
         .routes(routes!(index::file))
         .routes(routes!(mirror::index::config))
         .routes(routes!(mirror::index::git_refs))

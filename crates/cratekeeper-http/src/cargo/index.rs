@@ -1,4 +1,8 @@
 //! `GET /index/…`: the sparse index. Each request needs one local lookup, because the bytes and the ETag are prepared in advance.
+//!
+//! This is the busiest route, so [`fast_path`] answers before the router if it needs no wait. [`file`] handles all other requests.
+
+pub(crate) mod wrong_url;
 
 use std::borrow::Cow;
 use std::net::SocketAddr;
@@ -7,7 +11,7 @@ use std::sync::{Arc, LazyLock};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use bytes::Bytes;
 use cratekeeper_api::IndexConfig;
 use cratekeeper_cluster::IndexFile;
@@ -18,6 +22,7 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use http_body_util::Full;
 use metrics::Counter;
 use serde::Serialize;
+pub use wrong_url::without_index_path;
 
 use crate::error::{ApiError, ErrorKind};
 use crate::request::caller::{Caller, LoginForLog};
@@ -26,9 +31,44 @@ use crate::request::extractors::{KnownReader, Reader, UrlHere};
 use crate::request::lookup::crates;
 use crate::request::probe::end_probe;
 use crate::response::caching::{depends_on_host, freshness};
-use crate::response::compressed::{Encoding, Form, compressed, made};
-use crate::response::envelope;
-use crate::response::etag;
+use crate::response::compressed::{Encoding, Form, cached_form, compressed};
+use crate::response::{envelope, etag};
+
+/// Where Git looks for the branches of a repository at `/index/`.
+const GIT_REFS: &str = "/index/info/refs";
+/// The router's name for the route, which the fast path needs for logs and metrics.
+const ROUTE: &str = "/index/{*path}";
+
+/// Counters for index requests. Looking them up for each request would slow down the busiest path.
+static OUTCOMES: LazyLock<Outcomes> = LazyLock::new(|| {
+    let counter =
+        |outcome| metrics::counter!("cratekeeper_index_requests_total", "outcome" => outcome);
+    Outcomes {
+        sent: counter("sent"),
+        unchanged: counter("unchanged"),
+        missing: counter("missing"),
+        failed: counter("failed"),
+    }
+});
+
+struct Outcomes {
+    sent: Counter,
+    unchanged: Counter,
+    missing: Counter,
+    failed: Counter,
+}
+
+impl Outcomes {
+    fn count<B>(&self, result: Result<&Response<B>, &ApiError>) {
+        let counter = match result {
+            Ok(response) if response.status().is_success() => &self.sent,
+            Ok(_) => &self.unchanged,
+            Err(error) if error.kind() == ErrorKind::Missing => &self.missing,
+            Err(_) => &self.failed,
+        };
+        counter.increment(1);
+    }
+}
 
 /// Get the configuration of the index.
 ///
@@ -94,94 +134,13 @@ pub async fn file(
     uri: Uri,
 ) -> Result<Response, ApiError> {
     end_probe(&uri, &headers)?;
-    let answer = answer(&app, caller.as_ref(), &headers, &uri).await;
-    OUTCOMES.count(&answer);
-    answer
+    let result = read_file(&app, caller.as_ref(), &headers, &uri).await;
+    OUTCOMES.count(result.as_ref());
+    result
 }
 
-/// Where Git looks for the branches of a repository at `/index/`.
-const GIT_REFS: &str = "/index/info/refs";
-
-/// Return an error to Git clients.
-///
-/// If the index URL does not start with `sparse+`, cargo expects a Git repository. This response explains the mistake in Git's protocol.
-#[utoipa::path(
-    get, path = "/index/info/refs", operation_id = "get_git_refs", tag = "index",
-    responses(
-        (status = 200, description = "An `ERR` packet. Git and cargo print its text.", body = String, content_type = "application/x-git-upload-pack-advertisement"),
-    ),
-    security(()),
-)]
-pub(crate) async fn git_refs(State(app): State<Arc<App>>) -> impl IntoResponse {
-    let url = format!("{}/index/", app.settings.public_url);
-    refuse_git(&url)
-}
-
-/// Answers cargo if the configured index URL is that of the registry, without `/index/`. The status is 400 because cargo shows no text of a 404.
-pub fn without_index_path(app: &App, path: &str) -> Option<Response> {
-    let url = format!("{}/index/", app.settings.public_url);
-    match path {
-        "/config.json" => {
-            let advice = format!(
-                "this is the address of the registry, not of its index. In cargo's configuration, write `sparse+{url}`"
-            );
-            Some(ApiError::invalid(advice).into_response())
-        }
-        "/info/refs" => Some(refuse_git(&url).into_response()),
-        _ => None,
-    }
-}
-
-/// Returns an error for Git clients, because the index at `url` is not a repository.
-pub(crate) fn refuse_git(url: &str) -> impl IntoResponse + use<> {
-    let message = format!(
-        "ERR this is a sparse index and not a Git repository. In cargo's configuration, write `sparse+{url}`"
-    );
-    let body = [git_packet("# service=git-upload-pack\n"), "0000".to_owned(), git_packet(&message)];
-    let kind = "application/x-git-upload-pack-advertisement";
-    ([(CONTENT_TYPE, kind)], body.concat())
-}
-
-/// Formats a packet of Git's protocol: the text after its length in four hexadecimal digits. The length includes these digits.
-fn git_packet(text: &str) -> String {
-    format!("{:04x}{text}", text.len() + 4)
-}
-
-/// As the router names it.
-const ROUTE: &str = "/index/{*path}";
-
-/// Counters for index requests. Looking them up for each request would slow down the busiest path.
-static OUTCOMES: LazyLock<Outcomes> = LazyLock::new(|| {
-    let counter =
-        |outcome| metrics::counter!("cratekeeper_index_requests_total", "outcome" => outcome);
-    Outcomes {
-        sent: counter("sent"),
-        unchanged: counter("unchanged"),
-        missing: counter("missing"),
-        failed: counter("failed"),
-    }
-});
-
-struct Outcomes {
-    sent: Counter,
-    unchanged: Counter,
-    missing: Counter,
-    failed: Counter,
-}
-
-impl Outcomes {
-    fn count(&self, answer: &Result<Response, ApiError>) {
-        let counter = match answer {
-            Ok(response) if response.status().is_success() => &self.sent,
-            Ok(_) => &self.unchanged,
-            Err(error) if error.kind() == ErrorKind::Missing => &self.missing,
-            Err(_) => &self.failed,
-        };
-        counter.increment(1);
-    }
-}
-
-async fn answer(
+/// Reads an index file. Waits if the client's ETag shows that this node is behind, so that no client gets an older file than it has.
+async fn read_file(
     app: &App,
     caller: Option<&Caller>,
     headers: &HeaderMap,
@@ -189,18 +148,18 @@ async fn answer(
 ) -> Result<Response, ApiError> {
     let name = name_at(uri.path()).ok_or_else(no_crate)?;
     let known_position = etag::known_position(headers);
-    let file = crates::index_file(app, caller, &name, known_position).await?;
-    let file = file.ok_or_else(no_crate)?;
+    let file =
+        crates::index_file(app, caller, &name, known_position).await?.ok_or_else(no_crate)?;
     let form = match Encoding::accepted(headers) {
         Some(encoding) => compressed(&file, encoding).await,
         None => None,
     };
-    Ok(shown(app, headers, &file, form).map(Body::new))
+    Ok(conditional_response(app, headers, &file, form).map(Body::new))
 }
 
 /// Returns the caller of a request that can skip the router. `None` unless the caller may read, no rate limit applies, and no trace is
 /// recorded.
-pub(crate) fn reader_at_once<B>(app: &App, request: &http::Request<B>) -> Option<LoginForLog> {
+pub(crate) fn fast_path_reader<B>(app: &App, request: &http::Request<B>) -> Option<LoginForLog> {
     let needs_router = request.method() != Method::GET
         || app.settings.rate_limit.is_some()
         || app.cluster.is_draining()
@@ -208,46 +167,45 @@ pub(crate) fn reader_at_once<B>(app: &App, request: &http::Request<B>) -> Option
     if needs_router {
         return None;
     }
-    let asked_by = LoginForLog::default();
+    let login = LoginForLog::default();
     if app.settings.read_access == ReadAccess::Authenticated {
-        asked_by.set(reader_now(app, request.headers())?.login.as_str());
+        login.set(reader_now(app, request.headers())?.login.as_str());
     }
-    Some(asked_by)
+    Some(login)
 }
 
-/// Fast path that skips the router and its middleware, which cost more than the answer. If it returns `None`, [`file`] handles the
+/// Answers without the router and its middleware, which cost more than the answer. If it returns `None`, [`file`] handles the
 /// request.
-pub(crate) fn at_once<B>(
+pub(crate) fn fast_path<B>(
     app: &App,
     peer: SocketAddr,
     request: &http::Request<B>,
-) -> Option<http::Response<Full<Bytes>>> {
-    let (name, headers) = (name_at(request.uri().path())?, request.headers());
-    let asked_by = reader_at_once(app, request)?;
-    let known_position = etag::known_position(headers);
-    let file = crates::index_file_at_once(app, &name, known_position)?;
+) -> Option<Response<Full<Bytes>>> {
+    let name = name_at(request.uri().path())?;
+    let login = fast_path_reader(app, request)?;
+
+    let headers = request.headers();
+    let file = crates::index_file_at_once(app, &name, etag::known_position(headers))?;
     let form = match Encoding::accepted(headers) {
-        Some(encoding) => made(&file, encoding)?,
+        Some(encoding) => cached_form(&file, encoding)?,
         None => None,
     };
-    let response = shown(app, headers, &file, form);
-    let outcome = match response.status() {
-        StatusCode::NOT_MODIFIED => &OUTCOMES.unchanged,
-        _ => &OUTCOMES.sent,
-    };
-    outcome.increment(1);
-    Some(envelope::at_once(app, peer, request, ROUTE, asked_by, response))
+
+    let response = conditional_response(app, headers, &file, form);
+    OUTCOMES.count(Ok(&response));
+    Some(envelope::fast_path(app, peer, request, ROUTE, login, response))
 }
 
-fn shown(
+/// Returns 304 if the client has the file, and otherwise its compressed or plain bytes.
+fn conditional_response(
     app: &App,
-    asked: &HeaderMap,
+    headers: &HeaderMap,
     file: &IndexFile,
     form: Option<Form>,
-) -> http::Response<Full<Bytes>> {
+) -> Response<Full<Bytes>> {
     let encoding = form.as_ref().map(|form| form.encoding);
     let bytes = match form {
-        _ if etag::matches(asked, &file.etag) => None,
+        _ if etag::matches(headers, &file.etag) => None,
         Some(form) => Some(form.bytes),
         None => Some(file.bytes.clone()),
     };
@@ -260,19 +218,19 @@ pub(crate) fn index_response(
     etag: &str,
     encoding: Option<Encoding>,
     bytes: Option<Bytes>,
-) -> http::Response<Full<Bytes>> {
-    let mut response = http::Response::new(Full::default());
+) -> Response<Full<Bytes>> {
+    let mut response = Response::new(Full::default());
     if let Some(bytes) = bytes {
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
         if let Some(encoding) = encoding {
-            let encoding = HeaderValue::from_static(encoding.as_str());
-            headers.insert(CONTENT_ENCODING, encoding);
+            headers.insert(CONTENT_ENCODING, HeaderValue::from_static(encoding.as_str()));
         }
         *response.body_mut() = Full::new(bytes);
     } else {
         *response.status_mut() = StatusCode::NOT_MODIFIED;
     }
+
     let headers = response.headers_mut();
     // A compressed answer is only equivalent to the file, so its tag is weak. Tags are compared weakly.
     let etag = match encoding {

@@ -17,9 +17,8 @@ use http_body_util::Full;
 
 use super::lookup::{self, FoundFile, fresh_for};
 use super::offline_file::{offline_file, unpack};
-use crate::cargo::index::{
-    auth_required, config_response, index_response, reader_at_once, refuse_git,
-};
+use crate::cargo::index::wrong_url::refuse_git;
+use crate::cargo::index::{auth_required, config_response, fast_path_reader, index_response};
 use crate::error::ApiError;
 use crate::request::extractors::{KnownReader, UrlHere};
 use crate::request::probe::end_probe;
@@ -147,18 +146,18 @@ pub(crate) async fn git_refs(State(app): State<Arc<App>>, uri: Uri) -> impl Into
 /// Where Git looks for the branches of a repository.
 const GIT_REFS: &str = "info/refs";
 
-/// As the router names it.
+/// The router's name for the route, which the fast path needs for logs and metrics.
 const ROUTE: &str = "/upstream/{upstream}/index/{*path}";
 
 /// Fast path that skips the router, as for our own index. It answers only if no check of the upstream is due. It does not need to know which
 /// crates the caller can see, because that matters only for mirrored crates that are not recorded yet.
-pub(crate) fn at_once<B>(
+pub(crate) fn fast_path<B>(
     app: &App,
     peer: SocketAddr,
     request: &http::Request<B>,
 ) -> Option<http::Response<Full<Bytes>>> {
     let (upstream, path) = requested(request.uri().path())?;
-    let asked_by = reader_at_once(app, request)?;
+    let login = fast_path_reader(app, request)?;
     let headers = request.headers();
     let mirror = app.mirrors.get(upstream)?;
     let krate = mirror.krate_at(path)?;
@@ -178,7 +177,7 @@ pub(crate) fn at_once<B>(
     let bytes = (!is_current).then(|| file.bytes.clone());
     let found = FoundFile { file, from: Origin::Cache, age: Some(age) };
     let response = file_response(app, mirror, &found, Some(Encoding::Gzip), bytes);
-    Some(envelope::at_once(app, peer, request, ROUTE, asked_by, response))
+    Some(envelope::fast_path(app, peer, request, ROUTE, login, response))
 }
 
 /// Returns the upstream, and the path in its index.

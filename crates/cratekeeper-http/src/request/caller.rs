@@ -24,7 +24,7 @@ use crate::request::authorization::unauthenticated;
 use crate::request::browser::{is_from_page, is_password};
 use crate::request::cookies;
 use crate::request::credential::{
-    KnownClient, NotKnown, find, find_issued, find_reader, is_signed_in, secret_of_session,
+    CredentialError, KnownClient, find, find_issued, find_reader, is_signed_in, secret_of_session,
 };
 use crate::request::job;
 use crate::request::reading::only_reads;
@@ -43,7 +43,7 @@ impl LoginForLog {
         let _already = self.0.set(login.to_owned());
     }
 
-    pub(crate) fn login(&self) -> Option<&str> {
+    pub(crate) fn get(&self) -> Option<&str> {
         self.0.get().map(String::as_str)
     }
 }
@@ -78,8 +78,7 @@ impl Caller {
 
     /// Checks whether the caller may do what `scope` names. Uses the data of this node; the leader checks every command again.
     pub fn require(&self, scope: Scope, package: Option<&PackageId>) -> Result<(), ApiError> {
-        let grant = self.authenticate()?;
-        Ok(self.account.permits(grant, scope, package)?)
+        Ok(self.account.permits(self.authenticate()?, scope, package)?)
     }
 
     /// Checks whether the caller may read packages. [`App::visibility`] decides which ones.
@@ -87,20 +86,17 @@ impl Caller {
         if self.app.settings.read_access == ReadAccess::Public {
             return Ok(());
         }
-        let grant = self.authenticate()?;
-        let allowed = self.account.permits(grant, Scope::Read, None);
-        Ok(allowed.map_err(|mut rejection| {
+        self.account.permits(self.authenticate()?, Scope::Read, None).map_err(|mut rejection| {
             rejection.sentence.push_str(READ_SCOPE_HINT);
-            rejection
-        })?)
+            rejection.into()
+        })
     }
 
     /// Returns what the credential allows, or why it was not in force when the request arrived. Many handlers first validate the request,
     /// and then return that reason.
     pub fn authenticate(&self) -> Result<Grant<'_>, ApiError> {
         let rules = &self.app.settings.domain.sign_in;
-        let grant = self.credential.authenticate(&self.account, &self.access, rules, self.time_ms);
-        Ok(grant?)
+        Ok(self.credential.authenticate(&self.account, &self.access, rules, self.time_ms)?)
     }
 
     /// Returns whether the caller is a job of a pipeline.
@@ -163,10 +159,7 @@ impl Caller {
         command: impl Into<Command>,
     ) -> BoxFuture<'_, Result<CommandOutcome, ApiError>> {
         let command = command.into();
-        Box::pin(async move {
-            let request = self.request(command).await?;
-            self.execute_within(request).await
-        })
+        Box::pin(async move { self.submit(self.request(command).await?).await })
     }
 
     /// Like [`Caller::execute`], for requests that need several commands. Only the first one can have the ID of the request.
@@ -175,10 +168,7 @@ impl Caller {
         command: impl Into<Command>,
     ) -> BoxFuture<'_, Result<CommandOutcome, ApiError>> {
         let command = command.into();
-        Box::pin(async move {
-            let request = Request::new(self.author().await?, command);
-            self.execute_within(request).await
-        })
+        Box::pin(async move { self.submit(Request::new(self.author().await?, command)).await })
     }
 
     /// Fails if the leader would reject `command`, so that nothing is received or stored for it. Otherwise, returns the expected events.
@@ -194,7 +184,8 @@ impl Caller {
         })
     }
 
-    async fn execute_within(&self, request: Request) -> Result<CommandOutcome, ApiError> {
+    /// Sends a request to the leader, and waits for its outcome.
+    async fn submit(&self, request: Request) -> Result<CommandOutcome, ApiError> {
         let deadline = Instant::now() + self.app.settings.publish_deadline;
         Ok(self.app.cluster.execute(request, deadline).await?)
     }
@@ -226,6 +217,7 @@ impl Caller {
         Actor { login: Some(self.account.login.clone()), token: self.token().cloned(), session }
     }
 
+    /// Identifies the caller by the `authorization` header. A read fails if this node may have missed a revocation.
     pub(super) fn identify<'a>(
         parts: &'a Parts,
         app: &'a Arc<App>,
@@ -261,7 +253,7 @@ impl Caller {
                     "web pages cannot change anything with a password that the browser remembers; use a client such as cargo or npm, or the pages of the registry",
                 ));
             }
-            let caller = Caller::presenting(header, parts, app).await?;
+            let caller = Caller::from_header(header, parts, app).await?;
             if is_signed_in(&caller.credential) {
                 return Err(secret_of_session());
             }
@@ -277,9 +269,10 @@ impl Caller {
         app: &Arc<App>,
     ) -> (Option<Caller>, bool) {
         let confirmed = tokens_are_known(app).await;
-        let caller = Caller::presenting(secret, parts, app).await.ok();
-        let caller =
-            caller.filter(|caller| caller.token().is_some() || is_signed_in(&caller.credential));
+        let caller = Caller::from_header(secret, parts, app)
+            .await
+            .ok()
+            .filter(|caller| caller.token().is_some() || is_signed_in(&caller.credential));
         (caller, confirmed)
     }
 
@@ -294,7 +287,7 @@ impl Caller {
         }
         let krate = krate_at(parts.uri.path());
         let found = find_reader(app, &hashes, krate.as_ref()).await;
-        match Caller::counted(found.map_err(NotKnown::Unknown), parts, app) {
+        match Caller::from_lookup(found.map_err(CredentialError::Unknown), parts, app) {
             Ok(caller) => Ok(Some(caller).filter(|caller| caller.authenticate().is_ok())),
             Err(error) if error.kind() == ErrorKind::Unauthenticated => Ok(None),
             Err(error) => Err(error),
@@ -311,8 +304,7 @@ impl Caller {
     /// Identifies someone who accepts an invitation. The leader checks whether that is still possible.
     pub async fn invited(app: &Arc<App>, invitation: &TokenText) -> Result<Caller, ApiError> {
         let caller = Caller::with_issued(app, invitation).await?;
-        let token = caller.token();
-        let token = token.and_then(|token| caller.account.tokens.get(token));
+        let token = caller.token().and_then(|token| caller.account.tokens.get(token));
         if token.is_some_and(Token::is_invitation) {
             return Ok(caller);
         }
@@ -328,17 +320,17 @@ impl Caller {
         Ok(Caller::new(app, known, request))
     }
 
-    async fn presenting(
+    async fn from_header(
         header: &HeaderValue,
         parts: &Parts,
         app: &Arc<App>,
     ) -> Result<Caller, ApiError> {
-        Caller::counted(find(app, header).await, parts, app)
+        Caller::from_lookup(find(app, header).await, parts, app)
     }
 
-    /// Counts what was found out about the sender of a credential, and logs the login.
-    fn counted(
-        found: Result<KnownClient, NotKnown>,
+    /// Turns the result of a credential lookup into a caller. Counts that result, and passes the login to the log.
+    fn from_lookup(
+        found: Result<KnownClient, CredentialError>,
         parts: &Parts,
         app: &Arc<App>,
     ) -> Result<Caller, ApiError> {
@@ -347,16 +339,16 @@ impl Caller {
         let outcome = match &caller {
             Ok(caller) if caller.authenticate().is_ok() => "accepted",
             Ok(_) => "refused",
-            Err(NotKnown::Malformed(_)) => "malformed",
-            Err(NotKnown::Unknown(error)) if error.kind() == ErrorKind::Unauthenticated => {
+            Err(CredentialError::Malformed(_)) => "malformed",
+            Err(CredentialError::Unknown(error)) if error.kind() == ErrorKind::Unauthenticated => {
                 "unknown"
             }
-            Err(NotKnown::Unknown(_)) => "failed",
+            Err(CredentialError::Unknown(_)) => "failed",
         };
         metrics::counter!("cratekeeper_token_checks_total", "outcome" => outcome).increment(1);
-        let caller = caller.map_err(NotKnown::into_error)?;
-        if let Some(asked_by) = parts.extensions.get::<LoginForLog>() {
-            asked_by.set(caller.account.login.as_str());
+        let caller = caller.map_err(CredentialError::into_error)?;
+        if let Some(login) = parts.extensions.get::<LoginForLog>() {
+            login.set(caller.account.login.as_str());
         }
         Ok(caller)
     }

@@ -39,41 +39,42 @@ pub(super) struct KnownClient {
     pub(super) job: Option<Arc<VerifiedToken>>,
 }
 
-pub(super) enum NotKnown {
-    /// Not even the shape of a credential.
+/// The reason why a credential identifies no client.
+pub(super) enum CredentialError {
+    /// The text does not have the syntax of a credential.
     Malformed(Rejection),
-    /// Not known, or it could not be found out.
+    /// The registry does not know the credential, or the lookup failed.
     Unknown(ApiError),
 }
 
-impl NotKnown {
+impl CredentialError {
     pub(super) fn into_error(self) -> ApiError {
         match self {
-            NotKnown::Malformed(rejection) => rejection.into(),
-            NotKnown::Unknown(error) => error,
+            CredentialError::Malformed(rejection) => rejection.into(),
+            CredentialError::Unknown(error) => error,
         }
     }
 }
 
 /// Identifies the client. Waits if other nodes may know more than this one, or if the keys of an issuer are needed.
-pub(super) async fn find(app: &App, header: &HeaderValue) -> Result<KnownClient, NotKnown> {
+pub(super) async fn find(app: &App, header: &HeaderValue) -> Result<KnownClient, CredentialError> {
     let text = header.to_str().map_err(|_| {
         let sentence = "invalid `authorization` header: expected printable ASCII";
-        NotKnown::Malformed(unauthenticated(sentence))
+        CredentialError::Malformed(unauthenticated(sentence))
     })?;
     let found = match secret_in(text) {
         // No token of this registry has this shape.
-        Ok(secret) if is_identity_token(&secret) => {
-            let found = find_job(app, &secret).await;
-            found.map(|(job, presented)| KnownClient { presented, job: Some(job) })
-        }
+        Ok(secret) if is_identity_token(&secret) => find_job(app, &secret)
+            .await
+            .map(|(job, presented)| KnownClient { presented, job: Some(job) }),
         _ => {
-            let token = token_in(text).map_err(NotKnown::Malformed)?;
-            let found = find_token(app, &token.hash()).await;
-            found.map(|presented| KnownClient { presented, job: None })
+            let token = token_in(text).map_err(CredentialError::Malformed)?;
+            find_token(app, &token.hash())
+                .await
+                .map(|presented| KnownClient { presented, job: None })
         }
     };
-    found.map_err(NotKnown::Unknown)
+    found.map_err(CredentialError::Unknown)
 }
 
 /// Like [`find`], for a reader of documentation, who sends only the hash of a token or of the secret of a session. Scripts in documentation can add
@@ -84,8 +85,7 @@ pub(super) async fn find_reader(
     krate: Option<&CanonicalName>,
 ) -> Result<KnownClient, ApiError> {
     let known = || -> Result<Vec<PresentedCredential>, ReadError> {
-        let found = hashes.iter().map(|hash| app.cluster.token(hash));
-        found.filter_map(Result::transpose).collect()
+        hashes.iter().map(|hash| app.cluster.token(hash)).filter_map(Result::transpose).collect()
     };
     let mut found = known()?;
     if found.is_empty() {
@@ -95,19 +95,17 @@ pub(super) async fn find_reader(
     }
     let access = app.cluster.access();
     let may_read = |reader: &PresentedCredential| {
-        let grant = grant_now(app, reader, &access);
-        let Ok(grant) = grant else {
+        let Ok(grant) = grant_now(app, reader, &access) else {
             return (false, false);
         };
         let allowed = reader.account.permits(grant, Scope::Read, None);
-        let visibility = Visibility::new(Arc::clone(&access), Some(Arc::clone(&reader.account)));
-        let visibility = visibility.with(grant, app.is_public());
+        let visibility = Visibility::new(Arc::clone(&access), Some(Arc::clone(&reader.account)))
+            .with(grant, app.is_public());
         let sees = |krate: &CanonicalName| app.cluster.can_see(&visibility, krate).unwrap_or(false);
         (allowed.is_ok(), krate.is_none_or(sees))
     };
-    // Of equal ones, this is the last, because browsers begin with cookies for a part of the documentation.
-    let best = found.into_iter().max_by_key(may_read);
-    let presented = best.ok_or_else(unknown_token)?;
+    // In a tie, the last one wins, because browsers first send the cookies for a part of the documentation.
+    let presented = found.into_iter().max_by_key(may_read).ok_or_else(unknown_token)?;
     Ok(KnownClient { presented, job: None })
 }
 
@@ -175,9 +173,8 @@ pub(crate) fn grant_now<'a>(
     presented: &'a PresentedCredential,
     access: &'a Access,
 ) -> Result<Grant<'a>, Rejection> {
-    let (account, rules) = (&presented.account, &app.settings.domain.sign_in);
-    let credential = &presented.credential;
-    credential.authenticate(account, access, rules, now_ms())
+    let rules = &app.settings.domain.sign_in;
+    presented.credential.authenticate(&presented.account, access, rules, now_ms())
 }
 
 /// Returns whether this is the session of a person. The API does not accept them, so that no other site can use the browser for it.

@@ -109,7 +109,7 @@ pub struct Form {
 }
 
 /// Returns the cached result, if there is one. The inner `None` means that the file should be sent uncompressed.
-pub(crate) fn made(file: &IndexFile, encoding: Encoding) -> Option<Option<Form>> {
+pub(crate) fn cached_form(file: &IndexFile, encoding: Encoding) -> Option<Option<Form>> {
     if file.bytes.len() < BYTES_MIN {
         return Some(None);
     }
@@ -147,8 +147,7 @@ pub(super) async fn packed(bytes: Bytes, encoding: Encoding) -> Option<Bytes> {
     if bytes.len() <= INLINE_BYTES_MAX {
         return compress(&bytes, encoding);
     }
-    let compressing = spawn_blocking(move || compress(&bytes, encoding));
-    compressing.await.ok()?
+    spawn_blocking(move || compress(&bytes, encoding)).await.ok()?
 }
 
 /// Compression in memory cannot fail in practice. If it does, the file is sent uncompressed.

@@ -16,10 +16,7 @@ use cratekeeper_services::listen::{OldAddress, OldRequest};
 use http::header::{
     CACHE_CONTROL, CONNECTION, USER_AGENT, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
 };
-use http::{
-    HeaderMap, HeaderName, HeaderValue, Method, Request as HttpRequest, Response as HttpResponse,
-    Version,
-};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, Version};
 use http_body_util::Full;
 use hyper::ext::ReasonPhrase;
 use tracing::field::Empty;
@@ -47,33 +44,36 @@ pub async fn envelope(
     answer: impl AsyncFnOnce(Request) -> Response,
 ) -> Response {
     let id = new_request_id();
-    let asked_by = LoginForLog::default();
+    let login = LoginForLog::default();
     let client = ClientAddress::of(&request, &app.settings.trusted_proxies);
     let route = request.extensions().get::<MatchedPath>().cloned();
-    let mut asked = ActiveRequest::new(
+    let mut active = ActiveRequest::new(
         request.method(),
         request.headers(),
         route.map_or(Route::None, Route::Matched),
         id,
         client,
-        asked_by.clone(),
+        login.clone(),
     );
     let old = request.extensions().get::<OldRequest>();
-    asked.old_address = old.map(|old| Arc::clone(&old.address));
+    active.old_address = old.map(|old| Arc::clone(&old.address));
+
     if let Some(client) = client {
         request.extensions_mut().insert(client);
     }
     request.extensions_mut().insert(id);
-    request.extensions_mut().insert(asked_by);
-    let span = asked.span(request.headers());
-    let (version, unread) = (request.version(), UnreadBody::default());
+    request.extensions_mut().insert(login);
+    let span = active.span(request.headers());
+
+    let version = request.version();
     let protocol = Protocol::of(app, &request);
     let is_browser = is_browser(request.headers());
     let is_npm =
         request.headers().get(USER_AGENT).is_some_and(|it| it.as_bytes().starts_with(b"npm/"));
     let url_here = app.settings.url_for(request.uri(), request.headers());
+    let unread = UnreadBody::default();
     if !request.body().is_end_stream() {
-        let received = asked.received.clone();
+        let received = active.received.clone();
         request = request.map(|body| unread.of(CountingBody::body(body, received, ())));
     }
 
@@ -82,7 +82,7 @@ pub async fn envelope(
         if matches!(protocol, Protocol::Images) {
             error::pass_on_throttling(&mut response);
         }
-        error::render(response, &asked.id, protocol.error_body())
+        error::render(response, &active.id, protocol.error_body())
     };
     let mut response = answering.instrument(span.clone()).await;
     if is_npm && matches!(protocol, Protocol::Npm) {
@@ -94,52 +94,51 @@ pub async fn envelope(
         let protocol = if is_browser { Protocol::Cargo } else { protocol };
         let challenge = protocol.challenge(&app.settings.public_url, url_here);
         if let Ok(challenge) = HeaderValue::from_str(&challenge) {
-            let headers = response.headers_mut();
-            headers.entry(WWW_AUTHENTICATE).or_insert(challenge);
+            response.headers_mut().entry(WWW_AUTHENTICATE).or_insert(challenge);
         }
     }
-    asked.sign(response.headers_mut());
+    active.add_headers(response.headers_mut());
     forbid_transformation(&mut response);
+
     let rest = unread.rest(app.settings.body_idle_timeout);
     // A client that waits for permission to send its body may never send it. Then its next request must not be taken for the body. While
     // this node drains, clients should reconnect to another one. HTTP/2 announces that itself when the port closes.
     if version <= Version::HTTP_11 && (rest.is_some() || app.cluster.is_draining()) {
-        let close = HeaderValue::from_static("close");
-        response.headers_mut().insert(CONNECTION, close);
+        response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     }
+
     let status = response.status().as_u16();
     span.record("http.response.status_code", status);
     if response.status().is_server_error() {
         span.record("otel.status_code", "ERROR");
     }
-    asked.answered(status);
-    let sent = asked.sent.clone();
-    response.map(|body| CountingBody::body(body, sent, (asked, rest)))
+    active.record_status(status);
+    let sent = active.sent.clone();
+    response.map(|body| CountingBody::body(body, sent, (active, rest)))
 }
 
 /// Applies the same processing to an answer of the fast path, which skips the router. `route` is the path as the router names it.
-pub(crate) fn at_once<B>(
+pub(crate) fn fast_path<B>(
     app: &App,
     peer: SocketAddr,
-    request: &HttpRequest<B>,
+    request: &Request<B>,
     route: &'static str,
-    asked_by: LoginForLog,
-    mut response: HttpResponse<Full<Bytes>>,
-) -> HttpResponse<Full<Bytes>> {
+    login: LoginForLog,
+    mut response: Response<Full<Bytes>>,
+) -> Response<Full<Bytes>> {
     let headers = request.headers();
     let client = ClientAddress::resolve(peer, headers, &app.settings.trusted_proxies);
-    let mut asked = ActiveRequest::new(
+    let mut active = ActiveRequest::new(
         request.method(),
         headers,
         Route::Known(route),
         new_request_id(),
         Some(client),
-        asked_by,
+        login,
     );
-    asked.sign(response.headers_mut());
-    asked.answered(response.status().as_u16());
-    let bytes = response.body().size_hint().lower();
-    asked.sent.store(bytes, Ordering::Relaxed);
+    active.add_headers(response.headers_mut());
+    active.record_status(response.status().as_u16());
+    active.sent.store(response.body().size_hint().lower(), Ordering::Relaxed);
     response
 }
 
@@ -167,7 +166,7 @@ struct ActiveRequest {
     route: Route,
     old_address: Option<Arc<OldAddress>>,
     started: Instant,
-    by: LoginForLog,
+    login: LoginForLog,
     received: Arc<AtomicU64>,
     sent: Arc<AtomicU64>,
     /// Status and time to the first byte, as soon as there is an answer.
@@ -181,7 +180,7 @@ impl ActiveRequest {
         route: Route,
         id: RequestId,
         client: Option<ClientAddress>,
-        by: LoginForLog,
+        login: LoginForLog,
     ) -> ActiveRequest {
         in_flight().increment(1.0);
         ActiveRequest {
@@ -193,7 +192,7 @@ impl ActiveRequest {
             route,
             old_address: None,
             started: Instant::now(),
-            by,
+            login,
             received: Arc::default(),
             sent: Arc::default(),
             head: None,
@@ -208,15 +207,15 @@ impl ActiveRequest {
         }
     }
 
-    fn sign(&self, headers: &mut HeaderMap) {
+    /// Adds the headers that every response has.
+    fn add_headers(&self, headers: &mut HeaderMap) {
         if let Ok(value) = HeaderValue::from_str(&self.id) {
             headers.insert(REQUEST_ID, value.clone());
             headers.insert(PRINTED_BY_CARGO, value);
         }
         headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         // Many caches keep responses without this header, and do not look at the token. Routes that allow caches to keep something say so.
-        let no_store = HeaderValue::from_static("no-store");
-        headers.entry(CACHE_CONTROL).or_insert(no_store);
+        headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     }
 
     /// Creates the span of the request. It is disabled if traces are off.
@@ -240,7 +239,7 @@ impl ActiveRequest {
         span
     }
 
-    fn answered(&mut self, status: u16) {
+    fn record_status(&mut self, status: u16) {
         self.head = Some((status, self.started.elapsed()));
     }
 }
@@ -268,7 +267,7 @@ impl Drop for ActiveRequest {
             route = finished.route,
             old_address = self.old_address.as_ref().map(|it| it.url.as_str()),
             status = finished.status,
-            login = self.by.login(),
+            login = self.login.get(),
             received_bytes = finished.received,
             sent_bytes = finished.sent,
             duration_ms = elapsed.as_secs_f64() * 1000.0,
@@ -309,11 +308,11 @@ fn method_label(method: &Method) -> &'static str {
 /// Returns the client's own request ID if it is safe to log. A token that was sent in the wrong header is not.
 fn client_request_id(headers: &HeaderMap) -> Option<String> {
     let text = headers.get(REQUEST_ID)?.to_str().ok()?;
-    let fit = !text.is_empty()
+    let is_safe = !text.is_empty()
         && text.len() <= CLIENT_REQUEST_ID_CHARS_MAX
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:/".contains(&byte))
         && !TokenText::occurs_in(text);
-    fit.then(|| text.to_owned())
+    is_safe.then(|| text.to_owned())
 }
 
 #[cfg(test)]

@@ -61,9 +61,8 @@ pub(crate) fn published(
     name: &str,
     version: &str,
 ) -> Result<(VersionSummary, VersionFacts), ApiError> {
-    let (krate, asked) = named(app, visibility, name, version)?;
-    let published = app.cluster.version(&krate, &asked)?;
-    published.ok_or_else(|| no_version(name, version))
+    let (krate, parsed) = parse_visible(app, visibility, name, version)?;
+    app.cluster.version(&krate, &parsed)?.ok_or_else(|| no_version(name, version))
 }
 
 /// Returns the tarball of a version, unless it was removed.
@@ -73,9 +72,8 @@ pub fn tarball(
     name: &str,
     version: &str,
 ) -> Result<TarballEntry, ApiError> {
-    let (krate, asked) = named(app, visibility, name, version)?;
-    let entry = app.cluster.tarball(&krate, &asked)?;
-    entry.ok_or_else(|| no_version(name, version))
+    let (krate, parsed) = parse_visible(app, visibility, name, version)?;
+    app.cluster.tarball(&krate, &parsed)?.ok_or_else(|| no_version(name, version))
 }
 
 /// Returns the documentation of a version.
@@ -91,10 +89,10 @@ pub fn docs(
             "there is no documentation of version `{version}` of a crate `{name}` in this registry"
         ))
     };
-    let found = match named(app, visibility, name, version) {
+    let found = match parse_visible(app, visibility, name, version) {
         Err(error) if error.is_missing() => None,
-        asked => {
-            let (krate, version) = asked?;
+        parsed => {
+            let (krate, version) = parsed?;
             app.cluster.docs(&krate, &version)?
         }
     };
@@ -102,15 +100,14 @@ pub fn docs(
 }
 
 /// Parses a name and a version. If either is invalid, or the crate is hidden, the answer is that it does not exist.
-fn named(
+fn parse_visible(
     app: &App,
     visibility: &Visibility,
     name: &str,
     version: &str,
 ) -> Result<(CanonicalName, Version), ApiError> {
-    let krate = CrateName::parse(name).map_err(|_| no_crate(name))?;
+    let krate = CrateName::parse(name).map_err(|_| no_crate(name))?.canonical();
     let parsed = Version::parse(version).map_err(|_| no_version(name, version))?;
-    let krate = krate.canonical();
     if app.cluster.can_see(visibility, &krate)? {
         Ok((krate, parsed))
     } else {
@@ -130,7 +127,7 @@ pub fn no_crate(name: &str) -> ApiError {
 
 /// Returns whether a reading limit applies to a crate.
 pub(crate) fn is_limited(app: &App, name: &CrateName) -> bool {
-    limited(app, name.as_str()).is_some()
+    has_reading_limit(app, name.as_str())
 }
 
 /// Returns the index file of the crate with the lower-case name `lower_name`. Waits if this node is behind `known_position`.
@@ -176,15 +173,13 @@ pub fn index_file_at_once(
     known_position: Option<u64>,
 ) -> Option<Arc<IndexFile>> {
     let file = app.cluster.index_file_at_once(lower_name, known_position)?;
-    limited(app, lower_name).is_none().then_some(file)
+    (!has_reading_limit(app, lower_name)).then_some(file)
 }
 
-/// Returns the canonical name of a crate if a reading limit applies to it. Without any limit, this costs one comparison.
-fn limited(app: &App, name: &str) -> Option<CanonicalName> {
+/// Like [`is_limited`], for a name that is not parsed yet. If the registry has no limits, this costs one comparison.
+fn has_reading_limit(app: &App, name: &str) -> bool {
     let access = app.cluster.access();
-    if access.limits.is_empty() {
-        return None;
-    }
-    let name = CrateName::parse(name).ok()?.canonical();
-    access.limit_of(&name.id()).is_some().then_some(name)
+    !access.limits.is_empty()
+        && CrateName::parse(name)
+            .is_ok_and(|name| access.limit_of(&name.canonical().id()).is_some())
 }
