@@ -16,46 +16,30 @@ use cratekeeper_store::Store;
 use http::{HeaderMap, Uri};
 use ipnet::IpNet;
 
-use crate::cached_packages::CachedPackages;
-use crate::docs_url::DocsUrl;
-use crate::existing_objects::ExistingObjects;
-use crate::issuers::Issuers;
-use crate::listen::OldAddresses;
+use crate::addresses::OldAddresses;
+use crate::addresses::docs_url::DocsUrl;
+use crate::addresses::other_urls::OtherUrls;
+use crate::audit::AuditState;
+use crate::authentication::Authentication;
+use crate::listen::running_requests::RunningRequests;
 use crate::listings::Listings;
-use crate::old_tokens::OldTokens;
-use crate::other_urls::OtherUrls;
-use crate::problems::KnownChoices;
 use crate::refusals::Refusals;
-use crate::retention::Retention;
-use crate::running_requests::RunningRequests;
-use crate::sbom_queue::SbomQueue;
-use crate::sboms::Sboms;
-use crate::sign_in::SignInSettings;
-use crate::usage::Usage;
+use crate::storage::StorageState;
 use crate::webhooks::Webhook;
 
 /// Shared by all requests.
 pub struct App {
     pub cluster: Cluster,
     pub store: Store,
-    pub existing_objects: ExistingObjects,
     pub downloads: Arc<Downloads>,
     pub downloaded_by: Arc<DownloadedBy>,
     pub refusals: Refusals,
     pub mirrors: Mirrors,
-    pub cached_packages: CachedPackages,
     pub listings: Listings,
-    pub usage: Usage,
-    pub retention: Retention,
-    pub sboms: Sboms,
-    pub known_choices: KnownChoices,
+    pub storage: StorageState,
+    pub audit: AuditState,
+    pub authentication: Authentication,
     pub running_requests: RunningRequests,
-    pub sbom_queue: SbomQueue,
-    /// `None` means that people sign in only with tokens.
-    pub sign_in: Option<SignInSettings>,
-    pub issuers: Issuers,
-    /// `None` means that no token of an old registry can read.
-    pub old_tokens: Option<Arc<OldTokens>>,
     /// By name.
     pub webhooks: BTreeMap<String, Arc<Webhook>>,
     pub settings: HttpSettings,

@@ -4,7 +4,21 @@ pub mod dismissals;
 pub mod findings;
 pub mod gaps;
 pub mod own;
+pub mod problems;
 pub mod report;
+pub mod sboms;
 pub(crate) mod sentences;
 mod unchecked;
 pub mod verdict;
+
+use problems::KnownChoices;
+use sboms::Sboms;
+use sboms::queue::SbomQueue;
+
+/// What a node remembers for audits.
+#[derive(Default)]
+pub struct AuditState {
+    pub sboms: Sboms,
+    pub sbom_queue: SbomQueue,
+    known_choices: KnownChoices,
+}

@@ -1,12 +1,11 @@
 //! Accepts connections and passes their requests to a router: HTTP/1.1 and HTTP/2, with or without TLS. Limits the number of
 //! connections and their idle time, and closes them gracefully when the node stops.
 
-mod aliases;
 mod batching;
 mod connection;
 mod net;
-mod old_addresses;
 mod open;
+pub mod running_requests;
 mod socket;
 mod tls;
 
@@ -26,13 +25,12 @@ use tokio::sync::Notify;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
-pub use self::aliases::{IndexAliases, host_in, plain_host, requested_host};
 use self::connection::Connection;
-pub use self::connection::{EmptySegment, TrailingSlash};
+pub use self::connection::EmptySegment;
 use self::net::TcpListener;
-pub use self::old_addresses::{OldAddress, OldAddresses, OldRequest, python_names};
 pub use self::open::OpenConnections;
 use self::tls::PublicCertificate;
+use crate::addresses::{IndexAliases, OldAddresses};
 use crate::tasks::{Task, keep_running};
 
 /// Delay before the next accept after an error such as "too many open files".

@@ -1,7 +1,9 @@
 //! Remembers the little that lists need of a package, so that they cost the same however many versions it has. A node reads all versions when it
 //! first lists a package, and from then on only what new events name. This module does not ask who may see a package.
 
+pub mod cached_packages;
 mod crates;
+pub mod known_needs;
 mod mirrored;
 mod packages;
 
@@ -9,11 +11,13 @@ use std::hash::Hash;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+use cached_packages::CachedPackages;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     CanonicalName, PackageId, PublicId, RecordedEvent, StreamId, UpstreamCrateId,
 };
 pub use crates::ListedCrate;
+use known_needs::KnownNeeds;
 use lru::LruCache;
 pub use mirrored::{ListedMirroredCrate, VerdictSummary};
 pub use packages::recommended;
@@ -26,6 +30,8 @@ const FOLLOWED_MAX: usize = 500;
 
 #[derive(Default)]
 pub struct Listings {
+    pub cached_packages: CachedPackages,
+    pub known_needs: KnownNeeds,
     packages: Kept<PackageId, packages::Shortlist>,
     crates: Kept<CanonicalName, ListedCrate>,
     mirrored_crates: Kept<UpstreamCrateId, ListedMirroredCrate>,

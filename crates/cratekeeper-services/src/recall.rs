@@ -48,8 +48,8 @@ use tokio::task::JoinError;
 use tokio::time::Instant;
 
 use crate::app::App;
-use crate::compute::compute;
-use crate::sboms::Verdicts;
+use crate::audit::sboms::Verdicts;
+use cratekeeper_base::compute;
 
 /// Time for the leader and the other nodes, and for the survey. After it, the answer names what is missing.
 const NODES_TIMEOUT: Duration = Duration::from_secs(3);
@@ -114,7 +114,7 @@ async fn examine(
     let app = &shared;
     let (nodes, is_current) = ask_nodes(app).await?;
     let lists_revision = app.cluster.sboms_revision()?;
-    app.sboms.wait_for_lists(lists_revision).await;
+    app.audit.sboms.wait_for_lists(lists_revision).await;
     let mut more_warnings = Vec::from_iter((!is_current).then_some(Warning::NoMajority));
     let mut verdicts = None;
     if let (Some(since), Some(visibility)) = (asked.malware_since, asker.visibility()) {

@@ -26,12 +26,11 @@ use tokio_util::io::{InspectReader, InspectWriter};
 use tower::ServiceExt;
 
 use super::FastPath;
-use super::aliases::{IndexAliases, set_path};
 use super::batching::BatchingStream;
 use super::net::TcpStream;
-use super::old_addresses::OldAddresses;
 use super::open::Activity;
 use super::socket::Socket;
+use crate::addresses::{IndexAliases, OldAddresses, TrailingSlash, set_path};
 
 const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A peer that does not answer a ping within this time is gone, even if the TCP connection is still open.
@@ -151,10 +150,6 @@ async fn in_turns(
     })
     .await
 }
-
-/// Marks a request whose path ended with a slash before this node removed it. Relative links in the answer depend on it.
-#[derive(Debug, Clone, Copy)]
-pub struct TrailingSlash;
 
 /// Marks a request whose path had `//` after its first segment, before this node removed it. An empty variable in a script causes that.
 #[derive(Debug, Clone, Copy)]

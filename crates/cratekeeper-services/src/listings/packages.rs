@@ -11,7 +11,7 @@ use cratekeeper_domain::{Event, Format, Mark, Package, PackageEvent, PackageId, 
 use cratekeeper_formats::npm;
 
 use super::{Listings, events_between};
-use crate::new_versions::can_choose;
+use crate::releases::new_versions::can_choose;
 
 /// Maximum number of versions that a page checks until it finds one with all of its files.
 const INCOMPLETE_VERSIONS_MAX: usize = 10;

@@ -9,7 +9,7 @@ use cratekeeper_domain::limits::DAY_MS;
 use super::listing::Listing;
 use super::{RecallError, pulls, sentences};
 
-use crate::compute::compute;
+use cratekeeper_base::compute;
 
 pub(super) struct Answer {
     listing: Arc<Listing>,

@@ -20,7 +20,7 @@ use super::evidence::Evidence;
 use super::targets::Targets;
 use super::{Asker, sentences};
 use crate::app::App;
-use crate::retired_tags::restorable_tags;
+use crate::releases::retired_tags::restorable_tags;
 
 /// Maximum number of tags of a release.
 const TAGS_MAX: usize = 20;

@@ -14,7 +14,7 @@ use crate::app::App;
 use crate::audit::findings::{Finding, advisories_of, findings_among};
 use crate::audit::gaps::Gap;
 use crate::audit::own::{is_hidden, is_own};
-use crate::sboms::Verdicts;
+use crate::audit::sboms::Verdicts;
 
 /// What can follow a version in a distribution without changing it: a revision, the mark of a repacked archive, or that of a rebuild.
 const SAME_SOURCE: [&str; 9] =
@@ -65,7 +65,7 @@ impl ListEvidence {
         let (cluster, mut search) = (&app.cluster, Search::new(app, &targets.0, wants_malware));
         let is_wanted =
             |it: &Component| !search.meant(it).is_empty() || search.malware_in(it).is_some();
-        let mentions = app.sboms.releases_with(cluster, is_wanted)?;
+        let mentions = app.audit.sboms.releases_with(cluster, is_wanted)?;
 
         let (mut evidence, mut concerned) = (ListEvidence::default(), HashMap::new());
         for mention in &mentions.releases {

@@ -22,7 +22,7 @@ use super::refused::{RefusedVersion, RefusedVersions, refused_by};
 use super::storage::StorageData;
 use super::{EventType, MessageFormat, Webhook};
 use crate::app::App;
-use crate::new_versions::{Audience, is_news};
+use crate::releases::new_versions::{Audience, is_news};
 
 /// An import yanks a version right after it has published it.
 const IMPORT_MS: u64 = 60 * 1000;

@@ -1,0 +1,34 @@
+//! Backups: the history in immutable segments in a directory or an S3 bucket, and the packages if the registry keeps them in a directory. A
+//! backup can be created from a cluster or from the volume of a stopped node. It can be verified without either, and restored to an empty data
+//! directory. The stored format is in `cratekeeper_wire::backup`.
+
+#![forbid(unsafe_code)]
+
+mod archive;
+mod builds;
+mod copies;
+mod create;
+mod last_uses;
+mod metadata;
+mod packages;
+mod place;
+mod reservation;
+mod restore;
+mod schedule;
+mod source;
+mod status;
+mod tarballs;
+mod verify;
+
+pub use archive::Archive;
+pub use copies::CopySpace;
+pub use create::{CreateOptions, CreatedBackup, create};
+pub use metadata::{is_metadata_name, list_metadata};
+pub use packages::{RestoredPackages, restore_packages};
+pub use place::{PlaceSettings, S3Access, place};
+pub use restore::{Target, Until, order, target};
+pub use schedule::{BackupSettings, run_scheduled_backups};
+pub use source::{Source, packages_at, read_record};
+pub use status::{BackupStatus, BackupStatusCache};
+pub use tarballs::{CheckTarballs, check_events};
+pub use verify::{VerifiedBackup, verify};

@@ -1,0 +1,131 @@
+//! Automatic backups, which the leader creates. A new leader continues where the backup ends. Two nodes that both consider
+//! themselves the leader do no harm, because the manifest is replaced conditionally.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use cratekeeper_cluster::{Cluster, LeaderSchedule};
+use cratekeeper_store::RecordStore;
+use time::OffsetDateTime;
+
+use crate::app::App;
+use crate::archive::Archive;
+use crate::copies::CopySpace;
+use crate::create::{CreateOptions, CreatedBackup, create};
+use crate::place::PlaceSettings;
+use crate::source::Source;
+use crate::tarballs::CheckTarballs;
+
+/// Delay after a failure, unless the next backup is due earlier.
+const RETRY_DELAY: Duration = Duration::from_secs(60);
+const MISSING_LISTED_MAX: usize = 10;
+
+#[derive(Clone)]
+pub struct BackupSettings {
+    pub to: PlaceSettings,
+    pub every: Duration,
+    /// Whether backups contain the packages, if these are in a directory.
+    pub packages: bool,
+    /// Space that must stay free in a directory with backups. This node may need the same disk.
+    pub reserve_bytes: u64,
+}
+
+/// Runs until it is aborted. The next backup continues one that was aborted.
+pub async fn run_scheduled_backups(app: Arc<App>, settings: BackupSettings) {
+    let record_store = match settings.to.open().await {
+        Ok(record_store) => record_store,
+        Err(error) => {
+            tracing::error!(error = %format!("{error:#}"), "scheduled backups are disabled");
+            return;
+        }
+    };
+    // Create both metrics now, so that alerts can use them before the first backup.
+    metrics::counter!("cratekeeper_backup_failures_total").increment(0);
+    metrics::counter!("cratekeeper_backup_events_total").increment(0);
+
+    let (cluster, BackupSettings { every, packages, reserve_bytes, .. }) = (&app.cluster, settings);
+    let source = Source::Here(cluster.clone(), app.store.clone());
+    let time_ms = || (cluster.is_leader() && cluster.readiness().ready).then(|| cluster.time_ms());
+    let mut schedule = LeaderSchedule::default();
+    loop {
+        if schedule.next(time_ms).await.is_first
+            && let Some(last) = last_success(cluster, &record_store).await
+        {
+            succeeded_at(last);
+            schedule.pause(remaining(every, OffsetDateTime::now_utc() - last));
+            continue;
+        }
+
+        let space = CopySpace { spool: app.settings.spool_dir.clone(), reserve_bytes };
+        let options =
+            CreateOptions { check: CheckTarballs::New, every, take_over: false, packages, space };
+        match create(&source, &record_store, options, &AtomicU64::new(0)).await {
+            Ok(created) => {
+                log_created(&created, &record_store);
+                schedule.pause(every);
+            }
+            Err(error) => {
+                tracing::error!(place = record_store.describe(), error = %format!("{error:#}"), "backup failed");
+                metrics::counter!("cratekeeper_backup_failures_total").increment(1);
+                schedule.pause(every.min(RETRY_DELAY));
+            }
+        }
+    }
+}
+
+/// Ignores errors and backups of another cluster, because the next backup reports these problems.
+async fn last_success(cluster: &Cluster, record_store: &RecordStore) -> Option<OffsetDateTime> {
+    let manifest = Archive::find(record_store).await.ok()??.manifest;
+    let is_ours = manifest.owner.history == cluster.history().ok()?.history;
+    manifest.succeeded_at().filter(|_| is_ours)
+}
+
+/// Returns the time until the next backup. A negative age of the last one comes from a wrong clock.
+fn remaining(every: Duration, age: time::Duration) -> Duration {
+    every.saturating_sub(age.try_into().unwrap_or(every))
+}
+
+fn log_created(created: &CreatedBackup, record_store: &RecordStore) {
+    succeeded_at(created.manifest.updated_at);
+    metrics::histogram!("cratekeeper_backup_duration_seconds").record(created.took.as_secs_f64());
+    metrics::counter!("cratekeeper_backup_events_total").increment(created.events);
+    let missing = created.missing();
+    let missing: Vec<String> = missing.iter().map(ToString::to_string).collect();
+    if !missing.is_empty() {
+        metrics::counter!("cratekeeper_backup_failures_total").increment(1);
+        let named = &missing[..missing.len().min(MISSING_LISTED_MAX)];
+        tracing::error!(
+            missing = missing.len(),
+            named = named.join("; "),
+            "the events are backed up, but some of their tarballs are missing from the store"
+        );
+    }
+    tracing::info!(
+        place = record_store.describe(),
+        events = created.events,
+        packages = created.packages.as_ref().map(|it| it.packages),
+        sequence = created.manifest.last_sequence,
+        chain = hex::encode(created.manifest.chain),
+        ms = created.took.as_millis(),
+        "backup finished"
+    );
+}
+
+fn succeeded_at(time: OffsetDateTime) {
+    let seconds = time.unix_timestamp_nanos() as f64 / 1e9;
+    metrics::gauge!("cratekeeper_backup_last_success_timestamp_seconds").set(seconds);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wrong_clock_never_delays_backups_for_long() {
+        let hour = Duration::from_secs(3600);
+        for (age, left) in [(2, Duration::ZERO), (0, hour), (-2, Duration::ZERO)] {
+            assert_eq!(remaining(hour, time::Duration::hours(age)), left, "{age}");
+        }
+    }
+}

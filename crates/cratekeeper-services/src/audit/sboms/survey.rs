@@ -1,0 +1,354 @@
+//! The findings and gaps of all releases in use at one moment, before dismissals and reading limits apply.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+
+use cratekeeper_cluster::ReadError;
+use cratekeeper_domain::{AdvisoryVersion, ContentDigest, ImageName, PackageId, StreamId};
+use cratekeeper_formats::sbom::Component;
+use tokio::task::yield_now;
+
+use super::index::{Index, IndexedList, Section};
+use crate::app::App;
+use crate::audit::findings::{Finding, Fold, advisories_of, findings_among};
+use crate::audit::gaps::{Gap, section_of};
+use crate::audit::own::is_own;
+use crate::audit::problems::Examiner;
+use crate::audit::sboms::workers::Workers;
+use crate::audit::verdict::{Dependencies, hash};
+use crate::releases::in_use::{PackageUse, UsedRelease};
+use crate::releases::platforms::ResolvedRelease;
+
+const UNREAD: &str = "This node has not read a list of contents yet, or cannot read it. If this lasts, its log has the cause.";
+/// With this many new events, it is cheaper to examine all dependencies again.
+const FOLLOWED_MAX: usize = 1_000;
+
+/// The releases in use.
+#[derive(Default)]
+pub(super) struct Usage {
+    pub(super) packages: BTreeMap<PackageId, UsedPackage>,
+    /// By the digest of their index, without attestations.
+    pub(super) platforms: HashMap<ContentDigest, Vec<ResolvedRelease>>,
+    pub(super) workers: Workers,
+    /// The newest event that the dependencies include.
+    pub(super) sequence: u64,
+    pub(super) basis: Basis,
+}
+
+/// The state of the registry that the releases in use are from.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Basis {
+    /// What [`advisories_and_policy`] returned before the dependencies were examined.
+    examined_with: Option<(u64, u64, Option<u64>)>,
+    /// What `Cluster::package_writes` returned before the packages were read.
+    pub(super) writes: u64,
+    pub(super) as_of_ms: u64,
+    pub(super) lacks_downloads: bool,
+}
+
+pub(super) struct UsedPackage {
+    /// Position of its stream before it was read.
+    pub(super) position: u64,
+    pub(super) used: PackageUse,
+    /// Those of each release in use that has been examined.
+    pub(super) dependencies: Vec<Arc<Dependencies>>,
+}
+
+/// By the number of each component in use.
+pub(super) type Comparisons = HashMap<usize, Comparison>;
+
+#[derive(Clone)]
+pub(super) struct Comparison {
+    pub(super) component: Arc<Component>,
+    /// Revision of the advisories with which it was compared.
+    revision: u64,
+    /// Versions of a package share them. Their advisories have neither ranges nor texts.
+    pub(super) findings: Arc<[Arc<Finding>]>,
+}
+
+#[derive(Default)]
+pub(super) struct Survey {
+    /// It grows with each survey, and is 0 before the first.
+    pub(super) number: u64,
+    /// Sorted by ID.
+    pub(super) packages: Vec<SurveyedPackage>,
+    /// The components that have findings.
+    pub(super) affected: Vec<Comparison>,
+    /// The advisories that the lists need.
+    pub(super) sections: BTreeMap<Section, SectionState>,
+    /// Revision of the lists.
+    pub(super) revision: u64,
+    pub(super) basis: Basis,
+}
+
+pub(super) struct SurveyedPackage {
+    pub(super) id: PackageId,
+    /// Positions of its stream, and of that of its lists.
+    positions: (u64, u64),
+    /// The newest first.
+    pub(super) releases: Vec<SurveyedRelease>,
+    pub(super) not_in_use: usize,
+}
+
+pub(super) struct SurveyedRelease {
+    /// A version, a tag or a digest.
+    pub(super) name: String,
+    /// The same, but never a tag.
+    pub(super) version: String,
+    pub(super) is_default: bool,
+    pub(super) dependencies: Arc<Dependencies>,
+    /// Positions in [`Survey::affected`].
+    pub(super) affected: Box<[u32]>,
+    /// A sentence about its first gap.
+    pub(super) gap: Option<String>,
+}
+
+#[derive(PartialEq, Eq)]
+pub(super) struct SectionState {
+    /// It is 0 without any advisories.
+    pub(super) revision: u64,
+    gap: Option<Gap>,
+}
+
+/// The findings of the versions of one package, by ID, CVE, fix and fold.
+type SharedFindings =
+    BTreeMap<(String, String, Option<AdvisoryVersion>, Option<Fold>), Arc<Finding>>;
+
+impl Usage {
+    pub(super) fn indexes(&self) -> impl Iterator<Item = (ImageName, ContentDigest)> {
+        self.packages.iter().flat_map(|(id, UsedPackage { used, .. })| {
+            used.in_use.iter().filter_map(|it| Some((id.image()?, it.index.as_ref()?.digest)))
+        })
+    }
+
+    /// Forgets the indexes that are no longer in use, and the unreadable or incomplete ones, so that those are read again.
+    pub(super) fn prune_platforms(&mut self) {
+        let used: HashSet<ContentDigest> = self.indexes().map(|(_, digest)| digest).collect();
+        self.platforms.retain(|digest, parts| {
+            used.contains(digest) && !parts.is_empty() && parts.iter().all(|it| it.is_present)
+        });
+    }
+
+    /// Forgets the dependencies that the events up to `newest` can have changed. Returns whether there are any.
+    pub(super) fn follow(&mut self, app: &App, newest: u64) -> Result<bool, ReadError> {
+        let events = app.cluster.events(self.sequence, FOLLOWED_MAX)?;
+        let changed: HashSet<u64> = events.iter().map(|it| hash(&it.stream)).collect();
+        // Namespaces decide which names are public.
+        let concerns_all =
+            events.len() == FOLLOWED_MAX || changed.contains(&hash(&StreamId::Access));
+        for package in self.packages.values_mut() {
+            let mut needed = package.dependencies.iter().flat_map(|it| &it.streams);
+            if concerns_all || needed.any(|it| changed.contains(it)) {
+                package.dependencies.clear();
+            }
+        }
+        self.sequence = newest;
+        Ok(self.packages.values().any(|it| it.dependencies.len() < it.used.in_use.len()))
+    }
+
+    /// Examines the direct dependencies of new releases. If advisories or policy have changed, it examines all.
+    pub(super) async fn examine(&mut self, app: &App) -> Result<(), ReadError> {
+        let now = advisories_and_policy(app)?;
+        if self.basis.examined_with.replace(now) != Some(now) {
+            self.packages.values_mut().for_each(|package| package.dependencies.clear());
+        }
+
+        let mut examiner = Examiner::new(app)?;
+        for (id, package) in &mut self.packages {
+            for release in &package.used.in_use[package.dependencies.len()..] {
+                package.dependencies.push(Arc::new(examiner.of_release(id, &release.name).await?));
+                yield_now().await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the version or the digests that need a list, and whether each is a container. While the text of an index is unread, its
+    /// attestations count, too.
+    fn parts_of(&self, release: &UsedRelease) -> Vec<(String, bool)> {
+        let mut parts = Vec::new();
+        if let Some(index) = &release.index {
+            let platforms = self.platforms.get(&index.digest).into_iter().flatten();
+            parts.extend(platforms.map(|it| (it.release.clone(), it.is_container)));
+            if parts.is_empty() {
+                parts.extend(index.manifests().iter().map(|it| (it.to_string(), true)));
+            }
+        }
+        if parts.is_empty() {
+            parts.push((release.name.clone(), release.is_container));
+        }
+        parts
+    }
+
+    /// Returns the lists of a release that the index has, and a sentence about the first gap that they leave.
+    fn lists_of<'a>(
+        &self,
+        app: &App,
+        index: &'a Index,
+        id: &PackageId,
+        release: &UsedRelease,
+    ) -> Result<(Vec<&'a IndexedList>, Option<String>), ReadError> {
+        let mut lists = Vec::new();
+        let mut gap: Option<String> = None;
+        for (part, is_container) in self.parts_of(release) {
+            let sboms = app.cluster.sboms(id, &part)?;
+            let mut names_system = false;
+            for (origin, stored) in sboms.lists() {
+                let Some(list) = index.lists.get(&(stored.list.checksum, origin)) else {
+                    gap = gap.or_else(|| Some(UNREAD.to_owned()));
+                    continue;
+                };
+                names_system |= list.names_system;
+                gap = gap.or_else(|| list.gaps.first().map(Gap::to_string));
+                lists.push(list);
+            }
+
+            let unlisted = id.image().filter(|_| sboms.worker.is_none());
+            let has_worker = unlisted.is_some_and(|image| self.workers.can_read(app, &image));
+            let lack = Gap::of_release(&sboms, is_container, has_worker, names_system);
+            gap = gap.or_else(|| lack.as_ref().map(Gap::to_string));
+        }
+
+        if gap.is_none() && lists.iter().any(|list| list.has_guesses) {
+            let numbers = lists.iter().flat_map(|list| list.numbers());
+            let components = Vec::from_iter(numbers.map(|number| &**index.component(number)));
+            gap = Gap::of_guesses(components.into_iter()).map(|it| it.to_string());
+        }
+        Ok((lists, gap))
+    }
+}
+
+impl SurveyedPackage {
+    pub(super) fn default_release(&self) -> Option<&SurveyedRelease> {
+        self.releases.iter().find(|it| it.is_default)
+    }
+
+    pub(super) fn is_unchanged(&self, app: &App) -> Result<bool, ReadError> {
+        let of_lists = app.cluster.position(&StreamId::Sbom(self.id.clone()))?;
+        Ok(self.positions == (app.cluster.position(&self.id.stream())?, of_lists))
+    }
+}
+
+impl Survey {
+    /// Compares only the components that are new, or whose advisories have changed. Blocks for a while.
+    pub(super) fn new(
+        app: &App,
+        revision: u64,
+        usage: &Usage,
+        comparisons: &mut Comparisons,
+    ) -> Result<Survey, ReadError> {
+        let index = app.audit.sboms.index.read();
+        let (mut packages, mut contents, mut sections) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let mut is_used = vec![false; index.end()];
+        for (id, UsedPackage { position, used, dependencies }) in &usage.packages {
+            let positions = (*position, app.cluster.position(&StreamId::Sbom(id.clone()))?);
+            let mut releases = Vec::with_capacity(used.in_use.len());
+            for (release, direct) in used.in_use.iter().zip(dependencies) {
+                let (lists, mut gap) = usage.lists_of(app, &index, id, release)?;
+                lists.iter().flat_map(|it| it.numbers()).for_each(|number| is_used[number] = true);
+                for &section in lists.iter().flat_map(|list| &list.sections) {
+                    let state = sections.entry(section).or_insert_with(|| state_of(app, section));
+                    gap = gap.or_else(|| state.gap.as_ref().map(Gap::to_string));
+                }
+
+                contents.push(lists);
+                releases.push(SurveyedRelease {
+                    name: release.tag.as_ref().unwrap_or(&release.name).clone(),
+                    version: release.name.clone(),
+                    is_default: release.is_default,
+                    dependencies: Arc::clone(direct),
+                    affected: Box::default(),
+                    gap: gap.or_else(|| direct.gap.as_ref().map(Gap::to_string)),
+                });
+            }
+            let not_in_use = used.not_in_use;
+            packages.push(SurveyedPackage { id: id.clone(), positions, releases, not_in_use });
+        }
+        compare(app, &index, &is_used, &sections, comparisons);
+
+        let mut affected = Vec::new();
+        let mut positions = vec![None; index.end()];
+        for (number, position) in positions.iter_mut().enumerate() {
+            if let Some(comparison) = comparisons.get(&number)
+                && !comparison.findings.is_empty()
+                && !is_own(&app.cluster, &comparison.component)?
+            {
+                *position = u32::try_from(affected.len()).ok();
+                affected.push(comparison.clone());
+            }
+        }
+
+        for (release, lists) in packages.iter_mut().flat_map(|it| &mut it.releases).zip(contents) {
+            let found = lists.iter().flat_map(|list| list.numbers()).filter_map(|it| positions[it]);
+            release.affected = BTreeSet::from_iter(found).into_iter().collect();
+        }
+        let number = app.audit.sboms.survey.read().number + 1;
+        Ok(Survey { number, packages, affected, sections, revision, basis: usage.basis })
+    }
+
+    pub(super) fn has_current_advisories(&self, app: &App) -> bool {
+        advisories_and_policy(app).is_ok_and(|now| self.basis.examined_with == Some(now))
+            && (self.sections.iter()).all(|(section, state)| state_of(app, *section) == *state)
+    }
+}
+
+/// Returns the revisions of what decides about direct dependencies, and the end of the next rule.
+fn advisories_and_policy(app: &App) -> Result<(u64, u64, Option<u64>), ReadError> {
+    let until_ms = app.cluster.policy()?.next_end_ms(app.cluster.time_ms());
+    Ok((app.mirrors.osv.revision(), app.cluster.policy_sequence()?, until_ms))
+}
+
+/// The gap comes first, so advisories that arrive in between never make a release look clean.
+fn state_of(app: &App, (ecosystem, distribution): Section) -> SectionState {
+    let osv = &app.mirrors.osv;
+    let gap = Gap::of_advisories(osv, ecosystem, distribution, app.cluster.time_ms());
+    SectionState { revision: osv.revision_of(ecosystem), gap }
+}
+
+fn compare(
+    app: &App,
+    index: &Index,
+    is_used: &[bool],
+    sections: &BTreeMap<Section, SectionState>,
+    comparisons: &mut Comparisons,
+) {
+    // The index gives the numbers of dropped components to others.
+    comparisons.retain(|number, known| {
+        is_used[*number] && Arc::ptr_eq(&known.component, index.component(*number))
+    });
+
+    let mut due = BTreeMap::<_, Vec<usize>>::new();
+    for number in (0..is_used.len()).filter(|number| is_used[*number]) {
+        let component = index.component(number);
+        let compared = comparisons.get(&number).map(|known| known.revision);
+        if let Some(section) = section_of(component)
+            && let Some(state) = sections.get(&section)
+            && compared != Some(state.revision)
+        {
+            let package = (section, component.advisory_name(), state.revision);
+            due.entry(package).or_default().push(number);
+        }
+    }
+
+    // Unpacking advisories takes longest, so it happens once for each name.
+    for ((_, _, revision), numbers) in due {
+        let advisories = advisories_of(&app.mirrors.osv, index.component(numbers[0]));
+        let mut shared = SharedFindings::new();
+        for number in numbers {
+            let component = Arc::clone(index.component(number));
+            let found = findings_among(&advisories, &component).into_iter();
+            let findings = found.map(|finding| share(finding, &mut shared)).collect();
+            comparisons.insert(number, Comparison { component, revision, findings });
+        }
+    }
+}
+
+/// Returns an equal finding from `shared`, or adds this one without its ranges and texts.
+fn share(mut finding: Finding, shared: &mut SharedFindings) -> Arc<Finding> {
+    let advisory = &mut finding.advisory;
+    (advisory.ranges, advisory.weaknesses, advisory.summary) = Default::default();
+
+    let key =
+        (advisory.id.clone(), advisory.cve_or_id().to_owned(), finding.fix.clone(), finding.fold);
+    Arc::clone(shared.entry(key).or_insert_with(|| Arc::new(finding)))
+}

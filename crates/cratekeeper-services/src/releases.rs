@@ -1,0 +1,7 @@
+//! Facts about own releases that several features need.
+
+pub mod in_use;
+pub mod needs;
+pub mod new_versions;
+pub mod platforms;
+pub mod retired_tags;

@@ -1,0 +1,145 @@
+//! What will happen to each release of one package, and why.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cratekeeper_base::run_in_place;
+use cratekeeper_domain::{Feature, Format, PackageId, day_of};
+use cratekeeper_formats::retention::{self as planner, Unit};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use tokio::sync::Semaphore;
+
+use super::basis::{Basis, Deadline};
+use super::build_times;
+use super::dependencies::{Departure, NEVER, Release};
+use super::forecasts::last_forecast;
+use super::inventory::Inventory;
+use super::survey::Forecast;
+use crate::app::App;
+use cratekeeper_base::on_own_thread;
+
+/// Maximum number of packages that are planned for people at the same time. Each needs a thread, and all its releases in memory.
+const PLANS_MAX: usize = 2;
+/// Pages must work without the blob storage.
+const BUILD_TIMES_WITHIN: Duration = Duration::from_secs(1);
+
+static PLANS: Semaphore = Semaphore::const_new(PLANS_MAX);
+
+/// A version with its platforms, or a manifest with its parts and signatures.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PlannedRelease {
+    /// The version, or the digest.
+    pub release: String,
+    pub tags: Vec<String>,
+    /// Includes layers that other manifests name, too.
+    pub bytes: u64,
+    /// Last day on which it was published, downloaded or restored.
+    pub used_on: u32,
+    pub fate: Fate,
+    /// Whether it has a mark that still counts, as far as this node knows.
+    pub is_marked: bool,
+    /// Itself, and all that goes with it.
+    pub members: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Fate {
+    /// It is deleted, unless someone uses it before. The day is never in the past.
+    Goes { day: u32, rule: String },
+    /// The reason continues "stays, because it".
+    Stays(String),
+    /// A release that stays needs it. The reader may have no right to see that one.
+    NeededBy(Arc<Release>),
+}
+
+/// Plans a package as it is now, newest release first. The forecast adds what others need, and its proposed rules, if it has some.
+pub fn plan<'a>(
+    app: &'a Arc<App>,
+    id: &'a PackageId,
+    forecast: Option<Arc<Forecast>>,
+) -> BoxFuture<'a, anyhow::Result<Vec<PlannedRelease>>> {
+    async move {
+        if id.format() == Format::Crate {
+            return Ok(Vec::new());
+        }
+        let turn = PLANS.acquire().await;
+        let (node, package) = (Arc::clone(app), id.clone());
+        let planning = async move {
+            // Held until this is done, even if no one waits for it anymore.
+            let _turn = turn;
+            let uses = node.downloads.last_uses_of(&node.cluster, &package);
+            let proposed = forecast.as_ref().and_then(|it| it.proposed.clone());
+            let basis = Basis::new(&node, uses, proposed);
+            let mut inventory = Inventory::read(&node, &package, &basis)?;
+            let reading = build_times::add(&node, &package, &basis, &mut inventory.releases);
+            let _ = tokio::time::timeout(BUILD_TIMES_WITHIN, reading).await;
+
+            let holds = forecast.as_ref().map(|it| it.holds_of(&package));
+            Ok(releases(&package, &inventory, &basis, holds.unwrap_or_default()))
+        };
+        on_own_thread(planning.boxed()).await
+    }
+    .boxed()
+}
+
+/// Returns the day of deletion and the rule for each release whose mark still counts. Starts no pass.
+pub async fn scheduled_deletions(
+    app: &Arc<App>,
+    id: &PackageId,
+) -> anyhow::Result<BTreeMap<String, (u32, String)>> {
+    if app.cluster.feature_level()? < Feature::SCHEDULED_DELETIONS.level
+        || id.format() == Format::Crate
+        || run_in_place(|| app.cluster.release_marks(id))?.scheduled.is_empty()
+    {
+        return Ok(BTreeMap::new());
+    }
+
+    let forecast = last_forecast(app).filter(|it| it.today == day_of(app.cluster.time_ms()));
+    let mut scheduled = BTreeMap::new();
+    for planned in plan(app, id, forecast).await?.into_iter().filter(|it| it.is_marked) {
+        if let Fate::Goes { day, rule } = planned.fate {
+            scheduled.extend(planned.members.into_iter().map(|name| (name, (day, rule.clone()))));
+        }
+    }
+    Ok(scheduled)
+}
+
+fn releases(
+    id: &PackageId,
+    inventory: &Inventory,
+    basis: &Basis,
+    holds: &[Departure],
+) -> Vec<PlannedRelease> {
+    let held: BTreeMap<&str, &Departure> = holds.iter().map(|it| (&*it.version, it)).collect();
+    let mut units = basis.plan(id, inventory, holds);
+    units.sort_by_key(|(unit, _)| Reverse(inventory.releases[unit.releases[0]].published_at_ms));
+
+    let describe = |(unit, deadline): (Unit, Deadline)| {
+        let hold = inventory.names(&unit).filter_map(|it| held.get(it)).max_by_key(|it| it.day);
+        let first = &inventory.releases[unit.releases[0]];
+        PlannedRelease {
+            release: first.name.clone(),
+            tags: first.tags.iter().map(|tag| tag.name.clone()).collect(),
+            bytes: inventory.bytes(&unit.releases),
+            used_on: unit.used_on,
+            fate: fate(unit.fate, deadline.day, hold.and_then(|it| it.held_by.clone())),
+            is_marked: deadline.is_marked,
+            members: inventory.names(&unit).map(str::to_owned).collect(),
+        }
+    };
+    units.into_iter().map(describe).collect()
+}
+
+fn fate(by_rules: planner::Fate, day: u32, held_by: Option<Arc<Release>>) -> Fate {
+    match (by_rules, held_by) {
+        (planner::Fate::Stays(reason), _) => Fate::Stays(reason.to_string()),
+        (planner::Fate::Goes { rule, .. }, _) if day < NEVER => {
+            Fate::Goes { day, rule: rule.to_owned() }
+        }
+        (_, Some(dependent)) => Fate::NeededBy(dependent),
+        (_, None) => Fate::Stays("may be needed by a version that cannot be read".to_owned()),
+    }
+}
