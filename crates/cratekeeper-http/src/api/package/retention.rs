@@ -127,7 +127,7 @@ pub fn keep<'a>(
 }
 
 /// Restores the release with this version, tag or digest, and all that belongs to it. After a failure, another call does the rest.
-fn restore<'a>(
+pub fn restore<'a>(
     app: &'a Arc<App>,
     caller: &'a Caller,
     id: &'a PackageId,
