@@ -17,6 +17,7 @@ use tokio::time::{Instant, sleep, timeout};
 use url::{Host, Url};
 
 use crate::addresses::{ConfiguredResolver, NotPublic, PublicResolver};
+use crate::audience::Advice;
 use crate::body::read_explanation;
 use crate::checksum_database::ChecksumDatabase;
 use crate::config_json::KnownDownloads;
@@ -47,6 +48,7 @@ pub struct Upstream {
 }
 
 pub(crate) struct ClientState {
+    pub(crate) advice: &'static Advice,
     format: Format,
     pub(crate) index: Url,
     pub(crate) hosts: Hosts,
@@ -110,6 +112,7 @@ impl Upstream {
         let (configured, proxies) = with_proxy(builder(), options.proxy_url()?, &index)?;
         let public = builder().no_proxy().dns_resolver(PublicResolver);
         let shared = ClientState {
+            advice: options.audience.advice(),
             format: options.format,
             hosts: Hosts::new(origins, proxies),
             share: Share::new(options, &index)?,
@@ -266,7 +269,8 @@ impl Upstream {
         if has_token && !self.shared.hosts.is_configured(url) {
             let host = url.origin().ascii_serialization();
             return format!(
-                "The token was not sent to {host:.200}. If that host needs it, add it to the upstream's `hosts`"
+                "The token was not sent to {host:.200}. If that host needs it, {}",
+                self.shared.advice.allow_host
             );
         }
 
@@ -274,9 +278,9 @@ impl Upstream {
         let advice = if can_be_guess && status == StatusCode::FORBIDDEN {
             "If builds work, ignore this: `go` also tries paths that are not modules, and some proxies refuse them. Otherwise, ask the proxy's operator for access"
         } else if has_token {
-            "Check its `token_file`"
+            self.shared.advice.check_token
         } else {
-            "If it needs a token, set its `token_file`"
+            self.shared.advice.try_token
         };
         advice.to_owned()
     }
@@ -289,7 +293,7 @@ impl Upstream {
             ));
         }
         let health = self.health();
-        let is_spared = resource == Resource::File && health.spares_layers && !health.is_outage();
+        let is_spared = health.spares(resource);
         if !is_spared {
             self.check_pause(health.pause(), deadline)?;
         }
@@ -334,7 +338,7 @@ impl Upstream {
             let client = match self.shared.hosts.route(&url) {
                 Some(Route::Configured) => &self.shared.configured,
                 Some(Route::Public) => &self.shared.public,
-                None => return Err(Fault::forbidden(&url)),
+                None => return Err(Fault::forbidden(&url, self.shared.advice)),
             };
             let mut request =
                 client.request(first.method.clone(), url.clone()).headers(first.headers.clone());
@@ -383,7 +387,7 @@ impl Upstream {
 
     fn not_sent(&self, first: &Url, url: &Url, error: reqwest::Error) -> Fault {
         if is_not_public(&error) {
-            return Fault::forbidden(url);
+            return Fault::forbidden(url, self.shared.advice);
         }
         // The upstream itself has answered. Often a proxy refuses the other host, so the log must name it.
         if url.origin() != first.origin()
@@ -678,7 +682,10 @@ mod tests {
         let url = Url::parse("http://private.test/").unwrap();
         let error = client.build().unwrap().get(url.clone()).send().await;
         let fault = upstream.client().not_sent(&url, &url, error.unwrap_err());
-        assert_eq!(fault.to_string(), Fault::forbidden(&url).to_string());
+        assert_eq!(
+            fault.to_string(),
+            Fault::forbidden(&url, crate::Audience::Operator.advice()).to_string()
+        );
     }
 
     #[tokio::test]

@@ -37,7 +37,7 @@ impl Upstream {
             let url = downloads.url("example", "1.0.0", &Checksum([0; 32]))?;
             match self.shared.hosts.route(&url) {
                 Some(_) => Ok(()),
-                None => Err(Fault::forbidden(&url)),
+                None => Err(Fault::forbidden(&url, self.shared.advice)),
             }
         })
     }
@@ -149,8 +149,8 @@ impl Upstream {
         let file = found.ok_or_else(|| Fault::Unusable(problem.to_owned()))?;
         let downloads = Downloads::parse(&self.body(file).await?)?;
         if downloads.auth_required && self.shared.token_file.is_none() {
-            let problem = "the upstream requires a token. Set its `token_file`";
-            return Err(Fault::Unusable(problem.to_owned()));
+            let advice = self.shared.advice.add_token;
+            return Err(Fault::Unusable(format!("the upstream requires a token. {advice}")));
         }
         Ok(downloads)
     }

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use url::Url;
 
+use crate::audience::Advice;
+
 /// A failed request to an upstream. Each variant needs its own status.
 #[derive(Debug, thiserror::Error)]
 pub enum Fault {
@@ -47,10 +49,11 @@ impl Fault {
     }
 
     /// Rejects a host that the upstream names, but that the operator has not configured.
-    pub(crate) fn forbidden(url: &Url) -> Fault {
+    pub(crate) fn forbidden(url: &Url, advice: &Advice) -> Fault {
         let host = url.origin().ascii_serialization();
         Fault::Unusable(format!(
-            "the upstream uses {host:.200}, which is not allowed. To allow it, add it to the upstream's `hosts`"
+            "the upstream uses {host:.200}, which is not allowed. To allow it, {}",
+            advice.allow_host
         ))
     }
 }

@@ -7,6 +7,8 @@ use time::format_description::well_known::Rfc2822;
 use tokio::time::Instant;
 use url::Url;
 
+use crate::meaning::Resource;
+
 /// Time between two requests during an outage.
 pub(crate) const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// Consecutive failures that start an outage.
@@ -50,6 +52,11 @@ impl Health {
     /// Returns whether so many requests have failed that only single probes are sent.
     pub fn is_outage(&self) -> bool {
         self.failures >= FAILURES_MAX
+    }
+
+    /// Returns whether the current pause does not apply to requests for this resource.
+    pub(crate) fn spares(&self, resource: Resource) -> bool {
+        resource == Resource::File && self.spares_layers && !self.is_outage()
     }
 
     pub(crate) fn pause_at(&self, now: Instant) -> Duration {

@@ -3,6 +3,7 @@
 
 mod addresses;
 mod advisories;
+mod audience;
 mod body;
 mod catalog;
 mod checksum_database;
@@ -32,6 +33,7 @@ mod test_upstream;
 
 pub use addresses::is_public as is_public_address;
 pub use advisories::AdvisorySource;
+pub use audience::Audience;
 pub use body::DocumentBody;
 pub use catalog::FoundCrates;
 pub use checksum_database::ChecksumDatabase;

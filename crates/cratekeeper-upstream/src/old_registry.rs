@@ -50,7 +50,7 @@ impl Upstream {
             let client = match self.shared.hosts.route(&url) {
                 Some(Route::Configured) => &self.shared.configured,
                 Some(Route::Public) => &self.shared.public,
-                None => return Err(forbidden(&url, &first.url)),
+                None => return Err(self.forbidden(&url, &first.url)),
             };
             let mut request = match &body {
                 Some(body) => client.request(Method::POST, url.clone()).body(body.clone()),
@@ -62,7 +62,7 @@ impl Upstream {
             }
             let response = match request.headers(first.headers.clone()).send().await {
                 Ok(response) => response,
-                Err(error) if is_not_public(&error) => return Err(forbidden(&url, &first.url)),
+                Err(error) if is_not_public(&error) => return Err(self.forbidden(&url, &first.url)),
                 Err(error) => return Err(unavailable(error.without_url().into())),
             };
             let Some(target) = redirect_target(&url, &response)? else {
@@ -80,12 +80,13 @@ impl Upstream {
         }
         Err(Fault::Unusable(format!("the upstream redirects more than {REDIRECTS_MAX} times")))
     }
-}
 
-fn forbidden(url: &Url, first: &Url) -> Fault {
-    let fault = Fault::forbidden(url);
-    if url == first {
-        return fault;
+    fn forbidden(&self, url: &Url, first: &Url) -> Fault {
+        let fault = Fault::forbidden(url, self.shared.advice);
+        if url == first {
+            return fault;
+        }
+        let setting = self.shared.advice.token_file;
+        Fault::Unusable(format!("{fault}. If that host has a login page, check {setting} instead"))
     }
-    Fault::Unusable(format!("{fault}. If that host has a login page, check `token_file` instead"))
 }

@@ -7,9 +7,12 @@ use reqwest::Certificate;
 use reqwest::header::HeaderValue;
 use url::{Origin, Url};
 
+use crate::audience::{Advice, Audience};
+
 /// Configuration of one upstream, as the operator wrote it.
 #[derive(Clone)]
 pub struct Options {
+    pub audience: Audience,
     pub format: Format,
     /// For crates, `crates.io`, or `sparse+` and the URL of a sparse index. For other formats, the URL that their clients use.
     pub index: String,
@@ -62,8 +65,9 @@ impl InvalidOption {
 
 impl Options {
     /// Returns the options for an index of crates, with nothing else set.
-    pub(crate) fn for_crates(index: &str, contact: &str) -> Options {
+    pub fn for_crates(index: &str, contact: &str) -> Options {
         Options {
+            audience: Audience::Operator,
             format: Format::Crate,
             index: index.to_owned(),
             token_file: None,
@@ -86,6 +90,7 @@ impl Options {
 
     /// Returns the URL of the index, with a slash at its end.
     pub(crate) fn index_url(&self) -> Result<Url, InvalidOption> {
+        let Advice { index, token_file, .. } = self.audience.advice();
         let text = self.index.trim();
         let url = match self.format {
             Format::Crate => sparse_url(text),
@@ -98,11 +103,13 @@ impl Options {
             let other = web_url(text).filter(|_| self.format == Format::Crate);
             let formats = format_words(|it| it != Format::Crate);
             let advice = other.map_or_else(String::new, |_| format!(", or a `format`: {formats}"));
-            let problem = format!("invalid upstream index {text:?}: expected {expected}{advice}");
+            let problem = format!("invalid {index} {text:?}: expected {expected}{advice}");
             InvalidOption::new("index", problem)
         })?;
         if has_credentials(&url) {
-            let problem = "the upstream index contains a user name or a password. Put the token into a file, and name it in `token_file`";
+            let problem = format!(
+                "the {index} contains a user name or a password. Put the token into a file, and name it in {token_file}"
+            );
             return Err(InvalidOption::new("index", problem));
         }
         if !url.path().ends_with('/') {
@@ -122,8 +129,9 @@ impl Options {
                 |url: &Url| url.path() == "/" && !has_credentials(url) && !text.contains('*');
             let valid = url_or_host(text, index.scheme()).filter(is_host);
             let url = valid.ok_or_else(|| {
-                let problem = format!(
-                    "invalid upstream host {text:?}: expected a host like \"crates.example.com\", \"crates.example.com:8443\" or \"https://crates.example.com\""
+                let host = self.audience.advice().host;
+let problem = format!(
+                    "invalid {host} {text:?}: expected a host like \"crates.example.com\", \"crates.example.com:8443\" or \"https://crates.example.com\""
                 );
                 InvalidOption::new("hosts", problem)
             })?;

@@ -79,28 +79,17 @@ pub(super) fn unreadable(fault: Fault) -> anyhow::Error {
     anyhow::anyhow!("{text}: {causes}. Run the command again {when}")
 }
 
-/// The client is that of the mirror, whose errors name keys of the configuration.
+/// Returns an error of the mirror's client, which calls the other registry its upstream.
 pub(super) fn in_words(error: &impl ToString) -> String {
-    let mut text = error.to_string();
-    for (key, option) in [
-        ("add it to the upstream's `hosts`", "name it in `--host`"),
-        ("Set its `token_file`", "Add `--from-token-file`"),
-        ("set its `token_file`", "add `--from-token-file`"),
-        ("Check its `token_file`", "Check `--from-token-file`"),
-        ("`token_file`", "`--from-token-file`"),
-        ("the upstream index", "the index URL"),
-        ("invalid upstream", "invalid"),
-        ("the upstream", "the old registry"),
-    ] {
-        text = text.replace(key, option);
-    }
-    text
+    error.to_string().replace("the upstream", "the old registry")
 }
 
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
     use std::error::Error;
+
+    use cratekeeper_upstream::{Audience, Options, Upstream};
 
     use super::*;
 
@@ -117,10 +106,15 @@ mod tests {
 
     #[test]
     fn errors_name_the_options_of_the_command() {
-        let forbidden = "the upstream uses http://10.0.0.5, which is not allowed. To allow it, add it to the upstream's `hosts`";
-        insta::assert_snapshot!(in_words(&forbidden), @"the old registry uses http://10.0.0.5, which is not allowed. To allow it, name it in `--host`");
-        let token = "the upstream requires a token. Set its `token_file`";
-        insta::assert_snapshot!(in_words(&token), @"the old registry requires a token. Add `--from-token-file`");
+        let connect = |index| {
+            Upstream::new(&Options {
+                audience: Audience::Importer,
+                ..Options::for_crates(index, "a test")
+            })
+        };
+        let with_user = connect("sparse+https://me@old.example/").err().unwrap();
+        insta::assert_snapshot!(with_user, @"the index URL contains a user name or a password. Put the token into a file, and name it in `--from-token-file`");
+        insta::assert_snapshot!(in_words(&Fault::Missing), @"the old registry does not have this file");
     }
 
     #[tokio::test(start_paused = true)]

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use cratekeeper_base::with_causes;
 use cratekeeper_domain::{Format, shown};
 use cratekeeper_upstream::{
-    Fault, OldRequest, OldResponse, Options, Postponement, Upstream, retry_after,
+    Audience, Fault, OldRequest, OldResponse, Options, Postponement, Upstream, retry_after,
 };
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderValue, RETRY_AFTER};
 use reqwest::{Response, StatusCode};
@@ -245,26 +245,15 @@ impl Access {
         index: &str,
         tarball_bytes_max: u64,
     ) -> anyhow::Result<Upstream> {
-        let connected = Upstream::new(&Options {
+        Ok(Upstream::new(&Options {
+            audience: Audience::Importer,
             format,
-            index: index.to_owned(),
             token_file: self.token_file.clone(),
             hosts: self.hosts.clone(),
-            contact: "cratekeeper import".to_owned(),
-            proxy: None,
             ca_file: self.ca_file.clone(),
             tarball_bytes_max,
-            stored_bytes_max: 0,
-            unused_days: 0,
-            packages: Vec::new(),
-            image_hosts: Vec::new(),
-            rolling_tags: Vec::new(),
-            kind: None,
-            changing: Vec::new(),
-            checksum_database: None,
-            offline: false,
-        });
-        connected.map_err(|error| anyhow!(in_words(&error)))
+            ..Options::for_crates(index, "cratekeeper import")
+        })?)
     }
 }
 

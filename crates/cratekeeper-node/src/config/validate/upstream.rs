@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::ensure;
 use cratekeeper_domain::{Format, ImageName, UpstreamName};
 use cratekeeper_downloads::RECORDED_DAYS;
-use cratekeeper_upstream::{AdvisorySource, Options, OsvSource, Upstream, format_words};
+use cratekeeper_upstream::{AdvisorySource, Audience, Options, OsvSource, Upstream, format_words};
 
 use super::values::{incorrect, invalid, missing, within};
 use crate::config::file::{self, ConfigFile};
@@ -130,6 +130,7 @@ pub(in crate::config) fn upstream(
     let (days, days_key) = (keys.unused_days, key("unused_days"));
     within("number of days", days, 0..=RECORDED_DAYS, "", &days_key)?;
     let options = Options {
+        audience: Audience::Operator,
         format,
         index: index(format, keys, public_url, &key("index"))?,
         token_file: keys.token_file.as_ref().map(Into::into),
