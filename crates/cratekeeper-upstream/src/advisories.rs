@@ -5,6 +5,7 @@ use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::AdvisoryList;
 use cratekeeper_domain::limits::{ADVISORIES_MAX, ADVISORY_FILE_BYTES_MAX};
 use futures::future::BoxFuture;
@@ -18,7 +19,6 @@ use crate::fault::Fault;
 use crate::index::receive;
 use crate::meaning::Resource;
 use crate::options::{InvalidOption, Options, has_credentials};
-use crate::osv::in_background;
 
 /// Maximum size of a downloaded archive. That of the RustSec database has about one MB.
 const DOWNLOAD_BYTES_MAX: usize = 64 << 20;
@@ -81,13 +81,13 @@ impl AdvisorySource {
             let list = match &self.0 {
                 Place::Path(path) => {
                     let (place, path) = (path.display().to_string(), path.clone());
-                    in_background(move || read_path(&path).map_err(|it| not_read(&place, &it)))
-                        .await?
+                    spawn_blocking(move || read_path(&path).map_err(|it| not_read(&place, &it)))
+                        .await??
                 }
                 Place::Url(url, host) => {
                     let (place, archive) = (shown(url), download(url, host).await?);
                     let read = move || read_archive(&*archive).map_err(|it| not_read(&place, &it));
-                    in_background(read).await?
+                    spawn_blocking(read).await??
                 }
             };
             match list.len() {

@@ -142,7 +142,7 @@ impl BodyLimits {
         Fault::Unusable(format!("the upstream's {} is too large", self.noun))
     }
 
-    pub(crate) fn not_unpacked(&self, error: &dyn std::error::Error) -> Fault {
+    fn not_unpacked(&self, error: &dyn std::error::Error) -> Fault {
         Fault::Unusable(format!("cannot unpack the upstream's {}: {error}", self.noun))
     }
 }

@@ -3,6 +3,7 @@
 use std::error::Error;
 use std::time::Duration;
 
+use tokio::task::JoinError;
 use url::Url;
 
 use crate::audience::Advice;
@@ -38,6 +39,12 @@ pub enum Postponement {
 }
 
 pub(crate) type Cause = Box<dyn Error + Send + Sync>;
+
+impl From<JoinError> for Fault {
+    fn from(panic: JoinError) -> Fault {
+        Fault::Unusable(panic.to_string())
+    }
+}
 
 impl Fault {
     /// Returns whether the upstream works, but its rate limit lasts longer than a request waits.

@@ -137,7 +137,7 @@ pub fn retry_after(value: &str, now: OffsetDateTime) -> Option<Duration> {
     }
     let date = OffsetDateTime::parse(value, &Rfc2822).ok()?;
     // Both are full seconds, rounded down. So the pause is never too short.
-    let seconds = date.unix_timestamp() - now.unix_timestamp();
+    let seconds = (date - now.replace_nanosecond(0).ok()?).whole_seconds();
     Some(Duration::from_secs(u64::try_from(seconds).unwrap_or(0)))
 }
 

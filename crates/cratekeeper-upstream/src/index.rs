@@ -100,8 +100,7 @@ pub fn unpack_index_file(packed: Bytes) -> BoxFuture<'static, Result<Bytes, Faul
         if body.bytes.len() < THREAD_BYTES_MIN {
             return body.unpack_within(&INDEX_FILE);
         }
-        let unpacked = spawn_blocking(move || body.unpack_within(&INDEX_FILE)).await;
-        unpacked.unwrap_or_else(|error| Err(INDEX_FILE.not_unpacked(&error)))
+        spawn_blocking(move || body.unpack_within(&INDEX_FILE)).await?
     })
 }
 

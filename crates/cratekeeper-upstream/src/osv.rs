@@ -104,7 +104,7 @@ impl OsvSource {
             match &self.origin {
                 Origin::Archive(path) => {
                     let (file, _) = open(path).await?;
-                    in_background(move || archive::check(file)).await
+                    spawn_blocking(move || archive::check(file)).await?
                 }
                 Origin::Host(host) => host.check(ARCHIVE).await,
             }
@@ -128,7 +128,7 @@ impl OsvSource {
             };
             let ecosystem = self.ecosystem;
             Ok(Some(OsvReading {
-                updated: in_background(move || archive::read(file, ecosystem, known)).await?,
+                updated: spawn_blocking(move || archive::read(file, ecosystem, known)).await??,
                 stamp,
                 is_complete: true,
             }))
@@ -172,13 +172,6 @@ async fn open(path: &Path) -> Result<(File, OsvStamp), Fault> {
     let facts = file.metadata().await.map_err(not_read)?;
     let stamp = format!("{} {:?}", facts.len(), facts.modified().ok());
     Ok((file.into_std().await, OsvStamp(Some(stamp))))
-}
-
-pub(crate) async fn in_background<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Fault> + Send + 'static,
-) -> Result<T, Fault> {
-    let done = spawn_blocking(work).await;
-    done.map_err(unusable)?
 }
 
 fn unusable(reason: impl ToString) -> Fault {

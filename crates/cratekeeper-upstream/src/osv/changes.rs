@@ -7,12 +7,13 @@ use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
+use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::{AdvisoryTimes, AdvisoryUpdate, ChangedReport, PublicAdvisories};
 use futures::{StreamExt, stream};
 use tokio::time::sleep;
 
 use super::host::Host;
-use super::{OsvReading, OsvStamp, in_background, unusable};
+use super::{OsvReading, OsvStamp, unusable};
 use crate::fault::Fault;
 
 const CHANGES: &str = "modified_id.csv";
@@ -37,7 +38,7 @@ pub(super) async fn read(
         return Ok(None);
     };
     let compared = known.clone();
-    let lacking = in_background(move || lacking(file, &compared, is_wanted)).await?;
+    let lacking = spawn_blocking(move || lacking(file, &compared, is_wanted)).await??;
     let mut left = lacking.len();
     let requests = stream::iter(lacking).take(REPORTS_MAX).map(|changed| async move {
         let report = host.report(&changed.id).await;
@@ -55,7 +56,7 @@ pub(super) async fn read(
     }
     let is_complete = left == 0;
     Ok(Some(OsvReading {
-        updated: in_background(move || update.finish().map_err(unusable)).await?,
+        updated: spawn_blocking(move || update.finish().map_err(unusable)).await??,
         stamp: if is_complete { stamp } else { OsvStamp::default() },
         is_complete,
     }))
