@@ -1,29 +1,43 @@
 //! Values that stay in memory until their total size is too large. Those that were not used for the longest time are removed first.
 
 use std::borrow::Borrow;
+use std::fmt;
 use std::hash::Hash;
 
 use lru::LruCache;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 
 /// Size of an entry without its value, roughly.
 const ENTRY_BYTES: usize = 256;
+/// So many small entries need about 20 MB.
+const DEFAULT_ENTRIES_MAX: usize = 100_000;
 
 /// Threads can share the cache. Each call is atomic.
-pub struct SizedCache<K: Hash + Eq, V> {
-    entries: Mutex<Entries<K, V>>,
+pub struct SizedCache<K: Hash + Eq, V>(Mutex<Entries<K, V>>);
+
+/// The content of a locked cache.
+pub struct Entries<K: Hash + Eq, V> {
+    values: LruCache<K, (V, usize)>,
+    bytes: usize,
     bytes_max: usize,
 }
 
-struct Entries<K: Hash + Eq, V> {
-    values: LruCache<K, (V, usize)>,
-    bytes: usize,
+/// A cache for small facts, such as the time of the last check of each package.
+impl<K: Hash + Eq, V: Clone> Default for SizedCache<K, V> {
+    fn default() -> SizedCache<K, V> {
+        SizedCache::with_entries(DEFAULT_ENTRIES_MAX)
+    }
+}
+
+impl<K: Hash + Eq, V> fmt::Debug for SizedCache<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SizedCache")
+    }
 }
 
 impl<K: Hash + Eq, V: Clone> SizedCache<K, V> {
     pub fn new(bytes_max: usize) -> SizedCache<K, V> {
-        let entries = Entries { values: LruCache::unbounded(), bytes: 0 };
-        SizedCache { entries: Mutex::new(entries), bytes_max }
+        SizedCache(Mutex::new(Entries { values: LruCache::unbounded(), bytes: 0, bytes_max }))
     }
 
     /// Creates a cache that is limited by the number of its values. Add them with [`SizedCache::put`].
@@ -31,24 +45,29 @@ impl<K: Hash + Eq, V: Clone> SizedCache<K, V> {
         SizedCache::new(entries_max * ENTRY_BYTES)
     }
 
+    /// Locks the cache for several steps that must be atomic together.
+    pub fn lock(&self) -> MutexGuard<'_, Entries<K, V>> {
+        self.0.lock()
+    }
+
     pub fn get(&self, key: &K) -> Option<V> {
-        self.entries.lock().values.get(key).map(|(value, _)| value.clone())
+        self.lock().get(key)
     }
 
     /// Like [`SizedCache::get`], but does not count as a use.
     pub fn peek(&self, key: &K) -> Option<V> {
-        self.entries.lock().values.peek(key).map(|(value, _)| value.clone())
+        self.lock().values.peek(key).map(|(value, _)| value.clone())
     }
 
     pub fn remove<Q: Hash + Eq + ?Sized>(&self, key: &Q)
     where
         K: Borrow<Q>,
     {
-        self.entries.lock().remove(key);
+        self.lock().remove(key);
     }
 
     pub fn clear(&self) {
-        let mut entries = self.entries.lock();
+        let mut entries = self.lock();
         entries.values.clear();
         entries.bytes = 0;
     }
@@ -60,7 +79,7 @@ impl<K: Hash + Eq, V: Clone> SizedCache<K, V> {
 
     /// Adds a value of this size. One that is too large by itself is not kept, because it would replace all others.
     pub fn insert(&self, key: K, value: V, value_bytes: usize) {
-        self.insert_if(key, value, value_bytes, |_| true);
+        self.lock().insert(key, value, value_bytes);
     }
 
     /// Like [`SizedCache::insert`], if `condition` accepts the current value of the key. It runs under the lock, and must not use the cache.
@@ -71,15 +90,19 @@ impl<K: Hash + Eq, V: Clone> SizedCache<K, V> {
         value_bytes: usize,
         condition: impl FnOnce(Option<&V>) -> bool,
     ) {
-        let mut entries = self.entries.lock();
+        let mut entries = self.lock();
         if condition(entries.values.get(&key).map(|(current, _)| current)) {
-            entries.replace(key, value, ENTRY_BYTES + value_bytes, self.bytes_max);
+            entries.insert(key, value, value_bytes);
         }
     }
 }
 
-impl<K: Hash + Eq, V> Entries<K, V> {
-    fn remove<Q: Hash + Eq + ?Sized>(&mut self, key: &Q)
+impl<K: Hash + Eq, V: Clone> Entries<K, V> {
+    pub fn get(&mut self, key: &K) -> Option<V> {
+        self.values.get(key).map(|(value, _)| value.clone())
+    }
+
+    pub fn remove<Q: Hash + Eq + ?Sized>(&mut self, key: &Q)
     where
         K: Borrow<Q>,
     {
@@ -88,15 +111,16 @@ impl<K: Hash + Eq, V> Entries<K, V> {
         }
     }
 
-    fn replace(&mut self, key: K, value: V, bytes: usize, bytes_max: usize) {
+    pub fn insert(&mut self, key: K, value: V, value_bytes: usize) {
         self.remove(&key);
-        if bytes > bytes_max {
+        let bytes = ENTRY_BYTES + value_bytes;
+        if bytes > self.bytes_max {
             return;
         }
 
         self.bytes += bytes;
         self.values.put(key, (value, bytes));
-        while self.bytes > bytes_max
+        while self.bytes > self.bytes_max
             && let Some((_, (_, removed))) = self.values.pop_lru()
         {
             self.bytes -= removed;
@@ -118,7 +142,7 @@ mod tests {
         cache.insert("third", 0, 10_000);
         assert_eq!(cache.get(&"second"), None);
         assert!(cache.get(&"first").is_some() && cache.get(&"third").is_some());
-        assert!(cache.entries.lock().bytes <= 30_000);
+        assert!(cache.lock().bytes <= 30_000);
         cache.insert("too large", 0, 40_000);
         assert!(cache.get(&"too large").is_none() && cache.get(&"third").is_some());
         cache.insert("third", 1, 40_000);

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::UpstreamCrateId;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -12,7 +13,6 @@ use tokio::time::{Instant, timeout};
 
 use super::failure::{FailureKind, MirrorFailure};
 use super::index_reader::{CheckedFile, IndexReader};
-use super::recent::Recent;
 use super::shared_tasks::{SharedTasks, last_report};
 
 /// Time after which a file is checked again.
@@ -45,7 +45,7 @@ struct Shared {
     reader: Arc<IndexReader>,
     running: SharedTasks<UpstreamCrateId, Option<CheckResult>>,
     /// When this node last checked which file. A restart costs one conditional request for each file.
-    recent: Mutex<Recent<UpstreamCrateId, RecentCheck>>,
+    recent: SizedCache<UpstreamCrateId, RecentCheck>,
     started: Instant,
     silence: Silence,
 }
@@ -81,7 +81,7 @@ impl Checks {
         Checks(Arc::new(Shared {
             reader: Arc::new(reader),
             running: SharedTasks::default(),
-            recent: Mutex::default(),
+            recent: SizedCache::default(),
             started: Instant::now(),
             silence: Silence::default(),
         }))
@@ -92,16 +92,13 @@ impl Checks {
         if self.0.reader.upstream.is_offline() {
             return Some(self.age(krate));
         }
-        let recent = self.0.recent.lock();
-        let age = recent.get(krate)?.at.elapsed();
+        let age = self.0.recent.peek(krate)?.at.elapsed();
         (age < fresh_for).then_some(age)
     }
 
     /// Returns the time since the last check. Without one, the recorded file is at least as old as this process.
     pub fn age(&self, krate: &UpstreamCrateId) -> Duration {
-        let recent = self.0.recent.lock();
-        let last = recent.get(krate).map_or(self.0.started, |check| check.at);
-        last.elapsed()
+        self.0.recent.peek(krate).map_or(self.0.started, |check| check.at).elapsed()
     }
 
     /// Asks the upstream for a crate that is not recorded.
@@ -181,8 +178,7 @@ impl Checks {
 impl Shared {
     /// Returns the result of the last check, unless it is older than `fresh_for`.
     fn last_result(&self, krate: &UpstreamCrateId, fresh_for: Duration) -> Option<CheckResult> {
-        let recent = self.recent.lock();
-        let last = recent.get(krate)?;
+        let last = self.recent.peek(krate)?;
         let missing = || MirrorFailure::missing(krate.lower_name(), krate.upstream());
         let (result, fresh_for) = match &last.file {
             Some(file) => (Ok(file.sequence), fresh_for),
@@ -192,8 +188,7 @@ impl Shared {
     }
 
     async fn check(&self, krate: UpstreamCrateId) -> CheckResult {
-        let last = self.recent.lock().get(&krate).cloned();
-        let last = last.and_then(|check| check.file);
+        let last = self.recent.peek(&krate).and_then(|check| check.file);
         let checked = self.reader.read(&krate, last).await;
         let file = match &checked {
             Ok(file) => Some(file.clone()),
@@ -202,7 +197,7 @@ impl Shared {
         };
         self.silence.end();
         let at = Instant::now();
-        self.recent.lock().insert(krate, RecentCheck { at, file });
+        self.recent.put(krate, RecentCheck { at, file });
         checked.map(|file| file.sequence)
     }
 }

@@ -5,8 +5,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::spawn_blocking;
 use cratekeeper_base::with_causes;
+use cratekeeper_base::{SizedCache, spawn_blocking};
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{
     Checksum, Rejection, UpstreamCrateId, UpstreamName, UsedVersion, Version,
@@ -15,14 +15,12 @@ use cratekeeper_domain::{
 use cratekeeper_store::spool::SpooledFile;
 use cratekeeper_store::{FileKey, Store, StoreError};
 use cratekeeper_upstream::Upstream;
-use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use super::failure::{FailureKind, MirrorFailure};
 use super::growing_file::{Follower, GrowingFile, Growth};
 use super::measures::{Anomaly, Measures};
 use super::receiving::Receiver;
-use super::recent::Recent;
 use super::shared_tasks::SharedTasks;
 use super::stored_bytes::StoredBytes;
 use super::storing::{StoreScheduler, WaitingClient};
@@ -70,7 +68,7 @@ pub(super) struct Fetcher {
     pub(super) stored: StoredBytes,
     pub(super) storing: StoreScheduler,
     /// Tarballs that this node knows to be verified.
-    pub(super) verified: Mutex<Recent<MirroredTarball, ()>>,
+    pub(super) verified: SizedCache<MirroredTarball, ()>,
     pub(super) receiver: Receiver,
     pub(super) measures: Arc<Measures>,
 }
@@ -176,7 +174,7 @@ impl Fetcher {
         }
         let source = received.source.clone();
         self.store.put(checksum, source, bytes).await?;
-        self.verified.lock().insert(tarball.clone(), ());
+        self.verified.put(tarball.clone(), ());
         self.stored.add(bytes);
         Ok(true)
     }

@@ -21,7 +21,6 @@ mod past_policy;
 pub mod public;
 mod readiness;
 mod receiving;
-mod recent;
 mod refused_version;
 mod shared_tasks;
 mod stored_bytes;
@@ -36,6 +35,7 @@ use std::time::Duration;
 
 use checks::Checks;
 pub use checks::{FRESH_FOR, UPDATE_FRESH_FOR};
+use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::{Cluster, ExecuteError};
 use cratekeeper_domain::{
     CRATES_IO, Checksum, Format, PublicId, UpstreamCrateId, UpstreamName, index_path,
@@ -54,7 +54,6 @@ use measures::Measures;
 pub use measures::Origin;
 pub use newly_refused::{refused_by_osv, reported_by_osv};
 pub use osv::{Coverage, Osv};
-use parking_lot::Mutex;
 use past_policy::PastPolicy;
 use public::PublicMirror;
 use receiving::Receiver;
@@ -135,7 +134,7 @@ impl Mirrors {
                         disk,
                     ),
                     storing: StoreScheduler::default(),
-                    verified: Mutex::default(),
+                    verified: SizedCache::default(),
                     receiver: Receiver::new(&name, cluster, disk, &measures),
                     measures: Arc::clone(&measures),
                 }),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{SizedCache, with_causes};
 use cratekeeper_cluster::{Cluster, ExecuteError};
 use cratekeeper_domain::limits::USES_PER_COMMAND_MAX;
 use cratekeeper_domain::{Actor, Login, RecordUses, SessionId, TokenId, UsedVersion};
@@ -11,8 +11,6 @@ use metrics::Gauge;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::sleep;
-
-use super::recent::Recent;
 
 /// Time in which uses are collected for one command. Together with the command, this takes less than a second.
 const COLLECT_FOR: Duration = Duration::from_millis(500);
@@ -32,7 +30,7 @@ pub struct Uses {
 struct Seen {
     waiting: BTreeSet<Use>,
     /// Uses that wait or are recorded. Only few downloads are the first ones.
-    known: Recent<(Option<Login>, UsedVersion), ()>,
+    known: SizedCache<(Option<Login>, UsedVersion), ()>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -114,10 +112,10 @@ impl Seen {
     /// Returns false if the use is known, or if too many are waiting.
     fn add(&mut self, by: Actor, version: UsedVersion) -> bool {
         let first = (by.login.clone(), version.clone());
-        if self.known.get(&first).is_some() || self.waiting.len() >= WAITING_MAX {
+        if self.known.peek(&first).is_some() || self.waiting.len() >= WAITING_MAX {
             return false;
         }
-        self.known.insert(first, ());
+        self.known.put(first, ());
         let is_new = self.waiting.insert(Use {
             login: by.login,
             token: by.token,

@@ -10,13 +10,13 @@ impl Fetches {
     /// Returns whether a tarball in the store may be delivered as this version. If nothing shows that, this verifies the copy.
     pub async fn is_verified(&self, tarball: &MirroredTarball) -> Result<bool, ReadError> {
         let fetcher = &self.fetcher;
-        if fetcher.verified.lock().get(tarball).is_some() {
+        if fetcher.verified.peek(tarball).is_some() {
             return Ok(true);
         }
         let is_verified = has_license(&fetcher.cluster, tarball).await?
             || fetcher.read_stored_license(tarball).await;
         if is_verified {
-            fetcher.verified.lock().insert(tarball.clone(), ());
+            fetcher.verified.put(tarball.clone(), ());
         }
         Ok(is_verified)
     }
@@ -31,7 +31,7 @@ impl Fetches {
         if !has_license(&fetcher.cluster, tarball).await? {
             fetcher.record_license(tarball, license).await;
         }
-        fetcher.verified.lock().insert(tarball.clone(), ());
+        fetcher.verified.put(tarball.clone(), ());
         Ok(())
     }
 }

@@ -5,19 +5,17 @@
 //! the index or the manifest.
 
 use std::io::{self, Write};
-use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::Checksum;
 use crc32c::crc32c_append;
-use lru::LruCache;
-use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 
 use crate::cache::Scans;
 
 /// Maximum number of entries. They use a few MiB.
-const TARBALLS_MAX: NonZeroUsize = NonZeroUsize::new(32_768).expect("not zero");
+const TARBALLS_MAX: usize = 32_768;
 
 /// CRC-32C and length of some bytes. It shows whether a disk or a network has changed them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -54,14 +52,14 @@ impl Write for Fingerprint {
 /// Tarballs and layers that this process has read or received completely and found correct.
 #[derive(Debug, Clone)]
 pub(crate) struct VerifiedFiles {
-    whole: Arc<Mutex<LruCache<Checksum, Fingerprint>>>,
+    whole: Arc<SizedCache<Checksum, Fingerprint>>,
     pub(crate) scans: Scans,
 }
 
 impl Default for VerifiedFiles {
     fn default() -> VerifiedFiles {
         VerifiedFiles {
-            whole: Arc::new(Mutex::new(LruCache::new(TARBALLS_MAX))),
+            whole: Arc::new(SizedCache::with_entries(TARBALLS_MAX)),
             scans: Scans::default(),
         }
     }
@@ -70,16 +68,16 @@ impl Default for VerifiedFiles {
 impl VerifiedFiles {
     /// Keeps the fingerprint of bytes that the caller has hashed.
     pub(crate) fn remember(&self, checksum: Checksum, fingerprint: Fingerprint) {
-        self.whole.lock().put(checksum, fingerprint);
+        self.whole.put(checksum, fingerprint);
     }
 
     /// Makes the next read compute the SHA-256.
     pub(crate) fn forget(&self, checksum: &Checksum) {
-        self.whole.lock().pop(checksum);
+        self.whole.remove(checksum);
     }
 
     pub(crate) fn prove(&self, checksum: Checksum) -> Proof {
-        let expected = self.whole.lock().get(&checksum).copied();
+        let expected = self.whole.get(&checksum);
         Proof {
             proven: self.clone(),
             checksum,
@@ -143,9 +141,9 @@ mod tests {
         let proven = VerifiedFiles::default();
         let checksum = Checksum::of(b"a tarball");
         assert!(!holds(&proven, checksum, &[b"a tarbell"]));
-        assert!(proven.whole.lock().is_empty());
+        assert!(proven.whole.peek(&checksum).is_none());
         assert!(holds(&proven, checksum, &[b"a tar", b"ball"]));
-        assert!(proven.whole.lock().contains(&checksum));
+        assert!(proven.whole.peek(&checksum).is_some());
         assert!(holds(&proven, checksum, &[b"a ", b"tarball"]));
         for wrong in [&b"a tarbell"[..], b"a tarbal", b"a tarballs", b""] {
             assert!(!holds(&proven, checksum, &[wrong]));

@@ -7,15 +7,13 @@ pub(crate) mod parts;
 mod self_test;
 mod sizes;
 
-use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use aws_sdk_s3::primitives::ByteStream;
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::Checksum;
-use lru::LruCache;
-use parking_lot::Mutex;
 
 use crate::bucket::Bucket;
 use crate::cache::DiskCache;
@@ -28,7 +26,7 @@ use crate::source::Source;
 use crate::verified::CHUNK_BYTES;
 
 /// Maximum number of entries in [`S3::unreadable`].
-const UNREADABLE_MAX: NonZeroUsize = NonZeroUsize::new(10_000).expect("not zero");
+const UNREADABLE_MAX: usize = 10_000;
 
 #[derive(Debug, Clone)]
 pub struct S3 {
@@ -42,7 +40,7 @@ pub struct S3 {
     pub(crate) proven: VerifiedFiles,
     /// Tarballs that this process could not read. They are stored again, because the metadata of an object stays the same if its bytes
     /// become corrupt.
-    unreadable: Arc<Mutex<LruCache<Checksum, ()>>>,
+    unreadable: Arc<SizedCache<Checksum, ()>>,
     pub(crate) in_backup: bool,
     pub(crate) cache: Option<DiskCache>,
 }
@@ -70,7 +68,7 @@ impl S3 {
             claimed: Arc::default(),
             condition: Arc::default(),
             proven: VerifiedFiles::default(),
-            unreadable: Arc::new(Mutex::new(LruCache::new(UNREADABLE_MAX))),
+            unreadable: Arc::new(SizedCache::with_entries(UNREADABLE_MAX)),
             in_backup: false,
             cache: None,
         }

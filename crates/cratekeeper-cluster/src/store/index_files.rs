@@ -3,22 +3,21 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use cratekeeper_base::SizedCache;
 use cratekeeper_wire::pb::state;
-use parking_lot::Mutex;
 
 use super::database::Database;
 use super::error::StorageError;
 use super::families::{Family, prefix};
 use super::generation::Generations;
 use crate::api::IndexFile;
-use cratekeeper_base::SizedCache;
 
 /// The key is the canonical name.
-pub(crate) struct IndexFiles(Mutex<SizedCache<String, Arc<IndexFile>>>);
+pub(crate) struct IndexFiles(SizedCache<String, Arc<IndexFile>>);
 
 impl IndexFiles {
     pub(crate) fn new(bytes_max: usize) -> IndexFiles {
-        IndexFiles(Mutex::new(SizedCache::new(bytes_max)))
+        IndexFiles(SizedCache::new(bytes_max))
     }
 
     /// Returns the index file of the crate with the lower-case name `lower_name`. For cargo, names that match only in canonical form are
@@ -29,7 +28,7 @@ impl IndexFiles {
         lower_name: &str,
     ) -> Result<Option<Arc<IndexFile>>, StorageError> {
         let canonical = lower_name.replace('-', "_");
-        if let Some(file) = self.0.lock().get(&canonical) {
+        if let Some(file) = self.0.get(&canonical) {
             return Ok((file.lower_name == lower_name).then_some(file));
         }
         let Some(file) = read(&generations.live(), &canonical)? else {
@@ -49,7 +48,7 @@ impl IndexFiles {
     }
 
     pub(crate) fn forget_all(&self) {
-        self.0.lock().clear();
+        self.0.clear();
     }
 
     fn insert(

@@ -7,6 +7,7 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::{
     Checksum, CrateVerdicts, StreamId, StreamState, UpstreamCrate, UpstreamCrateId, Verdict,
     Version,
@@ -22,7 +23,6 @@ use super::folded::{FoldedStream, head};
 use super::generation::Generations;
 use crate::api::{DownloadRules, UpstreamFile, UpstreamTarball};
 use crate::clock::MajorityClock;
-use cratekeeper_base::SizedCache;
 
 /// Maximum memory of all files. This is enough for thousands of crates.
 pub(super) const BYTES_MAX: usize = 64 << 20;
@@ -35,16 +35,13 @@ const GZIP_LEVEL_LARGE: u32 = 3;
 const RENDERING_LOCKS: usize = 16;
 
 pub(crate) struct UpstreamFiles {
-    files: Mutex<SizedCache<UpstreamCrateId, Arc<UpstreamFile>>>,
+    files: SizedCache<UpstreamCrateId, Arc<UpstreamFile>>,
     rendering: [Mutex<()>; RENDERING_LOCKS],
 }
 
 impl Default for UpstreamFiles {
     fn default() -> UpstreamFiles {
-        UpstreamFiles {
-            files: Mutex::new(SizedCache::new(BYTES_MAX)),
-            rendering: Default::default(),
-        }
+        UpstreamFiles { files: SizedCache::new(BYTES_MAX), rendering: Default::default() }
     }
 }
 
@@ -57,7 +54,7 @@ impl UpstreamFiles {
         parts_search: u64,
         clock: &MajorityClock,
     ) -> Option<Arc<UpstreamFile>> {
-        let file = self.files.lock().get(krate)?;
+        let file = self.files.get(krate)?;
         let is_current = file.next_change_ms.is_none_or(|change| clock.now_ms() < change);
         let has_parts = file.parts_search.is_none_or(|made| made == parts_search);
         (is_current && has_parts).then_some(file)
@@ -130,7 +127,7 @@ impl UpstreamFiles {
     }
 
     pub(crate) fn forget_all(&self) {
-        self.files.lock().clear();
+        self.files.clear();
     }
 }
 
@@ -255,7 +252,7 @@ mod tests {
         let offline =
             UpstreamFile { offline: OnceCell::from(Arc::new(file(false))), ..file(false) };
         for (made, stays) in [(file(false), true), (file(true), false), (offline, false)] {
-            files.files.lock().insert(krate.clone(), Arc::new(made), 0);
+            files.files.insert(krate.clone(), Arc::new(made), 0);
             files.forget_licensed([&krate]);
             assert_eq!(files.cached(&krate, 0, &MajorityClock::default()).is_some(), stays);
         }

@@ -22,6 +22,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use checking::{Checker, Question};
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::{Format, PublicId};
 use cratekeeper_formats::public::{PublicVersions, list_path};
 use cratekeeper_upstream::FILE_HEAD_TIMEOUT;
@@ -42,7 +43,6 @@ use super::probes::Prober;
 use crate::checks::{FRESH_FOR, MISSING_FOR, Silence, UPDATE_FRESH_FOR};
 use crate::failure::{FailureKind, MirrorFailure};
 use crate::measures::Origin;
-use crate::recent::Recent;
 use crate::shared_tasks::{SharedTasks, last_report};
 
 /// Maximum wait of a client that has no alternative. Load balancers often give up after 30 seconds.
@@ -126,15 +126,15 @@ struct Shared {
     answer_count: AtomicU64,
 
     /// When the upstream last answered a question. A restart costs one conditional request for each document.
-    answered_at: Mutex<Recent<(PublicId, Question), Instant>>,
+    answered_at: SizedCache<(PublicId, Question), Instant>,
     /// Until when the upstream is not asked again for a file that it lacks.
-    missing_until: Mutex<Recent<(PublicId, String), Instant>>,
+    missing_until: SizedCache<(PublicId, String), Instant>,
     /// When a background check last found no list in the record of a package, or failed because of this registry.
-    paused_at: Mutex<Recent<PublicId, Instant>>,
+    paused_at: SizedCache<PublicId, Instant>,
     /// When [`Documents::check_with_retry`] last timed out.
-    timed_out_at: Mutex<Recent<PublicId, Instant>>,
+    timed_out_at: SizedCache<PublicId, Instant>,
     /// When this node last read a record to find changes of other nodes, and the sequence of the package then.
-    reloaded_at: Mutex<Recent<PublicId, (Instant, Option<u64>)>>,
+    reloaded_at: SizedCache<PublicId, (Instant, Option<u64>)>,
 }
 
 impl Documents {
@@ -147,7 +147,7 @@ impl Documents {
                 records: Records::new(&prober.name, &prober.store),
                 circuit_breaker: Mutex::default(),
                 budget: Mutex::default(),
-                asked_ms: Mutex::default(),
+                asked_ms: SizedCache::default(),
                 unwritten: Arc::default(),
             },
             prober: Arc::clone(prober),
@@ -155,11 +155,11 @@ impl Documents {
             background_permits: Semaphore::new(background::CONCURRENT_MAX),
             silence: Silence::default(),
             answer_count: AtomicU64::default(),
-            answered_at: Mutex::default(),
-            missing_until: Mutex::default(),
-            paused_at: Mutex::default(),
-            timed_out_at: Mutex::default(),
-            reloaded_at: Mutex::default(),
+            answered_at: SizedCache::default(),
+            missing_until: SizedCache::default(),
+            paused_at: SizedCache::default(),
+            timed_out_at: SizedCache::default(),
+            reloaded_at: SizedCache::default(),
         }))
     }
 
@@ -367,7 +367,7 @@ impl Documents {
     ) -> BoxFuture<'a, Option<Arc<Document>>> {
         Box::pin(async move {
             let timed_out_at = &self.0.timed_out_at;
-            let last = timed_out_at.lock().get(id).copied();
+            let last = timed_out_at.peek(id);
             if last.is_some_and(|at| at.elapsed() < RECHECK_PAUSE) {
                 return None;
             }
@@ -376,7 +376,7 @@ impl Documents {
             let again = |_| sleep(RECHECK_INTERVAL).then(|()| attempt());
             let checked = timeout(RECHECK_WAIT_MAX, attempt().or_else(again)).await;
             if checked.is_err() {
-                timed_out_at.lock().insert(id.clone(), Instant::now());
+                timed_out_at.put(id.clone(), Instant::now());
             }
             checked.ok()?.ok()
         })
@@ -385,7 +385,7 @@ impl Documents {
     /// Returns whether the upstream has answered a question recently. Always true for an offline mirror, so that no check is ever due.
     fn was_answered(&self, id: &PublicId, question: Question, within: Duration) -> bool {
         let key = (id.clone(), question);
-        let last = self.0.answered_at.lock().get(&key).copied();
+        let last = self.0.answered_at.peek(&key);
         last.is_some_and(|at| at.elapsed() < within) || self.0.checker.upstream.is_offline()
     }
 
@@ -418,9 +418,8 @@ impl Shared {
 
         self.silence.end();
         self.answer_count.fetch_add(1, Ordering::Relaxed);
-        let mut answered_at = self.answered_at.lock();
         for question in answered {
-            answered_at.insert((id.clone(), question), Instant::now());
+            self.answered_at.put((id.clone(), question), Instant::now());
         }
     }
 }

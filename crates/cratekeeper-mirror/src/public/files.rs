@@ -26,7 +26,6 @@ use fetching::FileRequest;
 use futures::future::BoxFuture;
 use hashes::HASHES_BYTES_MAX;
 use listing::{DATES_BYTES_MAX, ProbedDate};
-use parking_lot::Mutex;
 pub use plain::FixedFile;
 use stored::Lack;
 pub use stored::ReadFrom;
@@ -56,14 +55,14 @@ pub struct Files {
     storing: StoreScheduler,
     pub(super) stored: Arc<StoredBytes>,
     /// By package and version.
-    dates: Mutex<SizedCache<(PublicId, String), (Edition, ProbedDate)>>,
+    dates: SizedCache<(PublicId, String), (Edition, ProbedDate)>,
     uses: Uses,
     metadata: metadata::Records,
     running_metadata: SharedTasks<Checksum, Option<Result<Bytes, MirrorFailure>>>,
     /// Each upstream has its own, so that a stalled one delays no other.
     wheel_turns: Semaphore,
     /// By the SHA-256 of the file, so no entry can be outdated.
-    hashes: Mutex<SizedCache<(Checksum, Algorithm), String>>,
+    hashes: SizedCache<(Checksum, Algorithm), String>,
 }
 
 /// The wanted bytes of a file, and its whole size if that is known.
@@ -83,10 +82,10 @@ impl Files {
             cluster: cluster.clone(),
             store: store.clone(),
             receiver: Receiver::new(name, cluster, disk, &prober.measures),
-            dates: Mutex::new(SizedCache::new(DATES_BYTES_MAX)),
+            dates: SizedCache::new(DATES_BYTES_MAX),
             running: SharedTasks::default(),
             storing: StoreScheduler::default(),
-            hashes: Mutex::new(SizedCache::new(HASHES_BYTES_MAX)),
+            hashes: SizedCache::new(HASHES_BYTES_MAX),
             uses: Uses::new(cluster.clone(), Arc::clone(&stored)),
             metadata: metadata::Records::new(name, store, Arc::clone(&stored)),
             running_metadata: SharedTasks::default(),

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::PublicId;
 use cratekeeper_formats::gem::public::needed_gems;
 use parking_lot::Mutex;
@@ -11,7 +12,6 @@ use tokio::sync::Notify;
 use super::documents::{Documents, Need, Reload, inventory};
 use super::work::heavy;
 use crate::failure::{FailureKind, MirrorFailure};
-use crate::recent::Recent;
 
 /// Maximum number of gems that wait. Others are noted again with the next request.
 const WAITING_MAX: usize = 10_000;
@@ -35,7 +35,7 @@ impl GemDependencies {
 
     /// Sends one request at a time. Never returns.
     pub(super) async fn maintain(&self, documents: &Documents) {
-        let mut complete = Recent::<PublicId, u64>::default();
+        let complete = SizedCache::<PublicId, u64>::default();
         loop {
             let next = self.waiting.lock().pop_first();
             let Some(id) = next else {
@@ -44,11 +44,11 @@ impl GemDependencies {
             };
             let stored = documents.stored(&id, Reload::IfNeeded).await;
             let revision = stored.ok().flatten().map(|document| document.revision);
-            let changed = revision.filter(|it| complete.get(&id) != Some(it));
+            let changed = revision.filter(|it| complete.peek(&id) != Some(*it));
             if let Some(revision) = changed
                 && follow(documents, &id).await.is_ok()
             {
-                complete.insert(id, revision);
+                complete.put(id, revision);
             }
         }
     }

@@ -39,11 +39,11 @@ const LIBRARY: &str = "library";
 
 /// What the requests for the images of one upstream share on this node.
 pub(super) struct Images {
-    records: Mutex<SizedCache<PublicId, KnownImage>>,
+    records: SizedCache<PublicId, KnownImage>,
     /// A full mirror stores no manifests, and upstreams limit how often they can be fetched.
-    texts: Mutex<SizedCache<FileId, Bytes>>,
+    texts: SizedCache<FileId, Bytes>,
     /// As the upstream has last listed them.
-    tags: Mutex<SizedCache<PublicId, Arc<[String]>>>,
+    tags: SizedCache<PublicId, Arc<[String]>>,
     checks: Checks,
     /// Tags in a waiting period, each with the time of its planned check.
     awaited: Mutex<HashMap<(PublicId, Tag), u64>>,
@@ -87,9 +87,9 @@ impl KnownImage {
 impl Default for Images {
     fn default() -> Images {
         Images {
-            records: Mutex::new(SizedCache::new(RECORDS_BYTES_MAX)),
-            texts: Mutex::new(SizedCache::new(TEXTS_BYTES_MAX)),
-            tags: Mutex::new(SizedCache::new(TAGS_BYTES_MAX)),
+            records: SizedCache::new(RECORDS_BYTES_MAX),
+            texts: SizedCache::new(TEXTS_BYTES_MAX),
+            tags: SizedCache::new(TAGS_BYTES_MAX),
             checks: Checks::default(),
             awaited: Mutex::default(),
             relayed: SharedTasks::default(),
@@ -155,7 +155,7 @@ impl PublicMirror {
         long: &'a PublicId,
     ) -> Result<Option<&'a PublicId>, MirrorFailure> {
         let is_meant = |known: Option<KnownImage>| known.is_some_and(|it| it.image.has_short_name);
-        let kept = |id: &PublicId| self.images.records.lock().get(id);
+        let kept = |id: &PublicId| self.images.records.get(id);
         if kept(short).is_none() && is_meant(kept(long)) {
             return Ok(Some(long));
         }
@@ -210,7 +210,7 @@ impl PublicMirror {
         let Some(document) = self.documents.stored(id, reload).await? else {
             return Ok(None);
         };
-        let kept = self.images.records.lock().get(id);
+        let kept = self.images.records.get(id);
         if let Some(same) = kept.filter(|it| it.is_from(&document)) {
             return Ok(Some(same));
         }
@@ -234,8 +234,7 @@ impl PublicMirror {
         };
         // The record also has the digests of platforms that no one has fetched.
         let bytes = 2 * known.versions.bytes();
-        let mut records = self.images.records.lock();
-        records.insert(id.clone(), known.clone(), bytes);
+        self.images.records.insert(id.clone(), known.clone(), bytes);
         known
     }
 
@@ -245,7 +244,7 @@ impl PublicMirror {
         id: &PublicId,
         change: impl Fn(&mut Image) -> Result<(), Rejection> + Send + Sync + 'static,
     ) -> Result<(), MirrorFailure> {
-        let (package, kept) = (id.clone(), self.images.records.lock().get(id));
+        let (package, kept) = (id.clone(), self.images.records.get(id));
         let revising = self.documents.revise(id, move |newest| {
             let before = match (newest, &kept) {
                 (Some(document), Some(same)) if same.is_from(document) => Arc::clone(&same.image),

@@ -3,7 +3,6 @@
 use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::PackageId;
-use parking_lot::Mutex;
 
 use super::owner::is_public;
 
@@ -17,11 +16,11 @@ struct Revision {
     policy_sequence: u64,
 }
 
-pub struct PublicNames(Mutex<SizedCache<PackageId, (Revision, bool)>>);
+pub struct PublicNames(SizedCache<PackageId, (Revision, bool)>);
 
 impl Default for PublicNames {
     fn default() -> PublicNames {
-        PublicNames(Mutex::new(SizedCache::new(KEPT_BYTES_MAX)))
+        PublicNames(SizedCache::new(KEPT_BYTES_MAX))
     }
 }
 
@@ -33,12 +32,12 @@ impl PublicNames {
             package_writes: cluster.package_writes(),
             policy_sequence: cluster.policy_sequence()?,
         };
-        let kept = self.0.lock().get(id);
+        let kept = self.0.get(id);
         if let Some((_, public)) = kept.filter(|(then, _)| *then == revision) {
             return Ok(public);
         }
         let (public, bytes) = (is_public(cluster, id)?, id.as_str().len());
-        self.0.lock().insert(id.clone(), (revision, public), bytes);
+        self.0.insert(id.clone(), (revision, public), bytes);
         Ok(public)
     }
 }

@@ -4,7 +4,6 @@ use bytes::Bytes;
 use cratekeeper_base::SizedCache;
 use cratekeeper_domain::PublicId;
 use cratekeeper_upstream::Fault;
-use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::PublicMirror;
@@ -17,11 +16,11 @@ use crate::measures::What;
 const KEPT_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// The last answer for each path, and its time. `None` if the upstream has nothing there.
-pub(super) struct Signatures(Mutex<SizedCache<String, (Option<Bytes>, Instant)>>);
+pub(super) struct Signatures(SizedCache<String, (Option<Bytes>, Instant)>);
 
 impl Default for Signatures {
     fn default() -> Signatures {
-        Signatures(Mutex::new(SizedCache::new(KEPT_BYTES_MAX)))
+        Signatures(SizedCache::new(KEPT_BYTES_MAX))
     }
 }
 
@@ -47,7 +46,7 @@ impl PublicMirror {
             let kind = FailureKind::Missing;
             return Err(MirrorFailure::offline_public(kind, what, &self.name));
         }
-        let last = self.signatures.0.lock().get(&path);
+        let last = self.signatures.0.get(&path);
         let json = match last {
             Some((json, at)) if at.elapsed() < FRESH_FOR => json,
             _ => match (self.ask_for(path, what).await, last) {
@@ -65,7 +64,7 @@ impl PublicMirror {
         let json = self.measures.request(What::Index, what, asking).await?;
         let bytes = path.len() + json.as_ref().map_or(0, Bytes::len);
         let answer = (json.clone(), Instant::now());
-        self.signatures.0.lock().insert(path, answer, bytes);
+        self.signatures.0.insert(path, answer, bytes);
         Ok(json)
     }
 }

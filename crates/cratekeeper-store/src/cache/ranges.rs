@@ -1,7 +1,6 @@
 //! Verifies a range of a file that has no copy. A checksum only covers the whole file, so one scan reads all of it, and keeps the fingerprint
 //! of each block in memory. Later ranges read only their blocks.
 
-use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +11,6 @@ use cratekeeper_domain::Checksum;
 use futures::future::{BoxFuture, Shared};
 use futures::stream::{iter, try_unfold};
 use futures::{FutureExt, StreamExt, TryFutureExt, TryStreamExt};
-use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -33,18 +31,12 @@ static SCAN_TURNS: Semaphore = Semaphore::const_new(64);
 type Scan = Shared<BoxFuture<'static, Result<Arc<[Fingerprint]>, Arc<StoreError>>>>;
 
 /// Running and finished scans.
-#[derive(Clone)]
-pub(crate) struct Scans(Arc<Mutex<SizedCache<Checksum, (StoredFile, Scan)>>>);
+#[derive(Debug, Clone)]
+pub(crate) struct Scans(Arc<SizedCache<Checksum, (StoredFile, Scan)>>);
 
 impl Default for Scans {
     fn default() -> Scans {
-        Scans(Arc::new(Mutex::new(SizedCache::new(SCANS_BYTES_MAX))))
-    }
-}
-
-impl fmt::Debug for Scans {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Scans")
+        Scans(Arc::new(SizedCache::new(SCANS_BYTES_MAX)))
     }
 }
 

@@ -36,7 +36,7 @@ impl S3 {
         bytes: u64,
     ) -> StoreResult<()> {
         verify(checksum, source.clone(), bytes).await?;
-        let is_unreadable = self.unreadable.lock().contains(checksum);
+        let is_unreadable = self.unreadable.peek(checksum).is_some();
         let name = name(checksum);
         match self.head(&self.bucket.key(&name)).await {
             Ok(found) if !is_unreadable && is_same(&found, checksum, bytes) => return Ok(()),
@@ -59,7 +59,7 @@ impl S3 {
         };
         let stored = self.bucket.upload(&name, request, bytes).await;
         stored.map_err(|error| StoreError::Unavailable(explain(error)))?;
-        self.unreadable.lock().pop(checksum);
+        self.unreadable.remove(checksum);
         Ok(())
     }
 
@@ -73,9 +73,7 @@ impl S3 {
 
     pub(crate) async fn read(&self, checksum: &Checksum) -> StoreResult<(u64, ChunkStream)> {
         let (checksum, unreadable) = (*checksum, Arc::clone(&self.unreadable));
-        let failed = move || {
-            unreadable.lock().put(checksum, ());
-        };
+        let failed = move || unreadable.put(checksum, ());
         let found = self
             .bucket
             .open(&name(&checksum))

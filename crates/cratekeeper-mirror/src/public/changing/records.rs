@@ -16,7 +16,6 @@ use cratekeeper_store::{
     ChunkStream, ListedEntry, RecordStore, RecordStoreError, Store, new_object_id,
 };
 use futures::future::BoxFuture;
-use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -50,7 +49,7 @@ pub struct Records {
     pub(super) allows_objects: Arc<dyn Fn() -> bool + Send + Sync>,
     renewing: Arc<SharedTasks<Checksum, ()>>,
     /// For outages of the store, and for missing files without a record.
-    cached: Arc<Mutex<SizedCache<Checksum, Arc<Record>>>>,
+    cached: Arc<SizedCache<Checksum, Arc<Record>>>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -74,7 +73,7 @@ impl Records {
             stored: Arc::clone(stored),
             allows_objects: Arc::new(allows_objects),
             renewing: Arc::default(),
-            cached: Arc::new(Mutex::new(SizedCache::new(CACHED_BYTES_MAX))),
+            cached: Arc::new(SizedCache::new(CACHED_BYTES_MAX)),
         }
     }
 
@@ -165,7 +164,7 @@ impl Records {
                 || (new.answer.presence == Presence::Refused && old.is_present())
         };
 
-        self.cached.lock().remove(&key);
+        self.cached.remove(&key);
         let mut with_content: Option<Bytes> = None;
         for _ in 0..WRITE_ATTEMPTS_MAX {
             let (bytes, stamp) = folder.get(&name).await?.map(|it| (it.bytes, it.stamp)).unzip();
@@ -326,13 +325,13 @@ impl Records {
     }
 
     fn in_memory(&self, key: Checksum) -> Option<Arc<Record>> {
-        self.cached.lock().get(&key)
+        self.cached.get(&key)
     }
 
     fn remember(&self, record: Record) -> Arc<Record> {
         let bytes = record.content.len().max(COUNTED_BYTES_MIN as usize);
         let shared = Arc::new(record);
-        self.cached.lock().insert(key_of(&shared.header.path), Arc::clone(&shared), bytes);
+        self.cached.insert(key_of(&shared.header.path), Arc::clone(&shared), bytes);
         shared
     }
 

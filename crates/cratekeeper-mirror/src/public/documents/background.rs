@@ -58,7 +58,7 @@ impl Documents {
             return;
         }
 
-        let paused_at = self.0.paused_at.lock().get(id).copied();
+        let paused_at = self.0.paused_at.peek(id);
         if paused_at.is_some_and(|at| at.elapsed() < FRESH_FOR) {
             return;
         }
@@ -69,7 +69,7 @@ impl Documents {
             if shared.checker.records.is_store_down() {
                 return;
             }
-            let pause = || shared.paused_at.lock().insert(id.clone(), Instant::now());
+            let pause = || shared.paused_at.put(id.clone(), Instant::now());
             if id.format().facts().is_probed && !shared.checker.has_read_list(&id).await {
                 pause();
                 if !has_takedowns {

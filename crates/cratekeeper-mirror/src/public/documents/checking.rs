@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::with_causes;
+use cratekeeper_base::{SizedCache, with_causes};
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Actor, PublicCommand, PublicId, PublicPackage};
 use cratekeeper_formats::public::list_path;
@@ -25,7 +25,6 @@ use crate::failure::MirrorFailure;
 use crate::measures::{Anomaly, Measures, What};
 use crate::public::owner::{confirm_public, must_be_public, pass_barrier};
 use crate::public::work::heavy;
-use crate::recent::Recent;
 
 /// Time after which a request has no ETag, because some upstreams always return 304.
 const WHOLE_INTERVAL_MS: u64 = 24 * 60 * 60 * 1000;
@@ -54,7 +53,7 @@ pub(super) struct Checker {
     pub(super) circuit_breaker: Mutex<CircuitBreaker>,
     pub(super) budget: Mutex<Budget>,
     /// When the upstream was last asked whether it still has a version.
-    pub(super) asked_ms: Mutex<Recent<(PublicId, String), u64>>,
+    pub(super) asked_ms: SizedCache<(PublicId, String), u64>,
     pub(super) unwritten: Arc<ProbeQueue>,
 }
 

@@ -2,16 +2,14 @@
 //! Only this process knows which copy is the newest, so a node reads each record from the bucket once after its start.
 
 use bytes::Bytes;
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::{Checksum, PublicId};
 use cratekeeper_store::{Entry, Stamp, Store};
-use parking_lot::Mutex;
-
-use crate::recent::Recent;
 
 pub(super) struct Copies {
     store: Store,
     /// The name of each copy, and the stamp of its record.
-    newest: Mutex<Recent<PublicId, (Checksum, Stamp)>>,
+    newest: SizedCache<PublicId, (Checksum, Stamp)>,
 }
 
 /// An encoded record, and the name of its copy.
@@ -28,16 +26,16 @@ impl NamedEntry {
 
 impl Copies {
     pub(super) fn new(store: &Store) -> Copies {
-        Copies { store: store.clone(), newest: Mutex::default() }
+        Copies { store: store.clone(), newest: SizedCache::default() }
     }
 
     /// Returns whether the record was given a copy, which the cache may have deleted since.
     pub(super) fn has(&self, id: &PublicId) -> bool {
-        self.newest.lock().get(id).is_some()
+        self.newest.peek(id).is_some()
     }
 
     pub(super) async fn read(&self, id: &PublicId) -> Option<Entry> {
-        let (name, stamp) = self.newest.lock().get(id).cloned()?;
+        let (name, stamp) = self.newest.peek(id)?;
         let bytes = self.store.read_copy(name).await?;
         Some(Entry { bytes, stamp })
     }
@@ -48,8 +46,8 @@ impl Copies {
             return;
         }
         let mut newest = self.newest.lock();
-        let previous = newest.get(id).map(|(earlier, _)| *earlier);
-        newest.insert(id.clone(), (name, entry.stamp));
+        let previous = newest.get(id).map(|(earlier, _)| earlier);
+        newest.insert(id.clone(), (name, entry.stamp), 0);
         drop(newest);
 
         self.store.keep_copy(name, entry.bytes);

@@ -82,7 +82,7 @@ impl Documents {
             return Ok((Arc::clone(&record.document), Origin::Cache));
         }
         let (name, upstream) = (lacking(id, file, remembered.as_deref()), id.upstream());
-        let missed = self.0.missing_until.lock().get(&key(id, file)).copied();
+        let missed = self.0.missing_until.peek(&key(id, file));
         if missed.is_some_and(|until| Instant::now() < until) {
             return Err(MirrorFailure::missing(&name, upstream));
         }
@@ -194,7 +194,7 @@ impl Documents {
         let Some(mut answer) = probed else {
             checker.record_absence(id, Some(file)).await;
             let until = Instant::now() + missing_for(record.as_deref(), file);
-            self.0.missing_until.lock().insert(key(id, file), until);
+            self.0.missing_until.put(key(id, file), until);
             let name = lacking(id, file, record.as_deref());
             return Err(MirrorFailure::missing(&name, id.upstream()));
         };

@@ -8,7 +8,6 @@ use cratekeeper_base::SizedCache;
 use cratekeeper_base::with_causes;
 use cratekeeper_domain::{Checksum, Format, PublicId, UpstreamName};
 use cratekeeper_store::{Entry, RecordStore, RecordStoreError, Stamp, Store};
-use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, MutexGuard, watch};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -18,7 +17,6 @@ use super::record::{Answers, Document, Record, changed_ms};
 use crate::checks::Silence;
 use crate::failure::MirrorFailure;
 use crate::public::work::heavy;
-use crate::recent::Recent;
 use crate::shared_tasks::{SharedTasks, last_report};
 
 /// Maximum size of all records in memory. Those of a typical web application need a third of it.
@@ -39,10 +37,10 @@ pub(super) struct Records(Arc<Shared>);
 struct Shared {
     upstream: UpstreamName,
     store: Store,
-    kept: Mutex<SizedCache<PublicId, Arc<Record>>>,
-    answers: Mutex<SizedCache<PublicId, Answers>>,
+    kept: SizedCache<PublicId, Arc<Record>>,
+    answers: SizedCache<PublicId, Answers>,
     /// `None` if only the first line of the record was read last.
-    editions: Mutex<Recent<PublicId, Option<Edition>>>,
+    editions: SizedCache<PublicId, Option<Edition>>,
     copies: Copies,
     loading: SharedTasks<PublicId, Option<Found>>,
     reading_copies: SharedTasks<PublicId, Option<Arc<Record>>>,
@@ -67,9 +65,9 @@ impl Records {
         Records(Arc::new(Shared {
             upstream: upstream.clone(),
             store: store.clone(),
-            kept: Mutex::new(SizedCache::new(KEPT_BYTES_MAX)),
-            answers: Mutex::new(SizedCache::new(ANSWERS_BYTES_MAX)),
-            editions: Mutex::default(),
+            kept: SizedCache::new(KEPT_BYTES_MAX),
+            answers: SizedCache::new(ANSWERS_BYTES_MAX),
+            editions: SizedCache::default(),
             copies: Copies::new(store),
             loading: SharedTasks::default(),
             reading_copies: SharedTasks::default(),
@@ -86,12 +84,12 @@ impl Records {
     }
 
     pub(super) fn in_memory(&self, id: &PublicId) -> Option<Arc<Record>> {
-        self.0.kept.lock().get(id)
+        self.0.kept.get(id)
     }
 
     /// Returns the edition of the document that was kept last, also after it has left the memory.
     pub(super) fn edition(&self, id: &PublicId) -> Option<Edition> {
-        let last = self.0.editions.lock().get(id).copied().flatten();
+        let last = self.0.editions.peek(id).flatten();
         last.or_else(|| Some(Edition::of(&self.in_memory(id)?.document)))
     }
 
@@ -116,7 +114,7 @@ impl Records {
 
     /// Returns the answers in a record, and parses no document. Returns `None` after any failure, which [`Records::get`] reports.
     pub(super) async fn answers(&self, id: &PublicId) -> Option<Answers> {
-        if let Some(answers) = self.0.answers.lock().get(id) {
+        if let Some(answers) = self.0.answers.get(id) {
             return Some(answers);
         }
         // A newer ETag than that of the copy would make the copy count as fresh.
@@ -308,9 +306,8 @@ impl Records {
 
     fn keep_answers(&self, id: &PublicId, answers: &Answers, document: Option<&Document>) {
         let edition = document.map(Edition::of);
-        self.0.editions.lock().insert(id.clone(), edition);
-        let mut kept = self.0.answers.lock();
-        kept.insert(id.clone(), answers.clone(), answers.bytes());
+        self.0.editions.put(id.clone(), edition);
+        self.0.answers.insert(id.clone(), answers.clone(), answers.bytes());
     }
 
     /// Lists the store, and returns all packages that have a record.

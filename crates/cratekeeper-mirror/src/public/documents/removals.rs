@@ -147,11 +147,11 @@ impl Checker {
         let files = known.document.versions.files();
         let requested: BTreeSet<&String> = files.map(|(it, _)| &it.version).collect();
 
-        let (asked, mut ranked) = (self.asked_ms.lock(), Vec::new());
+        let mut ranked = Vec::new();
         for version in doubted {
             let is_decisive =
                 lasting.removed.contains(version) || lasting.restored.contains(version);
-            let last_ms = asked.get(&(id.clone(), version.clone()));
+            let last_ms = self.asked_ms.peek(&(id.clone(), version.clone()));
             let waited_ms = last_ms.map_or(u64::MAX, |it| it.abs_diff(now_ms));
             if is_decisive || RETRACTION_LASTS_MS <= waited_ms {
                 ranked.push((is_decisive, waited_ms, requested.contains(version), version));
@@ -175,7 +175,7 @@ impl Checker {
         }
 
         let now_ms = self.cluster.time_ms();
-        self.asked_ms.lock().insert((id.clone(), version.clone()), now_ms);
+        self.asked_ms.put((id.clone(), version.clone()), now_ms);
 
         let path = witness_path(id, &version, known)?;
         let request = async {

@@ -23,7 +23,7 @@ impl PublicMirror {
     pub fn kept_hash(&self, file: &FetchedFile, algorithm: Algorithm) -> Option<String> {
         match algorithm {
             Algorithm::Sha256 => Some(file.checksum.to_string()),
-            _ => self.files.hashes.lock().get(&(file.checksum, algorithm)),
+            _ => self.files.hashes.get(&(file.checksum, algorithm)),
         }
     }
 
@@ -66,8 +66,7 @@ impl PublicMirror {
             // An administrator may have accepted another file in the meantime.
             let after = self.files.known(id, name)?.map(|it| it.checksum);
             if let Some(checksum) = before.filter(|_| before == after) {
-                let mut kept = self.files.hashes.lock();
-                kept.insert((checksum, algorithm), hash.clone(), hash.len());
+                self.files.hashes.insert((checksum, algorithm), hash.clone(), hash.len());
             }
             Ok(hash)
         })

@@ -90,7 +90,7 @@ impl PublicMirror {
     /// Returns the date of a version in the record, or `None` if the record has none of its files. Reads each edition only once for a version.
     async fn probed_ms(&self, id: &PublicId, version: &str) -> Result<ProbedDate, MirrorFailure> {
         let key = (id.clone(), version.to_owned());
-        let kept = self.files.dates.lock().get(&key);
+        let kept = self.files.dates.get(&key);
         if let Some((_, date)) = kept.filter(|it| Some(it.0) == self.documents.edition(id)) {
             return Ok(date);
         }
@@ -102,7 +102,7 @@ impl PublicMirror {
         let date = probed.map(|it| it.published_ms);
         if let Some(edition) = self.documents.edition_of(id, &recorded) {
             let bytes = 2 * id.name().len() + version.len();
-            self.files.dates.lock().insert(key, (edition, date), bytes);
+            self.files.dates.insert(key, (edition, date), bytes);
         }
         Ok(date)
     }

@@ -23,7 +23,7 @@ pub(super) struct Storage {
     store: Store,
     /// If the operator configures another database, nothing of the old one is used.
     database: u32,
-    kept: Mutex<SizedCache<String, Bytes>>,
+    kept: SizedCache<String, Bytes>,
     head: Mutex<Option<Arc<Head>>>,
 }
 
@@ -33,14 +33,14 @@ impl Storage {
             upstream: upstream.clone(),
             store: store.clone(),
             database,
-            kept: Mutex::new(SizedCache::new(KEPT_BYTES_MAX)),
+            kept: SizedCache::new(KEPT_BYTES_MAX),
             head: Mutex::default(),
         }
     }
 
     /// Returns a record or a full tile, which the caller must verify.
     pub(super) async fn get(&self, path: &str) -> Result<Option<Bytes>, MirrorFailure> {
-        if let Some(content) = self.kept.lock().get(&path.to_owned()) {
+        if let Some(content) = self.kept.get(&path.to_owned()) {
             return Ok(Some(content));
         }
         if let Some(content) = self.store.read_copy(self.key(path)).await {
@@ -125,7 +125,7 @@ impl Storage {
     fn remember(&self, path: &str, content: &[u8]) {
         // A buffer can be much larger than its content.
         let (exact, bytes) = (Bytes::copy_from_slice(content), path.len() + content.len());
-        self.kept.lock().insert(path.to_owned(), exact, bytes);
+        self.kept.insert(path.to_owned(), exact, bytes);
     }
 
     fn key(&self, path: &str) -> Checksum {

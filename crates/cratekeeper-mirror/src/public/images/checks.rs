@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cratekeeper_base::SizedCache;
 use cratekeeper_domain::{Checksum, ContentDigest, PublicId, Tag};
 use cratekeeper_formats::image::public::{Image, Manifest, Referrers};
 use cratekeeper_upstream::Fault;
-use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::KnownImage;
@@ -17,7 +17,6 @@ use crate::measures::{Origin, What};
 use crate::public::PublicMirror;
 use crate::public::documents::WAIT_MAX;
 use crate::public::owner::{confirm_public, must_be_public};
-use crate::recent::Recent;
 use crate::shared_tasks::{SharedTasks, last_report};
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -34,21 +33,19 @@ type Checked = Result<(), MirrorFailure>;
 #[derive(Default)]
 pub(super) struct Checks {
     running: SharedTasks<(PublicId, Question), Option<Checked>>,
-    recent: Mutex<Recent<(PublicId, Question), (Instant, Checked)>>,
+    recent: SizedCache<(PublicId, Question), (Instant, Checked)>,
     silence: Silence,
 }
 
 impl Checks {
     /// Returns the last result for a question, and its age.
     pub(super) fn last(&self, id: &PublicId, question: &Question) -> Option<(Duration, Checked)> {
-        let recent = self.recent.lock();
-        let (at, result) = recent.get(&(id.clone(), question.clone()))?;
-        Some((at.elapsed(), result.clone()))
+        let (at, result) = self.recent.peek(&(id.clone(), question.clone()))?;
+        Some((at.elapsed(), result))
     }
 
     pub(super) fn note(&self, id: &PublicId, question: Question, result: Checked) {
-        let mut recent = self.recent.lock();
-        recent.insert((id.clone(), question), (Instant::now(), result));
+        self.recent.put((id.clone(), question), (Instant::now(), result));
     }
 }
 

@@ -45,7 +45,7 @@ impl PublicMirror {
 
     /// Fails while the upstream does not answer. Helm takes the highest tag, so an old list would lead it to one that is not here.
     async fn listed_tags(self: &Arc<Self>, id: &PublicId) -> Result<Arc<[String]>, MirrorFailure> {
-        let kept = || self.images.tags.lock().get(id);
+        let kept = || self.images.tags.get(id);
         let late = || MirrorFailure::late(id.name(), &self.name);
         if kept().is_none() {
             self.check_first(id, &Question::Tags).await?;
@@ -67,7 +67,7 @@ impl PublicMirror {
         tags.sort_unstable();
         tags.dedup();
         let bytes = tags.iter().map(|it| size_of::<String>() + it.len()).sum();
-        self.images.tags.lock().insert(id.clone(), tags.into(), bytes);
+        self.images.tags.insert(id.clone(), tags.into(), bytes);
     }
 
     /// Returns the descriptors of the manifests about `subject`.

@@ -186,8 +186,7 @@ impl PublicMirror {
         digest: &str,
     ) -> Result<Bytes, MirrorFailure> {
         let key = (id.clone(), digest.to_owned());
-        let kept = self.images.texts.lock().get(&key);
-        if let Some(text) = kept {
+        if let Some(text) = self.images.texts.get(&key) {
             self.store_again(id, digest)?;
             return Ok(text);
         }
@@ -201,8 +200,7 @@ impl PublicMirror {
             }
         }
         let text = whole.freeze();
-        let mut texts = self.images.texts.lock();
-        texts.insert(key, text.clone(), text.len());
+        self.images.texts.insert(key, text.clone(), text.len());
         Ok(text)
     }
 }

@@ -8,7 +8,6 @@ use cratekeeper_base::SizedCache;
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::{PublicFile, PublicId, Verdict};
 use cratekeeper_formats::public::PublicVersions;
-use parking_lot::Mutex;
 
 use super::extracts::{DocumentExtract, HistoryExtract};
 use super::{PublicVerdicts, can_lose_single_files, note_watched};
@@ -26,9 +25,9 @@ const HISTORIES_BYTES_MAX: usize = 32 << 20;
 const DOCUMENTS_BYTES_MAX: usize = 48 << 20;
 
 pub(in crate::public) struct Permits {
-    files: Mutex<SizedCache<FileId, Arc<Permit>>>,
-    histories: Mutex<SizedCache<PublicId, (Revision, Arc<HistoryExtract>)>>,
-    documents: Mutex<SizedCache<PublicId, (Edition, Arc<DocumentExtract>)>>,
+    files: SizedCache<FileId, Arc<Permit>>,
+    histories: SizedCache<PublicId, (Revision, Arc<HistoryExtract>)>,
+    documents: SizedCache<PublicId, (Edition, Arc<DocumentExtract>)>,
 }
 
 /// Numbers that change with the history of a package, the policy, and the advisories.
@@ -51,9 +50,9 @@ struct Permit {
 impl Default for Permits {
     fn default() -> Permits {
         Permits {
-            files: Mutex::new(SizedCache::new(PERMITS_BYTES_MAX)),
-            histories: Mutex::new(SizedCache::new(HISTORIES_BYTES_MAX)),
-            documents: Mutex::new(SizedCache::new(DOCUMENTS_BYTES_MAX)),
+            files: SizedCache::new(PERMITS_BYTES_MAX),
+            histories: SizedCache::new(HISTORIES_BYTES_MAX),
+            documents: SizedCache::new(DOCUMENTS_BYTES_MAX),
         }
     }
 }
@@ -74,14 +73,14 @@ impl PublicMirror {
                 && it.valid_ms.contains(&now_ms)
                 && (it.edition.is_none() || it.edition == self.documents.edition(id))
         };
-        let kept = self.permits.files.lock().get(&key);
+        let kept = self.permits.files.get(&key);
         if let Some(permit) = kept.filter(is_valid) {
             return Some(Arc::clone(&permit.file));
         }
 
         let permit = Arc::new(self.decide(osv, id, name, revision, now_ms)?);
         let (file, bytes) = (Arc::clone(&permit.file), PERMIT_BYTES + 2 * name.len());
-        self.permits.files.lock().insert(key, permit, bytes);
+        self.permits.files.insert(key, permit, bytes);
         Some(file)
     }
 
@@ -96,8 +95,7 @@ impl PublicMirror {
         if let Some(edition) = self.documents.edition_of(&verdicts.id, versions) {
             let extract = Arc::new(DocumentExtract::of(verdicts, versions, is_newest));
             let (id, bytes) = (verdicts.id.clone(), extract.bytes());
-            let mut kept = self.permits.documents.lock();
-            kept.insert(id, (edition, extract), bytes);
+            self.permits.documents.insert(id, (edition, extract), bytes);
         }
     }
 
@@ -118,7 +116,7 @@ impl PublicMirror {
 
         let (mut facts, mut edition) = (history.facts(&file), None);
         if policy.needs_document() || can_lose_single_files(id) {
-            let (made_from, document) = self.permits.documents.lock().get(id)?;
+            let (made_from, document) = self.permits.documents.get(id)?;
             edition = Some(self.documents.edition(id).filter(|it| *it == made_from)?);
             facts = document.facts(&history, &file)?;
             if id.format().facts().scripts_are_in_files
@@ -150,7 +148,7 @@ impl PublicMirror {
         let cluster = &self.prober.cluster;
         // The count of writes also changes with other packages, and a moment later than the row that the caller has read.
         revision.package = cluster.public_sequence(id)?;
-        let kept = self.permits.histories.lock().get(id);
+        let kept = self.permits.histories.get(id);
         if let Some((_, extract)) = kept.filter(|(made_at, _)| *made_at == revision) {
             return Ok(extract);
         }
@@ -158,7 +156,7 @@ impl PublicMirror {
         let verdicts = PublicVerdicts::under(cluster.policy()?, cluster, osv, id)?;
         let extract = Arc::new(HistoryExtract::of(&verdicts));
         let (entry, bytes) = ((revision, Arc::clone(&extract)), extract.bytes());
-        self.permits.histories.lock().insert(id.clone(), entry, bytes);
+        self.permits.histories.insert(id.clone(), entry, bytes);
         Ok(extract)
     }
 }

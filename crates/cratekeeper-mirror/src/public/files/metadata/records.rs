@@ -8,7 +8,6 @@ use cratekeeper_base::SizedCache;
 use cratekeeper_base::with_causes;
 use cratekeeper_domain::{Checksum, UpstreamName};
 use cratekeeper_store::{RecordStore, Store};
-use parking_lot::Mutex;
 
 use crate::stored_bytes::StoredBytes;
 
@@ -19,7 +18,7 @@ pub(crate) struct Records {
     upstream: UpstreamName,
     store: Store,
     stored: Arc<StoredBytes>,
-    kept: Mutex<SizedCache<Checksum, Bytes>>,
+    kept: SizedCache<Checksum, Bytes>,
 }
 
 impl Records {
@@ -28,12 +27,12 @@ impl Records {
             upstream: upstream.clone(),
             store: store.clone(),
             stored,
-            kept: Mutex::new(SizedCache::new(KEPT_BYTES_MAX)),
+            kept: SizedCache::new(KEPT_BYTES_MAX),
         }
     }
 
     pub(super) fn in_memory(&self, key: Checksum) -> Option<Bytes> {
-        self.kept.lock().get(&key)
+        self.kept.get(&key)
     }
 
     /// Also returns `None` if the record is corrupt or the store fails, because the wheel has the same content.
@@ -78,7 +77,7 @@ impl Records {
     fn remember(&self, key: Checksum, metadata: &Bytes) {
         // A buffer can be much larger than its content.
         let exact = Bytes::copy_from_slice(metadata);
-        self.kept.lock().insert(key, exact, metadata.len());
+        self.kept.insert(key, exact, metadata.len());
     }
 
     fn record_store(&self, key: Checksum) -> RecordStore {
