@@ -55,6 +55,8 @@ pub struct ApiError {
     refused: Option<Box<RefusedVersion>>,
     /// True if a retention rule has removed what the client has asked for.
     is_removal: bool,
+    /// True if an uploaded file exists with other bytes.
+    is_other_content: bool,
     /// Size of the file that lacks the requested range.
     file_bytes: Option<u64>,
 }
@@ -132,6 +134,7 @@ impl ApiError {
             code: None,
             refused: None,
             is_removal: false,
+            is_other_content: false,
             file_bytes: None,
         }
     }
@@ -307,6 +310,11 @@ impl ApiError {
         matches!(self.status, StatusCode::FORBIDDEN | StatusCode::CONFLICT)
     }
 
+    /// Returns whether an uploaded file exists with other bytes.
+    pub(crate) fn is_other_content(&self) -> bool {
+        self.is_other_content
+    }
+
     /// Returns whether the command was based on a state that has changed since.
     pub fn is_outdated(&self) -> bool {
         self.status == StatusCode::PRECONDITION_FAILED
@@ -334,17 +342,17 @@ impl ApiError {
 
     /// A page needs a visitor who has signed in.
     pub fn signed_out(sentence: impl Into<String>) -> ApiError {
-        Rejection::new(RejectionKind::Unauthenticated, sentence).into()
+        Rejection::unauthenticated(sentence).into()
     }
 
     /// The request is understood and not allowed.
     pub fn forbidden(sentence: impl Into<String>) -> ApiError {
-        Rejection::new(RejectionKind::Forbidden, sentence).into()
+        Rejection::forbidden(sentence).into()
     }
 
     /// Shorthand for the most common rejection.
     pub fn invalid(sentence: impl Into<String>) -> ApiError {
-        Rejection::new(RejectionKind::Invalid, sentence).into()
+        Rejection::invalid(sentence).into()
     }
 }
 
@@ -360,7 +368,8 @@ impl From<Rejection> for ApiError {
             RejectionKind::Outdated => StatusCode::PRECONDITION_FAILED,
             RejectionKind::NotYet => StatusCode::SERVICE_UNAVAILABLE,
         };
-        ApiError::new(status, rejection.sentence)
+        let is_other_content = rejection.is_other_content();
+        ApiError { is_other_content, ..ApiError::new(status, rejection.sentence) }
     }
 }
 
@@ -526,8 +535,7 @@ impl From<MirrorFailure> for ApiError {
             | FailureKind::Unavailable { retry_after } => {
                 let seconds = retry_after.as_millis().div_ceil(1000).max(1);
                 let seconds = u32::try_from(seconds).unwrap_or(u32::MAX);
-                let status = StatusCode::SERVICE_UNAVAILABLE;
-                (status, "upstream-unavailable", Some(seconds))
+                (StatusCode::SERVICE_UNAVAILABLE, "upstream-unavailable", Some(seconds))
             }
             FailureKind::Unusable => (StatusCode::BAD_GATEWAY, "upstream-unusable", None),
             FailureKind::Corrupt => (StatusCode::BAD_GATEWAY, "upstream-corrupt", None),
@@ -613,8 +621,7 @@ fn add_retry_after(response: &mut Response, error: Option<&ApiError>) {
         _ => None,
     });
     if let Some(seconds) = seconds {
-        let seconds = HeaderValue::from(seconds);
-        response.headers_mut().insert(RETRY_AFTER, seconds);
+        response.headers_mut().insert(RETRY_AFTER, seconds.into());
     }
 }
 
@@ -803,7 +810,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_rejection_is_shown_word_for_word() {
-        let error = ApiError::from(Rejection::new(RejectionKind::Conflict, "`a` \"is\" taken"));
+        let error = ApiError::from(Rejection::conflict("`a` \"is\" taken"));
         assert_eq!(
             shown(error.into_response()).await,
             r#"409 Conflict retry=false {"errors":[{"detail":"`a` \"is\" taken"}]}"#
@@ -839,6 +846,12 @@ mod tests {
         assert!(text.starts_with("503") && !text.contains("fail"), "{text}");
         // cargo reports this after a publish whose answer was lost.
         assert!(text.contains("already exists"), "{text}");
+    }
+
+    #[test]
+    fn other_content_differs_from_other_conflicts() {
+        assert!(ApiError::from(Rejection::other_content("a.jar", "")).is_other_content());
+        assert!(!ApiError::from(Rejection::conflict("the name is taken")).is_other_content());
     }
 
     #[test]

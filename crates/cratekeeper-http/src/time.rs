@@ -1,7 +1,7 @@
 //! Times in requests and JSON.
 
 use cratekeeper_base::timestamp;
-use cratekeeper_domain::{Rejection, RejectionKind, shown};
+use cratekeeper_domain::{Rejection, shown};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 use time::macros::format_description;
@@ -9,10 +9,9 @@ use time::macros::format_description;
 /// Parses a time and returns it in milliseconds since the Unix epoch.
 pub fn parse_rfc3339(text: &str) -> Result<u64, Rejection> {
     timestamp::parse_rfc3339(text).ok_or_else(|| {
-        Rejection::new(
-            RejectionKind::Invalid,
-            format!("invalid time `{text}`: expected RFC 3339, for example `2027-01-31T00:00:00Z`"),
-        )
+        Rejection::invalid(format!(
+            "invalid time `{text}`: expected RFC 3339, for example `2027-01-31T00:00:00Z`"
+        ))
     })
 }
 
@@ -35,7 +34,7 @@ pub(crate) fn parse_http_date(text: &str) -> Option<u64> {
 
 /// Returns the last millisecond of a day such as `2026-12-01`, or of a time. Both must be in the past, because they could still change.
 pub(crate) fn past_moment(text: &str, now_ms: u64) -> Result<u64, Rejection> {
-    let invalid = |sentence| Rejection::new(RejectionKind::Invalid, sentence);
+    let invalid = |sentence| Rejection::invalid(sentence);
     let time = parse_rfc3339(text).or_else(|_| parse_rfc3339(&format!("{text}T23:59:59.999Z")));
     let time_ms = time.map_err(|_| {
         invalid(format!(

@@ -18,7 +18,7 @@ use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::{Cluster, CommandOutcome, ReadError};
 use cratekeeper_domain::{
     Actor, Checksum, Feature, PolicyCommand, PolicyEvent, PublicCommand, PublicId, Rejection,
-    RejectionKind, StreamId, UpstreamName, shown,
+    StreamId, UpstreamName, shown,
 };
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::{is_public, must_be_public};
@@ -203,7 +203,7 @@ pub(crate) async fn follow(
     Feature::public(format).check(app.cluster.feature_level()?)?;
     if !format.facts().mirrors_paths && !app.cluster.access().requires_namespaces {
         let sentence = "publishers could still take the names of public packages. Run `cratekeeper namespace require`, and import again";
-        return Err(Rejection::new(RejectionKind::Conflict, sentence).into());
+        return Err(Rejection::conflict(sentence).into());
     }
     // Each upstream has its own position, because a bundle or an import can leave it out. Both parts must fit into the ID of a history.
     let (other, upstream) = (request.required("history")?, mirror.name.as_str());

@@ -133,11 +133,8 @@ fn refusal(undecided: &BTreeSet<UpstreamCrateId>) -> Rejection {
     let names: Vec<&str> = undecided.iter().map(UpstreamCrateId::lower_name).collect();
     let crates: Vec<String> = undecided.iter().map(ToString::to_string).collect();
     let allow = exception_command(&crates.join(" "), [PRIVATE_NAMES]);
-    Rejection::new(
-        RejectionKind::Conflict,
-        format!(
-            "this registry has its own crates with these names: {}. To keep those of the upstream away, add the names to `private_names` in the policy. To use both, run `{allow}`. Then import again",
-            names.join(", "),
-        ),
-    )
+    Rejection::conflict(format!(
+        "this registry has its own crates with these names: {}. To keep those of the upstream away, add the names to `private_names` in the policy. To use both, run `{allow}`. Then import again",
+        names.join(", "),
+    ))
 }

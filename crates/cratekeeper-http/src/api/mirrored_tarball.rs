@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use cratekeeper_api::Acknowledgment;
-use cratekeeper_domain::{Rejection, RejectionKind, Verdict, validate_mirrored_tarball};
+use cratekeeper_domain::{Rejection, Verdict, validate_mirrored_tarball};
 use cratekeeper_mirror::{MirroredTarball, has_license};
 use cratekeeper_services::app::App;
 use cratekeeper_store::StoreError;
@@ -134,12 +134,9 @@ async fn receive(
     receive_file(app, incoming, |piece| {
         bytes += piece.len() as u64;
         if bytes > bytes_max {
-            return Err(Rejection::new(
-                RejectionKind::TooLarge,
-                format!(
-                    "the tarball is larger than {bytes_max} bytes, the upstream's `tarball_bytes_max`"
-                ),
-            ));
+            return Err(Rejection::too_large(format!(
+                "the tarball is larger than {bytes_max} bytes, the upstream's `tarball_bytes_max`"
+            )));
         }
         Ok(piece)
     })

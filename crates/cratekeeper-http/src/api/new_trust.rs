@@ -8,8 +8,8 @@ use std::sync::Arc;
 use cratekeeper_api::CreatedTrust;
 use cratekeeper_cluster::{ReadError, Request};
 use cratekeeper_domain::{
-    Access, AccessCommand, Login, Owner, OwnershipCommand, PackageId, Pattern, Rejection,
-    RejectionKind, Scope, TrustedJobs, TrustedPipeline,
+    Access, AccessCommand, Login, Owner, OwnershipCommand, PackageId, Pattern, Rejection, Scope,
+    TrustedJobs, TrustedPipeline,
 };
 use cratekeeper_services::app::App;
 use extended::{extended, lacking, packages_of_both};
@@ -92,7 +92,7 @@ fn must_not_read_more(trust: &TrustedPipeline, wanted: &TrustedPipeline) -> Resu
         "these jobs can already read all packages; to let them read only some, remove the trusted pipeline `{}` first",
         trust.id,
     );
-    Err(Rejection::new(RejectionKind::Conflict, sentence))
+    Err(Rejection::conflict(sentence))
 }
 
 /// Says how a pipeline of the caller can get everything that was chosen for it, if it cannot have different rights to its packages.
@@ -118,7 +118,7 @@ fn must_not_mix_rights(
         "the trusted pipeline `{}` of these jobs has other rights to other packages, and a pipeline has the same ones to all of them; repeat this with {options}, or remove it first",
         trust.id,
     );
-    Err(Rejection::new(RejectionKind::Conflict, sentence).into())
+    Err(Rejection::conflict(sentence).into())
 }
 
 fn joined(values: &[impl ToString]) -> String {

@@ -1,6 +1,6 @@
 //! Accepts the files with which an upstream has replaced those of a public package.
 
-use cratekeeper_domain::{Format, PublicCommand, PublicId, Rejection, RejectionKind, shown};
+use cratekeeper_domain::{Format, PublicCommand, PublicId, Rejection, shown};
 use cratekeeper_mirror::public::{CurrentFile, PublicMirror};
 use cratekeeper_services::app::App;
 
@@ -51,7 +51,7 @@ fn other_files(expected: &str, current: &[CurrentFile]) -> Rejection {
         (_, None) => "the upstream has no such file in this version. Check the hash".to_owned(),
     };
     let sentence = format!("cannot accept `{}`: {now}, and then try again", shown(expected));
-    Rejection::new(RejectionKind::Conflict, sentence)
+    Rejection::conflict(sentence)
 }
 
 async fn accept_file(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{self as api, Acknowledgment, LimitList, Readers};
-use cratekeeper_domain::{AccessCommand, Owner, Pattern, ReadingLimit, Rejection, RejectionKind};
+use cratekeeper_domain::{AccessCommand, Owner, Pattern, ReadingLimit, Rejection};
 use cratekeeper_services::app::{App, ReadAccess};
 
 use crate::error::ApiError;
@@ -73,8 +73,7 @@ pub(crate) async fn set(
 pub fn check_read_access(app: &App) -> Result<(), Rejection> {
     match app.settings.read_access {
         ReadAccess::Authenticated => Ok(()),
-        ReadAccess::Public => Err(Rejection::new(
-            RejectionKind::Conflict,
+        ReadAccess::Public => Err(Rejection::conflict(
             "reading limits need `registry.read_access = \"authenticated\"` in the configuration of all nodes, because cargo sends no token otherwise. Nothing was changed",
         )),
     }

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use cratekeeper_api::{self as api, Acknowledgment, TeamGroups, TeamList, TeamQuota};
 use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{AccessCommand, Login, Owner, Rejection, RejectionKind, Team, TeamName};
+use cratekeeper_domain::{AccessCommand, Login, Owner, Rejection, Team, TeamName};
 use cratekeeper_services::app::App;
 
 use crate::api::package::sole_owners::only_managed_by;
@@ -136,7 +136,7 @@ pub async fn remove_team(app: &Arc<App>, caller: &Caller, team: TeamName) -> Res
             "cannot delete the team `{team}`, because no other owner could manage {}; add another owner first, with `cratekeeper owner add PACKAGE LOGIN`",
             first_of(&crates),
         );
-        return Err(Rejection::new(RejectionKind::Conflict, sentence).into());
+        return Err(Rejection::conflict(sentence).into());
     }
     caller.execute(AccessCommand::RemoveTeam { team }).await?;
     Ok(())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use cratekeeper_api::{NO_TEAM, Usage};
-use cratekeeper_domain::{Format, Pattern, Rejection, RejectionKind, Scope, TeamName, shown};
+use cratekeeper_domain::{Format, Pattern, Rejection, Scope, TeamName, shown};
 use cratekeeper_services::app::App;
 use cratekeeper_services::usage::{UsageQuestion, report};
 use http::Uri;
@@ -75,6 +75,6 @@ pub fn format_named(word: &str) -> Result<Format, Rejection> {
     known.ok_or_else(|| {
         let (word, words) = (shown(word), Format::ALL.map(Format::word).join(", "));
         let sentence = format!("invalid format `{word}`: expected one of {words}");
-        Rejection::new(RejectionKind::Invalid, sentence)
+        Rejection::invalid(sentence)
     })
 }

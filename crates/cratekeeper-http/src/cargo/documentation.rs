@@ -1,7 +1,7 @@
 //! Decides whether this registry can show the documentation of a crate, and where it is.
 
 use cratekeeper_cluster::{CrateSummary, VersionSummary};
-use cratekeeper_domain::{CrateName, Rejection, RejectionKind, Version};
+use cratekeeper_domain::{CrateName, Rejection, Version};
 use cratekeeper_services::app::{App, ReadAccess};
 
 use crate::request::lookup::crates::is_limited;
@@ -57,5 +57,5 @@ pub fn must_be_shown(app: &App, krate: &CrateName) -> Result<(), Rejection> {
         (ReadAccess::Public | ReadAccess::Authenticated, _) => return Ok(()),
     };
     let sentence = format!("cannot show documentation of `{krate}`: {why}");
-    Err(Rejection::new(RejectionKind::Conflict, sentence))
+    Err(Rejection::conflict(sentence))
 }

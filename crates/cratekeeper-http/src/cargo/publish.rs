@@ -15,8 +15,7 @@ use axum::extract::{Extension, FromRequestParts, Request, State};
 use cratekeeper_api::PublishResponse;
 use cratekeeper_cluster::Request as ClusterRequest;
 use cratekeeper_domain::{
-    CrateCommand, Publish, PublishFrame, Rejection, RejectionKind, Scope, ValidatedUpload,
-    validate_upload,
+    CrateCommand, Publish, PublishFrame, Rejection, Scope, ValidatedUpload, validate_upload,
 };
 use cratekeeper_faults::point;
 use cratekeeper_services::app::App;
@@ -131,9 +130,7 @@ async fn receive(app: &App, uploads: &Uploads, incoming: IncomingBody) -> Result
         + u64::from(settings.json_bytes_max)
         + u64::from(settings.tarball_bytes_max);
     if incoming.claimed_bytes.is_some_and(|claimed| claimed > bytes_max) {
-        return Err(Rejection::new(
-            RejectionKind::TooLarge,
-            format!(
+        return Err(Rejection::too_large(format!(
                 "the upload is too large: the maximum for a tarball is {} bytes; leave out files that users do not need (`exclude` in Cargo.toml), or ask an administrator to raise `http.tarball_bytes_max`",
                 settings.tarball_bytes_max
             ),

@@ -9,12 +9,11 @@ use axum::response::Response;
 use cratekeeper_api::{ExchangedToken, IdentityToken};
 use cratekeeper_base::random_bytes;
 use cratekeeper_base::timestamp::{now_ms, rfc3339};
-use cratekeeper_domain::{Credential, Feature, SessionCommand, SessionId, TokenText};
+use cratekeeper_domain::{Credential, Feature, Rejection, SessionCommand, SessionId, TokenText};
 use cratekeeper_identity::{VerifiedToken, exchanged};
 use cratekeeper_services::app::App;
 
 use crate::error::{ApiError, ErrorKind, no_content};
-use crate::request::authorization::unauthenticated;
 use crate::request::body::IncomingBody;
 use crate::request::caller::Caller;
 use crate::request::credential::{find_job, grant_now};
@@ -91,7 +90,7 @@ async fn exchangeable(
     if job.is_exchanged {
         // Otherwise, it could be extended again and again.
         let sentence = "this token was already exchanged; send it as it is";
-        return Err(unauthenticated(sentence).into());
+        return Err(Rejection::unauthenticated(sentence).into());
     }
     Ok(job)
 }

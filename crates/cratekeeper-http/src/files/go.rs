@@ -245,7 +245,7 @@ async fn earlier_versions(
 
 /// Returns whether a conflict exists only because another release has compressed the same files differently.
 async fn is_repeated(request: &PackageRequest, new: &ValidatedFile, error: &ApiError) -> bool {
-    if !error.described().contains("exists with different content") {
+    if !error.is_other_content() {
         return false;
     }
     let version = new.version.clone();

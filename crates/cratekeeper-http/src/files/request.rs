@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Extension, FromRequestParts};
-use cratekeeper_domain::{Format, PackageId, Scope, Visibility};
+use cratekeeper_domain::{Format, PackageId, Rejection, Scope, Visibility};
 use cratekeeper_formats::npm::tarball_url::{Layout, Tarballs};
 use cratekeeper_services::app::{App, ReadAccess};
 use cratekeeper_services::listen::{EmptySegment, OldAddress, OldRequest, TrailingSlash};
@@ -13,7 +13,6 @@ use http::{HeaderMap, Method, Uri};
 
 use super::Shared;
 use crate::error::ApiError;
-use crate::request::authorization::unauthenticated;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::client_address::ClientAddress;
 use crate::request::credential::sent_secret;
@@ -178,6 +177,6 @@ impl PackageRequest {
                 "this needs a token: see {url}/me for how to get one, then use it as the password with any user name"
             )
         };
-        unauthenticated(sentence).into()
+        Rejection::unauthenticated(sentence).into()
     }
 }

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use cratekeeper_domain::{ContentDigest, Feature, ImageChange, ImageName, Scope, Visibility};
+use cratekeeper_domain::{
+    ContentDigest, Feature, ImageChange, ImageName, Rejection, Scope, Visibility,
+};
 use cratekeeper_services::app::{App, ReadAccess};
 use cratekeeper_store::new_object_id;
 use http::request::Parts;
 
 use super::ImageRequest;
 use crate::error::ApiError;
-use crate::request::authorization::unauthenticated;
 use crate::request::caller::{Caller, visibility_for};
 use crate::request::credential::sent_secret;
 use crate::request::probe::end_probe;
@@ -92,5 +93,5 @@ pub(super) fn needs_token(head: &Parts, app: &App) -> ApiError {
     let sentence = format!(
         "this needs a token: see {url}/me for how to get one, then run `docker login {host}` with any user name and the token as password"
     );
-    unauthenticated(sentence).into()
+    Rejection::unauthenticated(sentence).into()
 }

@@ -3,9 +3,7 @@
 use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
-use cratekeeper_domain::{
-    Checksum, ContentDigest, ImageChange, ObjectId, Rejection, RejectionKind, StoredBlob,
-};
+use cratekeeper_domain::{Checksum, ContentDigest, ImageChange, ObjectId, Rejection, StoredBlob};
 use cratekeeper_formats::image::hash::{ContentHasher, matches};
 use cratekeeper_services::app::App;
 use cratekeeper_store::{ChunkStream, Item, ObjectWriter, StoreError, StoredFile};
@@ -115,7 +113,7 @@ pub(super) fn must_fit(bytes: u64, bytes_max: u64) -> Result<(), ApiError> {
     let sentence = format!(
         "the blob is too large: the maximum is {bytes_max} bytes; ask an administrator for a higher limit"
     );
-    Err(Rejection::new(RejectionKind::TooLarge, sentence).into())
+    Err(Rejection::too_large(sentence).into())
 }
 
 /// Reads a range of an object from the store itself, and does not verify it.

@@ -20,17 +20,17 @@ const JWT_CLAIMS_START: &str = ".eyJ";
 pub(crate) fn token_in(header: &str) -> Result<TokenText, Rejection> {
     let secret = secret_in(header)?;
     if let Some(variable) = variable_in(&secret) {
-        return Err(unauthenticated(format!(
+        return Err(Rejection::unauthenticated(format!(
             "the variable `{variable}` is not set, so the client has sent its name instead of a token; set it, or remove the line that names it"
         )));
     }
     if PUBLIC_TOKENS.iter().any(|start| secret.starts_with(start)) {
-        return Err(unauthenticated(
+        return Err(Rejection::unauthenticated(
             "this is a token of a public registry, which the client sends because it has no other one; give it a token of this registry",
         ));
     }
     let token = TokenText::parse(&secret);
-    token.map_err(|rejection| unauthenticated(rejection.sentence))
+    token.map_err(|rejection| Rejection::unauthenticated(rejection.sentence))
 }
 
 /// Returns what a client has sent as its token. cargo sends it as it is, scripts use `Bearer`, and some bots use `Token`. Tools that only
@@ -46,11 +46,11 @@ pub(crate) fn secret_in(header: &str) -> Result<Cow<'_, str>, Rejection> {
         }
         Some((scheme, rest)) if scheme.eq_ignore_ascii_case("basic") => {
             let password = password_in(rest.trim()).ok_or_else(|| {
-                unauthenticated("invalid `authorization` header: expected the base64 of `user:token` after `Basic`")
+                Rejection::unauthenticated("invalid `authorization` header: expected the base64 of `user:token` after `Basic`")
             })?;
             Ok(password.into())
         }
-        Some(_) => Err(unauthenticated(
+        Some(_) => Err(Rejection::unauthenticated(
             "invalid `authorization` header: send only the token, or the token after `Bearer`",
         )),
     }
@@ -71,10 +71,6 @@ fn password_in(credentials: &str) -> Option<String> {
     let is_in_user =
         password.is_empty() && (TokenText::parse(user).is_ok() || user.contains(JWT_CLAIMS_START));
     Some(if is_in_user { user } else { password }.to_owned())
-}
-
-pub(crate) fn unauthenticated(sentence: impl Into<String>) -> Rejection {
-    Rejection::new(RejectionKind::Unauthenticated, sentence)
 }
 
 #[cfg(test)]

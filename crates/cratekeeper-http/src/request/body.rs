@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use bytes::Bytes;
-use cratekeeper_domain::{Rejection, RejectionKind};
+use cratekeeper_domain::Rejection;
 use cratekeeper_services::app::App;
 use http::HeaderMap;
 use http::header::CONTENT_LENGTH;
@@ -79,7 +79,7 @@ impl IncomingBody {
         while let Some(piece) = self.next().await? {
             if bytes.len() + piece.len() > bytes_max {
                 let sentence = format!("the body is too large: maximum {bytes_max} bytes");
-                return Err(Rejection::new(RejectionKind::TooLarge, sentence).into());
+                return Err(Rejection::too_large(sentence).into());
             }
             bytes.extend_from_slice(&piece);
         }

@@ -6,8 +6,8 @@ use axum::extract::FromRequestParts;
 use cratekeeper_base::timestamp::now_ms;
 use cratekeeper_cluster::{CommandOutcome, DryRunEvents, Request};
 use cratekeeper_domain::{
-    Access, Account, Actor, Command, Credential, Grant, Job, PackageId, RequestId, Scope, Token,
-    TokenId, TokenText, Visibility,
+    Access, Account, Actor, Command, Credential, Grant, Job, PackageId, Rejection, RequestId,
+    Scope, Token, TokenId, TokenText, Visibility,
 };
 use cratekeeper_identity::VerifiedToken;
 use cratekeeper_services::app::{App, ReadAccess};
@@ -20,7 +20,6 @@ use tokio::time::Instant;
 
 use crate::error::{ApiError, ErrorKind};
 use crate::limits::TOKEN_CONFIRMATION_TIME_MAX;
-use crate::request::authorization::unauthenticated;
 use crate::request::browser::{is_from_page, is_password};
 use crate::request::cookies;
 use crate::request::credential::{
@@ -242,7 +241,7 @@ impl Caller {
     ) -> BoxFuture<'a, Result<Caller, ApiError>> {
         Box::pin(async move {
             let header = parts.headers.get(AUTHORIZATION).ok_or_else(|| {
-                unauthenticated(format!(
+                Rejection::unauthenticated(format!(
                     "this needs a token: see {}/me for how to get one, then run `cargo login --registry {}`. If cargo already has one, run `cargo update --dry-run`, so that it learns that reading needs it",
                     app.settings.public_url, app.settings.registry_name
                 ))

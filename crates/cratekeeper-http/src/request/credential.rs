@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use crate::error::ApiError;
 use crate::limits::TOKEN_CONFIRMATION_TIME_MAX;
-use crate::request::authorization::{secret_in, token_in, unauthenticated};
+use crate::request::authorization::{secret_in, token_in};
 use crate::request::cookies;
 use crate::request::job::session_of;
 
@@ -60,7 +60,7 @@ impl CredentialError {
 pub(super) async fn find(app: &App, header: &HeaderValue) -> Result<KnownClient, CredentialError> {
     let text = header.to_str().map_err(|_| {
         let sentence = "invalid `authorization` header: expected printable ASCII";
-        CredentialError::Malformed(unauthenticated(sentence))
+        CredentialError::Malformed(Rejection::unauthenticated(sentence))
     })?;
     let found = match secret_in(text) {
         // No token of this registry has this shape.
@@ -193,7 +193,7 @@ async fn find_token(app: &App, hash: &TokenHash) -> Result<PresentedCredential, 
 }
 
 fn unknown_token() -> Rejection {
-    unauthenticated("unknown token; log in with a token that this registry issued")
+    Rejection::unauthenticated("unknown token; log in with a token that this registry issued")
 }
 
 /// Verifies the identity token of a job, and returns the account as which it may act.
@@ -216,14 +216,14 @@ fn trusted(app: &App, job: &VerifiedToken) -> Result<PresentedCredential, ApiErr
     // Older nodes would refuse it, so only some requests of the job would succeed.
     if job.is_exchanged && app.cluster.feature_level()? < Feature::EXCHANGED_TOKENS.level {
         let sentence = "this registry does not accept this form of an identity token yet; exchange the identity token again";
-        return Err(unauthenticated(sentence).into());
+        return Err(Rejection::unauthenticated(sentence).into());
     }
     let mut presented = app.cluster.job::<ApiError>(&TokenHash(job.hash), || {
         let access = app.cluster.access();
         let trust = access.trust_for(&job.issuer, &job.claims)?;
         let account = app.cluster.account(&trust.login)?.ok_or_else(|| {
             let sentence = format!("there is no account `{}` for this job", trust.login);
-            unauthenticated(sentence)
+            Rejection::unauthenticated(sentence)
         })?;
         // The job may have revoked its token.
         let session = session_of(job, &trust.id);
@@ -274,7 +274,7 @@ pub(super) async fn find_issued(
 /// The answer to someone who uses the secret of a session as a token.
 pub(super) fn secret_of_session() -> ApiError {
     let sentence = "this is the secret of a session; use a token that the registry issued to you";
-    unauthenticated(sentence).into()
+    Rejection::unauthenticated(sentence).into()
 }
 
 /// Returns the token or password in the header. Tools that have none may send an empty password.

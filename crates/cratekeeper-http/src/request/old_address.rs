@@ -3,7 +3,7 @@
 use axum::extract::{MatchedPath, Request};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use cratekeeper_domain::{TokenHash, TokenText};
+use cratekeeper_domain::{Rejection, TokenHash, TokenText};
 use cratekeeper_identity::unverified_issuer;
 use cratekeeper_services::app::App;
 use cratekeeper_services::listen::{OldAddress, OldRequest};
@@ -14,7 +14,6 @@ use http::header::AUTHORIZATION;
 use http::request::Parts;
 
 use crate::error::ApiError;
-use crate::request::authorization::unauthenticated;
 use crate::request::caller::LoginForLog;
 use crate::request::client_address::ClientAddress;
 use crate::request::credential::sent_secret;
@@ -87,11 +86,11 @@ fn admit(app: &App, verdict: Verdict, last_day: &str) -> Result<OldToken, ApiErr
     let pause = u32::try_from(REFUSED_TIME.as_secs()).unwrap_or(u32::MAX);
     Err(match verdict {
         Verdict::Accepted => return Ok(OldToken::Reads),
-        Verdict::Refused => unauthenticated(format!(
+        Verdict::Refused => Rejection::unauthenticated(format!(
             "the registry has moved, and the old one does not accept this token; {advice}"
         ))
         .into(),
-        Verdict::Ended => unauthenticated(format!(
+        Verdict::Ended => Rejection::unauthenticated(format!(
             "the registry has moved, and old tokens were only valid until {last_day}; {advice}"
         ))
         .into(),

@@ -1,6 +1,6 @@
 //! Parses query strings: leniently for cargo, strictly for administrators.
 
-use cratekeeper_domain::{Rejection, RejectionKind};
+use cratekeeper_domain::Rejection;
 use url::form_urlencoded;
 use utoipa::IntoParams;
 
@@ -42,10 +42,9 @@ pub fn number(query: Option<&str>, key: &str) -> Result<Option<u64>, Rejection> 
     parameter(query, key)
         .map(|text| {
             text.parse().map_err(|_| {
-                Rejection::new(
-                    RejectionKind::Invalid,
-                    format!("invalid `{key}` parameter `{text}`: expected a whole number"),
-                )
+                Rejection::invalid(format!(
+                    "invalid `{key}` parameter `{text}`: expected a whole number"
+                ))
             })
         })
         .transpose()

@@ -8,7 +8,7 @@ use axum::BoxError;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
-use cratekeeper_domain::{Checksum, PublicId, Rejection, RejectionKind};
+use cratekeeper_domain::{Checksum, PublicId, Rejection};
 use cratekeeper_formats::image::range::{RangeRequest, wanted};
 use cratekeeper_store::{ChunkStream, Edition, FileKey, Store, StoreError};
 use futures::{Stream, TryStreamExt, stream};
@@ -179,7 +179,7 @@ impl<'a> FileResponse<'a> {
         match Box::pin(self.is_suspect()).await {
             Ok(false) => Ok(false),
             _ if self.headers.contains_key(IF_RANGE) => Ok(true),
-            Ok(true) => Err(Rejection::new(RejectionKind::Outdated, sentence).into()),
+            Ok(true) => Err(Rejection::outdated(sentence).into()),
             // Readers of ZIP files name both ends, and must work during an outage of the store.
             Err(_) if self.open_start().is_none() => Ok(false),
             Err(error) => Err(error.into()),

@@ -1,7 +1,7 @@
 //! What publishes and imports of file packages share: the hashes, sizes and descriptions of their files.
 
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
-use cratekeeper_domain::{Checksum, Format, OtherHashes, PackageFile, Rejection, RejectionKind};
+use cratekeeper_domain::{Checksum, Format, OtherHashes, PackageFile, Rejection};
 use cratekeeper_formats::package::SmallFile;
 use md5::Md5;
 use sha1::Sha1;
@@ -45,7 +45,7 @@ pub(crate) fn too_large(bytes_max: u64) -> ApiError {
     let sentence = format!(
         "the file is too large: the maximum is {bytes_max} bytes; ask an administrator for a higher `packages.file_bytes_max`"
     );
-    Rejection::new(RejectionKind::TooLarge, sentence).into()
+    Rejection::too_large(sentence).into()
 }
 
 #[derive(Default)]

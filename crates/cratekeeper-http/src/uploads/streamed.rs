@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use cratekeeper_domain::{Checksum, Command, ObjectId, Rejection, RejectionKind};
+use cratekeeper_domain::{Checksum, Command, ObjectId, Rejection};
 use cratekeeper_services::app::App;
 use cratekeeper_store::{ObjectWriter, StoredFile};
 use futures::TryStreamExt;
@@ -119,5 +119,5 @@ fn must_fit(app: &App, bytes: u64) -> Result<(), ApiError> {
     let sentence = format!(
         "the file is too large: the maximum is {bytes_max} bytes; ask an administrator for a higher `packages.plain_file_bytes_max`"
     );
-    Err(Rejection::new(RejectionKind::TooLarge, sentence).into())
+    Err(Rejection::too_large(sentence).into())
 }

@@ -6,7 +6,7 @@ use axum::response::Response;
 use cratekeeper_api::Acknowledgment;
 use cratekeeper_domain::{
     Checksum, Event, FetchedFile, ObjectId, PublicCommand, PublicEvent, PublicFile, PublicId,
-    Rejection, RejectionKind, UsedFile, shown,
+    Rejection, UsedFile, shown,
 };
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_services::app::App;
@@ -127,7 +127,7 @@ fn must_fit(app: &App, mirror: &PublicMirror, file: &FetchedFile) -> Result<(), 
             "`{}` is larger than {bytes_max} bytes; raise `tarball_bytes_max` of the upstream",
             shown(&file.name)
         );
-        Err(Rejection::new(RejectionKind::TooLarge, sentence).into())
+        Err(Rejection::too_large(sentence).into())
     } else if !mirror.files.has_room(file.bytes) {
         Err(ApiError::mirror_full(&mirror.name))
     } else if !app.cluster.has_room() {
@@ -198,5 +198,5 @@ fn not_recorded(id: &PublicId, file: &FetchedFile) -> ApiError {
         "cannot record `{}` of {id}: it has another checksum here, or a name is invalid or private",
         shown(&file.name)
     );
-    Rejection::new(RejectionKind::Conflict, sentence).into()
+    Rejection::conflict(sentence).into()
 }

@@ -9,9 +9,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use cratekeeper_api::Acknowledgment;
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_domain::{
-    Checksum, Ecosystem, PublicAdvisories, PublicId, Rejection, RejectionKind, shown,
-};
+use cratekeeper_domain::{Checksum, Ecosystem, PublicAdvisories, PublicId, Rejection, shown};
 use cratekeeper_mirror::FailureKind;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::changing::{HEADER_BYTES_MAX, ImportOutcome};
@@ -191,7 +189,7 @@ pub(crate) async fn put(
         match Box::pin(checksums.import(bytes.into())).await {
             // Another attempt would fail, too.
             Err(failure) if failure.kind == FailureKind::Unusable => {
-                return Err(Rejection::new(RejectionKind::Conflict, failure.message).into());
+                return Err(Rejection::conflict(failure.message).into());
             }
             imported => imported?,
         }
@@ -218,11 +216,7 @@ async fn import_changing(
         }
         bytes += piece.len() as u64;
         let sentence = "the file is too large; raise `tarball_bytes_max` of the upstream";
-        if bytes <= bytes_max {
-            Ok(piece)
-        } else {
-            Err(Rejection::new(RejectionKind::TooLarge, sentence))
-        }
+        if bytes <= bytes_max { Ok(piece) } else { Err(Rejection::too_large(sentence)) }
     });
     let file = receiving.await?;
 

@@ -9,7 +9,7 @@ use cratekeeper_api::{LeftOut, Past, PastAttack, PastProject, PastRule};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AttackOutcome, Policy, Rejection, RejectionKind, Replay, ReplayedAttack, ReplayedVersion, shown,
+    AttackOutcome, Policy, Rejection, Replay, ReplayedAttack, ReplayedVersion, shown,
 };
 use cratekeeper_downloads::{FirstDays, RECORDED_DAYS, milliseconds};
 use cratekeeper_services::app::App;
@@ -28,7 +28,7 @@ const FIRST_USERS_MAX: usize = 5;
 pub(super) fn parse_since(text: &str, now_ms: u64) -> Result<u64, Rejection> {
     let invalid = |expected: &str| {
         let sentence = format!("invalid `since` `{}`: expected {expected}", shown(text));
-        Rejection::new(RejectionKind::Invalid, sentence)
+        Rejection::invalid(sentence)
     };
     let since_ms = parse_rfc3339(text)
         .or_else(|_| parse_rfc3339(&format!("{text}T00:00:00Z")))

@@ -6,8 +6,8 @@ use axum::Json;
 use axum::extract::{Extension, Request, State};
 use cratekeeper_api::{PackedVersion, PublishResponse};
 use cratekeeper_domain::{
-    Command, Feature, Publish, PublishFrame, Rejection, RejectionKind, ValidatedUpload,
-    reject_versions, shown, validate_packed,
+    Command, Feature, Publish, PublishFrame, Rejection, ValidatedUpload, reject_versions, shown,
+    validate_packed,
 };
 use cratekeeper_faults::point;
 use cratekeeper_services::app::App;
@@ -117,10 +117,10 @@ fn is_dry_run(query: Option<&str>) -> Result<bool, Rejection> {
     match parameter(query, "dry_run").as_deref() {
         None | Some("false") => Ok(false),
         Some("true") => Ok(true),
-        Some(other) => Err(Rejection::new(
-            RejectionKind::Invalid,
-            format!("invalid `dry_run` parameter `{}`: expected `true` or `false`", shown(other)),
-        )),
+        Some(other) => Err(Rejection::invalid(format!(
+            "invalid `dry_run` parameter `{}`: expected `true` or `false`",
+            shown(other)
+        ))),
     }
 }
 
@@ -182,7 +182,7 @@ fn too_large(bytes_max: u64) -> ApiError {
     let sentence = format!(
         "the request is too large: maximum {JOINT_VERSIONS_MAX} versions, whose tarballs have {bytes_max} bytes together; publish some of them first, or ask an administrator for a higher `http.tarball_bytes_max`"
     );
-    Rejection::new(RejectionKind::TooLarge, sentence).into()
+    Rejection::too_large(sentence).into()
 }
 
 /// Validates all tarballs. The error has a line for each that is rejected.
@@ -239,7 +239,7 @@ fn check_size(command: &Command) -> Result<(), Rejection> {
     let sentence = format!(
         "the manifests are too large: {bytes} bytes together, maximum {JOINT_FACTS_BYTES_MAX}; publish some of the crates first"
     );
-    Err(Rejection::new(RejectionKind::TooLarge, sentence))
+    Err(Rejection::too_large(sentence))
 }
 
 async fn store_all(

@@ -5,9 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use cratekeeper_api::exception_command::exception_command;
-use cratekeeper_domain::{
-    Checksum, CrateName, PRIVATE_NAMES, Rejection, RejectionKind, UpstreamCrateId,
-};
+use cratekeeper_domain::{Checksum, CrateName, PRIVATE_NAMES, Rejection, UpstreamCrateId};
 use cratekeeper_mirror::Mirror;
 use cratekeeper_services::app::App;
 use futures::{StreamExt, stream};
@@ -71,7 +69,7 @@ pub(super) async fn compare(
         }
     }
     if !taken.is_empty() {
-        return Err(Rejection::new(RejectionKind::Conflict, taken.join("\n")).into());
+        return Err(Rejection::conflict(taken.join("\n")).into());
     }
     warnings.extend(warn_of_unknown(&unknown));
     Ok(warnings)

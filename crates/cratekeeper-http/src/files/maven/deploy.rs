@@ -2,9 +2,7 @@
 
 use axum::extract::Path;
 use axum::response::Response;
-use cratekeeper_domain::{
-    PackageChange, PackageFile, PackageId, PackagePart, Rejection, RejectionKind, Upload,
-};
+use cratekeeper_domain::{PackageChange, PackageFile, PackageId, PackagePart, Rejection, Upload};
 use cratekeeper_formats::maven::completion::{completing_file, deployed};
 use cratekeeper_formats::maven::hash;
 use cratekeeper_formats::maven::path::{self, MavenPath, Part, Repository};
@@ -139,14 +137,12 @@ fn missing_completion(
 
 /// Maven builds a different file each time, unless a setting prevents that. Signatures always differ, and the first one stays.
 fn explain_repetition(error: ApiError, is_signature: bool) -> Result<(), ApiError> {
-    let sentence = error.described();
-    if !sentence.contains("exists with different content") {
+    if !error.is_other_content() {
         return Err(error);
     }
     if is_signature {
         return Ok(());
     }
     let advice = "To repeat a deployment, set project.build.outputTimestamp and use a current maven-jar-plugin";
-    let explained = format!("{sentence}. {advice}");
-    Err(Rejection::new(RejectionKind::Conflict, explained).into())
+    Err(Rejection::conflict(format!("{}. {advice}", error.described())).into())
 }

@@ -6,7 +6,7 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::routing::{delete, get, post};
 use axum::{Json, Router};
-use cratekeeper_domain::TokenText;
+use cratekeeper_domain::{Rejection, TokenText};
 use cratekeeper_services::app::App;
 use http::HeaderMap;
 use serde::Deserialize;
@@ -16,7 +16,6 @@ use super::done;
 use crate::cargo::trusted_publishing::token_for_job;
 use crate::error::ApiError;
 use crate::files::request::PackageRequest;
-use crate::request::authorization::unauthenticated;
 use crate::request::body::IncomingBody;
 use crate::request::caller::Caller;
 use crate::request::credential::sent_secret;
@@ -48,7 +47,7 @@ async fn log_in(
     let Ok(token) = TokenText::parse(sent.password.trim()) else {
         let url = &app.settings.public_url;
         let sentence = format!("the password must be a token: see {url}/me for how to get one");
-        return Err(unauthenticated(sentence).into());
+        return Err(Rejection::unauthenticated(sentence).into());
     };
     Caller::with_token(&app, &token).await?;
     let token = token.as_str();
@@ -81,7 +80,8 @@ async fn exchange(
     headers: HeaderMap,
 ) -> Result<Json<Value>, ApiError> {
     let sent = sent_secret(&headers);
-    let token = sent.ok_or_else(|| unauthenticated("send the identity token of the job"))?;
+    let token =
+        sent.ok_or_else(|| Rejection::unauthenticated("send the identity token of the job"))?;
     let (token, _) = token_for_job(&app, &token).await?;
     Ok(Json(json!({ "token": token.as_str() })))
 }

@@ -4,9 +4,7 @@
 use axum::response::{IntoResponse, Response};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_domain::limits::{MARKS_PER_REQUEST_MAX, NPM_DOCUMENT_BYTES_MAX};
-use cratekeeper_domain::{
-    Package, PackageChange, PackageId, Rejection, RejectionKind, Scope, VersionMark,
-};
+use cratekeeper_domain::{Package, PackageChange, PackageId, Rejection, Scope, VersionMark};
 use cratekeeper_formats::npm;
 use cratekeeper_formats::npm::body::Body as PublishBody;
 use cratekeeper_formats::npm::request::{self, Change, Request};
@@ -37,7 +35,7 @@ pub(super) async fn publish_or_warn(
         let refuses =
             || obstacle.as_ref().is_some_and(|it| it.refuses(request, id, parser.version()));
         if !tarball.is_empty() && *is_refused.get_or_insert_with(refuses) {
-            return Err(Rejection::new(RejectionKind::Forbidden, "it may not publish"));
+            return Err(Rejection::forbidden("it may not publish"));
         }
         Ok(tarball.into())
     });

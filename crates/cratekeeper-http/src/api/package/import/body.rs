@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use cratekeeper_api::{ImportedFile, VersionImport};
 use cratekeeper_domain::limits::{IMPORT_BYTES_MAX, IMPORT_FILES_MAX, IMPORT_JSON_BYTES_MAX};
-use cratekeeper_domain::{Checksum, OtherHashes, Rejection, RejectionKind, shown};
+use cratekeeper_domain::{Checksum, OtherHashes, Rejection, shown};
 use cratekeeper_services::app::App;
 use cratekeeper_store::spool::SpooledFile;
 
@@ -164,5 +164,5 @@ fn must_match(announced: &ImportedFile, checksum: Checksum) -> Result<(), ApiErr
 }
 
 fn too_much(sentence: String) -> ApiError {
-    Rejection::new(RejectionKind::TooLarge, sentence).into()
+    Rejection::too_large(sentence).into()
 }
