@@ -13,8 +13,8 @@ use cratekeeper_cluster::{Delay, ExecuteError, MembershipError, ReadError};
 use cratekeeper_domain::{Rejection, RejectionKind, UpstreamName};
 use cratekeeper_identity::IdentityFault;
 use cratekeeper_mirror::{FailureKind, MirrorFailure, RefusedVersion};
+use cratekeeper_services::audit::sboms::objects::SbomReadError;
 use cratekeeper_services::recall::RecallError;
-use cratekeeper_services::sbom_objects::SbomReadError;
 use cratekeeper_store::{Item, StoreError};
 use http::header::{
     ACCEPT_RANGES, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE,

@@ -7,7 +7,7 @@ use axum::extract::State;
 use cratekeeper_api::audit_overview::AuditOverview;
 use cratekeeper_domain::{Owner, TeamName};
 use cratekeeper_services::app::App;
-use cratekeeper_services::sboms::{OverviewQuery, Verdicts};
+use cratekeeper_services::audit::sboms::{OverviewQuery, Verdicts};
 use http::Uri;
 
 use super::usage::team_named;

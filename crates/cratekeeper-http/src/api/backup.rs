@@ -9,13 +9,11 @@ use axum::extract::{Extension, Path, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use cratekeeper_api::{CheckedTarballs, MetadataPage, Position, PositionAt};
+use cratekeeper_backup::{check_events, is_metadata_name, list_metadata, packages_at, read_record};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_cluster::Cluster;
 use cratekeeper_domain::{Checksum, ObjectId};
 use cratekeeper_services::app::App;
-use cratekeeper_services::backup::{
-    check_events, is_metadata_name, list_metadata, packages_at, read_record,
-};
 use cratekeeper_store::{ChunkStream, Store, StoreError};
 use cratekeeper_wire::backup::frame_record;
 use futures::{Stream, StreamExt, stream};

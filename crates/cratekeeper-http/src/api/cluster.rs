@@ -10,10 +10,10 @@ use cratekeeper_api::{
     self as api, Acknowledgment, Invitation, InvitationResponse, LastBackup, Leader, Member,
     SnapshotTaken, Successor,
 };
+use cratekeeper_backup::{BackupStatus, BackupStatusCache};
 use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_cluster::{ClusterStatus, MemberRole, MemberStatus, MembershipError};
 use cratekeeper_services::app::App;
-use cratekeeper_services::backup::{BackupStatus, BackupStatusCache};
 use cratekeeper_store::Store;
 use http::Method;
 use tokio::time::Instant;

@@ -11,7 +11,7 @@ use cratekeeper_api::{
 use cratekeeper_domain::{Format, UpstreamName, Visibility, shown};
 use cratekeeper_mirror::public::owner::{deciding_id, is_public};
 use cratekeeper_services::app::App;
-use cratekeeper_services::cached_packages::{MirroredId, update};
+use cratekeeper_services::listings::cached_packages::{MirroredId, update};
 use time::{Duration, OffsetDateTime};
 
 use crate::error::ApiError;
@@ -85,7 +85,7 @@ pub async fn cached_packages(
     let selecting = read_blocking(move || {
         let is_shown = |mirrored: &MirroredId| is_still_public(&shared, &visibility, mirrored);
         let count = query.limit.unwrap_or(LIST_ITEMS_DEFAULT).min(LIST_ITEMS_MAX);
-        let index = shared.cached_packages.index();
+        let index = shared.listings.cached_packages.index();
         index.select(&query, count, &upstreams, &visibility, is_shown)
     });
     Ok(CachedPackageList { complete, ..selecting.await? })

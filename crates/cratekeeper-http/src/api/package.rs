@@ -4,7 +4,6 @@ pub mod attachments;
 pub mod file;
 pub mod history;
 pub(crate) mod import;
-pub mod known_needs;
 pub(crate) mod last_downloads;
 pub mod list;
 pub mod manifests;

@@ -14,7 +14,7 @@ use cratekeeper_domain::{
     validate_policy,
 };
 use cratekeeper_services::app::App;
-use cratekeeper_services::cached_packages;
+use cratekeeper_services::listings::cached_packages;
 
 use crate::api::policy::check_added;
 use crate::api::policy_body::complete;
@@ -97,7 +97,7 @@ async fn unmatched(
     }
 
     let checking = spawn_blocking(move || {
-        let is_cached = app.cached_packages.index().matcher(&visibility);
+        let is_cached = app.listings.cached_packages.index().matcher(&visibility);
         Vec::from_iter(denials.into_iter().filter_map(|rule| {
             let (target, denied) = (denied_target(&rule.name)?, rule.deny?);
             let pattern = Pattern::parse(&denied.package.or(denied.krate)?).ok()?;

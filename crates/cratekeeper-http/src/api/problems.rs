@@ -10,7 +10,7 @@ use cratekeeper_base::timestamp::rfc3339;
 use cratekeeper_domain::{CRATES_IO, CrateName, Fault, Format, Problem, Visibility};
 use cratekeeper_mirror::Coverage;
 use cratekeeper_services::app::App;
-use cratekeeper_services::sboms::Verdicts;
+use cratekeeper_services::audit::sboms::Verdicts;
 use http::Uri;
 
 use crate::error::ApiError;

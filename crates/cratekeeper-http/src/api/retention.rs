@@ -14,7 +14,7 @@ use cratekeeper_domain::{
 };
 use cratekeeper_formats::retention::date;
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention;
+use cratekeeper_services::storage::retention;
 use http::Uri;
 
 use crate::error::ApiError;

@@ -16,8 +16,8 @@ use cratekeeper_domain::{
 use cratekeeper_formats::sbom::{self, SBOM_BYTES_MAX, Sbom};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::own::is_hidden;
-use cratekeeper_services::platforms::ResolvedRelease;
-use cratekeeper_services::sbom_objects::load;
+use cratekeeper_services::audit::sboms::objects::load;
+use cratekeeper_services::releases::platforms::ResolvedRelease;
 use cratekeeper_store::new_object_id;
 use cratekeeper_store::spool::SpooledFile;
 use futures::future::BoxFuture;

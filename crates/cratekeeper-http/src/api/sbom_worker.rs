@@ -9,7 +9,7 @@ use cratekeeper_domain::{
     ContentDigest, ImageName, PackageId, SbomChange, SbomCommand, SbomOrigin, Scope, Visibility,
 };
 use cratekeeper_services::app::App;
-use cratekeeper_services::sbom_workers::record_heartbeat;
+use cratekeeper_services::audit::sboms::workers::record_heartbeat;
 use http::Uri;
 
 use crate::api::package::PackageParameter;
@@ -55,12 +55,12 @@ pub(crate) async fn queue(
     let uses = app.downloads.last_uses(&app.cluster).await;
     let candidates = read_blocking(move || {
         let may_list = |image: &ImageName| caller.require(Scope::Sbom, Some(&image.id())).is_ok();
-        let queue = &here.sbom_queue;
+        let queue = &here.audit.sbom_queue;
         Ok(queue.candidates(&here.cluster, &visibility, may_list, &uses)?)
     })
     .await?;
     let is_empty = candidates.is_empty();
-    let first = app.sbom_queue.first_image(&app.store, candidates).await;
+    let first = app.audit.sbom_queue.first_image(&app.store, candidates).await;
     Ok(Json(SbomQueue {
         next: first.map(|candidate| QueuedImage {
             image: candidate.image.to_string(),

@@ -99,8 +99,11 @@ pub async fn list(
 }
 
 fn issuers(app: &App) -> Vec<Issuer> {
-    let issuers =
-        app.issuers.all().map(|(name, url)| Issuer { name: name.to_owned(), url: url.to_owned() });
+    let issuers = app
+        .authentication
+        .issuers
+        .all()
+        .map(|(name, url)| Issuer { name: name.to_owned(), url: url.to_owned() });
     issuers.collect()
 }
 
@@ -136,7 +139,7 @@ pub async fn create(
 }
 
 fn validate(app: &App, new: NewTrust) -> Result<TrustedPipeline, ApiError> {
-    let issuer = app.issuers.all().find(|(name, _)| *name == new.issuer);
+    let issuer = app.authentication.issuers.all().find(|(name, _)| *name == new.issuer);
     let (_, issuer) = issuer.ok_or_else(|| {
         let name = &new.issuer;
         ApiError::invalid(format!(
@@ -202,7 +205,7 @@ pub(crate) async fn explain(
     body: IncomingBody,
 ) -> Result<Json<Explanation>, ApiError> {
     let sent: IdentityToken = body.json().await?;
-    let job = app.issuers.verify(&sent.jwt).await?;
+    let job = app.authentication.issuers.verify(&sent.jwt).await?;
     let access = app.cluster.access();
     let (trust, problem) = match access.trust_for(&job.issuer, &job.claims) {
         Ok(trust) => (Some(trust), None),

@@ -7,7 +7,7 @@ use axum::extract::State;
 use cratekeeper_api::{NO_TEAM, Usage};
 use cratekeeper_domain::{Format, Pattern, Rejection, Scope, TeamName, shown};
 use cratekeeper_services::app::App;
-use cratekeeper_services::usage::{UsageQuestion, report};
+use cratekeeper_services::storage::usage::{UsageQuestion, report};
 use http::Uri;
 
 use crate::error::ApiError;

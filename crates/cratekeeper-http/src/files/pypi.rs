@@ -15,8 +15,8 @@ use cratekeeper_formats::package::PackageListing;
 use cratekeeper_formats::pypi::form::Form;
 use cratekeeper_formats::pypi::index::{self, HTML_TYPE, JSON_TYPE, Links};
 use cratekeeper_formats::pypi::upload::{METADATA_ENDING, upload};
+use cratekeeper_services::addresses::python_names;
 use cratekeeper_services::app::App;
-use cratekeeper_services::listen::python_names;
 use http::header::{ACCEPT, CONTENT_TYPE, VARY};
 use http::{HeaderMap, HeaderName, HeaderValue, Request};
 

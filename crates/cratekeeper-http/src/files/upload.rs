@@ -10,7 +10,7 @@ use cratekeeper_domain::{
     PackagePart, Rejection, Scope, Upload,
 };
 use cratekeeper_formats::package::ValidatedFile;
-use cratekeeper_services::quotas::FullQuota;
+use cratekeeper_services::storage::quotas::FullQuota;
 use cratekeeper_store::Fingerprint;
 use cratekeeper_store::spool::{SpoolReader, SpoolWriter, SpooledFile};
 use sha2::{Digest, Sha256};

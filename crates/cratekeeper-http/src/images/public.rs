@@ -11,8 +11,8 @@ use cratekeeper_domain::{Format, ImageName, PublicId, shown};
 use cratekeeper_formats::image::path::Part;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::is_public;
+use cratekeeper_services::addresses::{host_in, plain_host, requested_host};
 use cratekeeper_services::app::App;
-use cratekeeper_services::listen::{host_in, plain_host, requested_host};
 use http::Method;
 use url::Url;
 

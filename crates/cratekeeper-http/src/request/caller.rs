@@ -10,8 +10,8 @@ use cratekeeper_domain::{
     Scope, Token, TokenId, TokenText, Visibility,
 };
 use cratekeeper_identity::VerifiedToken;
+use cratekeeper_services::addresses::docs_url::krate_at;
 use cratekeeper_services::app::{App, ReadAccess};
-use cratekeeper_services::docs_url::krate_at;
 use futures::future::BoxFuture;
 use http::HeaderValue;
 use http::header::AUTHORIZATION;

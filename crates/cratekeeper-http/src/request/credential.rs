@@ -113,7 +113,7 @@ pub(super) async fn find_reader(
 fn find_now(app: &App, header: &HeaderValue) -> Option<(TokenHash, PresentedCredential)> {
     let secret = secret_in(header.to_str().ok()?).ok()?;
     if is_identity_token(&secret) {
-        let job = app.issuers.verified(&secret)?;
+        let job = app.authentication.issuers.verified(&secret)?;
         return Some((TokenHash(job.hash), trusted(app, &job).ok()?));
     }
     let fingerprint = Fingerprint::of(&secret);
@@ -201,7 +201,7 @@ pub(crate) async fn find_job(
     app: &App,
     token: &str,
 ) -> Result<(Arc<VerifiedToken>, PresentedCredential), ApiError> {
-    let job = app.issuers.verify(token).await?;
+    let job = app.authentication.issuers.verify(token).await?;
     let mut presented = trusted(app, &job);
     if presented.is_err() {
         // Another node may have just recorded the trusted pipeline.

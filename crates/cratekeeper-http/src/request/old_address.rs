@@ -5,9 +5,9 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use cratekeeper_domain::{Rejection, TokenHash, TokenText};
 use cratekeeper_identity::unverified_issuer;
+use cratekeeper_services::addresses::{OldAddress, OldRequest};
 use cratekeeper_services::app::App;
-use cratekeeper_services::listen::{OldAddress, OldRequest};
-use cratekeeper_services::old_tokens::{CHECK_HEADER, REFUSED_TIME, Verdict};
+use cratekeeper_services::authentication::old_tokens::{CHECK_HEADER, REFUSED_TIME, Verdict};
 use futures::future::BoxFuture;
 use http::HeaderValue;
 use http::header::AUTHORIZATION;
@@ -65,7 +65,7 @@ pub(crate) fn old_token<'a>(
         let is_needed = !app.is_public()
             && only_reads(&parts.method, &parts.uri)
             && !parts.headers.contains_key(CHECK_HEADER);
-        let Some(tokens) = app.old_tokens.as_ref().filter(|_| is_needed) else {
+        let Some(tokens) = app.authentication.old_tokens.as_ref().filter(|_| is_needed) else {
             count(address, "ignored");
             return Ok(Some(OldToken::Ignored));
         };
@@ -109,7 +109,8 @@ fn is_ours(app: &App, parts: &Parts, credential: &HeaderValue) -> bool {
     let secret = sent_secret(&parts.headers).unwrap_or_default();
     // Tokens of Artifactory and Verdaccio look like identity tokens, too.
     let issuer = unverified_issuer(&secret);
-    let is_from_job = issuer.is_some_and(|issuer| app.issuers.all().any(|(_, url)| url == issuer));
+    let is_from_job =
+        issuer.is_some_and(|issuer| app.authentication.issuers.all().any(|(_, url)| url == issuer));
     let text = String::from_utf8_lossy(credential.as_bytes());
     // Some people write a token as the user name.
     let mut decoded = text.split(' ').flat_map(|it| BASE64_STANDARD.decode(it));
@@ -124,7 +125,7 @@ pub(super) fn accepted_hash(app: &App, request: &Request) -> Option<TokenHash> {
     request.extensions().get::<OldRequest>()?;
     let credential = request.headers().get(AUTHORIZATION)?;
     let client = request.extensions().get::<ClientAddress>();
-    let tokens = app.old_tokens.as_ref()?;
+    let tokens = app.authentication.old_tokens.as_ref()?;
     tokens.accepted(credential, client.map(|it| it.network()))
 }
 

@@ -1,7 +1,7 @@
 //! Runs work that reads many packages on another thread, so that it delays no other request.
 
+use cratekeeper_base::compute;
 use cratekeeper_base::spawn_blocking;
-use cratekeeper_services::compute::compute;
 use tokio::sync::Semaphore;
 
 use crate::error::ApiError;

@@ -3,8 +3,8 @@
 
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
+use cratekeeper_services::addresses::{OldRequest, TrailingSlash};
 use cratekeeper_services::app::App;
-use cratekeeper_services::listen::{OldRequest, TrailingSlash};
 use http::header::{AUTHORIZATION, USER_AGENT};
 use http::{HeaderMap, Method, Uri, Version};
 use tokio::time::{Instant, timeout_at};

@@ -11,8 +11,8 @@ use axum::response::Response;
 use bytes::Bytes;
 use cratekeeper_base::random_bytes;
 use cratekeeper_domain::{RequestId, TokenText};
+use cratekeeper_services::addresses::{OldAddress, OldRequest};
 use cratekeeper_services::app::App;
-use cratekeeper_services::listen::{OldAddress, OldRequest};
 use http::header::{
     CACHE_CONTROL, CONNECTION, USER_AGENT, WWW_AUTHENTICATE, X_CONTENT_TYPE_OPTIONS,
 };

@@ -11,12 +11,12 @@ use crate::error::ApiError;
 /// the store does not answer.
 pub(crate) async fn is_missing(app: &App, object: ObjectId, bytes: u64) -> Result<bool, ApiError> {
     let now = Instant::now();
-    if app.existing_objects.contains(object, now) {
+    if app.storage.existing_objects.contains(object, now) {
         return Ok(false);
     }
     match app.store.check_object(&object, bytes).await {
         Ok(()) => {
-            app.existing_objects.remember(object, now);
+            app.storage.existing_objects.remember(object, now);
             Ok(false)
         }
         Err(error @ (StoreError::Absent(_) | StoreError::Corrupt(_))) => {
@@ -29,5 +29,5 @@ pub(crate) async fn is_missing(app: &App, object: ObjectId, bytes: u64) -> Resul
 
 /// Makes the next [`is_missing`] ask the store, for example because a read has not found the object.
 pub(crate) fn forget(app: &App, object: ObjectId) {
-    app.existing_objects.forget(object);
+    app.storage.existing_objects.forget(object);
 }

@@ -10,7 +10,7 @@ use cratekeeper_domain::{
     PackagePart, StreamId, Version,
 };
 use cratekeeper_services::app::App;
-use cratekeeper_services::quotas::{FullQuota, full_quota};
+use cratekeeper_services::storage::quotas::{FullQuota, full_quota};
 use futures::future::BoxFuture;
 
 use crate::error::ApiError;

@@ -6,9 +6,9 @@ use cratekeeper_domain::{PackageId, SbomOrigin};
 use cratekeeper_services::app::App;
 use cratekeeper_services::audit::gaps::Gap;
 use cratekeeper_services::audit::report::Contents;
-use cratekeeper_services::platforms::ResolvedRelease;
-use cratekeeper_services::sbom_objects::load;
-use cratekeeper_services::sbom_workers::Workers;
+use cratekeeper_services::audit::sboms::objects::load;
+use cratekeeper_services::audit::sboms::workers::Workers;
+use cratekeeper_services::releases::platforms::ResolvedRelease;
 
 use crate::error::ApiError;
 use crate::limits::AUDITED_PACKAGES_MAX;

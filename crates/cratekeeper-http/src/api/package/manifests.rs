@@ -7,7 +7,7 @@ use cratekeeper_domain::{ContentDigest, ImageName, Login, StoredManifest};
 use cratekeeper_downloads::PackageDownloads;
 use cratekeeper_formats::image::path::Reference;
 use cratekeeper_services::app::App;
-use cratekeeper_services::retired_tags::restorable_tags;
+use cratekeeper_services::releases::retired_tags::restorable_tags;
 use utoipa::IntoParams;
 
 use crate::api::package::texts;

@@ -11,7 +11,7 @@ use cratekeeper_domain::{Format, Keep, OwnershipCommand, PackageId, Scope};
 use cratekeeper_downloads::{Count, PackageDownloads, uses_recorded_since};
 use cratekeeper_formats::retention::date;
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::scheduled_deletions;
+use cratekeeper_services::storage::retention::scheduled_deletions;
 use http::Uri;
 use time::Date;
 

@@ -8,7 +8,7 @@ use cratekeeper_api::{KeepRequest, KeptRelease, Restoration};
 use cratekeeper_domain::limits::RELEASES_PER_COMMAND_MAX;
 use cratekeeper_domain::{Feature, Format, PackageId, ReleaseChange, Scope, shown};
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::{RestorePlan, find_release};
+use cratekeeper_services::storage::retention::{RestorePlan, find_release};
 use futures::future::BoxFuture;
 use http::Uri;
 

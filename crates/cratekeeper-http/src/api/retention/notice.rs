@@ -6,7 +6,7 @@ use cratekeeper_api::RetentionNotice;
 use cratekeeper_domain::{Feature, RetentionRule, RetentionRules, Storage, VersionSelection};
 use cratekeeper_formats::retention::{date, first_day_unused, overrules};
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::{notice_ends, waiting_days};
+use cratekeeper_services::storage::retention::{notice_ends, waiting_days};
 
 use crate::error::ApiError;
 use crate::request::read_blocking::read_blocking;

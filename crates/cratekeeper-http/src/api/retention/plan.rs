@@ -7,7 +7,9 @@ use cratekeeper_api::{self as api, PlannedRemovals, RetentionPlan};
 use cratekeeper_domain::{PackageId, Pattern, RetentionRules};
 use cratekeeper_formats::retention::date;
 use cratekeeper_services::app::App;
-use cratekeeper_services::retention::{self, Fate, Forecast, PackageForecast, PlannedRelease};
+use cratekeeper_services::storage::retention::{
+    self, Fate, Forecast, PackageForecast, PlannedRelease,
+};
 
 use super::notice;
 use crate::error::ApiError;

@@ -2,7 +2,7 @@
 
 use cratekeeper_api::{ReleaseOutcome, WithdrawalAction};
 use cratekeeper_domain::{ContentDigest, ImageChange, ImageName, ManifestBlock, Tag};
-use cratekeeper_services::retired_tags::tagged;
+use cratekeeper_services::releases::retired_tags::tagged;
 
 use super::{Finding, Work};
 use crate::error::ApiError;

@@ -8,7 +8,7 @@ use cratekeeper_domain::{Package, PackageChange, PackageId, Rejection, Scope, Ve
 use cratekeeper_formats::npm;
 use cratekeeper_formats::npm::body::Body as PublishBody;
 use cratekeeper_formats::npm::request::{self, Change, Request};
-use cratekeeper_services::quotas::FullQuota;
+use cratekeeper_services::storage::quotas::FullQuota;
 
 use super::done;
 use crate::error::{ApiError, NPM_NOTICE};

@@ -3,7 +3,7 @@
 use cratekeeper_domain::{Format, Mark, PackageId, PackagePart, Visibility, shown};
 use cratekeeper_formats::image::path::Reference;
 use cratekeeper_services::app::App;
-use cratekeeper_services::platforms::{ResolvedRelease, platforms};
+use cratekeeper_services::releases::platforms::{ResolvedRelease, platforms};
 use futures::future::BoxFuture;
 
 use super::{catch_up, crates, images, visible_parts};
