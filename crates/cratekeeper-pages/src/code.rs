@@ -5,6 +5,7 @@ mod syntax;
 
 use std::fmt::Write;
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{
     FileContent, FolderEntry, PackageEntry, decode_text, format_size, is_hidden,
 };
@@ -16,7 +17,7 @@ use crate::colors;
 use crate::file_content::{extension, image_type};
 use crate::package::{PackageHead, PackageTab};
 use crate::readme::is_markdown;
-use crate::words::{counted, sentence};
+use crate::words::sentence;
 use crate::{Frame, Neighbors, Readme, VersionUrl};
 
 /// Files with more lines are only offered as a download, because each line is an element.
@@ -172,7 +173,7 @@ impl CodePage<'_> {
             return (only_size, offer);
         };
         let facts = html! {
-            p { (counted(text.lines().count() as u64, "line")) ", " (format_size(bytes)) " · " a href=(url) { "Plain text" } }
+            p { (counted(text.lines().count(), "line")) ", " (format_size(bytes)) " · " a href=(url) { "Plain text" } }
         };
         (facts, self.text(&text))
     }

@@ -5,10 +5,10 @@ mod chart;
 use std::fmt::Write;
 
 pub use chart::{DownloadsChart, DownloadsLayer};
+use cratekeeper_domain::words::grouped;
 use maud::{Markup, html};
 
 use crate::moment::day;
-use crate::words::number;
 
 /// Header of a column with the downloads of the last 90 days.
 pub(crate) const RECENT: &str = "90-day downloads";
@@ -47,7 +47,7 @@ pub struct DownloadsBox {
 impl DownloadCount {
     /// Such as `1,204`, or `at least 1,204`.
     fn in_words(self) -> String {
-        let known = number(self.known);
+        let known = grouped(self.known);
         if self.lacks_some { format!("at least {known}") } else { known }
     }
 
@@ -61,7 +61,7 @@ impl DownloadCount {
     /// Such as `1,204`, or `1,204+` if there may have been more. For tables.
     pub(crate) fn short(self) -> String {
         let more = if self.lacks_some { "+" } else { "" };
-        number(self.known) + more
+        grouped(self.known) + more
     }
 }
 
@@ -82,12 +82,12 @@ impl DownloadsBox {
     fn other_numbers(&self) -> Vec<String> {
         let mut numbers = Vec::new();
         if self.by_pipelines > 0 {
-            numbers.push(format!("{} by pipelines", number(self.by_pipelines)));
+            numbers.push(format!("{} by pipelines", grouped(self.by_pipelines)));
         }
         if let Some((version, count)) = &self.version
             && *count != self.recent.known
         {
-            numbers.push(format!("{} of version {version}", number(*count)));
+            numbers.push(format!("{} of version {version}", grouped(*count)));
         }
         let total = self.total.in_words();
         match self.counted_since_ms {

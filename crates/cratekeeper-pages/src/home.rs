@@ -3,6 +3,7 @@
 mod entrance;
 mod own;
 
+use cratekeeper_domain::words::grouped;
 pub use entrance::EntrancePage;
 use maud::{Markup, Render, html};
 pub use own::{OwnPackage, OwnPackages};
@@ -11,7 +12,6 @@ use crate::addresses::version_page;
 use crate::malware::alarm;
 use crate::moment::ago;
 use crate::rows::Row;
-use crate::words::number;
 use crate::{CachedPackages, Frame, ListedPackage, Malware, Matches, Setup};
 
 /// Maximum size of the rows of a list, in bytes. Only very long names and descriptions reach it.
@@ -74,7 +74,7 @@ impl HomePage<'_> {
             }
         };
         let hint = match total {
-            Some(total @ 2..) => format!("Search {} packages", number(total as u64)),
+            Some(total @ 2..) => format!("Search {} packages", grouped(total)),
             _ => "Search packages".to_owned(),
         };
         frame.document_with_search("", &hint, &content)
@@ -149,7 +149,7 @@ impl HomePage<'_> {
                 h2 { "Public packages in use" }
                 (rows(self.public.rows.iter().map(|package| package.row(now_ms))))
                 p.start-links {
-                    a href="/mirrors?tab=cached" { "All cached packages " span.count { "(" (number(self.public.total as u64)) ")" } }
+                    a href="/mirrors?tab=cached" { "All cached packages " span.count { "(" (grouped(self.public.total)) ")" } }
                     a.last href="/mirrors" { "Refusals and rules" }
                 }
             }

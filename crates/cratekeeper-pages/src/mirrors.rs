@@ -8,6 +8,7 @@ mod tests;
 mod upstreams;
 
 pub use cached::{CachedPackages, CachedRow};
+use cratekeeper_domain::words::grouped;
 use maud::{Markup, html};
 pub use refusals::{RefusalRemedy, RefusalRow, Refusals};
 pub use rules::{RuleAuthor, RuleRow, Rules};
@@ -16,7 +17,6 @@ pub use upstreams::UpstreamRow;
 use crate::formats::large_tile;
 use crate::package::onward;
 use crate::setup::setup_address;
-use crate::words::number;
 use crate::{DownloadsChart, Frame, Neighbors};
 
 #[derive(Debug)]
@@ -146,7 +146,7 @@ impl MirrorsPage {
         let MirrorsOverview { refusals, cached, downloads, rules } = overview;
         let all = |tab: &str, shown: usize, total: usize, noun: &str| {
             let address = format!("{}?tab={tab}", self.address());
-            html! { @if shown < total { (onward(&address, &format!("All {} {noun}", number(total as u64)))) } }
+            html! { @if shown < total { (onward(&address, &format!("All {} {noun}", grouped(total)))) } }
         };
         html! {
             (upstreams::warning(self, now_ms))
@@ -179,7 +179,7 @@ fn downloads_card(downloads: Option<&MirrorUse>) -> Markup {
                 Some(MirrorUse { cached_percent: None, .. }) => p.muted { "No build has downloaded a public package in this time." },
                 Some(MirrorUse { chart, downloads, cached_percent: Some(percent) }) => {
                     p.figures {
-                        span { strong { (number(*downloads)) } @if *downloads == 1 { " download" } @else { " downloads" } }
+                        span { strong { (grouped(*downloads)) } @if *downloads == 1 { " download" } @else { " downloads" } }
                         span { strong { (percent) "%" } " needed no upstream" }
                     }
                     (chart.render_by("source"))

@@ -1,12 +1,11 @@
 //! Times as people read them: the day, or how long ago it was if that is at most three weeks.
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{parse_rfc3339, utc_seconds};
 use maud::{Markup, html};
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
-
-use crate::words::counted;
 
 const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;

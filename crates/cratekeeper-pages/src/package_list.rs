@@ -4,6 +4,7 @@ mod excerpt;
 mod matches;
 
 use cratekeeper_api::ReleaseVerdict;
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Format, Owner, PackageId, PublicId, UpstreamCrateId};
 pub(crate) use excerpt::{Marks, beginning, cut};
 pub use matches::Matches;
@@ -14,7 +15,7 @@ use crate::audit::verdict_badge;
 use crate::formats::tile;
 use crate::moment::ago;
 use crate::rows::Row;
-use crate::words::{number, short_release};
+use crate::words::short_release;
 use crate::{DownloadCount, Neighbors, Usability};
 
 pub(crate) const NAME_BYTES_MAX: usize = 80;
@@ -192,7 +193,7 @@ impl ListedPackage {
     pub(crate) fn uses(&self) -> Vec<String> {
         let dependents = self.dependents as u64;
         let counts = [
-            (dependents, number(dependents), "dependent"),
+            (dependents, grouped(dependents), "dependent"),
             (self.downloads.known, self.downloads.short(), "download"),
         ];
         let counts = counts.into_iter().filter(|(count, ..)| *count > 0);

@@ -8,6 +8,7 @@ mod query;
 #[cfg(test)]
 mod tests;
 
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Closeness, Format, PackageId, SearchOrder, TeamName};
 pub use elsewhere::Elsewhere;
 use maud::{Markup, html};
@@ -17,7 +18,6 @@ use query::split_filters;
 pub use query::{limit_query, search_address, split_format};
 
 use crate::package_list::{Marks, marked_rows};
-use crate::words::number;
 use crate::{Frame, ListedPackage, PackageList, PackageOrigin, Setup};
 
 #[derive(Debug)]
@@ -93,7 +93,7 @@ impl SearchPage<'_> {
             _ if self.has_typos() => format!("No {noun} matches “{words}”"),
             _ if self.closeness == Closeness::SomeWords => format!("Results for “{words}”"),
             (_, 1) => format!("1 {noun} matches “{words}”"),
-            (_, total) => format!("{} {noun}s match “{words}”", number(total as u64)),
+            (_, total) => format!("{} {noun}s match “{words}”", grouped(total)),
         }
     }
 

@@ -11,6 +11,7 @@ mod team;
 mod tests;
 
 use cratekeeper_api::{NO_TEAM, Usage, UsageLine};
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Format, PackageId, format_size};
 pub(crate) use figures::figures;
 pub(crate) use leaving::{COMPUTING, releases, storage_tab};
@@ -27,7 +28,7 @@ use crate::diff::fitting;
 use crate::formats::{silent_tile, tile};
 use crate::krate::table;
 use crate::package_list::{NAME_BYTES_MAX, cut};
-use crate::words::{number, sentence};
+use crate::words::sentence;
 use crate::{Frame, Neighbors};
 
 /// Maximum size of the rows of one table.
@@ -158,7 +159,7 @@ impl StoragePage {
         let (fitting_rows, _) = fitting(rows.collect(), ROWS_BYTES_MAX);
         let more = html! {
             @if (fitting_rows.len() as u64) < self.usage.package_count {
-                p.footnote { "These are the largest of " (number(self.usage.package_count)) ". Choose a team or a format to see others." }
+                p.footnote { "These are the largest of " (grouped(self.usage.package_count)) ". Choose a team or a format to see others." }
             }
         };
         self.card("Largest packages", ["Package", "Share"], fitting_rows, &more)

@@ -3,6 +3,7 @@
 mod inviting;
 mod list;
 
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Login, Team, TeamName};
 pub use inviting::{Administrator, InvitationOptions};
 pub use list::TeamsPage;
@@ -15,7 +16,6 @@ use crate::package::onward;
 use crate::refused_form::form_name;
 use crate::rows::{Row, avatar};
 use crate::user::{owned_packages, profile};
-use crate::words::number;
 use crate::{Frame, Neighbors, PackageList, RefusedForm, TeamStorage};
 
 /// Maximum size of the list of groups.
@@ -85,7 +85,7 @@ impl TeamPage<'_> {
         let rows = html! { @if count > 0 { ul.rows { @for member in self.members { (member.row(administers)) } } } };
         html! {
             section.card {
-                h2 { "Members " @if count > 0 { small { (number(count as u64)) } } }
+                h2 { "Members " @if count > 0 { small { (grouped(count)) } } }
                 @if count == 0 && groups.is_empty() { p { "The team has no members." } }
                 @if let (Some(removed), true) = (&self.removed_member, administers) {
                     (notice(

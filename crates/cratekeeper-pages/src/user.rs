@@ -1,12 +1,12 @@
 //! `/users/{login}`: an account, its packages and its teams.
 
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Account, Login, Team, TeamName};
 use maud::{Markup, html};
 
 use crate::account::role_in_words;
 use crate::rows::avatar;
 use crate::team::team_row;
-use crate::words::number;
 use crate::{Frame, PackageList};
 
 /// Number of teams that the page lists.
@@ -82,7 +82,7 @@ pub(crate) fn owned_packages(
 ) -> Markup {
     html! {
         section.card.owned {
-            h2 { "Packages " @if packages.total > 0 { small { (number(packages.total as u64)) } } }
+            h2 { "Packages " @if packages.total > 0 { small { (grouped(packages.total)) } } }
             @if packages.total == 0 { p.muted { (none) } }
             @else { (packages.matches.links(&format!("owner:{owner}"))) (packages.render(now_ms)) }
         }

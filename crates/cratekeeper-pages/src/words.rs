@@ -1,21 +1,11 @@
-//! Numbers, messages and permissions as people read them.
+//! Lists, messages and permissions as people read them.
 
+use cratekeeper_domain::words::{listed, some_of};
 use cratekeeper_domain::{ContentDigest, Format, Pattern, Scope};
 use maud::{Markup, html};
 
 /// Maximum number of crate patterns in the description of a token or a trusted pipeline.
 const PATTERNS_SHOWN_MAX: usize = 5;
-
-/// Returns `1 day`, `2 days`.
-pub(crate) fn counted(count: u64, unit: &str) -> String {
-    plural(count, unit, &format!("{unit}s"))
-}
-
-/// Returns the count with the words for one or for several.
-pub(crate) fn plural(count: u64, one: &str, several: &str) -> String {
-    let words = if count == 1 { one } else { several };
-    format!("{count} {words}")
-}
 
 /// Shortens a digest to what people can still recognize. Versions and tags stay as they are.
 pub(crate) fn short_release(release: &str) -> &str {
@@ -39,19 +29,6 @@ pub(crate) fn alternatives(items: &[Markup]) -> Markup {
             (item)
         }
     }
-}
-
-/// Formats a large number like `1,204`.
-pub(crate) fn number(count: u64) -> String {
-    let digits = count.to_string();
-    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
 }
 
 /// Turns an error message into a sentence: messages start in lower case and end without a period.
@@ -91,19 +68,15 @@ fn capitalized(text: &str) -> String {
 }
 
 pub(crate) fn scopes_in_words(scopes: &[Scope]) -> String {
-    let scopes: Vec<&str> = scopes.iter().map(|scope| scope.as_str()).collect();
-    scopes.join(", ")
+    listed(scopes.iter().map(|scope| scope.as_str()))
 }
 
 /// Returns which packages a token or a trusted pipeline may change, such as `acme-*, all images`.
 pub(crate) fn crates_in_words(crates: &[Pattern]) -> String {
-    let first = crates.iter().take(PATTERNS_SHOWN_MAX);
-    let shown: Vec<String> = first.map(pattern_in_words).collect();
-    match crates.len() - shown.len() {
-        0 if shown.is_empty() => "all crates".to_owned(),
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
+    if crates.is_empty() {
+        return "all crates".to_owned();
     }
+    some_of(crates.iter().map(pattern_in_words), PATTERNS_SHOWN_MAX)
 }
 
 /// Names a rule, without an article. People never chose the name of a denial, so this says what it denies.
@@ -128,12 +101,6 @@ mod tests {
         let some = ["*", "npm*", "npm:*", "npm:@acme/*", "image:a"];
         let expected = "all crates, npm*, all npm packages, npm:@acme/*, image:a";
         assert_eq!(words(&some), expected);
-    }
-
-    #[test]
-    fn large_numbers_have_commas() {
-        let numbers = [0, 999, 1204, 12_040, 1_234_567].map(number);
-        assert_eq!(numbers, ["0", "999", "1,204", "12,040", "1,234,567"]);
     }
 
     #[test]

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Account, Session};
 use maud::{Markup, html};
 
 use super::AccountPage;
 use crate::moment::{ago, until};
 use crate::pipelines::run;
-use crate::words::counted;
 
 /// Maximum number of sessions on the page. Each job of a pipeline has one.
 const SESSIONS_SHOWN_MAX: usize = 20;
@@ -35,7 +35,7 @@ pub(super) fn session_list(page: &AccountPage<'_>, now_ms: u64) -> Markup {
                 @for session in open.take(SESSIONS_SHOWN_MAX) { li { (item(session, page, now_ms)) } }
             }
         }
-        @if hidden != 0 { p { (counted(hidden as u64, "older session")) " not shown." } }
+        @if hidden != 0 { p { (counted(hidden, "older session")) " not shown." } }
         form method="post" action="/me/sessions" {
             button.small.danger { "Sign out everywhere" }
         }

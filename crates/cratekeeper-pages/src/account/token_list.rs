@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Account, Token, TokenId};
 use maud::{Markup, html};
 
@@ -9,7 +10,7 @@ use crate::changes::ask_first;
 use crate::diff::fitting;
 use crate::moment::{ago, until};
 use crate::refused_form::form_name;
-use crate::words::{counted, crates_in_words, scopes_in_words};
+use crate::words::{crates_in_words, scopes_in_words};
 
 /// Who sees the list.
 #[derive(Debug, Clone, Copy)]
@@ -44,7 +45,7 @@ pub(crate) fn token_list(
         ul.cards.tokens { @for item in items { (item) } }
         @if hidden != 0 {
             p {
-                (counted(hidden as u64, "older token")) " not shown. List all with "
+                (counted(hidden, "older token")) " not shown. List all with "
                 code { "cratekeeper token list " (account.login) } "."
             }
         }

@@ -1,11 +1,12 @@
 //! `/admin/cluster`: whether the cluster is healthy, its nodes, and the last backup.
 
 use cratekeeper_domain::format_size;
+use cratekeeper_domain::words::{counted, plural};
 use maud::{Markup, html};
 
 use crate::Frame;
 use crate::moment::{ago, exact, until};
-use crate::words::{counted, plural, sentence};
+use crate::words::sentence;
 
 const BACK_UP: &str = "cratekeeper backup create --to /srv/backup --data-dir /var/lib/cratekeeper \\
     --config /etc/cratekeeper/cratekeeper.toml";
@@ -99,7 +100,7 @@ impl ClusterPage {
                         section.card { h2 { "Snapshot" } (self.newest_snapshot()) }
                         section.card {
                             h2 { "Webhooks" }
-                            p { a href="/admin/webhooks" { (counted(self.webhooks as u64, "receiver")) " of events" } }
+                            p { a href="/admin/webhooks" { (counted(self.webhooks, "receiver")) " of events" } }
                         }
                     }
                 }

@@ -1,11 +1,12 @@
 //! `/admin/webhooks`: how far the receivers of events are, and why they get nothing.
 
+use cratekeeper_domain::words::counted;
 use maud::{Markup, html};
 
 use crate::changes::notice;
 use crate::moment::ago;
 use crate::refused_form::form_name;
-use crate::words::{counted, sentence};
+use crate::words::sentence;
 use crate::{Frame, RefusedForm};
 
 #[derive(Debug)]

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use cratekeeper_domain::words::counted;
 use maud::{Markup, html};
-
-use crate::words::counted;
 
 /// Maximum size of the names in one notice, in bytes.
 const NAMES_BYTES_MAX: usize = 1_000;

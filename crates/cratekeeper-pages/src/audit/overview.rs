@@ -1,6 +1,7 @@
 //! The page Problems: malware that someone has downloaded, and the packages whose releases in use have findings or were not checked.
 
 use cratekeeper_api::audit_overview::{AuditOverview, PackageOverview};
+use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{Format, Owner, PackageId, Problem};
 use maud::{Markup, html};
 
@@ -8,7 +9,7 @@ use super::{Gaps, ProblemFilter, foreign, gaps_card, severity_badge, verdict_bad
 use crate::formats::tile;
 use crate::krate::in_words;
 use crate::owners::first_owners;
-use crate::words::{counted, number, sentence, short_release};
+use crate::words::{sentence, short_release};
 use crate::{Frame, Malware, Neighbors, PackageHead, StorageProblems};
 
 /// Number of owners that a row names, and of its problems with yanks and rules.
@@ -73,10 +74,10 @@ impl ProblemsPage<'_> {
             section.card #packages aria-label="Packages" {
                 (self.filter.form(self.teams, self.formats))
                 dl.counts {
-                    div { dt { "releases in use" } dd { (number(releases.in_use as u64)) } }
-                    div { dt { "with open findings" } dd.state.bad[releases.affected > 0] { (number(releases.affected as u64)) } }
-                    div { dt { "not completely checked" } dd.state.warn[unchecked > 0] { (number(unchecked as u64)) } }
-                    div { dt { "not in use, but may still run" } dd { (number(releases.not_in_use as u64)) } }
+                    div { dt { "releases in use" } dd { (grouped(releases.in_use)) } }
+                    div { dt { "with open findings" } dd.state.bad[releases.affected > 0] { (grouped(releases.affected)) } }
+                    div { dt { "not completely checked" } dd.state.warn[unchecked > 0] { (grouped(unchecked)) } }
+                    div { dt { "not in use, but may still run" } dd { (grouped(releases.not_in_use)) } }
                 }
                 @if self.rows.is_empty() { p.nothing { "No package matches." } }
                 @else { ul.findings { @for row in self.rows { (row.render()) } } }
@@ -126,7 +127,7 @@ impl ProblemRow {
             @for problem in self.problems.iter().take(NAMED_MAX) { p { (in_words(problem)) } }
             @for gap in &package.gaps { p.muted { (if_other(&gap.release)) (sentence(&gap.message)) } }
             p.footnote {
-                @if more > 0 { span { (counted(more as u64, "more problem")) } " " }
+                @if more > 0 { span { (counted(more, "more problem")) } " " }
                 @if package.folded > 0 { span { (package.folded) " unfixed or unimportant" } " " }
                 @if package.releases.unchecked_dismissed > 0 { span { "What was not checked is dismissed" } " " }
                 @if package.dismissed > 0 { span { (package.dismissed) " dismissed" } }

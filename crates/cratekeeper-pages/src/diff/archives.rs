@@ -1,10 +1,11 @@
 //! Says which archive of a version is compared. A wheel or a JAR can contain other code than the sources next to it.
 
+use cratekeeper_domain::words::grouped;
 use maud::{Markup, html};
 
 use super::address::DiffAddress;
 use super::fitting;
-use crate::words::{number, with_commas};
+use crate::words::with_commas;
 
 /// Maximum size of the links to other archives.
 const LINKS_BYTES_MAX: usize = 2_000;
@@ -28,7 +29,7 @@ impl ComparedArchives {
                 p.notice.archives {
                     "This page compares only " b { (self.shown) } ". Other archives of this version can contain other code: "
                     (with_commas(links))
-                    @if more > 0 { " and " (number(more as u64)) " more" }
+                    @if more > 0 { " and " (grouped(more)) " more" }
                     "."
                 }
             }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cratekeeper_domain::words::{grouped, some_of};
 use cratekeeper_domain::{
     BuildFacts, ChangedFile, Dependency, DependencyKind, Format, Login, NeededPackage,
     PackageNeeds, format_size,
@@ -15,7 +16,6 @@ use crate::krate::table;
 use crate::moment::ago;
 use crate::package::details;
 use crate::setup::index_url;
-use crate::words::number;
 use crate::{Frame, VersionUrl, colors};
 
 /// Maximum size of the rows about dependencies, and of those about features. The whole page should stay below 30 KB.
@@ -60,10 +60,10 @@ pub(super) fn needs(
     let section = |title: &str, columns: &[&str], rows: Vec<Markup>| {
         let count = rows.len();
         let (rows, others) = fitting(rows, ROWS_BYTES_MAX);
-        let more = html! { (number(others as u64)) " more" };
+        let more = html! { (grouped(others)) " more" };
         html! {
             section.card {
-                h2 { (title) @if count > 0 { " " small { (number(count as u64)) " changed" } } }
+                h2 { (title) @if count > 0 { " " small { (grouped(count)) " changed" } } }
                 @if count == 0 { p.muted { "No dependency has changed." } }
                 @if !rows.is_empty() { (table(title, columns, &html! { @for row in &rows { (row) } })) }
                 @if others > 0 {
@@ -286,22 +286,14 @@ fn features(
             tr {
                 th scope="row" { (name) (mark(old.is_none(), new.is_none())) }
                 td {
-                    @if !more.is_empty() { @if old.is_some() { "also " } "enables " (some_of(&more)) }
+                    @if !more.is_empty() { @if old.is_some() { "also " } "enables " (some_of(&more, ENABLED_MAX)) }
                     @if !more.is_empty() && !fewer.is_empty() { "; " }
-                    @if !fewer.is_empty() { @if new.is_some() { "no longer enables " } @else { "enabled " } (some_of(&fewer)) }
+                    @if !fewer.is_empty() { @if new.is_some() { "no longer enables " } @else { "enabled " } (some_of(&fewer, ENABLED_MAX)) }
                 }
             }
         })
     });
     rows.collect()
-}
-
-fn some_of(names: &[&str]) -> String {
-    let first = names[..names.len().min(ENABLED_MAX)].join(", ");
-    match names.len().saturating_sub(ENABLED_MAX) {
-        0 => first,
-        others => format!("{first} and {others} more"),
-    }
 }
 
 #[cfg(test)]

@@ -1,11 +1,12 @@
 //! The files that differ between two versions, and their lines.
 
+use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{ChangedFile, FileChange, FileDiff, TextDiff};
 use maud::{Markup, PreEscaped, html};
 
 use super::address::DiffAddress;
 use crate::colors;
-use crate::words::{counted, number, sentence};
+use crate::words::sentence;
 use crate::{Neighbors, VersionUrl};
 
 /// Shows the files after the first `skipped` ones, or why they are unknown. Their list has about `bytes_max`.
@@ -41,7 +42,7 @@ fn totals(files: &[ChangedFile]) -> Markup {
     let sums = lines.try_fold((0, 0), |sums, it| Some((sums.0 + it?.0, sums.1 + it?.1)));
     html! {
         p {
-            (counted(files.len() as u64, "changed file"))
+            (counted(files.len(), "changed file"))
             @if let Some((added, removed)) = sums { (line_counts(added, removed)) }
         }
     }
@@ -50,7 +51,7 @@ fn totals(files: &[ChangedFile]) -> Markup {
 fn line_counts(added: usize, removed: usize) -> Markup {
     html! {
         @if added + removed > 0 {
-            " " small { ins { "+" (number(added as u64)) } " " del { "−" (number(removed as u64)) } }
+            " " small { ins { "+" (grouped(added)) } " " del { "−" (grouped(removed)) } }
         }
     }
 }

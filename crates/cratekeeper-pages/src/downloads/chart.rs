@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
+use cratekeeper_domain::words::grouped;
 use maud::{Markup, html};
 
 use super::BAR_WIDTH;
 use crate::moment::{DAY_MS, day};
-use crate::words::number;
 
 /// Height of the highest bar.
 const HEIGHT: u64 = 400;
@@ -72,13 +72,13 @@ impl DownloadsChart {
                 }
                 figcaption {
                     span { (self.day(last)) }
-                    span { "Most: " (number(totals[highest])) " on " (self.day(last - highest)) }
+                    span { "Most: " (grouped(totals[highest])) " on " (self.day(last - highest)) }
                     span { "Today" }
                 }
             }
             ul.legend {
                 @for (place, layer) in self.layers.iter().enumerate() {
-                    li class=(layer.class(place)) { (layer.name) " " small { (number(layer.days.iter().sum())) } }
+                    li class=(layer.class(place)) { (layer.name) " " small { (grouped(layer.days.iter().sum())) } }
                 }
             }
         }
@@ -113,9 +113,9 @@ impl DownloadsChart {
 
     /// Returns the numbers of one day.
     fn explain(&self, ago: usize, place: usize, total: u64) -> String {
-        let mut text = format!("{}: {}", self.day(ago), number(total));
+        let mut text = format!("{}: {}", self.day(ago), grouped(total));
         for layer in self.layers.iter().filter(|layer| layer.on(place) > 0) {
-            let _ = write!(text, "\n{}: {}", layer.name, number(layer.on(place)));
+            let _ = write!(text, "\n{}: {}", layer.name, grouped(layer.on(place)));
         }
         text
     }

@@ -1,11 +1,12 @@
 //! Sentences for events about lists of contents, dismissals and reported findings.
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{AuditEvent, Dismissal, FindingsEvent, Login, SbomEvent, utc_date};
 use maud::{Markup, html};
 
 use super::by;
 use crate::addresses::account;
-use crate::words::{counted, short_release};
+use crate::words::short_release;
 
 pub(super) fn of_sbom(event: &SbomEvent, author: Option<&Login>, package: &Markup) -> Markup {
     let release = html! { (package) " " (short_release(event.release())) };
@@ -36,7 +37,7 @@ pub(super) fn of_audit(event: &AuditEvent, author: Option<&Login>) -> Markup {
 }
 
 pub(super) fn of_findings(FindingsEvent::FindingsReported(report): &FindingsEvent) -> Markup {
-    let packages = counted(report.packages.len() as u64, "package");
+    let packages = counted(report.packages.len(), "package");
     html! {
         @if let Some(subject) = &report.subject { (subject.advisory) " affects " (packages) }
         @else if report.packages.is_empty() { "The registry compared the versions in use with new advisories" }

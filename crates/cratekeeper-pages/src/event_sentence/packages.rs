@@ -1,5 +1,6 @@
 //! Sentences for events about packages: their owners, their versions, and what images contain.
 
+use cratekeeper_domain::words::{and_more, counted, plural};
 use cratekeeper_domain::{
     ContentDigest, ImageEvent, Login, Mark, Owner, OwnershipEvent, PackageEvent, Tag, start_of_day,
 };
@@ -8,7 +9,7 @@ use maud::{Markup, html};
 use super::by;
 use crate::moment::day;
 use crate::owners::owner;
-use crate::words::{plural, short_release};
+use crate::words::short_release;
 
 pub(super) fn of_ownership(
     event: &OwnershipEvent,
@@ -45,7 +46,7 @@ pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: 
         PackageEvent::PackageCreated => html! { (by) " created " (package) },
         PackageEvent::FilesPublished { upload } => {
             let files = upload.files.len() as u64;
-            let files = (files > 1).then(|| plural(files, "file", "files"));
+            let files = (files > 1).then(|| counted(files, "file"));
             let (done, from) = if upload.is_imported() {
                 (" imported ", " from another registry")
             } else {
@@ -127,7 +128,7 @@ pub(super) fn of_image(event: &ImageEvent, author: Option<&Login>, image: &Marku
             html! { (by) " unblocked " (start(digest)) " of " (image) }
         }
         ImageEvent::BlobsRemoved { digests } => {
-            let count = plural(digests.len() as u64, "layer or file", "layers and files");
+            let count = plural(digests.len(), "layer or file", "layers and files");
             html! { (by) " removed " (count) " from " (image) }
         }
         ImageEvent::ManifestRetired { digest, tags, rule, .. } => {
@@ -149,7 +150,7 @@ fn removal(rule: &str, package: &Markup, release: &str) -> Markup {
 /// Returns `1.0.0-rc.1 and 12 more`.
 fn first_release(releases: &[String]) -> Markup {
     html! {
-        @if let [first, others @ ..] = releases { (short_release(first)) @if !others.is_empty() { " and " (others.len()) " more" } }
+        @if let [first, others @ ..] = releases { (and_more(short_release(first), others.len())) }
     }
 }
 

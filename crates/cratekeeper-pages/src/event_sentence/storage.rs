@@ -1,12 +1,12 @@
 //! Sentences for events about retention rules, their runs, and quotas.
 
+use cratekeeper_domain::words::{counted, grouped};
 use cratekeeper_domain::{Login, QuotaLevel, RunSummary, StorageEvent, format_size, start_of_day};
 use maud::{Markup, html};
 
 use super::by;
 use crate::addresses::team as team_link;
 use crate::moment::day;
-use crate::words::{counted, number};
 
 pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Markup {
     match event {
@@ -14,7 +14,7 @@ pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Markup
             html! { (by(author)) " removed all retention rules" }
         }
         StorageEvent::RulesApplied { rules } => {
-            html! { (by(author)) " applied " (counted(rules.rules.len() as u64, "retention rule")) }
+            html! { (by(author)) " applied " (counted(rules.rules.len(), "retention rule")) }
         }
         StorageEvent::RunCompleted { summary } => html! {
             "The daily run of the retention rules " (run_results(summary))
@@ -35,6 +35,6 @@ pub(crate) fn run_results(run: &RunSummary) -> Markup {
         @else { "removed " (counted(run.retired(), "version")) " of " (counted(run.packages, "package")) ", with " (format_size(run.retired_bytes())) }
         @if run.scheduled > 0 { ". It marked " (counted(run.scheduled, "version")) " for deletion on " (day(start_of_day(run.delete_on))) }
         @if run.restored > 0 { ". It canceled " (counted(run.restored, "deletion")) }
-        @if run.postponed > 0 { ". It left " (number(run.postponed)) " for the next run" }
+        @if run.postponed > 0 { ". It left " (grouped(run.postponed)) " for the next run" }
     }
 }

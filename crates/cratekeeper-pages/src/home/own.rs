@@ -1,13 +1,13 @@
 //! The packages of the visitor and their teams, each with the one state that matters most.
 
 use cratekeeper_domain::Owner;
+use cratekeeper_domain::words::{counted, grouped, plural};
 use maud::{Markup, html};
 
 use super::rows;
 use crate::moment::ago;
 use crate::package::dependents_address;
 use crate::rows::Row;
-use crate::words::{counted, number, plural};
 use crate::{Frame, ListedPackage, Usage};
 
 /// Number of owners whose packages the card links to.
@@ -39,7 +39,7 @@ impl OwnPackages {
         html! {
             @if self.with_malware > 0 {
                 div.notice.bad.start-alarm {
-                    p { strong { (plural(self.with_malware as u64, "package has", "packages have")) " malware in a release that is in use." } }
+                    p { strong { (plural(self.with_malware, "package has", "packages have")) " malware in a release that is in use." } }
                     a.act href="/vulnerabilities?kind=malware#packages" { "See which" }
                 }
             }
@@ -73,13 +73,13 @@ impl OwnPackages {
 }
 
 fn amount(count: usize) -> Markup {
-    html! { " " span.count { "(" (number(count as u64)) ")" } }
+    html! { " " span.count { "(" (grouped(count)) ")" } }
 }
 
 impl OwnPackage {
     fn state(&self, now_ms: u64) -> Markup {
         if self.problems > 0 {
-            return html! { a.state.warn href="/me/problems" { (counted(self.problems as u64, "problem")) } };
+            return html! { a.state.warn href="/me/problems" { (counted(self.problems, "problem")) } };
         }
         let lag = self.usage.as_ref().and_then(Usage::lag);
         if let Some((id, lag)) = self.listed.own().zip(lag) {
@@ -88,7 +88,7 @@ impl OwnPackage {
         let compared = self.usage.as_ref().filter(|usage| usage.unknown == 0);
         match compared.map_or(0, |usage| usage.total) {
             0 => self.fact(now_ms),
-            users => html! { span.state.good { (counted(users as u64, "user")) ", up to date" } },
+            users => html! { span.state.good { (counted(users, "user")) ", up to date" } },
         }
     }
 

@@ -1,5 +1,6 @@
 //! `/crates/{name}/downloads`: the downloads of the last 90 days by version. If a crate needs a token, its owners see who uses which version.
 
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Login, Mark};
 use maud::{Markup, html};
 
@@ -7,7 +8,6 @@ use super::table;
 use crate::addresses::account;
 use crate::moment::day_of;
 use crate::package::{PackageHead, PackageTab, nothing, version_with_state};
-use crate::words::number;
 use crate::{DownloadCount, DownloadsChart, Frame, Neighbors};
 
 /// Number of accounts that are visible before the visitor opens the list.
@@ -65,7 +65,7 @@ impl CrateDownloadsPage {
                 div.pile {
                     section.card {
                         h2 { (self.recent.recent_in_words()) }
-                        @if self.by_pipelines > 0 { p.muted { "Pipelines made " (number(self.by_pipelines)) " of them." } }
+                        @if self.by_pipelines > 0 { p.muted { "Pipelines made " (grouped(self.by_pipelines)) " of them." } }
                         (self.chart.render())
                     }
                     div.card.sheet {
@@ -93,8 +93,8 @@ impl CrateDownloadsPage {
         html! {
             tr {
                 th scope="row" { (version_with_state(&self.head, &row.version, row.mark)) }
-                td data-column="Downloads" { (number(row.count)) }
-                td data-column="By pipelines" { @if row.by_pipelines > 0 { (number(row.by_pipelines)) } }
+                td data-column="Downloads" { (grouped(row.count)) }
+                td data-column="By pipelines" { @if row.by_pipelines > 0 { (grouped(row.by_pipelines)) } }
                 td data-column="Last" { (day_of(now_ms, row.last_ms)) }
                 @if self.accounts == KnownAccounts::Shown { td { (accounts(row, now_ms)) } }
             }
@@ -128,7 +128,7 @@ fn accounts(row: &DownloadedVersion, now_ms: u64) -> Markup {
     html! {
         (list(first))
         @if !others.is_empty() { details { summary { (others.len()) " more" } (list(others)) } }
-        @if row.by_others > 0 { div.muted { "Other accounts: " (number(row.by_others)) } }
+        @if row.by_others > 0 { div.muted { "Other accounts: " (grouped(row.by_others)) } }
     }
 }
 

@@ -1,10 +1,10 @@
 //! The entry of a version in the version log, with the command that proves it.
 
+use cratekeeper_domain::words::grouped;
 use maud::{Markup, html};
 
 use crate::Frame;
 use crate::setup::copyable;
-use crate::words::number;
 
 /// What the version log says about a version.
 #[derive(Debug, Clone, Default)]
@@ -45,7 +45,7 @@ impl LoggedVersion {
                 dt { "Version log" }
                 dd {
                     details {
-                        summary { "Entry" @if let Some(place) = self.number { " " (number(place)) } }
+                        summary { "Entry" @if let Some(place) = self.number { " " (grouped(place)) } }
                         dl {
                             @for (name, value) in facts {
                                 @if let Some(value) = value { dt { (name) } dd { (value) } }

@@ -1,9 +1,10 @@
 //! Known problems of a version: a notice that names them, and marks in tables.
 
+use cratekeeper_domain::words::{counted, plural};
 use cratekeeper_domain::{Fault, Problem};
 use maud::{Markup, html};
 
-use crate::words::{counted, named_rule, plural, with_commas};
+use crate::words::{named_rule, with_commas};
 
 /// Number of problems in a notice. The page about dependencies marks all of them.
 const PROBLEMS_SHOWN_MAX: usize = 5;
@@ -24,7 +25,7 @@ pub(crate) fn problems_notice(problems: &[Problem], has_malware: bool) -> Markup
     let more = open.len().saturating_sub(PROBLEMS_SHOWN_MAX);
     html! {
         @for problem in open.iter().take(PROBLEMS_SHOWN_MAX) { p { (in_words(problem)) } }
-        @if more > 0 { p { "And " (counted(more as u64, "other problem")) "." } }
+        @if more > 0 { p { "And " (counted(more, "other problem")) "." } }
     }
 }
 
@@ -101,7 +102,7 @@ fn advisories(ids: &[String]) -> Markup {
     let more = ids.len().saturating_sub(ADVISORIES_SHOWN_MAX);
     html! {
         (with_commas(ids.iter().take(ADVISORIES_SHOWN_MAX).map(|id| advisory(id))))
-        @if more > 0 { " and " (plural(more as u64, "other advisory", "other advisories")) }
+        @if more > 0 { " and " (plural(more, "other advisory", "other advisories")) }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The public packages that builds use, with a search, and the space that they need.
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Format, format_size};
 use maud::{Markup, html};
 
@@ -9,7 +10,6 @@ use crate::formats::tile;
 use crate::moment::day_of;
 use crate::package_list::{NAME_BYTES_MAX, cut};
 use crate::rows::Row;
-use crate::words::number;
 
 #[derive(Debug, Default)]
 pub struct CachedPackages {
@@ -39,10 +39,9 @@ pub struct CachedRow {
 impl CachedPackages {
     pub(super) fn card(&self, page: &MirrorsPage, now_ms: u64, onward: &Markup) -> Markup {
         let bytes = page.shown().iter().filter_map(|it| it.status.stored_bytes).sum();
-        let noun = if self.total == 1 { "package" } else { "packages" };
         html! {
             section.card #cached {
-                h2 { "Cached " small { (number(self.total as u64)) " " (noun) ", " (format_size(bytes)) } }
+                h2 { "Cached " small { (counted(self.total, "package")) ", " (format_size(bytes)) } }
                 @if self.is_incomplete { p.muted role="status" { "This node is still collecting this list. Load this page again in a moment." } }
                 @if self.total == 0 {
                     p.muted { "A package appears here after its first download. " a href="/setup" { "Connect a computer" } ", and run a build." }

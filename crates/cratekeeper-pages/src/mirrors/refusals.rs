@@ -3,6 +3,7 @@
 use cratekeeper_api::Refusal;
 use cratekeeper_api::mirrored::denied_target;
 use cratekeeper_domain::Format;
+use cratekeeper_domain::words::counted;
 use maud::{Markup, html};
 
 use super::MirrorsPage;
@@ -10,7 +11,6 @@ use crate::formats::tile;
 use crate::moment::{ago, parse_time};
 use crate::package_list::{NAME_BYTES_MAX, VERSION_BYTES_MAX, cut};
 use crate::setup::copyable;
-use crate::words::counted;
 
 /// Number of people and projects that a row names.
 const NAMED_MAX: usize = 3;

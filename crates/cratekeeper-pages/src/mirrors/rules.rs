@@ -1,5 +1,6 @@
 //! The rules and exceptions in force, each with its author, its reason and its end.
 
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{AdvisoryKind, AdvisoryPattern, Condition, Effect, Login, Pattern, Rule};
 use maud::{Markup, html};
 
@@ -9,7 +10,6 @@ use crate::krate::table;
 use crate::moment::{ago, until};
 use crate::package_list::cut;
 use crate::public_package::younger;
-use crate::words::number;
 
 /// Length from which on a name, a description or a reason is cut.
 const TEXT_BYTES_MAX: usize = 220;
@@ -68,7 +68,7 @@ impl Rules {
                 @else { p { "No rule that you may see applies." } }
                 (onward)
                 @if self.unlisted > 0 {
-                    p.muted { "Older denials that are not listed here: " (number(self.unlisted as u64)) ". " code { "cratekeeper policy show" } " prints all." }
+                    p.muted { "Older denials that are not listed here: " (grouped(self.unlisted)) ". " code { "cratekeeper policy show" } " prints all." }
                 }
                 @if !page.sees_details {
                     p.muted { "On this page, only administrators and accounts with the scope " code { "policy" } " see people, reasons and private names." }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{
     CRATES_IO, Dependency, DependencyKind, NeededPackage, PackageId, PackageNeeds, Problem,
     PublicId, UpstreamCrateId,
@@ -12,7 +13,6 @@ use super::cells::{nothing, requirement, shorten};
 use super::{PackageHead, PackageTab};
 use crate::addresses::package_page;
 use crate::krate::{explanation, marks, table};
-use crate::words::counted;
 use crate::{Frame, Neighbors};
 
 /// Number of packages that are named as no longer needed.
@@ -139,7 +139,7 @@ impl DependenciesPage {
                 let named = dropped.iter().take(DROPPED_MAX).map(|it| it.as_str());
                 let mut named = short(&named.collect::<Vec<_>>().join(", "));
                 if let others @ 1.. = dropped.len().saturating_sub(DROPPED_MAX) {
-                    named = format!("{named} and {}", counted(others as u64, "other"));
+                    named = format!("{named} and {}", counted(others, "other"));
                 }
                 notes.push(format!("Not needed any more since {version}: {named}."));
             } else if self.needs == *before && !self.rows.is_empty() {

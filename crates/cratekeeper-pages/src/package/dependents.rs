@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{DependencyKind, Fit, Format, Owner, PackageId};
 use maud::{Markup, html};
 
@@ -11,7 +12,7 @@ use super::{PackageHead, PackageTab, Usage};
 use crate::addresses::package_page;
 use crate::krate::table;
 use crate::owners::owner;
-use crate::words::{counted, with_commas};
+use crate::words::with_commas;
 use crate::{Frame, Neighbors};
 
 /// Of packages with many owners, only some are listed.
@@ -102,7 +103,7 @@ impl DependentsPage {
                         h3 { "Owners to ask" }
                         ul.asked {
                             @for (one, count) in to_ask.into_iter().take(ASKED_MAX) {
-                                li { (owner(one)) " " small { (counted(*count as u64, "package")) } }
+                                li { (owner(one)) " " small { (counted(*count, "package")) } }
                             }
                             @if others > 0 { li { small { "and " (others) " more" } } }
                         }

@@ -2,6 +2,7 @@
 
 use cratekeeper_api::UsageLine;
 use cratekeeper_domain::limits::{FORECAST_DAYS, REASON_CHARS_MAX};
+use cratekeeper_domain::words::{grouped, plural};
 use cratekeeper_domain::{Format, Keep, RetentionRule, format_size, start_of_day};
 use maud::{Markup, html};
 
@@ -14,7 +15,7 @@ use crate::moment::day;
 use crate::package_list::beginning;
 use crate::refused_form::form_name;
 use crate::storage::{COMPUTING, figures, rule_list};
-use crate::words::{number, plural, short_release, with_code};
+use crate::words::{short_release, with_code};
 use crate::{Frame, Neighbors, RefusedForm, storage_address};
 
 /// Number of tags of one image that are named.
@@ -145,7 +146,7 @@ impl PackageStoragePage {
                 html! { strong { (name) " is no longer kept." } " Rules can delete it. " a href=(self.head.keep_address(release)) { "Keep it again" } "." }
             }
             "remove" => {
-                html! { strong { (plural(release.parse().unwrap_or_default(), "image is", "images are")) " removed." } }
+                html! { strong { (plural(release.parse::<u64>().unwrap_or_default(), "image is", "images are")) " removed." } }
             }
             _ => return Markup::default(),
         };
@@ -179,7 +180,7 @@ impl PackageStoragePage {
                         @for (list, count) in ReleaseList::ALL.into_iter().zip(self.counts) {
                             a href={ "?tab=storage&show=" (list.word()) } aria-current=[(list == self.list).then_some("true")] {
                                 (list.names().1)
-                                @if !(list == ReleaseList::Leaving && self.is_computing) { " " span.count { (number(count as u64)) } }
+                                @if !(list == ReleaseList::Leaving && self.is_computing) { " " span.count { (grouped(count)) } }
                             }
                         }
                     }

@@ -1,5 +1,6 @@
 //! The tags of an image, a chart or another artifact.
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{ContentDigest, Job, Login, Tag, format_size};
 use maud::{Markup, html};
 
@@ -10,7 +11,6 @@ use crate::krate::table;
 use crate::moment::{ago, day_of};
 use crate::pipelines::run;
 use crate::setup::copyable;
-use crate::words::counted;
 use crate::{Frame, Neighbors};
 
 /// Maximum size of the head and the rows together. The whole page should stay below 30 KB.

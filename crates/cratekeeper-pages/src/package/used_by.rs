@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use cratekeeper_domain::words::{and_more, counted};
 use cratekeeper_domain::{DependencyKind, Fit, Format, PackageId};
 use maud::{Markup, html};
 
 use super::{DependentRow, dependents_address, onward};
-use crate::words::counted;
 
 /// Classes for the old lines that have a color of their own, from the newest one.
 const OLD: [&str; 3] = ["old-1", "old-2", "old-3"];
@@ -92,11 +92,11 @@ impl Usage {
         html! {
             @if self.total > 0 {
                 section.card.used-by {
-                    h2 { "Used by " (counted(self.total as u64, noun(id.format()))) }
+                    h2 { "Used by " (counted(self.total, noun(id.format()))) }
                     @if self.is_compared() {
                         (self.bar())
                         p { (self.verdict(id.format())) }
-                        small { (names.join(", ")) @if names.len() < listed { " and " (listed - names.len()) " more" } }
+                        small { (and_more(names.join(", "), listed.saturating_sub(names.len()))) }
                     }
                     (onward(&dependents_address(id, listed < self.total), link))
                 }
@@ -107,7 +107,7 @@ impl Usage {
     /// Says in a few words how many dependents are behind, if any are: `4 of 5 users on 1.x`.
     pub(crate) fn lag(&self) -> Option<String> {
         let newest = self.newest.as_ref().filter(|_| self.behind > 0)?;
-        let users = counted(self.total as u64, "user");
+        let users = counted(self.total, "user");
         let who =
             if self.behind == self.total { users } else { format!("{} of {users}", self.behind) };
         let mut old = self.lines.iter().filter(|line| !line.is_newest);
@@ -119,7 +119,7 @@ impl Usage {
 
     /// Says how many dependents get the newest version.
     pub(super) fn verdict(&self, format: Format) -> String {
-        let all = counted(self.total as u64, noun(format));
+        let all = counted(self.total, noun(format));
         if !self.is_compared() {
             return format!("With {all}, there are too many to sum up their versions.");
         }

@@ -1,11 +1,11 @@
 //! The row of formats, each with its number of packages.
 
+use cratekeeper_domain::words::grouped;
 use cratekeeper_domain::{Format, SearchOrder};
 use maud::{Markup, html};
 
 use crate::formats::silent_tile;
 use crate::search::first_page;
-use crate::words::number;
 
 /// How many packages of each format match. Contains only the formats of this registry.
 #[derive(Debug, Clone)]
@@ -67,5 +67,5 @@ impl Matches {
 }
 
 fn count(matches: usize) -> Markup {
-    html! { span.count { (number(matches as u64)) } }
+    html! { span.count { (grouped(matches)) } }
 }

@@ -1,6 +1,7 @@
 //! Says in plain words whether builds can use a version, why not, for how long, what to use instead, and whom to ask.
 
 use cratekeeper_api::mirrored::denied_target;
+use cratekeeper_domain::words::{counted, plural};
 use cratekeeper_domain::{AdvisoryKind, Condition, Format, Login, PublicAdvisory, Rule, Verdict};
 use maud::{Markup, html};
 
@@ -11,7 +12,7 @@ use crate::krate::advisory;
 use crate::moment::{DAY_MS, minute, until};
 use crate::package_list::cut;
 use crate::setup::copyable;
-use crate::words::{alternatives, counted, named_rule, plural};
+use crate::words::{alternatives, named_rule};
 
 /// Number of advisories, and of other rules, that the page names.
 const NAMED_MAX: usize = 5;
@@ -105,7 +106,7 @@ impl MirroredAnswer {
                 format!("Builds can use version {version}.")
             }
             Verdict::Free => {
-                let problems = counted(self.problems.len() as u64, "known problem");
+                let problems = counted(self.problems.len(), "known problem");
                 format!("Builds can use version {version}, but it has {problems}.")
             }
         }
@@ -155,7 +156,7 @@ impl MirroredAnswer {
             @if !self.other_rules.is_empty() {
                 p {
                     "It is also refused by “" (self.other_rules[..self.other_rules.len() - more].join("”, “")) "”"
-                    @if more > 0 { " and " (counted(more as u64, "other rule")) }
+                    @if more > 0 { " and " (counted(more, "other rule")) }
                     "."
                 }
             }
@@ -178,7 +179,7 @@ impl MirroredAnswer {
                             }
                         }
                     }
-                    @if more > 0 { p.muted { "And " (plural(more as u64, "other advisory", "other advisories")) "." } }
+                    @if more > 0 { p.muted { "And " (plural(more, "other advisory", "other advisories")) "." } }
                 }
             }
         }

@@ -1,13 +1,13 @@
 //! What all pages of a mirrored package begin with: its name, its tabs, and a warning if a version is malware.
 
 use cratekeeper_domain::UpstreamCrateId;
+use cratekeeper_domain::words::plural;
 use maud::{Markup, html};
 
 use super::{MirroredId, MirroredRow, users_page, version_address};
 use crate::formats::large_tile;
 use crate::moment::ago;
 use crate::package_list::beginning;
-use crate::words::plural;
 use crate::{Frame, recall};
 
 /// Number of versions that the warning about malware names.
@@ -183,7 +183,7 @@ impl MirroredHead {
             @match self.malware_accounts {
                 0 if is_used => "Builds here have downloaded the malware.",
                 0 => "No download of the malware through this registry is recorded.",
-                accounts => { (plural(accounts as u64, "account has", "accounts have")) " downloaded the malware." }
+                accounts => { (plural(accounts, "account has", "accounts have")) " downloaded the malware." }
             }
             @if is_used && part != Part::Users { " " a href=(self.address(Part::Users)) { "See who has it" } }
         }

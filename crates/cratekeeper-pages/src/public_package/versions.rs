@@ -1,6 +1,7 @@
 //! The versions of a mirrored package, each with whether builds can use it.
 
 use cratekeeper_domain::Verdict;
+use cratekeeper_domain::words::counted;
 use maud::{Markup, html};
 
 use super::head::{MirroredHead, Part};
@@ -11,7 +12,7 @@ use crate::krate::table;
 use crate::moment::{ago, until};
 use crate::package::onward;
 use crate::package_list::cut;
-use crate::words::{counted, named_rule};
+use crate::words::named_rule;
 
 /// Length from which on a license is cut. The upstream chooses this text.
 const LICENSE_BYTES_MAX: usize = 32;
@@ -58,7 +59,7 @@ impl MirroredRow {
     fn usage(&self) -> Markup {
         let words = match self.accounts {
             0 => "in use".to_owned(),
-            accounts => counted(accounts as u64, "account"),
+            accounts => counted(accounts, "account"),
         };
         html! { @if self.in_use { a href={ "?tab=users&version=" (encode_value(&self.version)) } { (words) } } }
     }

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use cratekeeper_api::{Recall, RecalledRelease, WithdrawalAction};
 use cratekeeper_domain::Rejection;
+use cratekeeper_domain::words::{grouped, plural};
 use maud::{Markup, html};
 
 use super::release::{TEXT_BYTES_MAX, user_row};
@@ -14,7 +15,7 @@ use crate::moment::{day, minute, parse_time};
 use crate::package::onward;
 use crate::package_list::cut;
 use crate::setup::{copyable, word};
-use crate::words::{number, plural, with_code};
+use crate::words::with_code;
 use crate::{Frame, Neighbors};
 
 /// Number of versions that the first lines describe.
@@ -146,7 +147,7 @@ impl RecallPage<'_> {
     fn all(&self, part: RecallPart, shown: usize) -> Markup {
         let (total, address) =
             (self.answer.count(part), format!("{}&show={}", self.address, part.word()));
-        html! { @if self.only.is_none() && total > shown { (onward(&address, &format!("Show all {}", number(total as u64)))) } }
+        html! { @if self.only.is_none() && total > shown { (onward(&address, &format!("Show all {}", grouped(total)))) } }
     }
 
     /// It is never green, because something is always unknown.
@@ -231,7 +232,7 @@ impl RecallPage<'_> {
     fn releases(&self, now_ms: u64) -> Markup {
         let answer = self.answer;
         html! {
-            h2 { "Affected releases " @if !answer.releases.is_empty() { small { (number(answer.releases.len() as u64 + answer.recall.more_releases)) } } }
+            h2 { "Affected releases " @if !answer.releases.is_empty() { small { (grouped(answer.releases.len() as u64 + answer.recall.more_releases)) } } }
             @if answer.releases.is_empty() { p { "The records lead to none. Read " a href="#warnings" { "what is not known" } " before you rely on that." } }
             @else { (self.table("Affected releases", &answer.releases, answer.recall.more_releases, now_ms)) }
         }
@@ -240,7 +241,7 @@ impl RecallPage<'_> {
     fn unknown(&self, now_ms: u64) -> Markup {
         let answer = self.answer;
         html! {
-            h2 { "Releases that may be affected " small { (number(answer.unknown_total())) } }
+            h2 { "Releases that may be affected " small { (grouped(answer.unknown_total())) } }
             p { "The records do not show what they contain. Check their lock files, or build them again." }
             (self.table("Releases that may be affected", &answer.unknown, answer.recall.more_unknown, now_ms))
         }
@@ -254,7 +255,7 @@ impl RecallPage<'_> {
             @if rows.iter().any(|row| row.found.library) {
                 p.muted { "A library was only built with the version, because its users choose their own. That matters for malware, not for vulnerabilities." }
             }
-            @if unlisted > 0 { p.state.warn { "The oldest " (number(unlisted)) " are not listed. " code { "cratekeeper recall" } " lists and withdraws all of them." } }
+            @if unlisted > 0 { p.state.warn { "The oldest " (grouped(unlisted)) " are not listed. " code { "cratekeeper recall" } " lists and withdraws all of them." } }
         }
     }
 

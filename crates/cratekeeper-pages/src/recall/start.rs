@@ -1,6 +1,7 @@
 //! The recall before a question: known malware, and the projects about which an answer could say nothing.
 
 use cratekeeper_api::BlindSpot;
+use cratekeeper_domain::words::some_of;
 use maud::{Markup, html};
 
 use super::{RECALL_OF_MALWARE, question};
@@ -83,13 +84,11 @@ impl RecallStartPage<'_> {
 }
 
 fn blind_spot_row(spot: &BlindSpot, now_ms: u64) -> Markup {
-    let named = spot.packages.iter().take(PACKAGES_MAX);
-    let named: Vec<String> = named.map(|it| cut(it, NAME_BYTES_MAX)).collect();
-    let more = spot.packages.len() - named.len();
+    let packages = spot.packages.iter().map(|it| cut(it, NAME_BYTES_MAX));
     html! {
         tr {
             th scope="row" { (cut(&spot.publisher, PUBLISHER_BYTES_MAX)) }
-            td { (named.join(", ")) @if more > 0 { " and " (more) " more" } }
+            td { (some_of(packages, PACKAGES_MAX)) }
             td { (ago(now_ms, spot.last_release_ms)) }
         }
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use cratekeeper_api::ReleaseOutcome::{self, Changed, ChangedEarlier, Impossible, Unchanged};
 use cratekeeper_api::WithdrawalAction::{self, Block, Unblock, Undo, Yank};
 use cratekeeper_domain::limits::REASON_CHARS_MAX;
+use cratekeeper_domain::words::{counted, grouped, plural};
 use maud::{Markup, html};
 
 use super::release::TEXT_BYTES_MAX;
@@ -13,7 +14,7 @@ use crate::Frame;
 use crate::krate::table;
 use crate::package_list::cut;
 use crate::refused_form::form_name;
-use crate::words::{counted, number, plural, sentence, with_code};
+use crate::words::{sentence, with_code};
 
 /// The actions that an answer can lead to.
 pub const REMEDIES: [WithdrawalAction; 3] = [Yank, Block, Unblock];
@@ -115,7 +116,7 @@ impl ConfirmWithdrawalPage<'_> {
         let more = html! {
             @if self.more > 0 {
                 p.state.warn {
-                    (number(self.more as u64)) " more do not fit on this page. Repeat this step for them, or use "
+                    (grouped(self.more)) " more do not fit on this page. Repeat this step for them, or use "
                     code { "cratekeeper recall" } ", which handles all in one call."
                 }
             }

@@ -1,12 +1,12 @@
 //! The account and the team whose name was searched.
 
 use cratekeeper_domain::Owner;
+use cratekeeper_domain::words::counted;
 use maud::{Markup, html};
 
 use crate::ListedPackage;
 use crate::package_list::{cut, owner_in_words, package_rows};
 use crate::rows::{Row, avatar};
-use crate::words::counted;
 
 const NAME_BYTES_MAX: usize = 80;
 
@@ -53,7 +53,7 @@ impl FoundOwner {
             name: html! { (owner_in_words(&self.owner)) },
             after: html! { @if let Some(name) = &self.name { span.muted { (cut(name, NAME_BYTES_MAX)) } } },
             text: html! {
-                @if self.packages == 0 { "Owns no packages" } @else { "Owns " (counted(self.packages as u64, "package")) }
+                @if self.packages == 0 { "Owns no packages" } @else { "Owns " (counted(self.packages, "package")) }
             },
             end: Markup::default(),
         }

@@ -1,5 +1,6 @@
 //! The packages from which retention rules will soon remove something.
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Format, PackageId, format_size, start_of_day};
 use maud::{Markup, html};
 
@@ -9,7 +10,6 @@ use crate::formats::tile;
 use crate::moment::day;
 use crate::package_list::{NAME_BYTES_MAX, cut};
 use crate::rows::Row;
-use crate::words::{counted, number};
 
 /// Takes the place of a forecast, so that no one concludes that nothing will be removed.
 pub(crate) const COMPUTING: &str = "The registry is still computing what the retention rules will remove. Load this page again in a minute.";
@@ -45,8 +45,7 @@ pub(crate) fn releases(format: Format, count: u64) -> String {
         Format::Image => "image",
         _ => "version",
     };
-    let ending = if count == 1 { "" } else { "s" };
-    format!("{} {noun}{ending}", number(count))
+    counted(count, noun)
 }
 
 impl LeavingPackages {
@@ -57,7 +56,7 @@ impl LeavingPackages {
                 section.card.leaving #leaving {
                     h2 {
                         "Will be deleted soon"
-                        @if self.total > 0 { " " small { (counted(self.total as u64, "package")) } }
+                        @if self.total > 0 { " " small { (counted(self.total, "package")) } }
                     }
                     (self.list())
                     (self.neighbors.render("Earlier", "Later"))

@@ -1,13 +1,14 @@
 //! What administrators must know about space: why retention removes nothing, and full quotas.
 
 use cratekeeper_domain::start_of_day;
+use cratekeeper_domain::words::counted;
 use maud::{Markup, html};
 
 use super::{QuotaUse, storage_address};
 use crate::diff::fitting;
 use crate::moment::day;
 use crate::package_list::cut;
-use crate::words::{counted, sentence};
+use crate::words::sentence;
 
 /// Maximum size of the reasons, and of the list of teams.
 const LIST_BYTES_MAX: usize = 2_500;
@@ -36,7 +37,7 @@ impl StorageProblems {
             @if !self.obstacles.is_empty() {
                 section.card #storage {
                     h2 { "Retention is held back " small { "Whatever is unknown stays" } }
-                    ul { @for item in items { (item) } @if others > 0 { li { "And " (counted(others as u64, "other reason")) "." } } }
+                    ul { @for item in items { (item) } @if others > 0 { li { "And " (counted(others, "other reason")) "." } } }
                 }
             }
         }
@@ -53,7 +54,7 @@ impl StorageProblems {
                 section.card #quotas {
                     h2 { "Teams near their quota " small { "An hour after 100%, their uploads fail" } }
                     ul.rows { @for item in items { (item) } }
-                    @if others > 0 { p { a href="/storage" { "Storage" } " shows " (counted(others as u64, "other team")) "." } }
+                    @if others > 0 { p { a href="/storage" { "Storage" } " shows " (counted(others, "other team")) "." } }
                 }
             }
         }

@@ -1,12 +1,12 @@
 //! How much of its quota a team uses: a bar, an outlook and a warning.
 
 use cratekeeper_api::{UsageLine, WAYS_TO_FREE_SPACE};
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{QuotaLevel, format_size};
 use maud::{Markup, html};
 
 use super::storage_address;
 use crate::Frame;
-use crate::words::counted;
 
 /// The growth of a month says little about a later time.
 const OUTLOOK_DAYS_MAX: u64 = 180;

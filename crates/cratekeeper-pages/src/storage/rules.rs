@@ -1,5 +1,6 @@
 //! The retention rules, and their last run.
 
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{Login, RetentionRule, RetentionRules, RunSummary};
 use cratekeeper_formats::retention::rules_file;
 use maud::{Markup, html};
@@ -10,7 +11,6 @@ use crate::event_sentence::run_results;
 use crate::moment::ago;
 use crate::package_list::{beginning, cut};
 use crate::setup::copyable;
-use crate::words::counted;
 
 /// Maximum size of the text of all rules.
 const RULES_BYTES_MAX: usize = 3_000;
@@ -98,7 +98,7 @@ pub(crate) fn rule_list(rules: &[RetentionRule]) -> Markup {
     let lines = file.lines().map(|line| html! { (cut(line, RULES_BYTES_MAX / 4)) "\n" });
     let (shown, others) = fitting(lines.collect(), RULES_BYTES_MAX);
     html! {
-        pre.rules { code { @for line in shown { (line) } @if others > 0 { "# and " (counted(others as u64, "more line")) } } }
+        pre.rules { code { @for line in shown { (line) } @if others > 0 { "# and " (counted(others, "more line")) } } }
         p.footnote {
             "A rule deletes what no one has used for the time in " code { "unused" } ", except for the " code { "keep" } " newest of each package. "
             "These always stay: crates, the highest release, what has another tag, what an owner keeps, and what the remaining versions depend on. "

@@ -1,13 +1,13 @@
 //! The card about space on the page of a team. Administrators set the quota here.
 
 use cratekeeper_api::UsageLine;
+use cratekeeper_domain::words::counted;
 use cratekeeper_domain::{TeamName, format_size};
 use maud::{Markup, html};
 
 use super::{LeavingPackages, QuotaUse, figures, storage_address};
 use crate::package::onward;
 use crate::refused_form::form_name;
-use crate::words::counted;
 use crate::{Frame, RefusedForm};
 
 #[derive(Debug, Default)]
@@ -39,7 +39,7 @@ impl TeamStorage {
             @if leaving.is_computing || leaving.total > 0 {
                 h3 { "Will be deleted soon" }
                 (leaving.list())
-                @if others > 0 { p.footnote { "And versions of " (counted(others as u64, "other package")) "." } }
+                @if others > 0 { p.footnote { "And versions of " (counted(others, "other package")) "." } }
             }
             @if frame.visitor.is_some() { (onward(&storage_address(Some(team.as_str()), None), "All about the team's storage")) }
             @if frame.administers() { (quota_form(quota_bytes, refused)) }

@@ -1,13 +1,13 @@
 //! `/teams`: all teams, those of the visitor first. Administrators create teams here.
 
 use cratekeeper_domain::limits::LOGIN_CHARS_MAX;
+use cratekeeper_domain::words::{and_more, counted};
 use cratekeeper_domain::{Team, TeamName};
 use maud::{Markup, html};
 
 use super::{InvitationOptions, groups_field};
 use crate::refused_form::form_name;
 use crate::rows::{Row, avatar};
-use crate::words::counted;
 use crate::{Frame, Neighbors, RefusedForm};
 
 /// Number of members that a row names.
@@ -89,12 +89,12 @@ pub(crate) fn team_row(name: &TeamName, team: &Team) -> Row {
     let others = team.members.len() - named.len();
     let sizes = [(team.members.len(), "member"), (team.groups.len(), "group")];
     let known = sizes.into_iter().filter(|(count, _)| *count > 0);
-    let size: Vec<String> = known.map(|(count, unit)| counted(count as u64, unit)).collect();
+    let size: Vec<String> = known.map(|(count, unit)| counted(count, unit)).collect();
     Row {
         picture: avatar(name.as_str()),
         address: format!("/teams/{name}"),
         name: html! { (name) },
-        text: html! { (named.join(", ")) @if others > 0 { " and " (others) " more" } },
+        text: html! { (and_more(named.join(", "), others)) },
         end: html! { span.end { @if size.is_empty() { "no members" } @else { (size.join(", ")) } } },
         ..Row::default()
     }
