@@ -225,10 +225,10 @@ fn joined(crates: &[Pattern]) -> String {
 mod tests {
     use std::sync::LazyLock;
 
+    use cratekeeper_domain::limits::DAY_MS;
     use cratekeeper_domain::{Job, Role, TokenHash, TrustId};
 
     use super::*;
-    use crate::moment::DAY_MS;
     use crate::samples;
 
     const FRAME: Frame<'static> = Frame::EXAMPLE;

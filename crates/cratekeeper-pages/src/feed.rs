@@ -1,7 +1,7 @@
 //! `/feed.atom`: the last changes of versions, for feed readers. The format is Atom (RFC 4287).
 
 use cratekeeper_domain::limits::DESCRIPTION_CHARS_MAX;
-use cratekeeper_domain::{Owner, PackageId, RecordedEvent, is_hidden, utc_seconds};
+use cratekeeper_domain::{Owner, PackageId, RecordedEvent, Timestamp, is_hidden};
 use maud::{Markup, PreEscaped, html};
 
 use crate::addresses::{encode_value, package_page, version_page};
@@ -93,7 +93,7 @@ impl Feed<'_> {
                 id { (url) (address) }
                 link rel="self" type="application/atom+xml" href={ (url) (address) } {}
                 link href={ (url) (self.subject.page()) } {}
-                updated { (utc_seconds(newest_ms)) }
+                updated { (Timestamp(newest_ms).whole_seconds()) }
                 // For changes without an author.
                 author { name { (registry) } }
                 @for (id, recorded) in self.changes { (self.entry(id, recorded)) }
@@ -123,7 +123,7 @@ impl Feed<'_> {
                 // After a restore, other events have the same sequences, but not the same times.
                 id { (url) "/feed.atom#" (recorded.sequence) "-" (time_ms) }
                 link href={ (url) (version_page(id, version)) } {}
-                updated { (utc_seconds(time_ms)) }
+                updated { (Timestamp(time_ms).whole_seconds()) }
                 @if let Some(login) = &recorded.actor.login { author { name { (login) } } }
                 @if !text.is_empty() { summary { (text) } }
             }

@@ -1,7 +1,8 @@
 //! Times as people read them: the day, or how long ago it was if that is at most three weeks.
 
+use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::words::counted;
-use cratekeeper_domain::{parse_rfc3339, utc_seconds};
+use cratekeeper_domain::{Day, Timestamp};
 use maud::{Markup, html};
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
@@ -11,12 +12,6 @@ const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 const RECENT: u64 = 22 * DAY;
-pub(crate) const DAY_MS: u64 = 1000 * DAY;
-
-/// Returns the milliseconds of a time or a day in an answer of the API. This node has written it, so it is valid.
-pub(crate) fn parse_time(text: &str) -> u64 {
-    parse_rfc3339(text).or_else(|| parse_rfc3339(&format!("{text}T00:00:00Z"))).unwrap_or(0)
-}
 
 /// Shows a past time, such as `5 minutes ago` or `Nov 21, 2026`.
 pub(crate) fn ago(now_ms: u64, time_ms: u64) -> Markup {
@@ -53,6 +48,11 @@ pub(crate) fn day(time_ms: u64) -> String {
     formatted(time_ms, format)
 }
 
+/// Like [`day`], for a day instead of a time.
+pub(crate) fn date(date: Day) -> String {
+    day(date.start().ms())
+}
+
 /// Like [`day`], but `today` if it is the current one.
 pub(crate) fn day_of(now_ms: u64, time_ms: u64) -> String {
     if now_ms / DAY_MS == time_ms / DAY_MS { "today".to_owned() } else { day(time_ms) }
@@ -66,15 +66,11 @@ pub(crate) fn exact(time_ms: u64) -> String {
 
 /// A text for a time, with the exact time for programs and for those who point at it.
 fn moment(time_ms: u64, text: &str) -> Markup {
-    html! { time datetime=(utc_seconds(time_ms)) title=(exact(time_ms)) { (text) } }
+    html! { time datetime=(Timestamp(time_ms).whole_seconds()) title=(exact(time_ms)) { (text) } }
 }
 
 fn formatted(time_ms: u64, format: &[BorrowedFormatItem<'_>]) -> String {
-    let seconds = i64::try_from(time_ms / 1000).unwrap_or(i64::MAX);
-    let time = OffsetDateTime::from_unix_timestamp(seconds).ok();
-    let text = time.and_then(|time| time.format(format).ok());
-    // Only a time after the year 9999 has no such format. Show its number instead.
-    text.unwrap_or_else(|| time_ms.to_string())
+    OffsetDateTime::from(Timestamp(time_ms)).format(format).unwrap_or_default()
 }
 
 /// Formats a duration of less than a day in its largest unit, such as `3 hours`.
@@ -131,12 +127,6 @@ mod tests {
             ]
         );
         assert_eq!(text(minute(NOW_MS)), "Nov 21, 2026, 12:00 UTC");
-    }
-
-    #[test]
-    fn times_keep_their_milliseconds_and_days_begin_at_midnight() {
-        assert_eq!(parse_time("2026-11-21T12:00:00.5Z"), NOW_MS + 500);
-        assert_eq!(parse_time("2026-11-21"), NOW_MS - DAY_MS / 2);
     }
 
     #[test]

@@ -6,8 +6,8 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use cratekeeper_api::{NewDismissal, ReleaseVerdict};
-use cratekeeper_base::timestamp::rfc3339;
-use cratekeeper_domain::{AuditCommand, PackageId, Pattern, Problem, Scope};
+use cratekeeper_domain::limits::DAY_MS;
+use cratekeeper_domain::{AuditCommand, PackageId, Pattern, Problem, Scope, Timestamp};
 use cratekeeper_http::api::audit::of_release;
 use cratekeeper_http::api::dismissals::dismiss;
 use cratekeeper_http::api::sbom::cyclonedx_of;
@@ -26,7 +26,6 @@ use super::package::OpenPackage;
 use super::visit::Visit;
 
 const ROWS_MAX: usize = 50;
-const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 /// Time for which a page waits for audits.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -130,7 +129,7 @@ async fn execute(visit: &Visit, id: &PackageId, form: Form) -> Result<Response, 
                 advisory,
                 packages: id.to_string(),
                 reason: form.text("reason").trim().to_owned(),
-                until: rfc3339(visit.now_ms() + u64::from(days) * DAY_MS),
+                until: Timestamp(visit.now_ms() + u64::from(days) * DAY_MS).to_string(),
             };
             dismiss(&visit.app, caller, &dismissal).await?;
             report_change(visit, &dismissal.advisory)

@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 
-use cratekeeper_domain::{ContentDigest, PackageId, Version};
+use cratekeeper_domain::{ContentDigest, Day, PackageId, Version};
 use cratekeeper_downloads::{Count, PackageDownloads};
 use cratekeeper_pages::{DownloadCount, DownloadsBox, DownloadsChart, DownloadsLayer};
 use cratekeeper_services::app::App;
-use time::{Date, Time};
+use time::Date;
 
 /// Number of bars in the box.
 const DAYS_SHOWN: usize = 30;
@@ -100,8 +100,7 @@ fn last_days<'a>(
 
 /// Returns the time at which a day begins.
 pub(super) fn begin_ms(day: Date) -> u64 {
-    let begin = day.with_time(Time::MIDNIGHT).assume_utc();
-    u64::try_from(begin.unix_timestamp()).unwrap_or_default() * 1000
+    Day::from(day).start().ms()
 }
 
 #[cfg(test)]

@@ -1,11 +1,11 @@
 //! The form for a new token. It offers only what the visitor can give.
 
-use cratekeeper_domain::limits::TOKEN_NAME_CHARS_MAX;
+use cratekeeper_domain::limits::{DAY_MS, TOKEN_NAME_CHARS_MAX};
 use cratekeeper_domain::{Format, GrantSource, Scope};
 use maud::{Markup, html};
 
 use super::{AccountPage, TokenOutcome, joined};
-use crate::moment::{DAY_MS, day};
+use crate::moment::day;
 use crate::words::{crates_in_words, sentence};
 use crate::{Frame, RefusedForm};
 

@@ -281,9 +281,10 @@ fn recovery() -> Markup {
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_domain::limits::DAY_MS;
+
     use super::*;
     use crate::ClusterState;
-    use crate::moment::DAY_MS;
 
     const NOW_MS: u64 = Frame::EXAMPLE.now_ms;
 

@@ -1,11 +1,12 @@
 //! `/admin/history`: everything that happened in the registry, newest first.
 
-use cratekeeper_domain::{CrateName, Job, RecordedEvent, Token, utc_seconds};
+use cratekeeper_domain::limits::DAY_MS;
+use cratekeeper_domain::{CrateName, Job, RecordedEvent, Timestamp, Token};
 use maud::{Markup, html};
 
 use super::event_details::details;
 use crate::event_sentence::{Names, event_sentence, is_first_publish, is_part_of_publish};
-use crate::moment::{DAY_MS, day, exact};
+use crate::moment::{day, exact};
 use crate::pipelines::run;
 use crate::{Frame, HistoryFilter, Neighbors};
 
@@ -88,7 +89,7 @@ impl ListedEvent {
         let minutes = recorded.time_ms % DAY_MS / 60_000;
         html! {
             li {
-                time datetime=(utc_seconds(recorded.time_ms)) { (format!("{:02}:{:02}", minutes / 60, minutes % 60)) }
+                time datetime=(Timestamp(recorded.time_ms).whole_seconds()) { (format!("{:02}:{:02}", minutes / 60, minutes % 60)) }
                 p {
                     (event_sentence(recorded, names))
                     @if is_first_publish { ", the first version" }

@@ -1,10 +1,10 @@
 //! What administrators choose in the history: an author, a package, a group of events, and days.
 
-use cratekeeper_domain::{AccountEvent, Event, RecordedEvent, StorageEvent, utc_date};
+use cratekeeper_domain::limits::DAY_MS;
+use cratekeeper_domain::{AccountEvent, Event, RecordedEvent, StorageEvent, Timestamp};
 use maud::{Markup, html};
 
 use crate::addresses::encode_value;
-use crate::moment::DAY_MS;
 
 /// The filter as the visitor entered it. Empty texts match every event.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -98,7 +98,7 @@ impl Period {
 
     /// Returns the first and the last day in UTC, such as `2026-12-31`.
     pub fn days(self, now_ms: u64) -> [String; 2] {
-        self.days_ago.map(|days| utc_date(now_ms.saturating_sub(days * DAY_MS)))
+        self.days_ago.map(|days| Timestamp(now_ms.saturating_sub(days * DAY_MS)).day().to_string())
     }
 }
 

@@ -2,11 +2,12 @@
 
 use std::fmt::Write;
 
+use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::words::grouped;
 use maud::{Markup, html};
 
 use super::BAR_WIDTH;
-use crate::moment::{DAY_MS, day};
+use crate::moment::day;
 
 /// Height of the highest bar.
 const HEIGHT: u64 = 400;

@@ -1,7 +1,7 @@
 //! Sentences for events about lists of contents, dismissals and reported findings.
 
 use cratekeeper_domain::words::counted;
-use cratekeeper_domain::{AuditEvent, Dismissal, FindingsEvent, Login, SbomEvent, utc_date};
+use cratekeeper_domain::{AuditEvent, Dismissal, FindingsEvent, Login, SbomEvent, Timestamp};
 use maud::{Markup, html};
 
 use super::by;
@@ -27,7 +27,7 @@ pub(super) fn of_audit(event: &AuditEvent, author: Option<&Login>) -> Markup {
         },
         AuditEvent::Dismissed { dismissal, .. } => html! {
             (by(author)) " dismissed " (subject(&dismissal.advisory)) " for " code { (dismissal.packages) }
-            " until " (utc_date(dismissal.until_ms)) ": " (dismissal.reason)
+            " until " (Timestamp(dismissal.until_ms).day()) ": " (dismissal.reason)
         },
         AuditEvent::DismissalEnded { advisory, packages, author: dismissed_by } => html! {
             (by(author)) " ended the dismissal of " (subject(advisory)) " for " code { (packages) }

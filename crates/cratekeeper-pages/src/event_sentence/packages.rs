@@ -2,12 +2,12 @@
 
 use cratekeeper_domain::words::{and_more, counted, plural};
 use cratekeeper_domain::{
-    ContentDigest, ImageEvent, Login, Mark, Owner, OwnershipEvent, PackageEvent, Tag, start_of_day,
+    ContentDigest, Day, ImageEvent, Login, Mark, Owner, OwnershipEvent, PackageEvent, Tag,
 };
 use maud::{Markup, html};
 
 use super::by;
-use crate::moment::day;
+use crate::moment::date;
 use crate::owners::owner;
 use crate::words::short_release;
 
@@ -81,7 +81,7 @@ pub(super) fn of_package(event: &PackageEvent, author: Option<&Login>, package: 
         },
         PackageEvent::DeletionScheduled { releases, deletion } => html! {
             "The retention rule “" (deletion.rule) "” marked " (package) " " (first_release(releases))
-            " for deletion on " (day(start_of_day(deletion.delete_on)))
+            " for deletion on " (date(Day(deletion.delete_on)))
         },
         PackageEvent::DeletionCanceled { releases } => {
             html! { "The deletion of " (package) " " (first_release(releases)) " was canceled" }

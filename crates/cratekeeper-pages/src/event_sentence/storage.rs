@@ -1,12 +1,12 @@
 //! Sentences for events about retention rules, their runs, and quotas.
 
 use cratekeeper_domain::words::{counted, grouped};
-use cratekeeper_domain::{Login, QuotaLevel, RunSummary, StorageEvent, format_size, start_of_day};
+use cratekeeper_domain::{Day, Login, QuotaLevel, RunSummary, StorageEvent, format_size};
 use maud::{Markup, html};
 
 use super::by;
 use crate::addresses::team as team_link;
-use crate::moment::day;
+use crate::moment::date;
 
 pub(super) fn of_storage(event: &StorageEvent, author: Option<&Login>) -> Markup {
     match event {
@@ -33,7 +33,7 @@ pub(crate) fn run_results(run: &RunSummary) -> Markup {
     html! {
         @if run.retired() == 0 { "removed nothing" }
         @else { "removed " (counted(run.retired(), "version")) " of " (counted(run.packages, "package")) ", with " (format_size(run.retired_bytes())) }
-        @if run.scheduled > 0 { ". It marked " (counted(run.scheduled, "version")) " for deletion on " (day(start_of_day(run.delete_on))) }
+        @if run.scheduled > 0 { ". It marked " (counted(run.scheduled, "version")) " for deletion on " (date(Day(run.delete_on))) }
         @if run.restored > 0 { ". It canceled " (counted(run.restored, "deletion")) }
         @if run.postponed > 0 { ". It left " (grouped(run.postponed)) " for the next run" }
     }

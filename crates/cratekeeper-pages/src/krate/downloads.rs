@@ -134,10 +134,11 @@ fn accounts(row: &DownloadedVersion, now_ms: u64) -> Markup {
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_domain::limits::DAY_MS;
+
     use super::super::samples::{head, login};
     use super::*;
     use crate::DownloadsLayer;
-    use crate::moment::DAY_MS;
 
     const NOW_MS: u64 = Frame::EXAMPLE.now_ms;
 

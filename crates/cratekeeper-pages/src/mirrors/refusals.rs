@@ -8,7 +8,7 @@ use maud::{Markup, html};
 
 use super::MirrorsPage;
 use crate::formats::tile;
-use crate::moment::{ago, parse_time};
+use crate::moment::ago;
 use crate::package_list::{NAME_BYTES_MAX, VERSION_BYTES_MAX, cut};
 use crate::setup::copyable;
 
@@ -105,7 +105,7 @@ impl RefusalRow {
                     @if page.sees_details { " · " (self.who()) }
                 }
             }
-            (ago(now_ms, parse_time(&refusal.last_at)))
+            (ago(now_ms, refusal.last_at.ms()))
         }
     }
 

@@ -1,7 +1,7 @@
 //! What the page Mirrors shows, and to whom.
 
 use cratekeeper_api::{AdvisoryStatus, Refusal, RefusedClient, Upstream, UpstreamFailure};
-use cratekeeper_domain::{Format, Pattern, Policy, Rule, utc_seconds};
+use cratekeeper_domain::{Format, Pattern, Policy, Rule, Timestamp};
 
 use super::*;
 use crate::{DownloadsLayer, samples};
@@ -9,8 +9,8 @@ use crate::{DownloadsLayer, samples};
 const NOW_MS: u64 = Frame::EXAMPLE.now_ms;
 const MINUTE_MS: u64 = 60_000;
 
-fn minutes_ago(minutes: u64) -> String {
-    utc_seconds(NOW_MS - minutes * MINUTE_MS)
+fn minutes_ago(minutes: u64) -> Timestamp {
+    Timestamp(NOW_MS - minutes * MINUTE_MS).whole_seconds()
 }
 
 fn upstream() -> UpstreamRow {

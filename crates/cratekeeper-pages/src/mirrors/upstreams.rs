@@ -1,12 +1,13 @@
 //! Whether each upstream works: its last answer, its last failure, its advisories, and its space.
 
 use cratekeeper_api::{AdvisoryStatus, Upstream, UpstreamFailure};
+use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Format, format_size};
 use maud::{Markup, html};
 
 use super::{MirrorsPage, mirrors_address};
 use crate::formats::tile;
-use crate::moment::{DAY_MS, ago, parse_time};
+use crate::moment::ago;
 use crate::package_list::cut;
 use crate::rows::Row;
 use crate::words::{sentence, with_code, with_commas};
@@ -67,9 +68,8 @@ impl UpstreamRow {
     /// Returns the last failure, unless answers have followed and it is old.
     fn current_failure(&self, now_ms: u64) -> Option<&UpstreamFailure> {
         self.status.last_failure.as_ref().filter(|failure| {
-            let failed_ms = parse_time(&failure.time);
-            let is_last =
-                self.status.last_contact.as_deref().is_none_or(|it| parse_time(it) < failed_ms);
+            let failed_ms = failure.time.ms();
+            let is_last = self.status.last_contact.is_none_or(|it| it.ms() < failed_ms);
             is_last || now_ms.saturating_sub(failed_ms) < RECENT_MS
         })
     }
@@ -115,7 +115,7 @@ impl UpstreamRow {
                 @match (failure, &self.status.advisories) {
                     (Some(failure), _) => (sentence(&cut(headline(failure), ROW_BYTES_MAX))),
                     _ if self.format.facts().mirrors_paths => "No rules about age or malware",
-                    (_, Some(AdvisoryStatus { available: true, read_at: Some(time), .. })) => { "Advisories read " (ago(now_ms, parse_time(time))) }
+                    (_, Some(AdvisoryStatus { available: true, read_at: Some(time), .. })) => { "Advisories read " (ago(now_ms, time.ms())) }
                     (_, Some(AdvisoryStatus { available: false, has_source: false, .. })) => "Advisories are off",
                     _ => {}
                 }
@@ -123,8 +123,8 @@ impl UpstreamRow {
             end: html! {
                 span.end {
                     (self.state(now_ms))
-                    @if let Some(failure) = failure { (ago(now_ms, parse_time(&failure.time))) }
-                    @else if let Some(time) = &self.status.last_contact { span.hidden { ", last answer " } (ago(now_ms, parse_time(time))) }
+                    @if let Some(failure) = failure { (ago(now_ms, failure.time.ms())) }
+                    @else if let Some(time) = &self.status.last_contact { span.hidden { ", last answer " } (ago(now_ms, time.ms())) }
                 }
             },
         }
@@ -136,10 +136,10 @@ impl UpstreamRow {
                 p.notice.warn { strong { "The advisories are not read yet." } " Until they are, builds get no packages from this upstream." }
             }
             @if let Some(failure) = self.current_failure(now_ms) {
-                div.notice.warn { p { strong { "A request failed " (ago(now_ms, parse_time(&failure.time))) "." } } (explanation(failure)) }
+                div.notice.warn { p { strong { "A request failed " (ago(now_ms, failure.time.ms())) "." } } (explanation(failure)) }
             }
             @if let Some(failure) = self.advisory_failure() {
-                div.notice.warn { p { strong { "Reading the advisories failed " (ago(now_ms, parse_time(&failure.time))) "." } } (explanation(failure)) }
+                div.notice.warn { p { strong { "Reading the advisories failed " (ago(now_ms, failure.time.ms())) "." } } (explanation(failure)) }
             }
             @if self.status.full {
                 p.notice.warn {
@@ -159,13 +159,13 @@ impl UpstreamRow {
                     div { dt { "State" } dd { (self.state(now_ms)) } }
                     div {
                         dt { "Last answer" }
-                        dd { @if let Some(time) = &self.status.last_contact { (ago(now_ms, parse_time(time))) } @else { "None since this node started" } }
+                        dd { @if let Some(time) = &self.status.last_contact { (ago(now_ms, time.ms())) } @else { "None since this node started" } }
                     }
                     div {
                         dt { "Last failure" }
                         dd {
                             @if let Some(failure) = &self.status.last_failure {
-                                (ago(now_ms, parse_time(&failure.time)))
+                                (ago(now_ms, failure.time.ms()))
                                 @if self.current_failure(now_ms).is_none() { (explanation(failure)) }
                             } @else { "None since this node started" }
                         }
@@ -190,7 +190,7 @@ impl UpstreamRow {
         html! {
             @match &self.status.advisories {
                 None => "None exist for this format",
-                Some(AdvisoryStatus { available: true, read_at: Some(time), .. }) => { "Read " (ago(now_ms, parse_time(time))) }
+                Some(AdvisoryStatus { available: true, read_at: Some(time), .. }) => { "Read " (ago(now_ms, time.ms())) }
                 Some(AdvisoryStatus { available: true, .. }) => "Available",
                 Some(AdvisoryStatus { has_source: true, .. }) => "Not read yet",
                 Some(off) => { "Off, so no malware is known. Set " code { (off.setting) } "." }

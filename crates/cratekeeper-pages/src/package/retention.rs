@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use cratekeeper_domain::{Keep, Retirement, start_of_day};
+use cratekeeper_domain::{Day, Keep, Retirement};
 use maud::{Markup, html};
 
 use super::{PackageHead, PackageTab};
 use crate::addresses::{account, encode_value};
-use crate::moment::day;
+use crate::moment::{date, day};
 use crate::package_list::beginning;
 use crate::storage::{COMPUTING, releases, storage_tab};
 use crate::{Frame, QuotaUse};
@@ -49,14 +49,14 @@ impl PackageHead {
             @if notices.is_computing { p.notice role="status" { (COMPUTING) } }
             @if let Some((version, (on, rule))) = due {
                 p.notice.warn {
-                    strong { "The retention rule “" (rule) "” will delete " (version) " on " (day(start_of_day(*on))) "." }
+                    strong { "The retention rule “" (rule) "” will delete " (version) " on " (date(Day(*on))) "." }
                     " It stays if someone downloads it before that day, or if "
                     @if notices.may_change { a href=(self.keep_address(version)) { "you keep it" } } @else { "an owner keeps it" } ". Afterward, no one can bring it back."
                 }
             } @else if let Some((count, first)) = notices.leaving.filter(|_| !self.is_chosen) {
                 p.notice.warn[notices.may_change] {
                     "Retention rules will delete " (releases(self.id.format(), count)) ", starting "
-                    (day(start_of_day(first))) ". " a href=(storage_tab(&self.id)) { "See which, and how to keep them" } "."
+                    (date(Day(first))) ". " a href=(storage_tab(&self.id)) { "See which, and how to keep them" } "."
                 }
             }
         }
@@ -76,7 +76,7 @@ impl PackageHead {
 
     /// Marks a version or a tag that goes soon.
     pub(super) fn due_badge(&self, version: &str) -> Markup {
-        html! { @if let Some((on, _)) = self.storage.due.get(version) { " " span.badge.warn { "will be deleted " (day(start_of_day(*on))) } } }
+        html! { @if let Some((on, _)) = self.storage.due.get(version) { " " span.badge.warn { "will be deleted " (date(Day(*on))) } } }
     }
 
     /// Returns the address of the form that keeps this release.

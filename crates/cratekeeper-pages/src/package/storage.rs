@@ -3,7 +3,7 @@
 use cratekeeper_api::UsageLine;
 use cratekeeper_domain::limits::{FORECAST_DAYS, REASON_CHARS_MAX};
 use cratekeeper_domain::words::{grouped, plural};
-use cratekeeper_domain::{Format, Keep, RetentionRule, format_size, start_of_day};
+use cratekeeper_domain::{Day, Format, Keep, RetentionRule, format_size};
 use maud::{Markup, html};
 
 use super::retention::keeper;
@@ -11,7 +11,7 @@ use super::{PackageHead, PackageTab};
 use crate::addresses::encode_value;
 use crate::changes::{ask_first, notice};
 use crate::krate::table;
-use crate::moment::day;
+use crate::moment::{date, day};
 use crate::package_list::beginning;
 use crate::refused_form::form_name;
 use crate::storage::{COMPUTING, figures, rule_list};
@@ -223,7 +223,7 @@ impl PackageStoragePage {
                 td {
                     @match &row.status {
                         ReleaseStatus::Leaving { day: on, rule } => {
-                            span.state.warn { "Will be deleted on " (day(start_of_day(*on))) } " " small { "Rule: " (rule) }
+                            span.state.warn { "Will be deleted on " (date(Day(*on))) } " " small { "Rule: " (rule) }
                         }
                         ReleaseStatus::Staying(reason) => { "Stays: it " (with_code(&beginning(reason))) }
                         ReleaseStatus::Kept(_, keep) => {
@@ -232,7 +232,7 @@ impl PackageStoragePage {
                         ReleaseStatus::Unknown => "Being computed",
                     }
                 }
-                td data-column="Last use" { (day(start_of_day(row.used_on))) }
+                td data-column="Last use" { (date(Day(row.used_on))) }
                 td { (format_size(row.bytes)) }
                 @if self.may_change() { td { (row.action()) } }
             }

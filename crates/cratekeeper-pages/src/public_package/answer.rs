@@ -1,6 +1,7 @@
 //! Says in plain words whether builds can use a version, why not, for how long, what to use instead, and whom to ask.
 
 use cratekeeper_api::mirrored::denied_target;
+use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::words::{counted, plural};
 use cratekeeper_domain::{AdvisoryKind, Condition, Format, Login, PublicAdvisory, Rule, Verdict};
 use maud::{Markup, html};
@@ -9,7 +10,7 @@ use super::head::{MirroredHead, Part};
 use super::{MirroredId, MirroredRow, Obstacle, version_address};
 use crate::addresses::account;
 use crate::krate::advisory;
-use crate::moment::{DAY_MS, minute, until};
+use crate::moment::{minute, until};
 use crate::package_list::cut;
 use crate::setup::copyable;
 use crate::words::{alternatives, named_rule};

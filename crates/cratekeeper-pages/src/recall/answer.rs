@@ -11,7 +11,7 @@ use super::release::{TEXT_BYTES_MAX, user_row};
 use super::withdrawal::describe;
 use super::{REMEDIES, RecalledRow, question};
 use crate::krate::table;
-use crate::moment::{day, minute, parse_time};
+use crate::moment::{date, minute};
 use crate::package::onward;
 use crate::package_list::cut;
 use crate::setup::{copyable, word};
@@ -204,7 +204,7 @@ impl RecallPage<'_> {
             @else {
                 p {
                     "If it is malware, " b { "replace all tokens and passwords" } " that these projects and computers can read."
-                    @if let Some(time) = &answer.recall.first_download { " The first download was on " (minute(parse_time(time))) "." }
+                    @if let Some(time) = &answer.recall.first_download { " The first download was on " (minute(time.ms())) "." }
                 }
                 (table("Projects and people", &["Who", "First seen", "Last seen"], &lines))
             }
@@ -222,7 +222,7 @@ impl RecallPage<'_> {
                 @for it in self.rows(&answer.recall.warnings) { li { (with_code(&cut(&it.text, TEXT_BYTES_MAX))) } }
                 li {
                     "The records show only what came through this registry"
-                    @if let Some(time) = &answer.recall.recorded_since { " since " (day(parse_time(time))) }
+                    @if let Some(since) = &answer.recall.recorded_since { " since " (date(*since)) }
                     ". Copies from a shared cache or from another registry can be missing."
                 }
             }

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use crate::addresses::{encode_value, package_page, version_page};
 use crate::formats::tile;
-use crate::moment::{ago, day_of, parse_time};
+use crate::moment::{ago, day_of};
 use crate::package_list::{NAME_BYTES_MAX, cut};
 use crate::public_package::user_name;
 use crate::words::with_code;
@@ -105,7 +105,7 @@ impl RecalledRow {
             tr {
                 th scope="row" { div.release { (self.release.render(!self.is_removed() && !self.found.restorable)) } }
                 td { (self.reason(now_ms)) }
-                td { (ago(now_ms, parse_time(&self.found.published_at))) }
+                td { (ago(now_ms, self.found.published_at.ms())) }
                 td { (self.state()) }
             }
         }
@@ -124,7 +124,7 @@ impl RecalledRow {
                     @for (place, user) in self.found.pulled_by.iter().take(PULLS_MAX).enumerate() {
                         @if place > 0 { ", " }
                         b { (cut(user.name.as_deref().unwrap_or("clients without a name"), NAME_BYTES_MAX)) }
-                        " (" (day_of(now_ms, parse_time(&user.last_day))) ")"
+                        " (" (day_of(now_ms, user.last_day.start().ms())) ")"
                     }
                     @if more > 0 { " and " (more) " more" }
                 }
@@ -149,8 +149,8 @@ pub(super) fn user_row(user: &VersionUser, now_ms: u64) -> Markup {
                 (user_name(user.name.as_deref(), user.kind == "project"))
                 @if !user.downloaded { " " small { "named it in an audit" } }
             }
-            td data-column="First seen" { (day_of(now_ms, parse_time(&user.first_day))) }
-            td data-column="last seen" { (day_of(now_ms, parse_time(&user.last_day))) }
+            td data-column="First seen" { (day_of(now_ms, user.first_day.start().ms())) }
+            td data-column="last seen" { (day_of(now_ms, user.last_day.start().ms())) }
         }
     }
 }

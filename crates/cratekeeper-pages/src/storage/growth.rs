@@ -2,11 +2,10 @@
 
 use cratekeeper_api::UsageDay;
 use cratekeeper_domain::format_size;
+use cratekeeper_domain::limits::DAY_MS;
 use maud::{Markup, html};
-use time::Date;
-use time::macros::format_description;
 
-use crate::moment::{DAY_MS, day};
+use crate::moment::day;
 
 const HEIGHT: u64 = 400;
 /// The chart begins shortly before the first package, but shows at least this many days.
@@ -63,7 +62,7 @@ pub(super) fn chart(days: &[UsageDay], quota_bytes: Option<u64>) -> Markup {
 }
 
 fn points(days: &[UsageDay]) -> Vec<Point> {
-    let mut all: Vec<Point> = days.iter().filter_map(Point::of).collect();
+    let mut all: Vec<Point> = days.iter().map(Point::of).collect();
     all.sort_by_key(|it| it.day);
     let today = all.last().map_or(0, |it| it.day);
     let is_before = |it: &&Point| it.bytes == 0 && it.day + DAYS_MIN <= today;
@@ -93,10 +92,8 @@ fn round_up(bytes: u64) -> u64 {
 }
 
 impl Point {
-    fn of(known: &UsageDay) -> Option<Point> {
-        let date = Date::parse(&known.date, format_description!("[year]-[month]-[day]")).ok()?;
-        let seconds = u64::try_from(date.midnight().assume_utc().unix_timestamp()).ok()?;
-        Some(Point { day: seconds * 1000 / DAY_MS, bytes: known.bytes })
+    fn of(known: &UsageDay) -> Point {
+        Point { day: known.date.0.into(), bytes: known.bytes }
     }
 
     fn in_words(self) -> String {

@@ -1,13 +1,13 @@
 //! The packages from which retention rules will soon remove something.
 
 use cratekeeper_domain::words::counted;
-use cratekeeper_domain::{Format, PackageId, format_size, start_of_day};
+use cratekeeper_domain::{Day, Format, PackageId, format_size};
 use maud::{Markup, html};
 
 use crate::Neighbors;
 use crate::addresses::package_page;
 use crate::formats::tile;
-use crate::moment::day;
+use crate::moment::date;
 use crate::package_list::{NAME_BYTES_MAX, cut};
 use crate::rows::Row;
 
@@ -84,7 +84,7 @@ impl LeavingPackage {
             address: storage_tab(&self.id),
             name: html! { (cut(self.id.name(), NAME_BYTES_MAX)) },
             text: html! {
-                (releases(format, self.releases)) ", starting " (day(start_of_day(self.first_day))) ". "
+                (releases(format, self.releases)) ", starting " (date(Day(self.first_day))) ". "
                 @if self.rules.len() == 1 { "Rule: " } @else { "Rules: " } (cut(&self.rules.join(", "), NAME_BYTES_MAX))
             },
             end: html! { span.end { (format_size(self.freed_bytes)) } },

@@ -1,12 +1,12 @@
 //! What administrators must know about space: why retention removes nothing, and full quotas.
 
-use cratekeeper_domain::start_of_day;
+use cratekeeper_domain::Day;
 use cratekeeper_domain::words::counted;
 use maud::{Markup, html};
 
 use super::{QuotaUse, storage_address};
 use crate::diff::fitting;
-use crate::moment::day;
+use crate::moment::date;
 use crate::package_list::cut;
 use crate::words::sentence;
 
@@ -30,7 +30,7 @@ impl StorageProblems {
     fn obstacles(&self) -> Markup {
         let all = self.obstacles.iter().map(|(reason, until)| {
             let reason_shown = sentence(&cut(reason, LIST_BYTES_MAX / 4));
-            html! { li { (reason_shown) @if let Some(until) = until { " " strong { "This ends on " (day(start_of_day(*until))) "." } } } }
+            html! { li { (reason_shown) @if let Some(until) = until { " " strong { "This ends on " (date(Day(*until))) "." } } } }
         });
         let (items, others) = fitting(all.collect(), LIST_BYTES_MAX);
         html! {

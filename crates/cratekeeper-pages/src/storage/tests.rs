@@ -1,9 +1,7 @@
 //! Tests of the page Storage, and of its parts on other pages.
 
 use cratekeeper_api::{StoreTotal, UsageDay};
-use cratekeeper_domain::{
-    Pattern, RetentionRule, VersionSelection, day_of, start_of_day, utc_date,
-};
+use cratekeeper_domain::{Day, Pattern, RetentionRule, VersionSelection, day_of};
 
 use super::*;
 use crate::samples::login;
@@ -40,10 +38,8 @@ fn rule(name: &str) -> RetentionRule {
 fn full_page() -> StoragePage {
     let today = day_of(Frame::EXAMPLE.now_ms);
     let days = (0..371).rev().filter(|ago| *ago <= 30 || ago % 7 == 0);
-    let dated = days.map(|ago| UsageDay {
-        date: utc_date(start_of_day(today - ago)),
-        bytes: u64::from(500 - ago) * GIB,
-    });
+    let dated =
+        days.map(|ago| UsageDay { date: Day(today - ago), bytes: u64::from(500 - ago) * GIB });
     let lines =
         |prefix: &str, count| (0..count).map(|it| line(&format!("{prefix}{it}"), 170)).collect();
     let leaving = (0..StoragePage::LEAVING_MAX).map(|number| LeavingPackage {

@@ -3,12 +3,11 @@
 use bytes::Bytes;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::DAY_MS;
-use cratekeeper_domain::{Login, PackageId, RecordedEvent, StreamId};
+use cratekeeper_domain::{Day, Login, PackageId, RecordedEvent, StreamId};
 use cratekeeper_http::api::event_json::event_to_api;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::{EVENT_STREAM_BATCH, HISTORY_PAGE_EVENTS, HISTORY_READ_MAX};
 use cratekeeper_http::request::query::parameter;
-use cratekeeper_http::time::parse_rfc3339;
 use cratekeeper_pages::{EventGroup, HistoryFilter, Period};
 use cratekeeper_wire::EventKind;
 use url::form_urlencoded;
@@ -204,7 +203,7 @@ fn parse_period(name: &str) -> Result<Period, ApiError> {
 
 /// Returns when a day such as `2026-12-31` begins, in UTC.
 fn start_of_day(day: &str) -> Result<u64, ApiError> {
-    parse_rfc3339(&format!("{day}T00:00:00Z")).map_err(|_| {
+    day.parse().map(|day: Day| day.start().ms()).map_err(|_| {
         ApiError::invalid(format!("invalid date `{day}`: expected a date such as `2026-12-31`"))
     })
 }

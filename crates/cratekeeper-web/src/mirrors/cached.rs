@@ -7,7 +7,6 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::{CachedPackages, CachedRow, limit_query};
 
 use super::format_of;
-use super::upstreams::day_ms;
 use crate::visit::Visit;
 
 /// Number of packages on all pages of a list.
@@ -69,7 +68,7 @@ async fn list(
     let rows = found.packages.into_iter().filter_map(|package| {
         Some(CachedRow {
             format: format_of(&visit.app, &package.upstream)?,
-            used_ms: day_ms(&package.last_used)?,
+            used_ms: package.last_used.start().ms(),
             upstream: package.upstream,
             name: package.name,
             bytes: package.bytes,

@@ -1,7 +1,6 @@
 //! The state of each upstream, and the daily downloads from them.
 
 use cratekeeper_api::MirrorDownloadsOfDay;
-use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_http::api::{mirror_usage, upstreams};
 use cratekeeper_pages::{DownloadsChart, DownloadsLayer, MirrorUse, UpstreamRow};
 use cratekeeper_services::app::App;
@@ -24,16 +23,11 @@ pub(super) async fn downloads(visit: &Visit, upstream: Option<&str>) -> Option<M
         days: all.days.iter().map(count).collect(),
     };
     let chart = DownloadsChart {
-        today_ms: day_ms(&all.days.last()?.date)?,
+        today_ms: all.days.last()?.date.start().ms(),
         layers: vec![
             layer("Needed the upstream", |day| day.downloads.saturating_sub(day.from_cache)),
             layer("From the cache", |day| day.from_cache),
         ],
     };
     Some(MirrorUse { chart, downloads: all.downloads, cached_percent: all.cached_percent() })
-}
-
-/// Returns the time at which a day such as `2026-11-21` begins.
-pub(super) fn day_ms(date: &str) -> Option<u64> {
-    parse_rfc3339(&format!("{date}T00:00:00Z"))
 }
