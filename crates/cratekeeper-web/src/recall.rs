@@ -10,7 +10,7 @@ use cratekeeper_api::RecallQuestion;
 use cratekeeper_domain::{CRATES_IO, Format};
 use cratekeeper_http::api::recall::{ask, blind_spots};
 use cratekeeper_http::api::upstreams::sees_logins;
-use cratekeeper_http::error::ApiError;
+use cratekeeper_http::error::{ApiError, ErrorKind};
 use cratekeeper_http::limits::PAGE_ROWS_MAX;
 use cratekeeper_http::request::query::{parameter, parameters};
 use cratekeeper_pages::{
@@ -45,7 +45,7 @@ pub(super) async fn show(visit: Visit) -> Response {
         return visit.answer(Box::pin(start(&visit)).await);
     }
     match Box::pin(page(&visit, &question)).await {
-        Err(error) if error.outcome() == "invalid" => visit.refuse(error, |message| {
+        Err(error) if error.kind() == ErrorKind::Invalid => visit.refuse(error, |message| {
             let [typed, message] = [&question.versions.join("\n"), message].map(beginning);
             let page = RecallStartPage {
                 typed: &typed,

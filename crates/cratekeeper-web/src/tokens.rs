@@ -9,10 +9,9 @@ use axum::response::Response;
 use cratekeeper_base::random_bytes;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccountCommand, GrantSource, IssueToken, Pattern, Rejection, RejectionKind, Scope, TokenId,
-    TokenText,
+    AccountCommand, GrantSource, IssueToken, Pattern, Rejection, Scope, TokenId, TokenText,
 };
-use cratekeeper_http::error::{ApiError, see_other};
+use cratekeeper_http::error::{ApiError, ErrorKind, see_other};
 use cratekeeper_http::request::caller::Caller;
 use cratekeeper_pages::{EXPIRY_DAYS, NewToken, SetupPage, TokenOutcome};
 use cratekeeper_services::app::App;
@@ -160,12 +159,12 @@ fn expiry(days: &str, held_until_ms: Option<u64>, now_ms: u64) -> Result<Option<
 
 /// The leader rejects a second token with the same ID.
 fn explain_repetition(error: ApiError) -> ApiError {
-    if error.outcome() != "conflict" {
+    if error.kind() != ErrorKind::Conflict {
         return error;
     }
     let message = "this form has already created a token, whose text cannot be shown again. If you did not copy it, revoke that token and \
                    create another one";
-    Rejection::new(RejectionKind::Conflict, message).into()
+    Rejection::conflict(message).into()
 }
 
 /// `POST /me/tokens/revoke`.

@@ -238,6 +238,8 @@ fn count_older<E>(
 
 #[cfg(test)]
 mod tests {
+    use cratekeeper_http::error::ErrorKind;
+
     use std::convert::Infallible;
 
     use cratekeeper_domain::{Actor, CrateEvent, CrateName, RequestId};
@@ -293,7 +295,7 @@ mod tests {
             ["account=a b", "crate=1", "type=party", "when=soon", "from=yesterday", "to=2026-02-30"]
         {
             let refused = EventSearch::parse(Some(query), 0).expect_err(query);
-            assert_eq!(refused.outcome(), "invalid", "{query}");
+            assert_eq!(refused.kind(), ErrorKind::Invalid, "{query}");
         }
     }
 }

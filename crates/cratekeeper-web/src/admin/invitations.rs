@@ -3,8 +3,7 @@
 use cratekeeper_base::random_bytes;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{
-    AccessCommand, AccountCommand, IssueToken, Login, Rejection, RejectionKind, Role, TeamName,
-    TokenId, TokenText,
+    AccessCommand, AccountCommand, IssueToken, Login, Rejection, Role, TeamName, TokenId, TokenText,
 };
 use cratekeeper_http::error::ApiError;
 use cratekeeper_pages::NewInvitation;
@@ -28,7 +27,7 @@ pub(super) async fn invite_newcomer(visit: &Visit, form: &Form) -> Result<NewInv
         let message = format!(
             "the account `{login}` already exists; choose another login. If it is meant for this person, check its teams and create a link on the page of the account"
         );
-        return Err(Rejection::new(RejectionKind::Conflict, message).into());
+        return Err(Rejection::conflict(message).into());
     }
 
     let command = AccountCommand::CreateAccount { login: login.clone(), name: None, role };
@@ -62,7 +61,7 @@ fn unused_id(visit: &Visit, login: &Login, form: &Form) -> Result<TokenId, ApiEr
     if account.is_some_and(|account| account.tokens.contains_key(&token)) {
         let message = "this form has already created a link, which cannot be shown again. If you did not copy it, create another one on the \
                        page of the account";
-        return Err(Rejection::new(RejectionKind::Conflict, message).into());
+        return Err(Rejection::conflict(message).into());
     }
     Ok(token)
 }

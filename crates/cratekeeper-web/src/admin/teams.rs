@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use axum::response::Response;
-use cratekeeper_domain::{AccessCommand, Rejection, RejectionKind, TeamName};
+use cratekeeper_domain::{AccessCommand, Rejection, TeamName};
 use cratekeeper_http::error::{ApiError, see_other};
 
 use super::{administrator, administrators_form};
@@ -30,7 +30,7 @@ async fn create_team(visit: &Visit, form: Form) -> Result<Response, ApiError> {
     if visit.app.cluster.access().teams.contains_key(&team) {
         // The command would replace its groups.
         let sentence = format!("there is already a team `{team}`; open its page to change it");
-        return Err(Rejection::new(RejectionKind::Conflict, sentence).into());
+        return Err(Rejection::conflict(sentence).into());
     }
     let path = format!("/teams/{team}");
     let groups = lines(form.text("groups")).map(str::to_owned).collect();

@@ -7,7 +7,7 @@ use axum::extract::{Extension, Path, Request, State};
 use cratekeeper_api::{Acknowledgment, StoredDocs as Stored};
 use cratekeeper_domain::limits::DOCS_BYTES_MAX;
 use cratekeeper_domain::{
-    Checksum, CrateCommand, CrateName, Rejection, RejectionKind, StoredArchive, StoredDocs, Version,
+    Checksum, CrateCommand, CrateName, Rejection, StoredArchive, StoredDocs, Version,
 };
 use cratekeeper_formats::docs::pack;
 use cratekeeper_http::cargo::documentation::{must_be_shown, page};
@@ -142,9 +142,9 @@ fn in_mib(bytes: u64) -> u32 {
 }
 
 fn too_large() -> Rejection {
-    let sentence =
-        format!("the documentation is too large: maximum {DOCS_BYTES_MAX} bytes as an archive");
-    Rejection::new(RejectionKind::TooLarge, sentence)
+    Rejection::too_large(format!(
+        "the documentation is too large: maximum {DOCS_BYTES_MAX} bytes as an archive"
+    ))
 }
 
 /// Documentation that is ready to be stored.

@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::{
     ContentDigest, ImageChange, ImageInventory, ImageManifest, ImageName, PackageId, Rejection,
-    RejectionKind,
 };
 use cratekeeper_formats::image::attached::subject_of;
 use cratekeeper_formats::retention::{ManifestGraph, ReleaseFacts, ReleaseTag};
-use cratekeeper_http::error::ApiError;
+use cratekeeper_http::error::{ApiError, ErrorKind};
 use cratekeeper_http::limits::MANIFEST_TAGS_MAX;
 use cratekeeper_http::request::lookup::catch_up;
 
@@ -48,7 +47,7 @@ pub(super) async fn remove(
         if let Some(reason) = objection(cluster, image, &all[at], seen_ms)?.or(belongs) {
             let name = all[at].tags.first().map_or(&all[at].name, |tag| &tag.name);
             let sentence = format!("nothing was removed, because the image `{name}` {reason}");
-            return Err(Rejection::new(RejectionKind::Conflict, sentence).into());
+            return Err(Rejection::conflict(sentence).into());
         }
     }
 
@@ -61,7 +60,11 @@ pub(super) async fn remove(
         let change = ImageChange::RemoveManifest { digest: ContentDigest::parse(&all[at].name)? };
         match caller.execute_another(change.of(image.clone())).await {
             // Another index names it by now, or someone else has removed it.
-            Err(error) if belongs && ["invalid", "missing"].contains(&error.outcome()) => continue,
+            Err(error)
+                if belongs && matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Missing) =>
+            {
+                continue;
+            }
             done => done?,
         };
         gone.insert(at);

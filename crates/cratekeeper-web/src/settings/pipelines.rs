@@ -8,7 +8,7 @@ use cratekeeper_domain::{
 };
 use cratekeeper_http::api::new_trust::trust_jobs;
 use cratekeeper_http::api::trusts::DEFAULT_SCOPES;
-use cratekeeper_http::error::ApiError;
+use cratekeeper_http::error::{ApiError, ErrorKind};
 use cratekeeper_pages::{CiKind, PipelineFields};
 use tokio::time::Instant;
 
@@ -69,10 +69,10 @@ fn is_obstacle(
     error: &ApiError,
 ) -> bool {
     if known.trust.has_same_claims(wanted) {
-        return error.outcome() == "conflict";
+        return error.kind() == ErrorKind::Conflict;
     }
     let is_of_another = known.by.as_ref() != Some(visitor);
-    error.outcome() == "forbidden"
+    error.kind() == ErrorKind::Forbidden
         && is_of_another
         && known.trust.has_same_source(wanted)
         && known.trust.overlaps(wanted)

@@ -68,7 +68,7 @@ pub(crate) async fn complete(AnyVisit(visit): AnyVisit) -> Response {
         )),
     };
     response.unwrap_or_else(|error| {
-        count(error.outcome());
+        count(error.kind().label());
         visit.refuse(error, |message| visit.sign_in_page(Some(message), "/me"))
     })
 }
@@ -115,7 +115,7 @@ async fn finish(
             ask(visit, attempts, question, rejection.into())
         }
         Err(Refusal::Other(error)) => {
-            count(error.outcome());
+            count(error.kind().label());
             let page = |message: &str| visit.sign_in_page(Some(message), &next);
             let mut response = visit.refuse(error, page);
             attempts.keep(response.headers_mut(), public_url)?;
