@@ -79,7 +79,7 @@ impl Default for State {
 }
 
 impl State {
-    fn get(&mut self, (address, checksum): &Key) -> Option<Arc<Contents>> {
+    fn get(&self, (address, checksum): &Key) -> Option<Arc<Contents>> {
         let (known, contents) = self.cache.get(checksum)?;
         (*known == **address).then_some(contents)
     }

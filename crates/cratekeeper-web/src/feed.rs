@@ -24,7 +24,6 @@ use cratekeeper_services::app::App;
 use cratekeeper_services::releases::new_versions;
 use http::header::{CONTENT_TYPE, ETAG, VARY, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue, Uri};
-use parking_lot::Mutex;
 
 use super::visit::Visit;
 use super::{PageState, accepts};
@@ -36,11 +35,11 @@ pub(super) type Audience = Option<(Login, bool, BTreeSet<String>, Vec<String>)>;
 
 /// The feeds that were read last.
 #[derive(Clone)]
-pub(crate) struct Feeds(Arc<Mutex<SizedCache<(Audience, FeedSubject), Rendered>>>);
+pub(crate) struct Feeds(Arc<SizedCache<(Audience, FeedSubject), Rendered>>);
 
 impl Default for Feeds {
     fn default() -> Feeds {
-        Feeds(Arc::new(Mutex::new(SizedCache::new(FEEDS_KEPT_BYTES_MAX))))
+        Feeds(Arc::new(SizedCache::new(FEEDS_KEPT_BYTES_MAX)))
     }
 }
 
@@ -155,15 +154,14 @@ impl Feeds {
                 xml: xml.into(),
             };
             let bytes = rendered.xml.len();
-            feeds.0.lock().insert(key, rendered.clone(), bytes);
+            feeds.0.insert(key, rendered.clone(), bytes);
             Ok(rendered)
         });
         reading.await
     }
 
     fn current(&self, key: &(Audience, FeedSubject), writes: u64) -> Option<Rendered> {
-        let known = self.0.lock().get(key);
-        known.filter(|known| known.writes == writes)
+        self.0.get(key).filter(|known| known.writes == writes)
     }
 }
 

@@ -178,8 +178,7 @@ impl StartLists {
         });
         current.by_reader.get(&reader).unwrap_or_else(|| {
             let lists = Arc::default();
-            let by_reader = &mut current.by_reader;
-            by_reader.insert(reader, Arc::clone(&lists), LISTS_BYTES);
+            current.by_reader.insert(reader, Arc::clone(&lists), LISTS_BYTES);
             lists
         })
     }

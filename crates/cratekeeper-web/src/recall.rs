@@ -138,9 +138,9 @@ async fn start(visit: &Visit) -> Result<String, ApiError> {
         timeout(LISTS_TIMEOUT, blind_spots(&visit.app, caller))
     );
     let mirrors = &visit.app.mirrors;
-    let lacks_advisories = (mirrors.all_public())
-        .any(|it| mirrors.osv.lacks_list(it.upstream.format()))
-        || (mirrors.of(CRATES_IO).is_some() && !mirrors.osv.has_list(Format::Crate));
+    let lacks_advisories =
+        mirrors.all_public().any(|it| mirrors.osv.lacks_list(it.upstream.format()))
+            || (mirrors.of(CRATES_IO).is_some() && !mirrors.osv.has_list(Format::Crate));
     let spots = spots.ok().and_then(Result::ok);
     let total = spots.as_ref().map_or(0, Vec::len);
     let skipped = skipped_rows(&visit.uri, "page", PAGE_ROWS_MAX).min(total.saturating_sub(1));

@@ -132,12 +132,12 @@ impl Visit {
     }
 
     /// Does a read that can block, with the packages that the visitor can see.
-    pub(crate) async fn read<T: Send + 'static>(
+    pub(crate) fn read<T: Send + 'static>(
         &self,
         work: impl FnOnce(&App, &Visibility) -> Result<T, ApiError> + Send + 'static,
-    ) -> Result<T, ApiError> {
+    ) -> BoxFuture<'static, Result<T, ApiError>> {
         let (app, visibility) = (Arc::clone(&self.app), self.visibility());
-        read_blocking(move || work(&app, &visibility)).await
+        Box::pin(read_blocking(move || work(&app, &visibility)))
     }
 
     /// Returns what a form of this page has just changed, as it was given to [`super::form::report_change`].

@@ -14,10 +14,9 @@ use cratekeeper_http::api::accounts::account;
 use cratekeeper_http::api::package::sole_owners::only_managed_by;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::SEARCH_RESULTS_MAX;
-use cratekeeper_http::request::caller::visibility_for;
 use cratekeeper_http::request::lookup::crates::no_crate;
 use cratekeeper_http::request::lookup::{as_published, package_parts};
-use cratekeeper_http::request::read_blocking::{not_prepared, read_blocking};
+use cratekeeper_http::request::read_blocking::not_prepared;
 use cratekeeper_pages::{AccountRightsPage, NewInvitation, PackageOwnership, RefusedForm};
 use cratekeeper_services::app::App;
 
@@ -56,18 +55,17 @@ async fn page(visit: &Visit, login: &str, refused: RefusedForm) -> Result<String
 impl OpenAccount {
     async fn load(visit: &Visit, login: &str) -> Result<OpenAccount, ApiError> {
         let visitor = administrator(visit)?;
-        let visibility = visibility_for(&visit.app, Some(visitor));
         let account = account(&visit.app, &login_in(login)?)?;
         let without_owner = if account.disabled {
             only_managed_by(&visit.app, visitor, account.login.clone().into()).await?
         } else {
             Vec::new()
         };
-        let app = Arc::clone(&visit.app);
         let skip = skipped_rows(&visit.uri, "page", PACKAGES_PER_PAGE).min(SEARCH_RESULTS_MAX);
         let (owner, packages, total) = match visit.parameter("crate") {
             Some(id) => {
-                let found = read_blocking(move || ownership(&app, &visibility, id.trim()));
+                let found =
+                    visit.read(move |app, visibility| ownership(app, visibility, id.trim()));
                 (None, vec![found.await?], 1)
             }
             None => {
@@ -76,7 +74,8 @@ impl OpenAccount {
                     None => Owner::Account(account.login.clone()),
                 };
                 let wanted = owner.clone();
-                let owned = read_blocking(move || owned_by(&app, &visibility, &wanted, skip));
+                let owned =
+                    visit.read(move |app, visibility| owned_by(app, visibility, &wanted, skip));
                 let (packages, total) = owned.await?;
                 (Some(owner), packages, total)
             }

@@ -7,7 +7,6 @@ use axum::response::Response;
 use cratekeeper_base::random_bytes;
 use cratekeeper_domain::{Account, Login, TokenId};
 use cratekeeper_http::error::ApiError;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{AccountsPage, Neighbors, NewInvitation, RefusedForm};
 use cratekeeper_services::app::App;
 
@@ -59,8 +58,8 @@ impl ListedAccounts {
         let beginning = text("login").trim().to_lowercase();
         let after = Login::parse(&text("after")).ok();
         let before = after.as_ref().map(|_| format!("/admin/accounts?login={beginning}"));
-        let (app, start) = (Arc::clone(&visit.app), beginning.clone());
-        let mut accounts = read_blocking(move || read(&app, &start, after)).await?;
+        let start = beginning.clone();
+        let mut accounts = visit.read(move |app, _| read(app, &start, after)).await?;
         let is_last = accounts.len() <= ACCOUNTS_PER_PAGE;
         accounts.truncate(ACCOUNTS_PER_PAGE);
         let last = accounts.last().filter(|_| !is_last);

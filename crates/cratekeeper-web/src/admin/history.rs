@@ -36,11 +36,11 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
     administrator(visit)?;
     let search = EventSearch::parse(visit.uri.query(), visit.now_ms())?;
     let before = number(visit.uri.query(), "before")?;
-    let (app, searching) = (Arc::clone(&visit.app), search.clone());
-    let found = read_blocking(move || {
+    let searching = search.clone();
+    let found = visit.read(move |app, _| {
         let found = searching.newest_first(&app.cluster, before)?;
         let events = found.events.into_iter();
-        let events = events.map(|recorded| load_event(&app, recorded));
+        let events = events.map(|recorded| load_event(app, recorded));
         let events = events.collect::<Result<Vec<_>, _>>()?;
         Ok((events, found.older, found.searched_back_to_ms))
     });

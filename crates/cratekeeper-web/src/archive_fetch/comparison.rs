@@ -69,12 +69,7 @@ pub(crate) async fn compare_files(
         let _turn = turn;
         compare_contents(before, after)
     });
-    let diff = comparing.await;
-    Ok(ChangedFile {
-        path: path.to_owned(),
-        change,
-        diff: diff.map_err(|error| ApiError::broken("cannot compare the file", error))?,
-    })
+    Ok(ChangedFile { path: path.to_owned(), change, diff: comparing.await? })
 }
 
 async fn turn() -> Result<SemaphorePermit<'static>, ApiError> {

@@ -25,7 +25,7 @@ pub(crate) async fn read_stored<T: Send + 'static>(
     let (_, stream) = app.store.read_cached(stored, None).await?;
     let mut file =
         Arriving { stream, runtime: Handle::current(), chunk: Bytes::new(), failure: None };
-    let reading = spawn_blocking(move || {
+    spawn_blocking(move || {
         // Held until the work is finished, even if the client has disconnected.
         let _turn = turn;
         let outcome = read(&mut file);
@@ -36,9 +36,8 @@ pub(crate) async fn read_stored<T: Send + 'static>(
             (None, Err(error)) => Err(ApiError::broken("cannot unpack the tarball", error)),
             (None, Ok(found)) => Ok(found),
         }
-    });
-    let found = reading.await;
-    found.map_err(|error| ApiError::broken("cannot read the tarball", error))?
+    })
+    .await?
 }
 
 /// A file that is arriving from the store. Reading it blocks the thread.

@@ -43,7 +43,7 @@ impl Inspector {
     ) -> Option<Arc<Contents>> {
         let key = source.key();
         {
-            let mut state = self.state.lock();
+            let state = self.state.lock();
             let kept = state.get(&key);
             let has_failed = state.failed_at.is_some_and(|at| at.elapsed() < HEADLINE_PAUSE);
             let is_busy = state.reading.len() >= HEADLINES_MAX || state.reading.contains_key(&key);

@@ -11,7 +11,6 @@ use cratekeeper_http::limits::{DOCS_KEPT_BYTES_MAX, DOCS_READ_MAX, TARBALL_PAUSE
 use cratekeeper_services::app::App;
 use cratekeeper_store::StoreError;
 use futures::StreamExt;
-use parking_lot::Mutex;
 use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::timeout;
 use tracing::Instrument;
@@ -22,21 +21,21 @@ static READING: Semaphore = Semaphore::const_new(DOCS_READ_MAX);
 type Opened = Arc<OnceCell<Arc<DocsArchive>>>;
 
 /// Archives by checksum. Each is read only once, however many requests need it.
-pub(crate) struct Archives(Mutex<SizedCache<Checksum, Opened>>);
+pub(crate) struct Archives(SizedCache<Checksum, Opened>);
 
 impl Default for Archives {
     fn default() -> Archives {
-        Archives(Mutex::new(SizedCache::new(DOCS_KEPT_BYTES_MAX)))
+        Archives(SizedCache::new(DOCS_KEPT_BYTES_MAX))
     }
 }
 
 impl Archives {
     pub fn remove(&self, checksum: &Checksum) {
-        self.0.lock().remove(checksum);
+        self.0.remove(checksum);
     }
 
     pub fn clear(&self) {
-        self.0.lock().clear();
+        self.0.clear();
     }
 
     pub(super) async fn open(
@@ -54,20 +53,14 @@ impl Archives {
             archive.cloned()
         };
         // This continues when the visitor does not wait any longer. Otherwise, a slow store would have to begin again for each visit.
-        let reading = tokio::spawn(reading.in_current_span()).await;
-        reading.map_err(|fault| ApiError::broken("cannot read the documentation", fault))?
+        tokio::spawn(reading.in_current_span()).await?
     }
 
     fn find(&self, stored: StoredArchive) -> Opened {
-        let mut kept = self.0.lock();
-        if let Some(known) = kept.get(&stored.checksum) {
-            return known;
-        }
-        let new = Opened::default();
         // The list of its files needs some memory, too.
         let bytes = usize::try_from(stored.bytes / 4 * 5).unwrap_or(usize::MAX / 2);
-        kept.insert(stored.checksum, Arc::clone(&new), bytes);
-        new
+        self.0.insert_if(stored.checksum, Opened::default(), bytes, |known| known.is_none());
+        self.0.get(&stored.checksum).unwrap_or_default()
     }
 }
 
@@ -84,8 +77,7 @@ async fn read(app: &App, stored: StoredArchive) -> Result<Arc<DocsArchive>, ApiE
         }
     }
     let broken = "the documentation in the registry's store cannot be read";
-    let opening = spawn_blocking(move || DocsArchive::open(bytes)).await;
-    let opened = opening.map_err(|fault| ApiError::broken(broken, fault))?;
+    let opened = spawn_blocking(move || DocsArchive::open(bytes)).await?;
     let archive = opened.map_err(|fault| ApiError::broken(broken, fault))?;
     Ok(Arc::new(archive))
 }

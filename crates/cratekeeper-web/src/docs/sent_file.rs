@@ -104,15 +104,13 @@ impl WantedFile<'_> {
 
 /// Returns the page with the bar, if it gets one.
 async fn add_bar(page: Bytes, bar: String) -> Result<Bytes, ApiError> {
-    let broken = "cannot read this page";
     // On a thread of its own, a large page does not delay other requests.
-    let adding = spawn_blocking(move || match with_bar(&page, &bar) {
+    spawn_blocking(move || match with_bar(&page, &bar) {
         Ok(Some(page)) => held(page),
         Ok(None) => Ok(page),
-        Err(fault) => Err(ApiError::broken(broken, fault)),
-    });
-    let added = adding.await;
-    added.map_err(|fault| ApiError::broken(broken, fault))?
+        Err(fault) => Err(ApiError::broken("cannot read this page", fault)),
+    })
+    .await?
 }
 
 /// Reads a file while it is sent, because it can be very large.

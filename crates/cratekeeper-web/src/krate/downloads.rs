@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::Response;
@@ -12,7 +11,6 @@ use cratekeeper_domain::Login;
 use cratekeeper_downloads::{AccountDownloads, Accounts, PackageDownloads};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::read_access;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_http::response::csv;
 use cratekeeper_pages::{CrateDownloadsPage, DownloadCount, DownloadedVersion, KnownAccounts};
 use cratekeeper_services::app::{App, ReadAccess};
@@ -36,8 +34,8 @@ pub(super) async fn download(visit: Visit, Path(name): Path<String>) -> Response
 async fn page(visit: &Visit, name: &str) -> Result<String, ApiError> {
     let OpenCrate { krate, head, .. } = OpenCrate::load(visit, name, None).await?;
     let known = known_accounts(&visit.app, &krate, head.manages);
-    let (app, id) = (Arc::clone(&visit.app), krate.name.id());
-    let reading = read_blocking(move || {
+    let id = krate.name.id();
+    let reading = visit.read(move |app, _| {
         let downloads = app.downloads.of(&id);
         let shown = (known == KnownAccounts::Shown).then(|| app.downloads.accounts_of(&id));
         Ok((downloads, shown.unwrap_or_default()))
@@ -117,8 +115,8 @@ fn latest(
 /// Returns the downloads of each day and version as a table for spreadsheets, oldest first.
 async fn file(visit: &Visit, name: &str) -> Result<Response, ApiError> {
     let OpenCrate { krate, .. } = OpenCrate::load(visit, name, None).await?;
-    let (app, id) = (Arc::clone(&visit.app), krate.name.id());
-    let downloads = read_blocking(move || Ok(app.downloads.of(&id))).await?;
+    let id = krate.name.id();
+    let downloads = visit.read(move |app, _| Ok(app.downloads.of(&id))).await?;
     let versions = downloads.versions.iter();
     let mut counts: Vec<_> = versions
         .flat_map(|(version, days)| days.iter().map(move |(day, count)| (day, version, count)))

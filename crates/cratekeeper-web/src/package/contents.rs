@@ -9,7 +9,6 @@ use cratekeeper_http::api::package::attachments::{AttachedManifests, newest_tag}
 use cratekeeper_http::api::package::manifests::Reader;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::removed::manifest_removal;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{Attachment, ContentsPage, PlatformRow, ShownImage};
 use cratekeeper_services::app::App;
 
@@ -112,11 +111,11 @@ pub(super) async fn page(
     let shown = inside.platform.manifest;
     let block = app.cluster.image_block(&image, &root)?;
     open.head.block = block.or(app.cluster.image_block(&image, &shown.digest)?);
-    let (app, digests) = (Arc::clone(app), [root, shown.digest]);
-    let reading = read_blocking(move || {
+    let digests = [root, shown.digest];
+    let reading = visit.read(move |app, _| {
         let contents = inside.of_tag.image.as_deref();
-        let attached = attachments(&app, &image, digests, contents)?;
-        Ok((platforms(&app, &image, &inside.platforms)?, attached))
+        let attached = attachments(app, &image, digests, contents)?;
+        Ok((platforms(app, &image, &inside.platforms)?, attached))
     });
     let (platforms, (attachments, more_attachments)) = reading.await?;
     let page = ContentsPage {

@@ -1,7 +1,6 @@
 //! The dependents of a crate or a file package, as a page and as a file.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use axum::response::Response;
 use cratekeeper_domain::{DependencyKind, Fit, Format, Owner, PackageId, Visibility};
@@ -9,7 +8,7 @@ use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::SEARCH_RESULTS_MAX;
 use cratekeeper_http::request::lookup::owners;
 use cratekeeper_http::request::query::parameter;
-use cratekeeper_http::request::read_blocking::{not_prepared, read_blocking};
+use cratekeeper_http::request::read_blocking::not_prepared;
 use cratekeeper_http::response::csv;
 use cratekeeper_pages::{DependentRow, DependentsPage, PackageHead, Usage};
 use cratekeeper_services::app::App;
@@ -27,15 +26,16 @@ const UNREAD_ROW_BYTES: usize = 1000;
 const COLUMNS: &str = "version,description,requires,kind,uses,can use newest,owners,dependents\r\n";
 
 /// What the page and the file read from.
-struct Reader {
-    app: Arc<App>,
-    visibility: Visibility,
-    id: PackageId,
+struct Reader<'a> {
+    app: &'a App,
+    visibility: &'a Visibility,
+    id: &'a PackageId,
 }
 
 pub(crate) async fn page(visit: &Visit, head: PackageHead) -> Result<String, ApiError> {
-    let (reader, uri) = (Reader::new(visit, &head.id), visit.uri.clone());
-    let reading = read_blocking(move || {
+    let uri = visit.uri.clone();
+    let reading = visit.read(move |app, visibility| {
+        let reader = Reader { app, visibility, id: &head.id };
         let users = reader.users()?;
         let is_compared = users.len() <= COMPARED_MAX;
         let only_behind = is_compared && wants_only_behind(&uri);
@@ -56,9 +56,10 @@ pub(crate) async fn page(visit: &Visit, head: PackageHead) -> Result<String, Api
 
 /// Returns all dependents as a table for spreadsheets.
 pub(crate) async fn file(visit: &Visit, id: &PackageId) -> Result<Response, ApiError> {
-    let reader = Reader::new(visit, id);
+    let package = id.clone();
     let only_behind = wants_only_behind(&visit.uri);
-    let reading = read_blocking(move || {
+    let reading = visit.read(move |app, visibility| {
+        let reader = Reader { app, visibility, id: &package };
         let mut users = reader.users()?;
         users.truncate(SEARCH_RESULTS_MAX);
         let rows = reader.read(users)?.0.into_iter();
@@ -79,24 +80,20 @@ fn wants_only_behind(uri: &Uri) -> bool {
     parameter(uri.query(), "show").as_deref() == Some("behind")
 }
 
-impl Reader {
-    fn new(visit: &Visit, id: &PackageId) -> Reader {
-        Reader { app: Arc::clone(&visit.app), visibility: visit.visibility(), id: id.clone() }
-    }
-
+impl Reader<'_> {
     /// Unlike a card, this page waits until the node has read all packages.
     fn users(&self) -> Result<Vec<User>, ApiError> {
         if self.id.format() != Format::Crate {
             self.app.listings.known_needs.catch_up(&self.app.cluster)?;
         }
-        users(&self.app, &self.visibility, &self.id)?.ok_or_else(not_prepared)
+        users(self.app, self.visibility, self.id)?.ok_or_else(not_prepared)
     }
 
     fn read(&self, users: Vec<User>) -> Result<(Vec<DependentRow>, Usage), ApiError> {
-        let mut choices = choices(&self.app, &self.visibility, &self.id)?;
-        let mut rows = rows(&self.app, &self.id, users, &mut choices)?;
+        let mut choices = choices(self.app, self.visibility, self.id)?;
+        let mut rows = rows(self.app, self.id, users, &mut choices)?;
         for row in rows.iter_mut().filter(|it| it.id.format() != Format::Crate) {
-            let found = owners(&self.app, &self.visibility, &row.id)?;
+            let found = owners(self.app, self.visibility, &row.id)?;
             row.owners.extend(found.unwrap_or_default());
         }
         let usage = Usage::of(&rows, choices.newest());

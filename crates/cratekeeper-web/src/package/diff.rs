@@ -1,8 +1,6 @@
 //! `/packages/{id}?tab=changes&from=&version=`: the changes between two versions. With `path`: those of one file. `archive` chooses among
 //! several archives.
 
-use std::sync::Arc;
-
 use axum::response::Response;
 use cratekeeper_domain::format::order::previous;
 use cratekeeper_domain::{BuildFacts, Mark, Package, PackageId, PackageVersion};
@@ -10,7 +8,6 @@ use cratekeeper_formats::contents::archives::{ArchiveFile, Archives};
 use cratekeeper_http::api::package::versions::first_file;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::removed::version_removal;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{ComparedArchives, ComparedVersion, DiffHead};
 use cratekeeper_services::app::App;
 use cratekeeper_services::releases::needs::needs_of;
@@ -22,15 +19,15 @@ use crate::diff::{Comparable, Comparison, removed};
 use crate::visit::Visit;
 
 pub(super) async fn show(visit: &Visit, open: OpenPackage) -> Result<Response, ApiError> {
-    let (app, OpenPackage { package, head, .. }) = (Arc::clone(&visit.app), open);
+    let OpenPackage { package, head, .. } = open;
     let [from, archive] = ["from", "archive"].map(|key| visit.parameter(key));
-    let reading = read_blocking(move || {
+    let reading = visit.read(move |app, _| {
         let choice = available(&package).map(|(version, _)| version);
         // If all versions are yanked, none is shown.
         let to = head.version().or(choice.clone().last()).unwrap_or_default();
         let before = head.previous.as_deref().unwrap_or(to);
         let asked = [from.as_deref().unwrap_or(before), to];
-        let found = comparables(&app, &head.id, &package, asked, archive.as_deref());
+        let found = comparables(app, &head.id, &package, asked, archive.as_deref());
         let suggested = [before, to].map(str::to_owned);
         let mut page = Comparison::new(DiffHead::Package(Box::new(head)), choice, suggested);
         let versions = found.map(|(versions, archives)| {

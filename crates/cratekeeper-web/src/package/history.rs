@@ -1,7 +1,6 @@
 //! The tab with the events of a package of any format, or only those about one tag of an image.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use cratekeeper_cluster::{FIRST_VERSION_POSITION, ReadError};
 use cratekeeper_domain::{Event, Format, ImageEvent, ImageName, PackageId, RecordedEvent, Tag};
@@ -10,7 +9,6 @@ use cratekeeper_http::api::package::history::{changes_tag, package_events};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::PAGE_ROWS_MAX;
 use cratekeeper_http::request::query::number;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{EventRow, PackageHead, PackageHistoryPage};
 use cratekeeper_services::app::App;
 
@@ -22,16 +20,16 @@ pub(crate) async fn page(
     head: PackageHead,
     may_restore: bool,
 ) -> Result<String, ApiError> {
-    let (app, image) = (Arc::clone(&visit.app), head.id.image());
+    let image = head.id.image();
     let before = number(visit.uri.query(), "before")?;
     let tag_text = visit.parameter("tag").filter(|_| image.is_some());
     let tag = tag_text.map(|tag| Tag::parse(&tag)).transpose()?;
-    let reading = read_blocking(move || {
-        let (recorded, earlier) = events(&app, &head.id, tag.as_ref(), before)?;
-        let rows = recorded.into_iter().map(|it| row(&app, it, head.manages));
+    let reading = visit.read(move |app, _| {
+        let (recorded, earlier) = events(app, &head.id, tag.as_ref(), before)?;
+        let rows = recorded.into_iter().map(|it| row(app, it, head.manages));
         let events = rows.collect::<Result<Vec<_>, _>>()?;
         let restorable = match image.filter(|_| may_restore) {
-            Some(image) => removed_tags(&app, &image, &events)?,
+            Some(image) => removed_tags(app, &image, &events)?,
             None => BTreeMap::new(),
         };
         Ok(PackageHistoryPage {

@@ -1,7 +1,6 @@
 //! The tags of an image, newest first: all of them in their tab, and the first ones in the overview.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_cluster::ReadError;
@@ -14,7 +13,6 @@ use cratekeeper_http::api::package::attachments::{AttachedManifests, set_by_peop
 use cratekeeper_http::api::package::manifests::Reader;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::PAGE_ROWS_MAX;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{ImageAbout, PackageHead, Referrers, Specifics, TagRow, TagsPage};
 use cratekeeper_services::app::App;
 use tokio::time::timeout;
@@ -36,22 +34,22 @@ pub(super) async fn page(
     image: ImageName,
 ) -> Result<String, ApiError> {
     let before = visit.parameter("before").map(|text| Tag::parse(&text));
-    let (app, after) = (Arc::clone(&visit.app), before.transpose()?);
+    let after = before.transpose()?;
     let is_first = after.is_none();
     let removed = match Tag::parse(visit.done()) {
         Ok(tag) if open.may_yank(visit) => {
-            app.cluster.removed_image_tag(&image, &tag)?.map(|_| tag)
+            visit.app.cluster.removed_image_tag(&image, &tag)?.map(|_| tag)
         }
         _ => None,
     };
-    let reading = read_blocking(move || {
+    let reading = visit.read(move |app, _| {
         let cluster = &app.cluster;
         let mut tags = cluster.newest_tags(&image, after.as_ref(), PAGE_ROWS_MAX + 1)?;
         let has_more = tags.len() > PAGE_ROWS_MAX;
         tags.truncate(PAGE_ROWS_MAX);
         let last = tags.last().filter(|_| has_more).map(|(tag, _)| tag.clone());
         let downloads = app.downloads.of(&image.id());
-        let rows = Rows::new(&app, &image, &downloads).list(tags, PAGE_ROWS_MAX)?;
+        let rows = Rows::new(app, &image, &downloads).list(tags, PAGE_ROWS_MAX)?;
         Ok((rows, last))
     });
     let (tags, last) = reading.await?;
@@ -72,10 +70,10 @@ pub(super) async fn overview(
     image: ImageName,
 ) -> Result<String, ApiError> {
     let inside = describe(visit, &mut open.head, &image).await?;
-    let (app, tag) = (Arc::clone(&visit.app), shown_tag(&open.head));
-    let reading = read_blocking(move || {
+    let tag = shown_tag(&open.head);
+    let reading = visit.read(move |app, _| {
         let (cluster, downloads) = (&app.cluster, app.downloads.of(&image.id()));
-        let mut rows = Rows::new(&app, &image, &downloads);
+        let mut rows = Rows::new(app, &image, &downloads);
         let stored = tag.as_ref().map(|tag| cluster.image_tag(&image, tag));
         let shown = tag.zip(stored.transpose()?.flatten());
         let newest = rows.list(cluster.newest_tags(&image, None, PAGE_ROWS_MAX)?, NEWEST_MAX)?;

@@ -1,7 +1,6 @@
 //! The tab with the versions of a file package, and what it shares with that of a crate.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use cratekeeper_cluster::ReadError;
 use cratekeeper_domain::format::order::sort_highest_first;
@@ -9,7 +8,6 @@ use cratekeeper_domain::{Job, PackageId};
 use cratekeeper_http::api::actors::job;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::query::parameter;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{VersionRow, VersionsPage};
 use cratekeeper_services::app::App;
 
@@ -27,8 +25,8 @@ pub(super) async fn page(visit: &Visit, open: OpenPackage) -> Result<String, Api
     let may_yank = open.may_yank(visit);
     let changed = open.package.versions.get_key_value(visit.done());
     let changed = changed.map(|(version, known)| (version.clone(), known.mark));
-    let (app, uri) = (Arc::clone(&visit.app), visit.uri.clone());
-    let reading = read_blocking(move || {
+    let uri = visit.uri.clone();
+    let reading = visit.read(move |app, _| {
         let (id, package) = (&open.head.id, &open.package);
         let mut all: Vec<String> = package.versions.keys().cloned().collect();
         sort_highest_first(id.format(), &mut all);
@@ -51,7 +49,7 @@ pub(super) async fn page(visit: &Visit, open: OpenPackage) -> Result<String, Api
         let mut versions = Vec::with_capacity(part.len());
         for (version, known) in part.iter().filter_map(|it| package.versions.get_key_value(it)) {
             versions.push(VersionRow {
-                about: describe(&app, version, known)?,
+                about: describe(app, version, known)?,
                 tags: tags.remove(version).unwrap_or_default(),
                 files: Some(listed(id.format(), known).count()).filter(|files| *files > 1),
                 bytes: known.files.values().map(|it| it.file.bytes).sum(),

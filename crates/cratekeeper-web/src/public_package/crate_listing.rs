@@ -10,7 +10,6 @@ use cratekeeper_domain::{
 };
 use cratekeeper_http::api::upstreams::mirrored_crate;
 use cratekeeper_http::error::ApiError;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_mirror::{Mirror, MirroredTarball};
 use cratekeeper_pages::{MirroredAnswer, MirroredId, MirroredRow, Obstacle, VersionUrl};
 use cratekeeper_services::app::App;
@@ -29,9 +28,9 @@ pub(super) async fn listing(
     asked: Option<String>,
 ) -> Result<Listing, ApiError> {
     let krate = requested(visit, upstream, name)?;
-    let (app, now_ms) = (Arc::clone(&visit.app), visit.app.cluster.time_ms());
+    let now_ms = visit.app.cluster.time_ms();
     let mirror = visit.app.mirrors.get(krate.upstream().as_str());
-    let mut listing = read_blocking(move || read(&app, krate, asked.as_deref(), now_ms)).await?;
+    let mut listing = visit.read(move |app, _| read(app, krate, asked.as_deref(), now_ms)).await?;
     listing.answer.obstacle = obstacle(&visit.app, mirror, &listing).await?;
     Ok(listing)
 }

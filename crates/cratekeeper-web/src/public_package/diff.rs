@@ -1,14 +1,11 @@
 //! `/upstream/{upstream}/{name}/diff/{from}...{to}`: the changes between two versions of a mirrored crate. The mirror fetches those that it has not
 //! stored, as for a download, and follows the same rules.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
 use cratekeeper_domain::{CRATES_IO, CrateName, CrateVerdicts, UpstreamCrateId, Verdict, Version};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::mirror::{download, lookup};
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_pages::{ComparedVersion, DiffHead, VersionUrl};
 use cratekeeper_services::app::App;
 use tokio::try_join;
@@ -63,8 +60,8 @@ async fn load(
     name: &str,
 ) -> Result<(UpstreamCrateId, Recorded), ApiError> {
     let krate = requested(visit, upstream, name)?;
-    let (app, id, now_ms) = (Arc::clone(&visit.app), krate.clone(), visit.app.cluster.time_ms());
-    let recorded = read_blocking(move || read(&app, &id, now_ms)).await?;
+    let (id, now_ms) = (krate.clone(), visit.app.cluster.time_ms());
+    let recorded = visit.read(move |app, _| read(app, &id, now_ms)).await?;
     Ok((krate, recorded))
 }
 

@@ -10,7 +10,6 @@ use cratekeeper_formats::public::{
 };
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::public_packages::find_public;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::documents::Need;
 use cratekeeper_mirror::public::verdicts::{PublicVerdicts, Releases};
@@ -54,19 +53,20 @@ pub(super) async fn listing(
         if is_public { mirror.documents.versions(&id, Need::Fresh).await? } else { Arc::default() };
     let releases = Releases::new(mirror, &app.mirrors.osv);
     let relations = releases.relations(&id, &versions).await;
-    let (shared, now_ms) = (Arc::clone(app), visit.app.cluster.time_ms());
+    let now_ms = visit.app.cluster.time_ms();
     let is_offline = mirror.upstream.is_offline();
-    read_blocking(move || {
-        let mut verdicts = PublicVerdicts::read(&shared.cluster, &shared.mirrors.osv, &id)?;
-        verdicts.relations = relations;
-        if !is_public && verdicts.recorded.used_versions().is_empty() {
-            return Err(private);
-        }
-        let reader =
-            Reader { format: id.format(), verdicts, versions: &versions, is_offline, now_ms };
-        Ok(reader.listing(id, asked.as_deref()))
-    })
-    .await
+    visit
+        .read(move |app, _| {
+            let mut verdicts = PublicVerdicts::read(&app.cluster, &app.mirrors.osv, &id)?;
+            verdicts.relations = relations;
+            if !is_public && verdicts.recorded.used_versions().is_empty() {
+                return Err(private);
+            }
+            let reader =
+                Reader { format: id.format(), verdicts, versions: &versions, is_offline, now_ms };
+            Ok(reader.listing(id, asked.as_deref()))
+        })
+        .await
 }
 
 struct Reader<'a> {

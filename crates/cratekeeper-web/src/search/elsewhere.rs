@@ -1,6 +1,5 @@
 //! What this registry knows about a searched name in its upstreams. A search sends no name to them, because it could be a private one.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use cratekeeper_domain::{AdvisoryKind, CrateName, Format, PublicId, UpstreamName, Visibility};
@@ -8,7 +7,6 @@ use cratekeeper_http::api::upstreams::mirrored_crate;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::lookup::crates::visible;
 use cratekeeper_http::request::lookup::public_packages::seems_public;
-use cratekeeper_http::request::read_blocking::read_blocking;
 use cratekeeper_mirror::public::PublicMirror;
 use cratekeeper_mirror::public::owner::{is_public, must_be_enabled};
 use cratekeeper_pages::{
@@ -190,10 +188,10 @@ async fn latest(visit: &Visit, package: &ListedPackage) -> Option<String> {
         PackageOrigin::Public(id) if id.format() != Format::Image => id.clone(),
         _ => return None,
     };
-    let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
+    let now_ms = visit.now_ms();
     let versions =
-        tokio::time::timeout(VERSIONS_TIMEOUT, stored_versions(&app, &id)).await.ok()??;
-    let choosing = read_blocking(move || {
+        tokio::time::timeout(VERSIONS_TIMEOUT, stored_versions(&visit.app, &id)).await.ok()??;
+    let choosing = visit.read(move |app, _| {
         let (cluster, osv) = (&app.cluster, &app.mirrors.osv);
         Ok(app.listings.public_latest(cluster, osv, &id, &versions, now_ms)?)
     });
