@@ -277,6 +277,20 @@ mod tests {
     }
 
     #[test]
+    fn a_pending_check_is_not_good_news() {
+        let page = HomePage {
+            catalog: Some(&catalog(&["anvils"])),
+            headlines: &[],
+            own: None,
+            malware: &[],
+            is_incomplete: true,
+            public: &CachedPackages::default(),
+            setup: Setup::default(),
+        };
+        assert!(page.render(&Frame::EXAMPLE).contains("warnings may be missing"));
+    }
+
+    #[test]
     fn long_texts_make_lists_shorter() {
         let name = format!("npm:{}", "x".repeat(200));
         let mut catalog = catalog(&[name.as_str(); 8]);

@@ -1,26 +1,28 @@
 //! Finds the administrators whom others can ask for an invitation. This reads the accounts that have ever had the role, at most once a minute.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use cratekeeper_base::random_bytes;
+use cratekeeper_base::{Freshness, Latest, random_bytes};
 use cratekeeper_domain::{Account, Login, Role, Scope, TokenId};
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::request::caller::Caller;
-use cratekeeper_http::request::read_blocking::{not_prepared, read_blocking};
+use cratekeeper_http::request::read_blocking::not_prepared;
 use cratekeeper_pages::{Administrator, InvitationOptions};
 use cratekeeper_services::app::App;
-use tokio::sync::Mutex;
-use tokio::time::Instant;
 
 use super::visit::Visit;
 
 const NAMED_MAX: usize = 3;
 const KEPT_FOR: Duration = Duration::from_secs(60);
 
-/// The administrators that the last search has found, with its time.
-#[derive(Default)]
-pub(crate) struct Administrators(Mutex<Option<(Instant, Vec<Login>)>>);
+/// The administrators that the last search has found.
+pub(crate) struct Administrators(Latest<Vec<Login>>);
+
+impl Default for Administrators {
+    fn default() -> Administrators {
+        Administrators(Latest::new(Freshness::lasting(KEPT_FOR)))
+    }
+}
 
 impl Administrators {
     /// Returns how this visitor can get an account for a colleague.
@@ -44,27 +46,19 @@ impl Administrators {
     }
 
     async fn named(&self, visit: &Visit) -> Result<Vec<Administrator>, ApiError> {
+        let now_ms = visit.now_ms();
+        let logins = self.0.current(0, visit.read(move |app, _| search(app, now_ms))).await?;
+
         let mut named = Vec::new();
-        for login in self.logins(visit).await? {
+        for login in logins.iter() {
             // Someone who has lost the role since the search is not named any more.
-            let account = visit.app.cluster.account(&login)?;
-            if let Some(account) = account.filter(|it| can_invite(&visit.app, it, visit.now_ms())) {
+            let account = visit.app.cluster.account(login)?;
+            if let Some(account) = account.filter(|it| can_invite(&visit.app, it, now_ms)) {
                 let name = account.name.clone().filter(|name| !name.is_empty());
-                named.push(Administrator { login, name });
+                named.push(Administrator { login: login.clone(), name });
             }
         }
         Ok(named)
-    }
-
-    async fn logins(&self, visit: &Visit) -> Result<Vec<Login>, ApiError> {
-        let mut known = self.0.lock().await;
-        if let Some((_, logins)) = known.as_ref().filter(|(at, _)| at.elapsed() < KEPT_FOR) {
-            return Ok(logins.clone());
-        }
-        let (app, now_ms) = (Arc::clone(&visit.app), visit.now_ms());
-        let logins = read_blocking(move || search(&app, now_ms)).await?;
-        *known = Some((Instant::now(), logins.clone()));
-        Ok(logins)
     }
 }
 

@@ -6,7 +6,7 @@ mod own;
 use std::sync::Arc;
 
 use axum::response::Response;
-use cratekeeper_base::SizedCache;
+use cratekeeper_base::{Latest, Reading, SizedCache};
 use cratekeeper_domain::{Access, Format, PackageId, Visibility};
 use cratekeeper_http::api::upstreams::sees_logins;
 use cratekeeper_http::error::ApiError;
@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 
 use super::audit::add_verdicts;
 use super::feed::{Audience, audience};
-use super::latest::{Latest, Recent};
+use super::latest::{self, logged};
 use super::mirrors::used_last_in;
 use super::problems::with_teams;
 use super::search::list_cached;
@@ -44,7 +44,6 @@ struct KeptLists {
     by_reader: SizedCache<(Audience, bool), Arc<Lists>>,
 }
 
-#[derive(Default)]
 struct Lists {
     catalog: Latest<Catalog>,
     own: Latest<OwnPackages>,
@@ -85,12 +84,13 @@ async fn page(visit: &Visit) -> Result<String, ApiError> {
         async { public_in_use(visit).await.unwrap_or_default() },
     );
     let (malware, has_all_malware) = downloaded.unwrap_or_default();
-    let is_complete = has_all_malware && own.as_ref().is_some_and(|own| !own.is_outdated);
+    let is_complete = has_all_malware && matches!(own, Some(Reading::Fresh(_)));
+    let own = own.and_then(Reading::value);
 
     let mut page = HomePage {
         catalog: catalog.as_ref().map(|(_, catalog)| catalog),
         headlines: catalog.as_ref().map_or(&[], |(headlines, _)| headlines),
-        own: own.as_ref().map(|own| &*own.value),
+        own: own.as_deref(),
         malware: &malware,
         is_incomplete: visit.signed_in().is_some() && !is_complete,
         public: &public,
@@ -140,11 +140,11 @@ impl StartLists {
         let lists = self.of(access, (audience, false));
         let seen = visibility.clone();
         let reading = read_blocking(move || catalog::read(&app, &seen));
-        let catalog = lists.catalog.recent(writes, reading).await?;
-        Some((catalog.value, visibility))
+        Some((lists.catalog.get(writes, logged(reading)).await.value()?, visibility))
     }
 
-    async fn own(&self, visit: &Visit, verdicts: &Arc<Verdicts>) -> Option<Recent<OwnPackages>> {
+    /// `None` if the visitor is signed out, or if nothing is known yet.
+    async fn own(&self, visit: &Visit, verdicts: &Arc<Verdicts>) -> Option<Reading<OwnPackages>> {
         let caller = visit.signed_in()?;
         let app = Arc::clone(&visit.app);
         let (writes, access) = (app.cluster.package_writes(), app.cluster.access());
@@ -159,14 +159,21 @@ impl StartLists {
         let read = move || own::read(&app, &visibility, &seen, &owners);
         let (changes, counted) = (writes + verdicts.changes(), Arc::clone(verdicts));
         let counting = read_blocking(move || Ok(counted.overview(&query)?.total));
-        let count = lists.with_malware.recent(changes, counting).await?;
+        let count = lists.with_malware.get(changes, logged(counting)).await;
+        let has_stale_count = count.is_stale();
+        let with_malware = *count.value()?;
 
-        let mut own = lists.own.recent(changes, read_blocking(read)).await?;
-        let shown = Arc::make_mut(&mut own.value);
-        shown.with_malware = *count.value;
+        let reading = lists.own.get(changes, logged(read_blocking(read))).await;
+        let is_stale = has_stale_count || reading.is_stale();
+        let mut own = reading.value()?;
+        let shown = Arc::make_mut(&mut own);
+        shown.with_malware = with_malware;
         add_verdicts(verdicts, shown.packages.iter_mut().map(|it| &mut it.listed));
-        own.is_outdated |= count.is_outdated || !verdicts.is_current();
-        Some(own)
+        Some(if is_stale || !verdicts.is_current() {
+            Reading::Stale(own)
+        } else {
+            Reading::Fresh(own)
+        })
     }
 
     fn of(&self, access: Arc<Access>, reader: (Audience, bool)) -> Arc<Lists> {
@@ -177,7 +184,11 @@ impl StartLists {
             by_reader: SizedCache::new(KEPT_BYTES_MAX),
         });
         current.by_reader.get(&reader).unwrap_or_else(|| {
-            let lists = Arc::default();
+            let lists = Arc::new(Lists {
+                catalog: latest::for_pages(),
+                own: latest::for_pages(),
+                with_malware: latest::for_pages(),
+            });
             current.by_reader.insert(reader, Arc::clone(&lists), LISTS_BYTES);
             lists
         })

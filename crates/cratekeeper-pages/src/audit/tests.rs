@@ -21,6 +21,21 @@ fn tab(audit: &AuditReport, done: &str) -> String {
     page.render(&Frame::EXAMPLE)
 }
 
+fn problems(overview: &AuditOverview, rows: &[ProblemRow]) -> String {
+    let page = ProblemsPage {
+        filter: &ProblemFilter::default(),
+        teams: &[],
+        formats: &[],
+        overview,
+        rows,
+        neighbors: Neighbors::default(),
+        malware: &Default::default(),
+        gaps: &Gaps::default(),
+        storage: &StorageProblems::default(),
+    };
+    page.render(&Frame::EXAMPLE)
+}
+
 #[test]
 fn gaps_come_before_findings_and_reports_link_only_to_the_web() {
     let finding = Finding {
@@ -56,18 +71,16 @@ fn the_overview_links_to_an_unchecked_image_without_a_tag() {
         ..PackageOverview::default()
     };
     let id = PackageId::parse(&package.package).expect("an ID");
-    let page = ProblemsPage {
-        filter: &ProblemFilter::default(),
-        teams: &[],
-        formats: &[],
-        overview: &AuditOverview::default(),
-        rows: &[ProblemRow { id, package, owners: Vec::new(), problems: Vec::new() }],
-        neighbors: Neighbors::default(),
-        malware: &Default::default(),
-        gaps: &Gaps::default(),
-        storage: &StorageProblems::default(),
-    };
-    let text = page.render(&Frame::EXAMPLE);
+    let row = ProblemRow { id, package, owners: Vec::new(), problems: Vec::new() };
+    let text = problems(&AuditOverview::default(), &[row]);
     let link = format!("/packages/image:shop/api?tab=vulnerabilities&amp;digest={digest}");
     assert!(text.contains(&link) && text.contains(">not completely checked<"), "{text}");
+}
+
+#[test]
+fn a_pending_search_comes_before_the_empty_list() {
+    let gaps = vec!["Malware may be missing.".to_owned()];
+    let text = problems(&AuditOverview { gaps, ..AuditOverview::default() }, &[]);
+    let (above, _) = text.split_once("No package matches.").expect("an empty list");
+    assert!(above.contains("<h2>Not checked</h2><p>Malware may be missing."), "{text}");
 }

@@ -41,6 +41,14 @@ fn an_empty_answer_is_not_good_news() {
 }
 
 #[test]
+fn a_pending_search_for_malware_is_not_good_news() {
+    for is_complete in [false, true] {
+        let page = RecallStartPage { is_complete, ..RecallStartPage::default() };
+        assert_eq!(page.render(&Frame::EXAMPLE).contains("malware may be missing"), !is_complete);
+    }
+}
+
+#[test]
 fn only_administrators_get_the_remedies_that_change_something() {
     let answer = RecallAnswer {
         releases: vec![row("anvils", "1.0.0"); 3],

@@ -1,10 +1,10 @@
 //! Finds events in the history by author, package, type and time. There is no index for this, so it reads the events of the period.
 
 use bytes::Bytes;
+use cratekeeper_api::ToApi;
 use cratekeeper_cluster::{Cluster, ReadError};
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{Day, Login, PackageId, RecordedEvent, StreamId};
-use cratekeeper_http::api::event_json::event_to_api;
 use cratekeeper_http::error::ApiError;
 use cratekeeper_http::limits::{EVENT_STREAM_BATCH, HISTORY_PAGE_EVENTS, HISTORY_READ_MAX};
 use cratekeeper_http::request::query::parameter;
@@ -91,8 +91,7 @@ impl EventSearch {
     pub(super) fn period(&self, cluster: &Cluster) -> Result<(u64, u64), ReadError> {
         let newest = *cluster.sequence().borrow();
         let time_of = |sequence: u64| -> Result<u64, ReadError> {
-            let event = cluster.events(sequence - 1, 1)?;
-            Ok(event.first().map_or(u64::MAX, |event| event.time_ms))
+            Ok(cluster.event(sequence)?.map_or(u64::MAX, |event| event.time_ms))
         };
         let older_than = |time_ms| count_older(newest, time_ms, time_of);
         let after = self.from_ms.map_or(Ok(0), older_than)?;
@@ -113,7 +112,8 @@ impl EventSearch {
         let mut end = until;
         while stop < end {
             let start = stop.max(end.saturating_sub(BATCH));
-            for recorded in events_between(cluster, start, end)?.into_iter().rev() {
+            let batch = cluster.events_in(start, end).collect::<Result<Vec<_>, _>>()?;
+            for recorded in batch.into_iter().rev() {
                 // Each push adds several layers, so they are only listed if the visitor asks for them.
                 let is_noise = self.kind.is_none() && is_about_blobs(&recorded.event);
                 if is_noise || !self.matches(&recorded) {
@@ -134,7 +134,7 @@ impl EventSearch {
         }
         let gave_up = after < stop;
         let oldest_read = if gave_up && events.len() < HISTORY_PAGE_EVENTS {
-            events_between(cluster, stop, stop + 1)?.pop()
+            cluster.event(stop + 1)?
         } else {
             None
         };
@@ -153,9 +153,10 @@ impl EventSearch {
         until: u64,
     ) -> Result<Bytes, ApiError> {
         let mut lines = Vec::new();
-        for recorded in events_between(cluster, after, until)? {
+        for recorded in cluster.events_in(after, until) {
+            let recorded = recorded?;
             if self.matches(&recorded) {
-                serde_json::to_writer(&mut lines, &event_to_api(&recorded))
+                serde_json::to_writer(&mut lines, &recorded.to_api())
                     .map_err(|error| ApiError::broken("cannot write an event as JSON", error))?;
                 lines.push(b'\n');
             }
@@ -206,15 +207,6 @@ fn start_of_day(day: &str) -> Result<u64, ApiError> {
     day.parse().map(|day: Day| day.start().ms()).map_err(|_| {
         ApiError::invalid(format!("invalid date `{day}`: expected a date such as `2026-12-31`"))
     })
-}
-
-fn events_between(
-    cluster: &Cluster,
-    after: u64,
-    until: u64,
-) -> Result<Vec<RecordedEvent>, ReadError> {
-    let count = usize::try_from(until - after).unwrap_or(usize::MAX);
-    cluster.events(after, count)
 }
 
 /// Returns how many of the events from 1 to `newest` happened before `time_ms`. Times never decrease along the history, so this needs few

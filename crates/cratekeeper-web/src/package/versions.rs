@@ -70,8 +70,7 @@ pub(crate) fn row_bytes(id: &PackageId, version: &str, message: &str) -> usize {
 
 /// Returns the job that has caused an event.
 pub(super) fn job_of(app: &App, sequence: u64) -> Result<Option<Job>, ReadError> {
-    let events = app.cluster.events(sequence.saturating_sub(1), 1)?;
-    let Some(actor) = events.first().map(|event| &event.actor) else {
+    let Some(actor) = app.cluster.event(sequence)?.map(|event| event.actor) else {
         return Ok(None);
     };
     job(app, actor.login.as_ref(), actor.session.as_ref())
