@@ -2,7 +2,6 @@
 
 use clap::Subcommand;
 use cratekeeper_api::{Account, AccountList, NewAccount, NewIdentity, NewRole};
-use reqwest::Method;
 
 use super::Output;
 use super::print::{self, commas, line, note, or_dash, table};
@@ -61,19 +60,17 @@ pub(super) enum AccountCommand {
 pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> anyhow::Result<()> {
     match command {
         AccountCommand::Create { login, role, name } => {
-            let new = NewAccount { login, name, role };
-            let account = api.send(Method::POST, &["accounts"], new).await?;
+            let account = api.post(&["accounts"]).body(&NewAccount { login, name, role }).await?;
             print::answer_as(output, &account, |account: Account| {
                 line(format!("created {} ({})", account.login, account.role));
             })?;
         }
         AccountCommand::List => {
-            let accounts = api.all(&["accounts"], &[], "accounts").await?;
+            let accounts = api.get(&["accounts"]).all("accounts").await?;
             print::answer_as(output, &accounts, list)?;
         }
         AccountCommand::Disable { login } => {
-            let path = ["accounts", &login];
-            let answer = api.call(Method::DELETE, &path).await?;
+            let answer = api.delete(&["accounts", &login]).await?;
             print::answer_as(output, &answer, |account: Account| {
                 line(format!("disabled {login}"));
                 let crates = account.crates_without_owner.unwrap_or_default();
@@ -86,22 +83,18 @@ pub(super) async fn run(command: AccountCommand, api: &Api, output: Output) -> a
             })?;
         }
         AccountCommand::Enable { login } => {
-            let path = ["accounts", &login, "enable"];
-            let answer = api.call(Method::PUT, &path).await?;
+            let answer = api.put(&["accounts", &login, "enable"]).await?;
             print::answer(output, &answer, || line(format!("enabled {login}")));
         }
         AccountCommand::Role { login, role } => {
-            let path = ["accounts", &login, "role"];
-            let new = NewRole { role };
-            let answer = api.send(Method::PUT, &path, new).await?;
+            let answer = api.put(&["accounts", &login, "role"]).body(&NewRole { role }).await?;
             print::answer_as(output, &answer, |account: Account| {
                 line(format!("{login} has the role {}", account.role));
             })?;
         }
         AccountCommand::Link { login, identity } => {
-            let path = ["accounts", &login, "identity"];
-            let new = NewIdentity { identity };
-            let answer = api.send(Method::PUT, &path, new).await?;
+            let answer =
+                api.put(&["accounts", &login, "identity"]).body(&NewIdentity { identity }).await?;
             print::answer(output, &answer, || {
                 line(format!("the person can sign in as {login} now"));
             });

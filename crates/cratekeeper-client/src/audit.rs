@@ -11,15 +11,13 @@ use anyhow::{anyhow, ensure};
 use clap::Args;
 use cratekeeper_api::AuditReport;
 use cratekeeper_domain::Severity;
-use reqwest::Method;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use self::dismissals::DismissalCommand;
 use self::gate::Gate;
-use super::persistent::persistent;
 use super::{Global, print, typed};
-use crate::client::parse;
+use crate::client::{Call, Retry, parse};
 use crate::release_name::ReleaseName;
 use crate::sbom_files::read_files;
 
@@ -62,12 +60,10 @@ pub(super) async fn run(arguments: AuditArguments, global: &Global) -> anyhow::R
 
     let typed = &arguments.subjects;
     let gate = arguments.fail_on.map(Gate);
-    let mut query = vec![("all", arguments.all.to_string())];
 
     if let Some(team) = &arguments.team {
-        query.push(("team", team.clone()));
-        let ask = async || api.get_with(&["audit", "overview"], &query).await;
-        let answer = persistent(ask).await?;
+        let call = api.get(&["audit", "overview"]).query("all", arguments.all).query("team", team);
+        let answer = call.retry(Retry::OUTAGES).await?;
         let overview = parse(&answer)?;
         print::answer(output, &answer, || report::print_team(team, &overview));
         return gate.map_or(Ok(()), |gate| gate.check_overview(&overview));
@@ -79,14 +75,18 @@ pub(super) async fn run(arguments: AuditArguments, global: &Global) -> anyhow::R
             arguments.package.is_none(),
             "`--package` is only for files: a release has the dismissals of its own package"
         );
-        query.extend(name.query());
-        settled(async || api.get_with(&["package", "audit"], &query).await).await?
+        settled(|| {
+            api.get(&["package", "audit"]).query("all", arguments.all).query_pairs(&name.query())
+        })
+        .await?
     } else {
-        query.extend(arguments.package.clone().map(|id| ("id", id)));
         let files = Vec::from_iter(typed.iter().map(PathBuf::from));
         let list: Value = serde_json::from_slice(&read_files(&files)?.to_cyclonedx(None))?;
-        let ask = async || api.send_with(Method::POST, &["audit"], &query, &list).await;
-        settled(ask).await?
+        let id = arguments.package.as_ref();
+        settled(|| {
+            api.post(&["audit"]).query("all", arguments.all).query_if_some("id", id).body(&list)
+        })
+        .await?
     };
 
     let title = match release {
@@ -107,13 +107,11 @@ fn release_in(typed: &[String]) -> anyhow::Result<Option<ReleaseName>> {
 }
 
 /// Asks until no gap is pending, or the time is up. The last answer still names its gaps.
-async fn settled(
-    ask: impl AsyncFn() -> anyhow::Result<Value>,
-) -> anyhow::Result<(Value, AuditReport)> {
+async fn settled<'a>(call: impl Fn() -> Call<'a>) -> anyhow::Result<(Value, AuditReport)> {
     let started = Instant::now();
     let mut has_explained = false;
     loop {
-        let answer = persistent(&ask).await?;
+        let answer = call().retry(Retry::OUTAGES).await?;
         let audit: AuditReport = parse(&answer)?;
         let may_wait = started.elapsed() < WAIT_MAX;
         let Some(gap) = audit.gaps.iter().find(|gap| gap.pending && may_wait) else {

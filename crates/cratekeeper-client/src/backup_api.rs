@@ -1,22 +1,18 @@
 //! Calls that read the history and the files of a running registry, for backups and bundles.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::{Context, bail};
 use bytes::Bytes;
 use cratekeeper_api::{CheckedTarballs, MetadataFile, MetadataPage, PackagesAt};
 use cratekeeper_wire::backup::{HistoryHead, RecordFrames};
-use http::StatusCode;
 use reqwest::Response;
 use tokio::sync::mpsc;
-use tokio::time::sleep;
 
-use crate::client::{Api, TryAgain, Unreachable, in_time, parse, status, whole_body};
+use crate::client::{Api, Retry, if_found, whole_body};
 
 /// How often a package is requested while the registry cannot answer, for example because its node restarts. A backup can take hours.
-const CALLS_MAX: u32 = 10;
-const RETRY_DELAY: Duration = Duration::from_secs(3);
+const RETRY: Retry = Retry { attempts_max: 10, ..Retry::OUTAGES };
 
 /// How many batches of records can wait for their receiver.
 pub const BATCHES_WAITING: usize = 2;
@@ -41,9 +37,8 @@ impl BackupApi {
     }
 
     pub async fn position(&self, at: u64) -> anyhow::Result<Position> {
-        let query = [("at", at.to_string())];
-        let answer = self.0.get_with(&["backup"], &query).await?;
-        let position: cratekeeper_api::Position = parse(&answer)?;
+        let position: cratekeeper_api::Position =
+            self.0.get(&["backup"]).query("at", at).json().await?;
         Ok(Position {
             head: HistoryHead {
                 cluster: position.cluster,
@@ -74,8 +69,9 @@ impl BackupApi {
         until: u64,
         to: &mpsc::Sender<anyhow::Result<Vec<Bytes>>>,
     ) -> anyhow::Result<()> {
-        let query = [("after", after.to_string()), ("until", until.to_string())];
-        let mut body = self.0.download(&["backup", "records"], &query).await?;
+        let records =
+            self.0.get(&["backup", "records"]).query("after", after).query("until", until);
+        let mut body = records.stream().await?;
         let mut frames = RecordFrames::default();
         let mut reached = after;
         while let Some(chunk) = body.chunk().await.context("cannot read the history")? {
@@ -105,52 +101,27 @@ impl BackupApi {
 
     /// Returns a file of a package or a part of an image, whose body is still being received. `None` if the registry does not have it.
     pub async fn package(&self, id: &str) -> anyhow::Result<Option<Response>> {
-        self.download(&["backup", "packages", id], &[]).await
+        if_found(self.0.get(&["backup", "packages", id]).retry(RETRY).stream().await)
     }
 
     /// Returns the next metadata files after this name. Releases before 0.5 list none.
     pub async fn metadata_files(&self, after: &str) -> anyhow::Result<Vec<MetadataFile>> {
-        let query = [("after", after.to_owned())];
-        match self.0.get_with(&["backup", "metadata"], &query).await {
-            Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => Ok(Vec::new()),
-            answer => Ok(parse::<MetadataPage>(&answer?)?.files),
-        }
+        let page = self.0.get(&["backup", "metadata"]).query("after", after).json().await;
+        Ok(if_found(page)?.map_or_else(Vec::new, |page: MetadataPage| page.files))
     }
 
     /// Returns the content of one of them, or `None` if the node does not have it.
     pub async fn metadata(&self, name: &str) -> anyhow::Result<Option<Bytes>> {
-        let (path, query) = (["backup", "metadata", "file"], [("name", name.to_owned())]);
-        let Some(response) = self.download(&path, &query).await? else {
+        let call = self.0.get(&["backup", "metadata", "file"]).query("name", name);
+        let Some(response) = if_found(call.retry(RETRY).stream().await)? else {
             return Ok(None);
         };
 
         Ok(Some(whole_body(response).await?.into()))
     }
 
-    async fn download(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<Option<Response>> {
-        let mut calls = 1;
-        loop {
-            match in_time(self.0.download(path, query)).await? {
-                Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => return Ok(None),
-                Err(error)
-                    if calls < CALLS_MAX
-                        && (error.is::<TryAgain>() || error.is::<Unreachable>()) =>
-                {
-                    calls += 1;
-                    sleep(RETRY_DELAY).await;
-                }
-                response => return response.map(Some),
-            }
-        }
-    }
-
     pub async fn check_tarballs(&self, after: u64, until: u64) -> anyhow::Result<CheckedTarballs> {
-        let query = [("after", after.to_string()), ("until", until.to_string())];
-        parse(&self.0.get_with(&["backup", "tarballs"], &query).await?)
+        self.0.get(&["backup", "tarballs"]).query("after", after).query("until", until).json().await
     }
 }
 

@@ -2,16 +2,19 @@
 
 pub(crate) mod as_client;
 pub(crate) mod as_if_at;
+mod call;
 mod caller_token;
 mod cargo_login;
 mod connection;
 mod hints;
+mod retry;
 mod stored_login;
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
+pub use call::Call;
+pub(crate) use call::{LARGE_UPLOAD_TIMEOUT, NO_TIMEOUT};
 pub(crate) use caller_token::{CallerToken, token_in};
 pub(crate) use cargo_login::{CargoFiles, ENV_PROVIDER, TOKENS, cargo_variable, is_alike};
 pub(crate) use connection::is_local;
@@ -22,19 +25,13 @@ use cratekeeper_domain::index_path;
 use hints::hint;
 pub(crate) use hints::{proxy_of, tls_problem};
 use reqwest::header::HeaderMap;
-use reqwest::{Body, Certificate, Client, Method, Request, RequestBuilder, Response, StatusCode};
-use serde::Serialize;
+use reqwest::{Body, Certificate, Client, Method, Request, Response, StatusCode};
+pub(crate) use retry::{Retry, is_temporary};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 pub(crate) use stored_login::StoredLogin;
 use url::Url;
 
-/// Time limit for an upload. The registry accepts one for 15 minutes.
-const UPLOAD_TIMEOUT: Duration = Duration::from_secs(15 * 60 + 130);
-/// The same for a file of a bundle. The registry accepts one for 6 hours.
-const LARGE_UPLOAD_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60 + 130);
-/// For answers that arrive as long as they need.
-const NO_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 /// Maximum number of repetitions of a read whose upstream is slow.
 const PENDING_REPEATS_MAX: usize = 4;
 /// How all releases begin their answer to a path that they do not know.
@@ -64,6 +61,10 @@ pub(crate) struct ApiRejection {
 /// Returns the status with which the registry has rejected a call. `None` for all other errors.
 pub fn status(error: &anyhow::Error) -> Option<StatusCode> {
     Some(error.downcast_ref::<ApiRejection>()?.status)
+}
+
+pub(crate) fn is_rejected(error: &anyhow::Error, statuses: &[StatusCode]) -> bool {
+    status(error).is_some_and(|status| statuses.contains(&status))
 }
 
 /// Returns `None` if the registry does not have what a call is about.
@@ -99,6 +100,11 @@ impl Api {
         })
     }
 
+    /// Creates a client that ignores the caller's options and logins.
+    pub fn for_token(server: &str, token: &str) -> anyhow::Result<Api> {
+        Api::new(server_url(server)?, None, CallerToken::Passed(token.to_owned()))
+    }
+
     /// Returns a client for the same registry with another token.
     pub(crate) fn with_token(self, token: CallerToken) -> Api {
         Api { token, ..self }
@@ -119,10 +125,8 @@ impl Api {
     }
 
     /// Returns the caller's account and token. Fails without a valid token.
-    pub(crate) async fn me(&self) -> anyhow::Result<Me> {
-        let request = self.request_at(Method::GET, &["me"], &[])?;
-        let answer = self.json(request.header("accept", "application/json"));
-        parse(&answer.await?)
+    pub async fn me(&self) -> anyhow::Result<Me> {
+        self.at_root(Method::GET, &["me"]).header("accept", "application/json").json().await
     }
 
     /// Returns the caller's token, for programs that also read the registry.
@@ -130,157 +134,35 @@ impl Api {
         self.token.text()
     }
 
-    pub(crate) async fn get(&self, path: &[&str]) -> anyhow::Result<Value> {
-        self.get_with(path, &[]).await
+    pub fn get(&self, path: &[&str]) -> Call<'_> {
+        self.call(Method::GET, path)
     }
 
-    /// Returns an answer with its ETag, for [`Api::replace`].
-    pub(crate) async fn get_tagged(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<(Value, String)> {
-        let request = self.request(Method::GET, path, query)?;
-        let answer = self.success(request).await?;
-        let etag = answer.headers().get("etag");
-        let etag = etag.and_then(|etag| etag.to_str().ok()).map(str::to_owned);
-        let etag = etag.context("the registry sent no ETag")?;
-        let body = answer.json().await.map_err(reqwest::Error::without_url);
-        Ok((body.context("the registry returned invalid JSON")?, etag))
+    pub fn put(&self, path: &[&str]) -> Call<'_> {
+        self.call(Method::PUT, path)
     }
 
-    /// Replaces what [`Api::get_tagged`] has returned. Fails if it has changed since then.
-    pub(crate) async fn replace(
-        &self,
-        path: &[&str],
-        etag: &str,
-        body: &impl Serialize,
-    ) -> anyhow::Result<Value> {
-        let request = self.request(Method::PUT, path, &[])?;
-        self.json(request.header("if-match", etag).json(body)).await
+    pub fn post(&self, path: &[&str]) -> Call<'_> {
+        self.call(Method::POST, path)
     }
 
-    pub(crate) async fn get_with(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<Value> {
-        self.json(self.request(Method::GET, path, query)?).await
+    pub fn delete(&self, path: &[&str]) -> Call<'_> {
+        self.call(Method::DELETE, path)
     }
 
-    /// Sends a request without a body.
-    pub(crate) async fn call(&self, method: Method, path: &[&str]) -> anyhow::Result<Value> {
-        self.json(self.request(method, path, &[])?).await
+    /// Begins a call to a path below `/api/v1`.
+    pub(crate) fn call(&self, method: Method, path: &[&str]) -> Call<'_> {
+        self.at_root(method, &[&["api", "v1"], path].concat())
     }
 
-    pub(crate) async fn send(
-        &self,
-        method: Method,
-        path: &[&str],
-        body: impl Serialize,
-    ) -> anyhow::Result<Value> {
-        self.send_with(method, path, &[], body).await
-    }
-
-    pub(crate) async fn send_with(
-        &self,
-        method: Method,
-        path: &[&str],
-        query: &[(&str, String)],
-        body: impl Serialize,
-    ) -> anyhow::Result<Value> {
-        let request = self.request(method, path, query)?;
-        self.json(request.json(&serde_json::to_value(body)?)).await
-    }
-
-    /// Sends a request without a body to a path relative to the registry's URL.
-    pub(crate) async fn send_at(
-        &self,
-        method: Method,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<Value> {
-        self.json(self.request_at(method, path, query)?).await
-    }
-
-    /// Reads all pages of a list and returns the first answer with the items of all pages in `field`.
-    pub(crate) async fn all(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-        field: &str,
-    ) -> anyhow::Result<Value> {
-        let (mut all, later) = self.pages(path, query).await?;
-        for page in later {
-            if let Some(items) = all[field].as_array_mut() {
-                items.extend(rows(&page, field).cloned());
-            }
-            all["next"] = Value::Null;
+    /// Begins a call to a path relative to the registry's URL.
+    pub(crate) fn at_root(&self, method: Method, path: &[&str]) -> Call<'_> {
+        let mut url = self.server.clone();
+        // Only a URL without a host has no segments, and the client rejects that.
+        if let Ok(mut segments) = url.path_segments_mut() {
+            segments.pop_if_empty().extend(path);
         }
-        Ok(all)
-    }
-
-    /// Returns the first page of a list, and all later ones.
-    pub(crate) async fn pages(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<(Value, Vec<Value>)> {
-        let first = self.get_with(path, query).await?;
-
-        let (mut later, mut next) = (Vec::new(), after(&first));
-        while let Some(position) = next {
-            let query = [query, &[("after", position.clone())]].concat();
-            let page = self.get_with(path, &query).await?;
-            // Stop if the position does not advance, because the loop would never end.
-            next = after(&page).filter(|following| *following != position);
-            later.push(page);
-        }
-        Ok((first, later))
-    }
-
-    /// Returns a response whose body is still being received.
-    pub(crate) async fn stream(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<Response> {
-        let request = self.request(Method::GET, path, query)?.timeout(NO_TIMEOUT);
-        self.success(request.header("accept", "text/event-stream")).await
-    }
-
-    /// Sends `body` to a path relative to the registry's URL.
-    pub(crate) async fn put_bytes(
-        &self,
-        path: &[&str],
-        body: impl Into<Body>,
-    ) -> anyhow::Result<()> {
-        let request = self.request_at(Method::PUT, path, &[])?.body(body);
-        self.success(request.timeout(UPLOAD_TIMEOUT)).await?;
-        Ok(())
-    }
-
-    /// Sends an upload to a path of the API, and returns the answer.
-    pub(crate) async fn upload(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-        body: impl Into<Body>,
-    ) -> anyhow::Result<Value> {
-        let request = self.request(Method::PUT, path, query)?.body(body);
-        self.json(request.timeout(UPLOAD_TIMEOUT)).await
-    }
-
-    /// Like [`Api::upload`], for a body of any size. The registry limits its time.
-    pub(crate) async fn upload_large(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-        body: Body,
-    ) -> anyhow::Result<()> {
-        let request = self.request(Method::PUT, path, query)?.body(body);
-        self.json(request.timeout(LARGE_UPLOAD_TIMEOUT)).await?;
-        Ok(())
+        Call::new(self, self.client.request(method, url))
     }
 
     /// Sends a plain file to its URL, which begins with that of the registry.
@@ -291,11 +173,13 @@ impl Api {
         bytes: u64,
         body: Body,
     ) -> anyhow::Result<String> {
-        let request = (self.with_authorization(self.client.put(url)))
+        let answer = Call::new(self, self.client.put(url))
             .header("x-checksum-sha256", checksum)
-            .header("content-length", bytes)
-            .timeout(LARGE_UPLOAD_TIMEOUT);
-        let answer = self.answer(request.body(body)).await?;
+            .header("content-length", &bytes.to_string())
+            .upload(body)
+            .timeout(LARGE_UPLOAD_TIMEOUT)
+            .any_response()
+            .await?;
         let status = answer.status();
         let text = as_client::reason(answer).await.replace(char::is_control, " ");
         if status.is_success() { Ok(text) } else { Err(self.rejection(status, &[&text])) }
@@ -306,22 +190,9 @@ impl Api {
         index_of(&self.server)
     }
 
-    /// Sends `body` to a path of the API.
-    pub(crate) async fn post_bytes(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-        body: Vec<u8>,
-    ) -> anyhow::Result<()> {
-        let request = self.request(Method::POST, path, query)?.body(body);
-        self.success(request.timeout(UPLOAD_TIMEOUT)).await?;
-        Ok(())
-    }
-
     /// Returns the headers of what is at a path relative to the registry's URL, or `None` if there is nothing.
     pub(crate) async fn head(&self, path: &[&str]) -> anyhow::Result<Option<HeaderMap>> {
-        let request = self.request_at(Method::HEAD, path, &[])?;
-        let answer = self.answer(request).await?;
+        let answer = self.at_root(Method::HEAD, path).any_response().await?;
         let status = answer.status();
         if status == StatusCode::NOT_FOUND {
             return Ok(None);
@@ -332,58 +203,17 @@ impl Api {
         }
         if !status.is_success() {
             // Only the response to GET can contain the reason.
-            let request = self.request_at(Method::GET, path, &[])?;
-            self.success(request).await?;
+            self.at_root(Method::GET, path).send().await?;
             // A mirror can pass on a tarball that it cannot store.
             bail!("the registry returned {status}; try again in a moment");
         }
         Ok(Some(answer.headers().clone()))
     }
 
-    /// Returns the content at a path relative to the registry's URL. Follows a redirect, but does not send the token to its target.
-    pub(crate) async fn get_bytes(&self, path: &[&str]) -> anyhow::Result<Vec<u8>> {
-        whole_body(self.get_body(path).await?).await
-    }
-
-    /// Like [`Api::get_bytes`], but returns a response whose body is still being received.
-    pub(crate) async fn get_body(&self, path: &[&str]) -> anyhow::Result<Response> {
-        let request = self.request_at(Method::GET, path, &[])?;
-        let request = request.timeout(NO_TIMEOUT);
-        let mut answer = in_time(self.answer(request)).await??;
-        if answer.status().is_redirection() {
-            let place = answer.headers().get("location").and_then(|place| place.to_str().ok());
-            let place =
-                place.context("the registry sent a redirect without a valid Location header")?;
-            let place = answer
-                .url()
-                .join(place)
-                .context("the registry sent a redirect to an invalid URL")?;
-            // A tarball store can have a certificate of the same private authority, or a public one.
-            let builder = base(&place).tls_certs_merge(self.authorities.clone());
-            let elsewhere = built(builder)?.get(place.clone()).timeout(NO_TIMEOUT);
-            answer = in_time(elsewhere.send())
-                .await?
-                .map_err(reqwest::Error::without_url)
-                .with_context(|| format!("cannot reach {}", place.authority()))?;
-        }
-        self.accepted(answer).await
-    }
-
-    /// Returns the file of a crate in the index.
-    pub(crate) async fn index_file(&self, lower_name: &str) -> anyhow::Result<Vec<u8>> {
+    /// Begins a call for the file of a crate in the index.
+    pub(crate) fn index_file(&self, lower_name: &str) -> Call<'_> {
         let path = format!("index/{}", index_path(lower_name));
-        self.get_bytes(&Vec::from_iter(path.split('/'))).await
-    }
-
-    /// Sends a GET as the clients of other formats do, and returns any answer. Its body has no time limit.
-    pub(crate) async fn get_as_client(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-        accept: &str,
-    ) -> anyhow::Result<Response> {
-        let request = self.request_at(Method::GET, path, query)?;
-        in_time(self.answer(request.header("accept", accept).timeout(NO_TIMEOUT))).await?
+        self.at_root(Method::GET, &Vec::from_iter(path.split('/')))
     }
 
     /// Returns the host of the registry, with its port unless that is the default.
@@ -398,64 +228,19 @@ impl Api {
         in_time(answer.json()).await.ok()?.ok()
     }
 
-    /// Returns a response whose body is still being received. Has no time limit.
-    pub(crate) async fn download(
-        &self,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<Response> {
-        let request = self.request(Method::GET, path, query)?;
-        self.success(request.timeout(NO_TIMEOUT)).await
-    }
-
-    fn request(
-        &self,
-        method: Method,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<RequestBuilder> {
-        self.request_at(method, &[&["api", "v1"], path].concat(), query)
-    }
-
-    fn request_at(
-        &self,
-        method: Method,
-        path: &[&str],
-        query: &[(&str, String)],
-    ) -> anyhow::Result<RequestBuilder> {
-        let mut url = self.server.clone();
-        url.path_segments_mut()
-            .map_err(|()| anyhow::anyhow!("invalid registry URL `{}`", self.server))?
-            .pop_if_empty()
-            .extend(path);
-        if !query.is_empty() {
-            url.query_pairs_mut().extend_pairs(query);
-        }
-        Ok(self.with_authorization(self.client.request(method, url)))
-    }
-
-    fn with_authorization(&self, request: RequestBuilder) -> RequestBuilder {
-        match self.token() {
-            Some(token) => request.header("authorization", token),
-            None => request,
-        }
-    }
-
     /// Sends a request. cargo reads a public registry without its token, so people do not notice when that expires. It must not stop commands that need
     /// none either.
-    async fn answer(&self, builder: RequestBuilder) -> anyhow::Result<Response> {
-        let (client, prepared) = builder.build_split();
-        let request = prepared.map_err(reqwest::Error::without_url)?;
+    async fn answer(&self, client: &Client, request: Request) -> anyhow::Result<Response> {
         let is_optional = matches!(self.token, CallerToken::OfCargo(_));
         let is_upload = request.method() == Method::PUT;
         let copy = request.try_clone().filter(|_| is_optional && !is_upload);
-        let answer = self.execute(&client, request).await?;
+        let answer = self.execute(client, request).await?;
         let refusals = [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN];
         let Some(mut anonymous) = copy.filter(|_| refusals.contains(&answer.status())) else {
             return Ok(answer);
         };
         anonymous.headers_mut().remove("authorization");
-        let second = self.execute(&client, anonymous).await?;
+        let second = self.execute(client, anonymous).await?;
         // Otherwise, the first answer says what is wrong with the token.
         let has_helped = !second.status().is_client_error();
         Ok(if has_helped { second } else { answer })
@@ -479,10 +264,6 @@ impl Api {
             let (server, hint) = (self.server.clone(), hint(&error, &self.server));
             anyhow::Error::new(error).context(Unreachable { server, hint })
         })
-    }
-
-    async fn success(&self, request: RequestBuilder) -> anyhow::Result<Response> {
-        self.accepted(self.answer(request).await?).await
     }
 
     /// Returns the answer, or an error if the registry rejected the call.
@@ -523,15 +304,6 @@ impl Api {
             _ => ApiRejection { status, message }.into(),
         }
     }
-
-    async fn json(&self, request: RequestBuilder) -> anyhow::Result<Value> {
-        let body = self.success(request).await?.bytes().await?;
-        if body.is_empty() {
-            return Ok(Value::Null);
-        }
-        serde_json::from_slice(&body)
-            .with_context(|| format!("{} returned invalid JSON. Is it a registry?", self.server))
-    }
 }
 
 /// The API has the text in `detail`, and the protocol for images in `message`.
@@ -558,15 +330,6 @@ pub(crate) fn parse<T: DeserializeOwned>(answer: &Value) -> anyhow::Result<T> {
 /// Returns the items of a list in an answer as they were sent, for `--output json`.
 pub(crate) fn rows<'a>(answer: &'a Value, field: &str) -> impl Iterator<Item = &'a Value> {
     answer[field].as_array().into_iter().flatten()
-}
-
-/// Returns the position of the next page. Depending on the list, it is a text or a number.
-fn after(page: &Value) -> Option<String> {
-    match &page["next"] {
-        Value::String(next) => Some(next.clone()),
-        Value::Number(next) => Some(next.to_string()),
-        _ => None,
-    }
 }
 
 /// Returns the index URL of the registry at this address, like [`Api::index_url`]. Needs no token.
@@ -596,7 +359,7 @@ pub(crate) fn server_url(text: &str) -> anyhow::Result<Url> {
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
-    use tokio::time::sleep;
+    use tokio::time::{Duration, sleep};
 
     use super::*;
 
@@ -619,7 +382,7 @@ mod tests {
         };
         let url = server_url(&server).expect("a URL");
         let api = Api::new(url, None, CallerToken::Missing).expect("a client");
-        let (received, _stream) = tokio::join!(api.get_bytes(&["file"]), serving);
+        let (received, _stream) = tokio::join!(api.get(&["file"]).bytes(), serving);
         assert_eq!(received.expect("the file").len(), 300);
     }
 

@@ -8,7 +8,6 @@ use cratekeeper_api::{
     ClusterStatus, Invitation, InvitationResponse, LastBackup, Leader, Member, SnapshotTaken,
     Successor,
 };
-use reqwest::Method;
 
 use super::Output;
 use super::print::{self, line, or_dash, table};
@@ -52,17 +51,17 @@ pub(super) async fn run(command: ClusterCommand, api: &Api, output: Output) -> a
             }
         }
         ClusterCommand::Join { address } => {
-            let new = Invitation { address: address.clone() };
-            let path = ["cluster", "members"];
-            let answer = api.send(Method::POST, &path, new).await?;
+            let answer = api
+                .post(&["cluster", "members"])
+                .body(&Invitation { address: address.clone() })
+                .await?;
             let invited: InvitationResponse = parse(&answer)?;
             let node = named(api, invited.node).await;
             print::answer(output, &answer, || line(format!("{address} joined as {node}")));
         }
         ClusterCommand::Remove { node } => {
             let node = find(api, &node).await?;
-            let path = ["cluster", "members", &node.id.to_string()];
-            let answer = api.call(Method::DELETE, &path).await;
+            let answer = api.delete(&["cluster", "members", &node.id.to_string()]).await;
             let answer = answer.with_context(|| format!("cannot remove {node}"))?;
             print::answer(output, &answer, || line(format!("removed {node}")));
         }
@@ -71,16 +70,13 @@ pub(super) async fn run(command: ClusterCommand, api: &Api, output: Output) -> a
                 Some(node) => Some(find(api, node).await?.id),
                 None => None,
             };
-            let new = Successor { node };
-            let path = ["cluster", "leader"];
-            let answer = api.send(Method::POST, &path, new).await?;
+            let answer = api.post(&["cluster", "leader"]).body(&Successor { node }).await?;
             let Leader { leader } = parse(&answer)?;
             let leader = named(api, leader).await;
             print::answer(output, &answer, || line(format!("{leader} leads")));
         }
         ClusterCommand::Snapshot => {
-            let path = ["cluster", "snapshot"];
-            let answer = api.call(Method::POST, &path).await?;
+            let answer = api.post(&["cluster", "snapshot"]).await?;
             print::answer_as(output, &answer, |snapshot: SnapshotTaken| {
                 line(format!("snapshot at log entry {}", snapshot.index));
             })?;
@@ -135,7 +131,7 @@ async fn find(api: &Api, wanted: &str) -> anyhow::Result<Node> {
 }
 
 pub(super) async fn status(api: &Api) -> anyhow::Result<ClusterStatus> {
-    parse(&api.get(&["cluster"]).await?)
+    api.get(&["cluster"]).json().await
 }
 
 /// Looks up the name of a member. It is only displayed, so errors are ignored.

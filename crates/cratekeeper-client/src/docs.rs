@@ -30,8 +30,7 @@ use self::cargo::Cargo;
 use self::package::Package;
 use super::Global;
 use super::print::{self, line};
-use crate::client::{Api, parse};
-use crate::persistent::{is_rejected, patient};
+use crate::client::{Api, Retry, is_rejected};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum DocsCommand {
@@ -104,8 +103,7 @@ pub(super) async fn run(command: DocsCommand, global: &Global) -> anyhow::Result
         }
         DocsCommand::Publish(arguments) => publish(arguments.published.as_ref(), global).await,
         DocsCommand::Remove { published } => {
-            let path = published.docs_path();
-            let answer = global.api()?.call(Method::DELETE, &path).await?;
+            let answer = global.api()?.delete(&published.docs_path()).await?;
             print::answer(output, &answer, || {
                 line(format!("removed the documentation of {published}"));
             });
@@ -132,8 +130,8 @@ async fn publish(wanted: Option<&CrateVersion>, global: &Global) -> anyhow::Resu
     let archive = build::documentation(&package, &cargo).await?;
     upload(&published, archive, api).await?;
 
-    let path = ["crates", &published.krate, &published.version];
-    let version: ApiVersion = parse(&api.get(&path).await?)?;
+    let version: ApiVersion =
+        api.get(&["crates", &published.krate, &published.version]).json().await?;
     let page = format!("{registry}{}", version.listed.docs.unwrap_or_default());
     let answer = json!({ "crate": published.krate, "version": published.version, "docs": page });
     print::answer(global.output, &answer, || {
@@ -144,7 +142,7 @@ async fn publish(wanted: Option<&CrateVersion>, global: &Global) -> anyhow::Resu
 
 /// Returns the URL that people use, without a trailing slash.
 async fn registry_url(api: &Api) -> anyhow::Result<String> {
-    let config = api.get_bytes(&["index", "config.json"]).await?;
+    let config = api.at_root(Method::GET, &["index", "config.json"]).bytes().await?;
     let config: IndexConfig = serde_json::from_slice(&config)
         .context("the registry returned an invalid `index/config.json`")?;
     Ok(config.api.trim_end_matches('/').to_owned())
@@ -168,6 +166,5 @@ async fn must_accept(published: &CrateVersion, api: &Api) -> anyhow::Result<()> 
 }
 
 async fn upload(published: &CrateVersion, archive: Bytes, api: &Api) -> anyhow::Result<()> {
-    let path = [&["api", "v1"][..], &published.docs_path()].concat();
-    patient(async || api.put_bytes(&path, archive.clone()).await).await
+    api.put(&published.docs_path()).upload(archive).retry(Retry::FAULTS).send().await.map(drop)
 }

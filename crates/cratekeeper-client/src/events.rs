@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::print::{line, note, or_dash};
 use super::{Output, cluster};
-use crate::client::{Api, TryAgain, parse};
+use crate::client::{Api, NO_TIMEOUT, TryAgain, parse};
 use crate::terminal::{lost_output, reader_has_exited};
 
 /// Number of events that `tail` shows by default.
@@ -102,8 +102,7 @@ async fn before_last_events(api: &Api, style: Style) -> anyhow::Result<u64> {
 }
 
 async fn page_after(api: &Api, after: u64) -> anyhow::Result<AnyEventList> {
-    let query = [("after", after.to_string()), ("limit", EVENTS_PER_PAGE.to_string())];
-    parse(&api.get_with(&["events"], &query).await?)
+    api.get(&["events"]).query("after", after).query("limit", EVENTS_PER_PAGE).json().await
 }
 
 async fn show_until_now(api: &Api, style: Style, after: &mut u64) -> anyhow::Result<()> {
@@ -136,8 +135,13 @@ async fn follow_from(api: &Api, style: Style, mut after: u64) -> anyhow::Result<
 }
 
 async fn follow_once(api: &Api, style: Style, after: &mut u64) -> anyhow::Result<()> {
-    let query = [("after", after.to_string())];
-    let mut stream = api.stream(&["events"], &query).await?;
+    let mut stream = api
+        .get(&["events"])
+        .query("after", after)
+        .header("accept", "text/event-stream")
+        .timeout(NO_TIMEOUT)
+        .send()
+        .await?;
     let mut lines = Lines::default();
     while let Some(chunk) = stream.chunk().await? {
         for event in lines.events(&chunk) {

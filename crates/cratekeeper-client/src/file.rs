@@ -17,8 +17,7 @@ use tokio::fs::File;
 use tokio_util::io::ReaderStream;
 
 use crate::Output;
-use crate::client::Api;
-use crate::persistent::persistent;
+use crate::client::{Api, Retry};
 use crate::print::{self, harmless, line};
 
 const PIECE_BYTES: usize = 256 << 10;
@@ -120,14 +119,15 @@ async fn upload(file: &Path, url: &str, api: &Api) -> anyhow::Result<(Value, Str
     let checksum = Checksum(hash.finalize().into()).to_string();
 
     let style = ProgressStyle::with_template("{bar:40} {bytes} of {total_bytes}, {eta} left")?;
-    let receipt = persistent(async || {
-        let bar = ProgressBar::new(bytes).with_finish(ProgressFinish::AndClear);
-        bar.set_style(style.clone());
-        let advance = move |piece: &bytes::Bytes| bar.inc(piece.len() as u64);
-        let body = Body::wrap_stream(read(file).await?.inspect_ok(advance));
-        api.put_file(url, &checksum, bytes, body).await
-    })
-    .await?;
+    let receipt = Retry::OUTAGES
+        .run(async || {
+            let bar = ProgressBar::new(bytes).with_finish(ProgressFinish::AndClear);
+            bar.set_style(style.clone());
+            let advance = move |piece: &bytes::Bytes| bar.inc(piece.len() as u64);
+            let body = Body::wrap_stream(read(file).await?.inspect_ok(advance));
+            api.put_file(url, &checksum, bytes, body).await
+        })
+        .await?;
     Ok((json!({ "url": url, "bytes": bytes, "checksum": checksum }), receipt))
 }
 

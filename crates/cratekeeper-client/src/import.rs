@@ -14,6 +14,7 @@ use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use cratekeeper_api::IndexConfig;
 use cratekeeper_domain::Feature;
+use reqwest::Method;
 
 use self::sources::{Access, Address};
 use crate::client::Api;
@@ -84,7 +85,7 @@ fn access(arguments: &ImportArguments, global: &Global) -> Access {
 }
 
 async fn own_config(api: &Api) -> anyhow::Result<IndexConfig> {
-    let config = api.get_bytes(&["index", "config.json"]).await?;
+    let config = api.at_root(Method::GET, &["index", "config.json"]).bytes().await?;
     Ok(serde_json::from_slice(&config)?)
 }
 

@@ -24,7 +24,6 @@ mod ops;
 mod owners;
 mod package;
 mod passwords;
-mod persistent;
 mod policy;
 pub mod print;
 mod probes;
@@ -57,7 +56,7 @@ mod worker;
 pub use cli::command;
 #[cfg(test)]
 use cli::{Arguments, Command};
-pub use client::{Api, http_client, http_client_trusting, in_time, status};
+pub use client::{Api, Call, http_client, http_client_trusting, in_time, status};
 pub use global::{Global, Output};
 pub use node::Node;
 pub use ops::{OpsAddress, ask};

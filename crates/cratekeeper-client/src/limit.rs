@@ -2,7 +2,6 @@
 
 use clap::{Args, Subcommand};
 use cratekeeper_api::{LimitList, Readers};
-use reqwest::Method;
 
 use super::Output;
 use super::print::{self, commas, line, table};
@@ -65,7 +64,7 @@ pub(super) async fn run(
     let path: Vec<&str> = ["limits"].into_iter().chain(pattern.split('/')).collect();
     if open {
         let before = api.get(&["limits"]).await?;
-        let answer = api.call(Method::DELETE, &path).await?;
+        let answer = api.delete(&path).await?;
         // Another spelling removes nothing, although it hides the same packages.
         let sentence = if api.get(&["limits"]).await.is_ok_and(|after| after == before) {
             format!("there is no limit for {pattern}; `cratekeeper limit list` shows all")
@@ -77,8 +76,7 @@ pub(super) async fn run(
     }
     let sentence =
         format!("only {}, owners and administrators can read {pattern}", readers.join(", "));
-    let new = Readers { readers };
-    let answer = api.send(Method::PUT, &path, new).await?;
+    let answer = api.put(&path).body(&Readers { readers }).await?;
     print::answer(output, &answer, || line(sentence));
 
     if let Some(package) = pattern.strip_suffix("/*").filter(|it| it.starts_with("file:")) {

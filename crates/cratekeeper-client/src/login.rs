@@ -8,7 +8,7 @@ use std::path::Path;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use cratekeeper_api::Me;
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::json;
 use url::Url;
 
@@ -188,7 +188,7 @@ async fn revoke(login: &StoredLogin, global: &Global) -> anyhow::Result<Revocati
         None => Ok(Revocation::Impossible),
         Some(token) if token.scopes.iter().any(|it| it == "admin") => Ok(Revocation::SparedAdmin),
         Some(token) => {
-            api.call(Method::DELETE, &["tokens", &token.id]).await?;
+            api.delete(&["tokens", &token.id]).await?;
             Ok(Revocation::Done)
         }
     }

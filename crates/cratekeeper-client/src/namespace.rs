@@ -5,13 +5,12 @@ use cratekeeper_api::{
     ClaimedNamespace, MissingNamespaces, NamespaceClaim, NamespaceList, NamespaceRequirement,
     ReleasedNamespace, UsedPublicPackage,
 };
-use reqwest::Method;
 use serde_json::json;
 
 use super::Output;
 use super::print::{self, line, note, table};
 use super::typed;
-use crate::client::{Api, parse};
+use crate::client::Api;
 
 /// Packages that are shown as examples for a missing namespace.
 const EXAMPLES_MAX: usize = 3;
@@ -69,7 +68,7 @@ pub(super) async fn run(
         }
         NamespaceCommand::Release { namespaces } => {
             for namespace in namespaces {
-                let answer = api.call(Method::DELETE, &path(&namespace)).await?;
+                let answer = api.delete(&path(&namespace)).await?;
                 print::answer_as(output, &answer, |it| show_released(&it, &namespace))?;
             }
         }
@@ -96,8 +95,7 @@ async fn claim_one(
 ) -> anyhow::Result<()> {
     let mut packages = Vec::new();
     loop {
-        let answer = api.send(Method::PUT, &path(namespace), claim).await?;
-        let mut claimed: ClaimedNamespace = parse(&answer)?;
+        let mut claimed: ClaimedNamespace = api.put(&path(namespace)).body(claim).json().await?;
         packages.append(&mut claimed.new_packages);
         if claimed.remaining == 0 {
             claimed.new_packages = packages;
@@ -149,8 +147,7 @@ fn show_released(released: &ReleasedNamespace, namespace: &str) {
 }
 
 async fn require(dry_run: bool, api: &Api, output: Output) -> anyhow::Result<()> {
-    let body = NamespaceRequirement { dry_run };
-    let answer = api.send(Method::POST, &["namespaces"], body).await?;
+    let answer = api.post(&["namespaces"]).body(&NamespaceRequirement { dry_run }).await?;
     print::answer_as(output, &answer, |missing: MissingNamespaces| {
         show_missing(&missing);
         note(if dry_run {

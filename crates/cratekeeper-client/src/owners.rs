@@ -37,8 +37,7 @@ pub(super) enum OwnerCommand {
 pub(super) async fn run(command: OwnerCommand, api: &Api, output: Output) -> anyhow::Result<()> {
     match command {
         OwnerCommand::List { package } => {
-            let (path, query) = call_about(&package, &["owners"]);
-            let owners = api.get_with(&path, &query).await?;
+            let owners = call_about(&package, Method::GET, &["owners"], api).await?;
             print::answer_as(output, &owners, |owners: OwnerList| {
                 let owners = owners.users.into_iter();
                 table(["LOGIN", "NAME"], owners.map(|owner| [owner.login, or_dash(owner.name)]));
@@ -63,8 +62,6 @@ async fn change(
     api: &Api,
     output: Output,
 ) -> anyhow::Result<()> {
-    let (path, query) = call_about(package, &["owners"]);
-    let body = Logins { users };
-    let answer = api.send_with(method, &path, &query, body).await?;
+    let answer = call_about(package, method, &["owners"], api).body(&Logins { users }).await?;
     print::answer_as(output, &answer, |changed: OwnersChanged| line(changed.msg))
 }

@@ -15,11 +15,12 @@ use clap::Subcommand;
 use cratekeeper_api::{Manifest, Package, PackageList, PackageSummary};
 use indicatif::BinaryBytes;
 use prune::PruneArguments;
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::Output;
 use super::print::{self, commas, line, or_dash, table};
-use crate::client::{Api, parse, rows};
+use crate::client::{Api, Call, parse, rows};
 
 /// Number of packages in one answer of the registry, and of such answers for one search.
 const PACKAGES_PER_PAGE: usize = 100;
@@ -182,16 +183,17 @@ pub(super) fn is_crate(package: &str) -> bool {
     !package.contains(':')
 }
 
-/// Returns the path and the query of a call about a package of any format. Releases before 0.3 have only the calls about crates.
+/// Begins a call about a package of any format. Releases before 0.3 have only the calls about crates.
 pub(super) fn call_about<'a>(
-    package: &'a str,
-    topic: &[&'a str],
-) -> (Vec<&'a str>, Vec<(&'static str, String)>) {
+    package: &str,
+    method: Method,
+    topic: &[&str],
+    api: &'a Api,
+) -> Call<'a> {
     if is_crate(package) {
-        ([&["crates", package], topic].concat(), Vec::new())
+        api.call(method, &[&["crates", package], topic].concat())
     } else {
-        let id = vec![("id", package.to_owned())];
-        ([&["package"], topic].concat(), id)
+        api.call(method, &[&["package"], topic].concat()).query("id", package)
     }
 }
 
@@ -199,12 +201,12 @@ pub(super) fn call_about<'a>(
 async fn search(words: &str, api: &Api) -> anyhow::Result<(Vec<PackageSummary>, Vec<Value>)> {
     let (mut packages, mut json) = (Vec::new(), Vec::new());
     for page in 1..=PAGES_MAX {
-        let query = [
-            ("q", words.to_owned()),
-            ("per_page", PACKAGES_PER_PAGE.to_string()),
-            ("page", page.to_string()),
-        ];
-        let answer = api.get_with(&["packages"], &query).await?;
+        let answer = api
+            .get(&["packages"])
+            .query("q", words)
+            .query("per_page", PACKAGES_PER_PAGE)
+            .query("page", page)
+            .await?;
         let list: PackageList = parse(&answer)?;
 
         packages.extend(list.packages);
@@ -246,10 +248,9 @@ async fn read(
     parameters: impl IntoIterator<Item = (&'static str, String)>,
     api: &Api,
 ) -> anyhow::Result<Value> {
-    let mut query = vec![("id", package.to_owned()), ("limit", "1000".to_owned())];
-    query.extend(parameters);
     let field = if versions::has_versions(package)? { "versions" } else { "manifests" };
-    api.all(&["package"], &query, field).await
+    let call = api.get(&["package"]).query("id", package).query("limit", 1000);
+    call.query_pairs(&Vec::from_iter(parameters)).all(field).await
 }
 
 fn show(package: Package, is_one: bool) {

@@ -18,7 +18,6 @@ use cratekeeper_domain::{Rule, validate_policy};
 use denials::DenyArguments;
 use exceptions::{AllowArguments, DisallowArguments, has_ended, is_exception};
 use explain::explanation;
-use reqwest::Method;
 use serde::Serialize;
 use serde_json::Value;
 use toml::ser::ValueSerializer;
@@ -94,7 +93,7 @@ pub(super) async fn run(command: PolicyCommand, api: &Api, output: Output) -> an
         PolicyCommand::Disallow(arguments) => exceptions::disallow(&arguments, api, output).await,
         PolicyCommand::Deny(arguments) => denials::deny(&arguments, api, output).await,
         PolicyCommand::Problems => {
-            let list = api.all(&["problems"], &[], "crates").await?;
+            let list = api.get(&["problems"]).all("crates").await?;
             print::answer_as(output, &list, problems::print)
         }
     }
@@ -148,7 +147,7 @@ async fn apply(
         answer["refused_total"] = json["total"].clone();
         replayed = Some(outcome);
     } else {
-        api.replace(&PATH, &etag, &new).await?;
+        api.put(&PATH).header("if-match", &etag).body(&new).await?;
     }
 
     print::answer(output, &answer, || {
@@ -180,14 +179,13 @@ async fn replay(
     since: Option<String>,
     api: &Api,
 ) -> anyhow::Result<(ReplayReport, Value)> {
-    let query = Vec::from_iter(since.map(|since| ("since", since)));
-    let path = ["policy", "replay"];
-    let answer = api.send_with(Method::POST, &path, &query, new).await?;
+    let answer =
+        api.post(&["policy", "replay"]).query_if_some("since", since.as_ref()).body(new).await?;
     let replayed: ReplayReport = parse(&answer)?;
 
     // Older releases ignore the parameter.
     ensure!(
-        query.is_empty() || replayed.past.is_some(),
+        since.is_none() || replayed.past.is_some(),
         "cannot try the rules on the past: the registry is too old for `--since`. Upgrade all its nodes, or leave the option out"
     );
     Ok((replayed, answer))
@@ -211,9 +209,11 @@ fn print_refused(replayed: ReplayReport) {
 
 /// Returns the policy and its ETag. With `keeps_denials`, it lacks most denials if the cluster can keep them, and then has that field.
 async fn current(api: &Api, keeps_denials: bool) -> anyhow::Result<(Policy, String)> {
-    let query = [("keeps_denials", keeps_denials.to_string())];
-    let (policy, etag) = api.get_tagged(&PATH, &query).await?;
-    Ok((parse(&policy)?, etag))
+    let answer = api.get(&PATH).query("keeps_denials", keeps_denials).send().await?;
+    let header = answer.headers().get("etag").and_then(|etag| etag.to_str().ok());
+    let etag = header.context("the registry sent no ETag")?.to_owned();
+    let body = answer.json::<Value>().await.map_err(reqwest::Error::without_url);
+    Ok((parse(&body.context("the registry returned invalid JSON")?)?, etag))
 }
 
 /// Reads a policy file, and checks everything that the registry will check.

@@ -15,10 +15,9 @@ use serde_json::json;
 
 use self::same_files::has_same_files;
 use self::workspace::{Member, Workspace};
-use super::persistent::persistent;
 use super::smoke::frame;
 use super::{Output, print};
-use crate::client::{Api, if_found, parse, status};
+use crate::client::{Api, Retry, if_found, parse, status};
 
 #[derive(Debug, Default, Args)]
 pub(super) struct PublishArguments {
@@ -99,7 +98,7 @@ pub(super) async fn run(
 
 /// Fails early if the caller could publish nothing, because it can take minutes to package the crates.
 async fn may_publish(api: &Api) -> anyhow::Result<()> {
-    match persistent(async || api.upload(&["publish"], &[], Bytes::new()).await).await {
+    match api.put(&["publish"]).upload(Bytes::new()).retry(Retry::OUTAGES).await {
         Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => bail!(
             "the registry runs a release that cannot publish several crates in one step; ask an administrator to upgrade it"
         ),
@@ -145,16 +144,16 @@ async fn compare_all(
 
 async fn compare(member: &Member, workspace: &Workspace, api: &Api) -> anyhow::Result<Comparison> {
     let Member { name, version } = member;
-    let path = ["crates", name, version];
-    let Some(answer) = if_found(persistent(async || api.get(&path).await).await)? else {
+    let Some(answer) = if_found(api.get(&["crates", name, version]).retry(Retry::OUTAGES).await)?
+    else {
         return Ok(Comparison::New);
     };
     if parse::<Version>(&answer)?.listed.summary.removed {
         let why = "an administrator has removed this version. Raise its number";
         return Ok(Comparison::Conflict(why.to_owned()));
     }
-    let path = ["api", "v1", "crates", name, version, "download"];
-    let published = persistent(async || api.get_bytes(&path).await).await;
+    let published =
+        api.get(&["crates", name, version, "download"]).retry(Retry::OUTAGES).bytes().await;
     let published = published.with_context(|| format!("cannot download {member}"))?;
     if has_same_files(&workspace.tarball(member)?, &published)? {
         return Ok(Comparison::Same);
@@ -182,9 +181,9 @@ async fn send(
         body.extend(frame(&packed, &workspace.tarball(member)?));
     }
     let body = Bytes::from(body);
-    let query = [("dry_run", is_dry_run.to_string())];
     // The registry leaves out what an earlier attempt has published.
-    let sent = persistent(async || api.upload(&["publish"], &query, body.clone()).await).await;
+    let sent =
+        api.put(&["publish"]).query("dry_run", is_dry_run).upload(body).retry(Retry::OUTAGES).await;
     let sent = sent.map_err(|error| {
         // After any other error, the versions may have been published.
         if !status(&error).is_some_and(|status| status.is_client_error()) {

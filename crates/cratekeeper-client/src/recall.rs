@@ -14,11 +14,9 @@ use clap::{ArgGroup, Args};
 use cratekeeper_api::{Recall, RecallQuestion};
 use cratekeeper_domain::limits::VERSIONS_PER_RECALL_MAX;
 use cratekeeper_domain::validate_reason;
-use reqwest::Method;
 
-use super::persistent::persistent;
 use super::{Global, Output, print};
-use crate::client::{Api, parse};
+use crate::client::{Api, Retry, parse};
 use crate::version_list;
 
 const EXAMPLES: &str = "Examples:
@@ -120,9 +118,8 @@ pub(super) async fn run(arguments: RecallArguments, global: &Global) -> anyhow::
         return withdraw::unblock(&arguments.unblock, &api, output).await;
     }
     let question = question(&arguments, &api).await?;
-    let (path, limits) = (["recall", "question"], limits(&arguments, output));
-    let ask = async || api.send_with(Method::POST, &path, &limits, &question).await;
-    let received = persistent(ask).await?;
+    let call = api.post(&["recall", "question"]).query_pairs(&limits(&arguments, output));
+    let received = call.body(&question).retry(Retry::OUTAGES).await?;
     let recall: Recall = parse(&received)?;
     if output == Output::Text {
         answer::print(&recall, &arguments);

@@ -12,13 +12,11 @@ use cratekeeper_api::{
 };
 use cratekeeper_domain::{Pattern, decode_text, format_size};
 use cratekeeper_formats::retention::rules_file;
-use reqwest::Method;
 use serde_json::Value;
 use tokio::time::sleep;
 
 use crate::Output;
-use crate::client::{Api, parse};
-use crate::persistent::persistent;
+use crate::client::{Api, Retry, parse};
 use crate::print::{self, commas, line, note, or_dash, table};
 use crate::text_file::typography;
 
@@ -61,7 +59,7 @@ pub(super) async fn run(
         return print::answer_as(output, &plan, print_plan);
     }
 
-    let answer = api.send(Method::PUT, &PATH, &rules).await?;
+    let answer = api.put(&PATH).body(&rules).await?;
     print::answer_as(output, &answer, |notice: RetentionNotice| {
         match rules.rule.len() {
             _ if !notice.changed => line("the rules are already the same"),
@@ -132,11 +130,9 @@ async fn wait_for_plan(
     packages: Option<Pattern>,
     api: &Api,
 ) -> anyhow::Result<Value> {
-    let query = Vec::from_iter(packages.map(|it| ("packages", it.to_string())));
-    let path = ["retention", "dry-run"];
     for poll in 0..POLLS_MAX {
-        let mut answer =
-            persistent(async || api.send_with(Method::POST, &path, &query, rules).await).await?;
+        let call = api.post(&["retention", "dry-run"]).query_if_some("packages", packages.as_ref());
+        let mut answer = call.body(rules).retry(Retry::OUTAGES).await?;
         if let Some(plan) = answer.get_mut("plan").filter(|plan| !plan.is_null()) {
             return Ok(plan.take());
         }

@@ -74,11 +74,12 @@ pub(crate) async fn run(command: SbomCommand, global: &Global) -> anyhow::Result
         SbomCommand::Worker(arguments) => worker::run(arguments, global).await,
         SbomCommand::Upload { target, files } => {
             let document = read_files(&files)?.to_cyclonedx(None);
-            let answer = global.api()?.upload(&PATH, &target.query(), document).await?;
+            let answer =
+                global.api()?.put(&PATH).query_pairs(&target.query()).upload(document).await?;
             print::answer_as(global.output, &answer, |it| report(&target.release, it))
         }
         SbomCommand::Get(target) => {
-            let answer = global.api()?.download(&PATH, &target.query()).await?;
+            let answer = global.api()?.get(&PATH).query_pairs(&target.query()).stream().await?;
             line(String::from_utf8(whole_body(answer).await?)?.trim_end());
             Ok(())
         }

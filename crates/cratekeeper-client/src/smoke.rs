@@ -7,7 +7,6 @@ use clap::Args;
 use cratekeeper_domain::{Checksum, CrateName};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -57,7 +56,7 @@ pub(super) async fn run(
     let checksum = Checksum::of(&tarball).to_string();
     let bytes = tarball.len();
     let frame = frame(&metadata(name, &version), &tarball);
-    api.put_bytes(&["api", "v1", "crates", "new"], frame).await.context("cannot publish")?;
+    api.put(&["crates", "new"]).upload(frame).send().await.context("cannot publish")?;
     line(&format!("published  {name} {version}, {bytes} bytes, SHA-256 {checksum}"));
 
     let listed = index_line(api, name, &version, |_| true).await?;
@@ -68,8 +67,11 @@ pub(super) async fn run(
     );
     line("indexed    with the same checksum");
 
-    let path = ["api", "v1", "crates", name, &version, "download"];
-    let downloaded = api.get_bytes(&path).await.context("cannot download")?;
+    let downloaded = api
+        .get(&["crates", name, &version, "download"])
+        .bytes()
+        .await
+        .context("cannot download")?;
     ensure!(
         downloaded == tarball,
         "{} bytes with the SHA-256 {} were downloaded, but {bytes} with {checksum} were published",
@@ -78,7 +80,7 @@ pub(super) async fn run(
     );
     line("downloaded the same bytes");
 
-    api.call(Method::DELETE, &["crates", name, &version, "yank"]).await.context("cannot yank")?;
+    api.delete(&["crates", name, &version, "yank"]).await.context("cannot yank")?;
     index_line(api, name, &version, |listed| listed.yanked).await?;
     line("yanked     so that no one uses it");
     let published = json!({ "ok": true, "crate": name, "version": version, "sha256": checksum });
@@ -95,7 +97,8 @@ async fn index_line(
 ) -> anyhow::Result<IndexLine> {
     let deadline = Instant::now() + VISIBLE_TIMEOUT;
     loop {
-        let file = api.index_file(&name.to_lowercase()).await.context("cannot read the index")?;
+        let file =
+            api.index_file(&name.to_lowercase()).bytes().await.context("cannot read the index")?;
         let lines = file.split(|byte| *byte == b'\n');
         let listed = lines
             .filter_map(|line| serde_json::from_slice::<IndexLine>(line).ok())

@@ -78,12 +78,12 @@ pub(super) async fn run(command: TeamCommand, api: &Api, output: Output) -> anyh
             change(Method::DELETE, &team, &logins, api, output, text).await?;
         }
         TeamCommand::Delete { team } => {
-            let answer = api.call(Method::DELETE, &["teams", &team]).await?;
+            let answer = api.delete(&["teams", &team]).await?;
             print::answer(output, &answer, || line(format!("deleted team {team}")));
         }
         TeamCommand::Quota { team, size: Some(quota) } => {
             let sentence = about_quota(&team, quota.bytes);
-            let answer = api.send(Method::PUT, &["teams", &team, "quota"], quota).await?;
+            let answer = api.put(&["teams", &team, "quota"]).body(&quota).await?;
             print::answer(output, &answer, || line(sentence));
         }
         TeamCommand::Quota { team, size: None } => {
@@ -129,7 +129,7 @@ fn about_quota(team: &str, quota_bytes: Option<u64>) -> String {
 }
 
 async fn create(team: &str, groups: Vec<String>, api: &Api, output: Output) -> anyhow::Result<()> {
-    let TeamList { teams } = parse(&api.get(&["teams"]).await?)?;
+    let TeamList { teams } = api.get(&["teams"]).json().await?;
     let former = teams.into_iter().filter(|it| it.name == team);
     let mut removed: Vec<String> = former.flat_map(|it| it.groups).collect();
     removed.retain(|group| !groups.contains(group));
@@ -138,8 +138,7 @@ async fn create(team: &str, groups: Vec<String>, api: &Api, output: Output) -> a
     } else {
         format!("saved team {team}, with the groups {}", groups.join(", "))
     };
-    let new = TeamGroups { groups };
-    let answer = api.send(Method::PUT, &["teams", team], new).await?;
+    let answer = api.put(&["teams", team]).body(&TeamGroups { groups }).await?;
     print::answer(output, &answer, || {
         line(sentence);
         if !removed.is_empty() {
@@ -163,8 +162,7 @@ async fn change(
 ) -> anyhow::Result<()> {
     let mut answer = Value::Null;
     for login in logins {
-        let path = ["teams", team, "members", login];
-        answer = api.call(method.clone(), &path).await?;
+        answer = api.call(method.clone(), &["teams", team, "members", login]).await?;
         if output == Output::Text {
             line(text(login));
         }

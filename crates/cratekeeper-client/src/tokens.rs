@@ -3,7 +3,6 @@
 use anyhow::bail;
 use clap::{Args, Subcommand};
 use cratekeeper_api::{IssuedToken, NewToken, TokenList};
-use reqwest::Method;
 
 use super::Global;
 use super::expiry::{self, Expiry};
@@ -72,7 +71,7 @@ pub(super) async fn run(command: ApiCommand, global: &Global) -> anyhow::Result<
         }
         ApiCommand::Revoke { id } => {
             let api = global.api()?;
-            let answer = api.call(Method::DELETE, &["tokens", &id]).await?;
+            let answer = api.delete(&["tokens", &id]).await?;
             print::answer(global.output, &answer, || line(format!("revoked {id}")));
         }
     }
@@ -86,8 +85,7 @@ async fn create(arguments: CreateArguments, global: &Global) -> anyhow::Result<(
         if scopes.is_empty() { PUBLISHER_SCOPES.map(str::to_owned).to_vec() } else { scopes };
     let new =
         NewToken { name, scopes, crates, expires_at: expires.map(Expiry::rfc3339).transpose()? };
-    let path = ["accounts", &login, "tokens"];
-    let answer = api.send(Method::POST, &path, new).await?;
+    let answer = api.post(&["accounts", &login, "tokens"]).body(&new).await?;
     print::answer_as(global.output, &answer, |issued: IssuedToken| {
         // Standard output contains only the secret, so that it can be piped to another program.
         note(format!("token {} of {login}; it is not shown again:", issued.id));

@@ -19,7 +19,7 @@ use super::Output;
 use super::package::{call_about, is_crate};
 use super::print::{self, commas, line, note, or_dash, table};
 use super::typed;
-use crate::client::{Api, parse};
+use crate::client::Api;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum TrustCommand {
@@ -148,13 +148,11 @@ pub(super) async fn run(command: TrustCommand, api: &Api, output: Output) -> any
         }
         TrustCommand::List { package } => {
             // Releases before 0.3 know only this parameter. Later ones accept all packages in it, too.
-            let package = package.map(|package| ("crate", package));
-            let trusts = api.get_with(&["trusts"], package.as_slice()).await?;
+            let trusts = api.get(&["trusts"]).query_if_some("crate", package).await?;
             print::answer_as(output, &trusts, list)
         }
         TrustCommand::Remove { trust } => {
-            let path = ["trusts", &trust];
-            let answer = api.call(Method::DELETE, &path).await?;
+            let answer = api.delete(&["trusts", &trust]).await?;
             print::answer(output, &answer, || line(format!("removed {trust}")));
             Ok(())
         }
@@ -166,7 +164,7 @@ pub(super) async fn run(command: TrustCommand, api: &Api, output: Output) -> any
 impl Rights {
     /// Returns the issuer that the caller has chosen, or else the only one that belongs to a CI system.
     async fn issuer(&self, api: &Api, system: &str) -> anyhow::Result<Issuer> {
-        let TrustList { issuers, .. } = parse(&api.get(&["trusts"]).await?)?;
+        let TrustList { issuers, .. } = api.get(&["trusts"]).json().await?;
         issuer::choose(issuers, system, self.issuer.as_deref())
     }
 }
@@ -189,7 +187,7 @@ async fn create(
         scopes: rights.scopes.clone(),
         crates: rights.crates.clone(),
     };
-    let answer = api.send(Method::POST, &["trusts"], new).await?;
+    let answer = api.post(&["trusts"]).body(&new).await?;
     print::answer_as(output, &answer, |mut created: CreatedTrust| {
         if created.login.is_empty() {
             created.login = login;
@@ -248,9 +246,7 @@ async fn explain(api: &Api, output: Output) -> anyhow::Result<()> {
         !jwt.is_empty(),
         "standard input contains no identity token. Run something like `cratekeeper trust explain < FILE`"
     );
-    let body = IdentityToken { jwt };
-    let path = ["trusts", "explain"];
-    let answer = api.send(Method::POST, &path, body).await?;
+    let answer = api.post(&["trusts", "explain"]).body(&IdentityToken { jwt }).await?;
     print::answer_as(output, &answer, |explanation: Explanation| {
         line(format!("issuer: {}", explanation.issuer));
         for claim in arguments(&explanation.claims) {
@@ -273,9 +269,8 @@ async fn require(package: &str, on: bool, api: &Api, output: Output) -> anyhow::
     } else {
         json!(PackageSettings { trustpub_only: on })
     };
-    let (path, query) = call_about(package, &[]);
-    let answer = api.send_with(Method::PATCH, &path, &query, new);
-    print::answer(output, &answer.await?, || {
+    let answer = call_about(package, Method::PATCH, &[], api).body(&new).await?;
+    print::answer(output, &answer, || {
         line(if on {
             format!("only pipelines can publish {package}")
         } else {

@@ -17,12 +17,11 @@ use cratekeeper_domain::{Format, split_at_colon};
 use cratekeeper_wire::bundle::BundledTarball;
 use export::ExportArguments;
 use import::ImportArguments;
-use reqwest::Method;
 use serde_json::Value;
 
 use super::print::{self, line};
 use super::{Global, Output};
-use crate::client::{Api, parse};
+use crate::client::{Api, Call, parse};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum UpstreamCommand {
@@ -59,9 +58,9 @@ pub(super) struct MirroredVersion {
 }
 
 impl MirroredVersion {
-    /// Returns what the registry has recorded about the version.
-    pub(super) async fn get(&self, api: &Api) -> anyhow::Result<Value> {
-        api.get(&self.path()).await
+    /// Begins a call for what the registry has recorded about the version.
+    pub(super) fn get<'a>(&self, api: &'a Api) -> Call<'a> {
+        api.get(&self.path())
     }
 
     fn path(&self) -> [&str; 5] {
@@ -154,7 +153,7 @@ pub(super) async fn run(command: UpstreamCommand, global: &Global) -> anyhow::Re
 /// The path of a plain file can contain `@` and `:`, so only the format of the upstream shows whether `typed` has a version.
 async fn accept(typed: &str, api: &Api, output: Output) -> anyhow::Result<()> {
     let (upstream, name) = split_upstream(typed).map_err(anyhow::Error::msg)?;
-    let all: api::UpstreamList = parse(&api.get(&["upstreams"]).await?)?;
+    let all: api::UpstreamList = api.get(&["upstreams"]).json().await?;
     let is_plain = |it: &api::Upstream| {
         it.name == upstream && it.format.as_deref() == Some(Format::File.word())
     };
@@ -165,9 +164,11 @@ async fn accept(typed: &str, api: &Api, output: Output) -> anyhow::Result<()> {
 
     // Recalls and pages show a path with its date.
     let (file, _) = api::mirrored::split_date(name);
-    let path = ["upstreams", upstream, "crates", file, "-", "checksum"];
     let checksum = String::new();
-    let done = api.send(Method::PUT, &path, AcceptedChecksum { checksum }).await?;
+    let done = api
+        .put(&["upstreams", upstream, "crates", file, "-", "checksum"])
+        .body(&AcceptedChecksum { checksum })
+        .await?;
     let text = format!("clients get the file that the upstream now has for {typed}");
     print::answer(output, &done, || line(text));
     Ok(())
@@ -184,8 +185,7 @@ async fn accept_version(wanted: &MirroredVersion, api: &Api, output: Output) -> 
         let first = recorded.received_checksum.unwrap_or_default();
         let mut done = Value::Null;
         for checksum in std::iter::once(first).chain(changed.skip(1)) {
-            let accepted = AcceptedChecksum { checksum };
-            done = api.send(Method::PUT, &path, accepted).await?;
+            done = api.put(&path).body(&AcceptedChecksum { checksum }).await?;
         }
         let text = format!("clients get the {what} that the upstream now has for {wanted}");
         print::answer(output, &done, || line(text));
@@ -198,8 +198,7 @@ async fn accept_version(wanted: &MirroredVersion, api: &Api, output: Output) -> 
         return Ok(());
     };
     let text = format!("{wanted} now has the checksum {checksum} instead of {}", recorded.checksum);
-    let accepted = AcceptedChecksum { checksum };
-    let answer = api.send(Method::PUT, &path, accepted).await?;
+    let answer = api.put(&path).body(&AcceptedChecksum { checksum }).await?;
     print::answer(output, &answer, || line(text));
     Ok(())
 }

@@ -37,14 +37,13 @@ pub(super) async fn run(
     output: Output,
 ) -> anyhow::Result<()> {
     let without_team = arguments.no_team.then(|| NO_TEAM.to_owned());
-    let parameters = [
-        ("packages", arguments.packages),
-        ("team", arguments.team.or(without_team)),
-        ("format", arguments.format),
-        ("limit", Some(arguments.limit.to_string())),
-    ];
-    let given = parameters.into_iter().filter_map(|(key, value)| Some((key, value?)));
-    let answer = api.get_with(&["usage"], &Vec::from_iter(given)).await?;
+    let answer = api
+        .get(&["usage"])
+        .query_if_some("packages", arguments.packages)
+        .query_if_some("team", arguments.team.or(without_team))
+        .query_if_some("format", arguments.format)
+        .query("limit", arguments.limit)
+        .await?;
 
     let chosen = if arguments.json { Output::Json } else { output };
     print::answer_as(chosen, &answer, |usage: Usage| {

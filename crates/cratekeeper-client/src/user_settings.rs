@@ -15,7 +15,7 @@ use cratekeeper_formats::settings_editor::{Editor, Syntax};
 pub(crate) use self::bypasses::{CREDENTIALS, complete, is_url, outside_of_files};
 pub(crate) use self::disk::{Access, encode, git_repository, read, resolve, write_atomically};
 pub(crate) use self::locations::{CARGO_HOMES, Locations};
-use crate::client::{Api, parse};
+use crate::client::Api;
 use crate::passwords::without_passwords;
 
 /// All that the settings of clients depend on.
@@ -28,7 +28,7 @@ pub(crate) struct Connection {
 
 /// Asks the registry for its names, and validates them.
 pub(crate) async fn fetch(api: &Api, query: &[(&str, String)]) -> anyhow::Result<Connection> {
-    let names: SetupNames = parse(&api.get_with(&["setup"], query).await?)?;
+    let names: SetupNames = api.get(&["setup"]).query_pairs(query).json().await?;
     // A registry that needs no token also answers if that of cargo has expired. Such a token must not spread.
     let accepted = api.token().filter(|_| names.login.is_some());
     Ok(Connection {

@@ -14,16 +14,15 @@ use cratekeeper_domain::shown;
 use cratekeeper_wire::checkpoint::Checkpoint;
 use cratekeeper_wire::{LogEntry, LoggedJob};
 use indicatif::HumanCount;
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use self::history::{History, PublishedVersion};
 use self::locked::LockedPackages;
 use super::Global;
 use super::lock_file::lock_file_here;
-use super::persistent::persistent;
 use super::print::{self, counted, line, or_dash, table};
-use crate::client::{Api, index_of, parse, status};
+use crate::client::{Api, Retry, index_of, parse, status};
 use crate::text_file::read_text;
 
 const CHECKPOINT: &str = "Cargo.checkpoint";
@@ -197,8 +196,7 @@ async fn ask(
     locked: &LockedPackages,
 ) -> anyhow::Result<Value> {
     let wanted = WantedProofs { seen: seen.map(ToString::to_string), versions: locked.wanted() };
-    let path = ["log", "proofs"];
-    match persistent(async || api.send(Method::POST, &path, &wanted).await).await {
+    match api.post(&["log", "proofs"]).body(&wanted).retry(Retry::OUTAGES).await {
         Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => bail!(
             "the registry runs a release that cannot prove what was published; ask an administrator to upgrade it"
         ),

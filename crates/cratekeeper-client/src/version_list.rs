@@ -21,8 +21,7 @@ use cratekeeper_domain::{decode_text, is_hidden};
 use reading::ParsedList;
 pub(crate) use upstreams::typed;
 
-use crate::client::{Api, parse};
-use crate::persistent::persistent;
+use crate::client::{Api, Retry, parse};
 use crate::print::{counted, grouped, note};
 
 /// Far more than a table of 50,000 versions needs.
@@ -44,7 +43,7 @@ pub(crate) async fn read(
 ) -> anyhow::Result<Vec<ListedVersion>> {
     let explained = async {
         let mut reading = understand(&content(file)?)?;
-        let answer = persistent(async || api.get(&["upstreams"]).await).await?;
+        let answer = api.get(&["upstreams"]).retry(Retry::OUTAGES).await?;
         let all = parse::<UpstreamList>(&answer)?.upstreams;
         upstreams::find_private(&mut reading, api).await?;
         let versions = upstreams::qualify(&mut reading, upstream, &all)?;

@@ -3,7 +3,6 @@
 use anyhow::bail;
 use clap::Subcommand;
 use cratekeeper_api::{ResendEvents, TestedWebhook, WebhookList};
-use reqwest::Method;
 
 use super::Output;
 use super::print::{self, line, note, or_dash, table};
@@ -35,8 +34,7 @@ pub(super) async fn run(command: WebhookCommand, api: &Api, output: Output) -> a
             print::answer_as(output, &webhooks, list)?;
         }
         WebhookCommand::Test { name } => {
-            let path = ["webhooks", &name, "test"];
-            let answer = api.call(Method::POST, &path).await?;
+            let answer = api.post(&["webhooks", &name, "test"]).await?;
             let tested: TestedWebhook = parse(&answer)?;
             print::answer(output, &answer, || {
                 if tested.accepted {
@@ -48,9 +46,8 @@ pub(super) async fn run(command: WebhookCommand, api: &Api, output: Output) -> a
             }
         }
         WebhookCommand::Resend { name, after } => {
-            let path = ["webhooks", &name, "resend"];
-            let body = ResendEvents { after };
-            let answer = api.send(Method::POST, &path, body).await?;
+            let answer =
+                api.post(&["webhooks", &name, "resend"]).body(&ResendEvents { after }).await?;
             print::answer(output, &answer, || {
                 let events = match after {
                     Some(after) => format!("all events after {after}"),

@@ -8,8 +8,7 @@ use std::path::Path;
 use anyhow::{bail, ensure};
 use rustix::fs::statvfs;
 
-use crate::client::Api;
-use crate::persistent::{is_temporary, patient};
+use crate::client::{Api, Retry, is_temporary};
 use crate::print::note;
 
 const FREE_GIB_MIN: u64 = 1;
@@ -19,7 +18,7 @@ pub(crate) async fn must_have_weak_token(api: &Api, needed: &str) -> anyhow::Res
     if api.token().is_none() {
         return Ok(());
     }
-    let me = patient(async || api.me().await).await?;
+    let me = Retry::FAULTS.run(async || api.me().await).await?;
     let mut scopes = me.token.into_iter().flat_map(|token| token.scopes);
     let allowed = ["read", "read-matching", needed];
     if let Some(scope) = scopes.find(|scope| !allowed.contains(&scope.as_str())) {

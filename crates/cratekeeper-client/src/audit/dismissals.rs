@@ -2,7 +2,6 @@
 
 use clap::Subcommand;
 use cratekeeper_api::{Dismissal, DismissalList, NewDismissal};
-use reqwest::Method;
 
 use crate::client::Api;
 use crate::expiry::Expiry;
@@ -42,13 +41,11 @@ pub(super) async fn run(action: DismissalCommand, api: &Api, output: Output) -> 
             let until = lasts.rfc3339()?;
             let done = format!("Dismissed {advisory} until {until:.10} in your `{packages}`.");
             let dismissal = NewDismissal { advisory, packages, reason, until };
-            (done, api.send(Method::POST, &PATH, dismissal).await?)
+            (done, api.post(&PATH).body(&dismissal).await?)
         }
         DismissalCommand::Undismiss { advisory, packages } => {
             let done = format!("Ended the dismissal of {advisory} in `{packages}`.");
-            let query = [("advisory", advisory), ("packages", packages)];
-            let path = ["api", "v1", "audit", "dismissals"];
-            (done, api.send_at(Method::DELETE, &path, &query).await?)
+            (done, api.delete(&PATH).query("advisory", advisory).query("packages", packages).await?)
         }
         DismissalCommand::Dismissals => {
             return print::answer_as(output, &api.get(&PATH).await?, list);

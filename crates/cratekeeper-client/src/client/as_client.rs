@@ -2,11 +2,11 @@
 
 use anyhow::bail;
 use cratekeeper_domain::shown;
-use reqwest::{Response, StatusCode};
+use reqwest::{Method, Response, StatusCode};
 use serde_json::Value;
 use tokio::time::{Duration, sleep};
 
-use super::{Api, in_time};
+use super::{Api, NO_TIMEOUT, in_time};
 
 pub(crate) const ANYTHING: &str = "*/*";
 /// Seconds before each further attempt, if the registry limits the rate of this client.
@@ -14,7 +14,7 @@ const PAUSES: [u64; 4] = [1, 2, 5, 10];
 /// Maximum length of the reason for one package.
 const REASON_CHARS_MAX: usize = 1_000;
 
-/// Sends a GET to a path relative to the registry's URL, and returns any answer.
+/// Sends a GET to a path relative to the registry's URL, and returns any answer. Its body has no time limit.
 pub(crate) async fn send(
     api: &Api,
     path: &str,
@@ -24,7 +24,8 @@ pub(crate) async fn send(
     let segments: Vec<&str> = path.split('/').collect();
     let mut pauses = PAUSES.into_iter();
     loop {
-        let answer = api.get_as_client(&segments, query, accept).await?;
+        let call = api.at_root(Method::GET, &segments).query_pairs(query).header("accept", accept);
+        let answer = in_time(call.timeout(NO_TIMEOUT).any_response()).await??;
         match (answer.status(), pauses.next()) {
             (StatusCode::TOO_MANY_REQUESTS, Some(pause)) => sleep(Duration::from_secs(pause)).await,
             _ => return Ok(answer),

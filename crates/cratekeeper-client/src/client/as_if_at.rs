@@ -4,7 +4,7 @@ use reqwest::{Response, StatusCode};
 use url::Url;
 
 use super::as_client::accepted;
-use super::{Api, NO_TIMEOUT, TryAgain, base, built, in_time};
+use super::{Api, Call, NO_TIMEOUT, TryAgain, base, built, in_time};
 
 pub(crate) struct AsIfAt<'a> {
     api: &'a Api,
@@ -23,13 +23,10 @@ impl AsIfAt<'_> {
     pub(crate) async fn get(&self, url: &Url, accept: &str) -> anyhow::Result<Response> {
         let mut here = self.api.server.clone();
         here.set_path(url.path());
-        let mut request = self.client.get(here).timeout(NO_TIMEOUT);
-        request = request.header("host", url.authority());
-        request = request.header("accept", accept);
-        if let Some(token) = self.api.token() {
-            request = request.header("authorization", token);
-        }
-        let answer = in_time(self.api.answer(request)).await??;
+        let call = Call::new(self.api, self.client.get(here))
+            .header("host", url.authority())
+            .header("accept", accept);
+        let answer = in_time(call.timeout(NO_TIMEOUT).any_response()).await??;
         let is_busy = matches!(
             answer.status(),
             StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE

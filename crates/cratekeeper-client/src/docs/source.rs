@@ -16,8 +16,7 @@ pub(super) async fn download(
     folder: &Path,
 ) -> anyhow::Result<PathBuf> {
     let CrateVersion { krate, version } = published;
-    let path = ["api", "v1", "crates", krate, version, "download"];
-    let tarball = api.get_bytes(&path).await;
+    let tarball = api.get(&["crates", krate, version, "download"]).bytes().await;
     let tarball = tarball.with_context(|| format!("cannot download {published}"))?;
     let unpacked = tar::Archive::new(GzDecoder::new(&*tarball)).unpack(folder);
     unpacked.with_context(|| format!("cannot unpack {published}"))?;

@@ -20,8 +20,7 @@ use self::queue::{APPLIED_WITHIN_MS, Queue};
 use super::cargo::Cargo;
 use super::{CrateVersion, must_accept, registry_url, toolchain, upload};
 use crate::Global;
-use crate::client::{Api, parse};
-use crate::persistent::{is_rejected, is_temporary, patient};
+use crate::client::{Api, Retry, is_rejected, is_temporary, parse};
 use crate::print::{line, note};
 use crate::signals::StopSignals;
 use crate::worker::confinement::Confinement;
@@ -156,13 +155,15 @@ impl Worker<'_> {
     async fn changed(&self) -> anyhow::Result<Vec<(String, u64)>> {
         let mut changed = Vec::new();
         for page in 1..=CRATES_MAX / CRATES_PER_PAGE {
-            let query = [
-                ("sort", "recent-updates".to_owned()),
-                ("per_page", CRATES_PER_PAGE.to_string()),
-                ("page", page.to_string()),
-            ];
-            let found = patient(async || self.api.get_with(&["crates"], &query).await).await?;
-            let found: SearchResults = parse(&found)?;
+            let found: SearchResults = self
+                .api
+                .get(&["crates"])
+                .query("sort", "recent-updates")
+                .query("per_page", CRATES_PER_PAGE)
+                .query("page", page)
+                .retry(Retry::FAULTS)
+                .json()
+                .await?;
             let mut is_last = found.crates.len() < CRATES_PER_PAGE;
             for krate in found.crates {
                 let changed_ms = unix_ms(&krate.updated_at)?;
@@ -178,7 +179,7 @@ impl Worker<'_> {
 
     /// Documents the versions of a crate that need it. Returns when to look at the crate again, if that is necessary.
     async fn visit(&mut self, name: &str) -> anyhow::Result<Option<u64>> {
-        let krate = match patient(async || self.api.get(&["crates", name]).await).await {
+        let krate = match self.api.get(&["crates", name]).retry(Retry::FAULTS).await {
             // An administrator can limit who may read it at any time.
             Err(error) if is_rejected(&error, &[StatusCode::NOT_FOUND]) => return Ok(None),
             krate => parse::<Crate>(&krate?)?,

@@ -4,7 +4,6 @@ use std::env;
 
 use anyhow::{Context, bail};
 use cratekeeper_api::{ExchangedToken, IdentityToken};
-use reqwest::Method;
 use serde::Deserialize;
 use url::Url;
 
@@ -38,8 +37,8 @@ pub(super) async fn as_job(api: Api) -> anyhow::Result<Api> {
     let requested = request(&service, &password, &api).await;
     let jwt = requested.context("cannot get the identity token of this job from GitHub")?;
     let visitor = api.with_token(CallerToken::Missing);
-    let path = ["trusted_publishing", "tokens"];
-    let answer = match visitor.send(Method::POST, &path, IdentityToken { jwt }).await {
+    let exchange = visitor.post(&["trusted_publishing", "tokens"]).body(&IdentityToken { jwt });
+    let answer = match exchange.await {
         Err(error) if status(&error).is_some() => {
             // The advice about other tokens would mislead.
             let advice = format!(" ({})", CallerToken::Missing.advice(&visitor.index_url()));

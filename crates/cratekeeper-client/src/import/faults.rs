@@ -8,8 +8,7 @@ use reqwest::StatusCode;
 use tokio::time::sleep;
 use url::Url;
 
-use crate::client::{proxy_of, status, tls_problem};
-use crate::persistent::persistent;
+use crate::client::{Retry, proxy_of, status, tls_problem};
 
 /// How often a request is sent to a registry that does not answer.
 const ATTEMPTS_MAX: u32 = 6;
@@ -44,7 +43,7 @@ pub(super) async fn refusal<T>(
 ) -> anyhow::Result<Option<String>> {
     let general = [StatusCode::UNAUTHORIZED, StatusCode::REQUEST_TIMEOUT];
     let is_refusal = |status: StatusCode| status.is_client_error() && !general.contains(&status);
-    match persistent(call).await {
+    match Retry::OUTAGES.run(call).await {
         Ok(_) => Ok(None),
         Err(error) if status(&error).is_some_and(is_refusal) => Ok(Some(error.to_string())),
         Err(error) => Err(error),

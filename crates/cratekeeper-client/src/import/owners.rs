@@ -52,7 +52,7 @@ pub(super) struct Namesake<'a> {
 
 impl Accounts {
     pub(super) async fn read(arguments: &ImportArguments, api: &Api) -> anyhow::Result<Accounts> {
-        let list: AccountList = parse(&api.all(&["accounts"], &[], "accounts").await?)?;
+        let list: AccountList = parse(&api.get(&["accounts"]).all("accounts").await?)?;
         let enabled = list.accounts.iter().filter(|it| !it.disabled);
         let administrators = enabled.clone().filter(|it| it.role == Role::Admin.as_str());
         let mut all = teams(api).await?;
@@ -227,7 +227,7 @@ fn renamed_in(text: &str) -> anyhow::Result<Renamed> {
 
 /// Returns all teams, spelled as owners.
 async fn teams(api: &Api) -> anyhow::Result<BTreeSet<String>> {
-    let list: TeamList = parse(&api.get(&["teams"]).await?)?;
+    let list: TeamList = api.get(&["teams"]).json().await?;
     let teams = list.teams.iter();
     Ok(teams.map(|team| format!("team:{}", team.name)).collect())
 }

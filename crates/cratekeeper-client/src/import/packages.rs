@@ -33,8 +33,7 @@ use super::sources::{Access, Address, Listing, Selection, Source};
 use super::{
     ImportArguments, access, incomplete, leads_here, must_support, own_config, read_names,
 };
-use crate::client::Api;
-use crate::persistent::persistent;
+use crate::client::{Api, Retry};
 use crate::{Global, cluster};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -94,7 +93,7 @@ pub(super) async fn run(
         report.add_proof(proof, arguments.lock_files.len());
     }
     lock_files.name_in(&mut report.problems);
-    let position = persistent(async || cluster::status(&api).await).await?;
+    let position = Retry::OUTAGES.run(async || cluster::status(&api).await).await?;
     report.print(global.output, &position);
     ensure!(report.is_complete(), incomplete(arguments, &report.summary()));
     Ok(())

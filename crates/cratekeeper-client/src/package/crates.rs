@@ -62,8 +62,7 @@ fn is_old_refusal(message: &str) -> bool {
 
 /// Returns why the registry does not show a package, or `None` if it does.
 async fn refusal_of(id: &str, api: &Api) -> anyhow::Result<Option<String>> {
-    let query = [("id", id.to_owned())];
-    match api.get_with(&["package", "owners"], &query).await {
+    match api.get(&["package", "owners"]).query("id", id).await {
         Ok(_) => Ok(None),
         Err(error) if error.is::<ApiRejection>() => Ok(Some(error.to_string())),
         Err(error) => Err(error),

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::versions;
 use crate::Output;
-use crate::client::{Api, parse};
+use crate::client::Api;
 use crate::print::{self, commas, harmless, or_dash, table};
 
 const EVENTS_PER_PAGE: usize = 1000;
@@ -18,18 +18,19 @@ pub(super) async fn run(
     api: &Api,
     output: Output,
 ) -> anyhow::Result<()> {
-    let mut query =
-        vec![("id", package.to_owned()), ("limit", limit.clamp(1, EVENTS_PER_PAGE).to_string())];
-    query.extend(tag.map(|tag| ("tag", tag)));
-
     // Each push adds several layers, and people look for what happened to tags.
     let is_shown = |event: &Value| output == Output::Json || !is_about_blobs(event);
 
     let (mut events, mut before) = (Vec::new(), None);
     while events.len() < limit {
-        let place = before.map(|before: u64| ("before", before.to_string()));
-        let query: Vec<_> = query.iter().cloned().chain(place).collect();
-        let page: AnyEventList = parse(&api.get_with(&["package", "history"], &query).await?)?;
+        let page: AnyEventList = api
+            .get(&["package", "history"])
+            .query("id", package)
+            .query("limit", limit.clamp(1, EVENTS_PER_PAGE))
+            .query_if_some("tag", tag.as_ref())
+            .query_if_some("before", before)
+            .json()
+            .await?;
 
         events.extend(page.events.into_iter().filter(is_shown));
         before = page.next;

@@ -12,8 +12,7 @@ use crate::client::{Api, parse};
 
 /// Returns a package with all its manifests or versions. Each page can come from another node, which may know less.
 pub(super) async fn read_all(id: &PackageId, api: &Api) -> anyhow::Result<Package> {
-    let query = [("id", id.to_string()), ("limit", "1000".to_owned())];
-    let (first, later) = api.pages(&["package"], &query).await?;
+    let (first, later) = api.get(&["package"]).query("id", id).query("limit", 1000).pages().await?;
 
     let mut all: Package = parse(&first)?;
     for answer in later {
@@ -46,8 +45,8 @@ pub(super) async fn hidden_manifests(
     api: &Api,
 ) -> anyhow::Result<Vec<ReleaseFacts>> {
     // Earlier releases ignore the parameter, and return none.
-    let query = [("id", id.to_string()), ("removed", "true".into()), ("limit", "1000".into())];
-    let found: Package = parse(&api.all(&["package"], &query, "removed_manifests").await?)?;
+    let removed = api.get(&["package"]).query("id", id).query("removed", true).query("limit", 1000);
+    let found: Package = parse(&removed.all("removed_manifests").await?)?;
 
     let facts = found.removed_manifests.into_iter().map(|manifest| ReleaseFacts {
         name: manifest.digest,

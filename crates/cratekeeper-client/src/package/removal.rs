@@ -14,13 +14,15 @@ use serde_json::json;
 
 use super::{listing, read};
 use crate::Output;
-use crate::client::{Api, TryAgain, if_found, parse, status};
-use crate::persistent::retry;
+use crate::client::{Api, Retry, TryAgain, if_found, parse, status};
 use crate::print::{self, commas, line, note};
 
 /// During an upgrade of the registry, some requests fail, and others reach a node that is about to stop.
-const ATTEMPTS_MAX: u32 = 5;
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRY: Retry = Retry {
+    attempts_max: 5,
+    delay: Duration::from_secs(2),
+    is_temporary: anyhow::Error::is::<TryAgain>,
+};
 
 /// What was removed.
 #[derive(Debug, Default, Serialize)]
@@ -171,9 +173,7 @@ impl<'a> Image<'a> {
         path.extend(self.id.name().split('/'));
         path.extend(["manifests", reference]);
 
-        let delete = async || self.api.send_at(Method::DELETE, &path, &[]).await;
-        let is_temporary = anyhow::Error::is::<TryAgain>;
         // The answer to an earlier attempt may be lost.
-        if_found(retry(ATTEMPTS_MAX, RETRY_DELAY, is_temporary, delete).await).map(drop)
+        if_found(self.api.at_root(Method::DELETE, &path).retry(RETRY).await).map(drop)
     }
 }

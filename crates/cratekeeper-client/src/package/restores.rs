@@ -2,7 +2,6 @@
 
 use anyhow::Context;
 use cratekeeper_api::{Keep, KeepRequest, KeptRelease, Package, Restoration};
-use reqwest::Method;
 use serde_json::json;
 
 use super::is_crate;
@@ -22,13 +21,9 @@ pub(super) async fn keep(
     let before = if reason.is_none() { keeps(package, api).await } else { None };
     let answer = match reason {
         Some(reason) => {
-            let body = KeepRequest { reason };
-            (api.send_with(Method::PUT, &["package", "keep"], &query, body)).await?
+            api.put(&["package", "keep"]).query_pairs(&query).body(&KeepRequest { reason }).await?
         }
-        None => {
-            let path = ["api", "v1", "package", "keep"];
-            api.send_at(Method::DELETE, &path, &query).await?
-        }
+        None => api.delete(&["package", "keep"]).query_pairs(&query).await?,
     };
 
     let KeptRelease { release, kept, .. } = parse(&answer)?;
@@ -57,8 +52,8 @@ pub(super) async fn keeps(package: &str, api: &Api) -> Option<Vec<Keep>> {
     if is_crate(package) {
         return None;
     }
-    let query = [("id", package.to_owned()), ("limit", "1".to_owned())];
-    let found: Package = parse(&api.get_with(&["package"], &query).await.ok()?).ok()?;
+    let found: Package =
+        api.get(&["package"]).query("id", package).query("limit", 1).json().await.ok()?;
     Some(found.kept)
 }
 
@@ -70,9 +65,8 @@ pub(super) async fn restore(
 ) -> anyhow::Result<()> {
     let mut answers = Vec::new();
     for reference in references {
-        let path = ["api", "v1", "package", "restore"];
         let query = query(package, reference);
-        let sent = api.send_at(Method::POST, &path, &query).await;
+        let sent = api.post(&["package", "restore"]).query_pairs(&query).await;
         let answer = sent.with_context(|| format!("cannot restore {package} {reference}"))?;
         // A later one may fail.
         if output != Output::Json {

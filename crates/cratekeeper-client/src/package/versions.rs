@@ -164,9 +164,11 @@ async fn change(
         "`{package}` is an image, which has tags instead of versions: use `cratekeeper package remove {package} TAG`"
     );
     for (before, version) in versions.iter().enumerate() {
-        let query = [("id", package.to_owned()), ("version", version.clone())];
-        let path = ["package", "version"];
-        let sent = api.send_with(method.clone(), &path, &query, &body);
+        let sent = api
+            .call(method.clone(), &["package", "version"])
+            .query("id", package)
+            .query("version", version)
+            .body(&body);
         if let Err(error) = sent.await {
             if before > 0 {
                 note(format!("{done} {package} {}", commas(&versions[..before])));

@@ -16,7 +16,7 @@ use serde_json::json;
 
 use super::current;
 use super::exceptions::{mirrors, report_other_rules, report_unknown_mirrors, with_digest};
-use crate::client::{Api, parse, status};
+use crate::client::{Api, status};
 use crate::print::{self, line, note};
 use crate::upstreams::MirroredVersion;
 use crate::{Output, version_list};
@@ -218,8 +218,7 @@ async fn confirm(text: &str, api: &Api) -> anyhow::Result<()> {
     let Ok(version) = text.parse::<MirroredVersion>() else {
         return Ok(());
     };
-    let answer = version.get(api).await;
-    match answer.and_then(|it| parse::<api::MirroredVersion>(&it)) {
+    match version.get(api).json::<api::MirroredVersion>().await {
         Ok(recorded) if recorded.verdict == "denied" => {}
         Ok(_) => bail!(
             "the denial of {text} is stored, but has no effect. Repeat the command on a node of the newest release, or see `cratekeeper policy explain {text}`"

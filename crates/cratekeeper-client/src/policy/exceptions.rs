@@ -171,7 +171,7 @@ pub(super) async fn allow(
         !has_ended && added.iter().all(|new| new.name != rule.name)
     });
     policy.rule.extend(added);
-    let answer = api.replace(&PATH, &etag, &policy).await?;
+    let answer = api.put(&PATH).header("if-match", &etag).body(&policy).await?;
     let until = until.map_or_else(String::new, |until| format!(" until {until}"));
     let rules = if arguments.rules.is_empty() {
         "all rules except those against malware".to_owned()
@@ -245,7 +245,7 @@ fn added(
 
 /// Before release 0.5.0, a token for the policy may not be allowed to list the mirrors.
 pub(super) async fn mirrors(api: &Api) -> Option<UpstreamList> {
-    parse(&api.get(&["upstreams"]).await.ok()?).ok()
+    api.get(&["upstreams"]).json().await.ok()
 }
 
 /// Only warns, because a rule can precede its mirror.
@@ -277,8 +277,7 @@ pub(super) async fn report_other_rules(mirrored: &str, api: &Api) {
         return;
     };
     // The mirror may not know the version yet.
-    let answer = version.get(api).await;
-    let Ok(recorded) = answer.and_then(|it| parse::<cratekeeper_api::MirroredVersion>(&it)) else {
+    let Ok(recorded) = version.get(api).json::<cratekeeper_api::MirroredVersion>().await else {
         return;
     };
 
@@ -324,7 +323,7 @@ pub(super) async fn disallow(
             "there is no such exception for `{mirrored}`; `cratekeeper policy show` lists all"
         );
     }
-    let answer = api.replace(&PATH, &etag, &policy).await?;
+    let answer = api.put(&PATH).header("if-match", &etag).body(&policy).await?;
     print::answer(output, &answer, || {
         for exception in &removed {
             line(format!("removed exception: {}", exception.name));

@@ -10,7 +10,6 @@ use cratekeeper_api::{
 use cratekeeper_base::random_bytes;
 use cratekeeper_domain::limits::DAY_MS;
 use cratekeeper_domain::{WithdrawalId, shown};
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::answer::pulls;
@@ -19,8 +18,7 @@ use super::outcomes::Outcomes;
 use super::words::{day_before, note, release_name, say};
 use super::{RecallArguments, commands};
 use crate::Output;
-use crate::client::{Api, parse};
-use crate::persistent::persistent;
+use crate::client::{Api, Retry};
 use crate::print::{self, counted};
 
 /// Number of releases in one request. While a node is down, each change can take half a second, and proxies do not wait long.
@@ -239,6 +237,5 @@ async fn send(
 }
 
 async fn request(withdrawal: &Withdrawal, api: &Api) -> anyhow::Result<WithdrawalReport> {
-    let call = async || api.send(Method::POST, &["recall"], withdrawal).await;
-    parse(&persistent(call).await?)
+    api.post(&["recall"]).body(withdrawal).retry(Retry::OUTAGES).json().await
 }

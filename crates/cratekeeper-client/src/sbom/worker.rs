@@ -15,7 +15,7 @@ use anyhow::{Context, anyhow, ensure};
 use cratekeeper_api::{QueuedImage, SbomFailure, SbomQueue};
 use cratekeeper_base::spawn_blocking;
 use cratekeeper_formats::sbom::Sbom;
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use tokio::sync::oneshot;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep};
@@ -23,8 +23,7 @@ use tokio::time::{Instant, sleep};
 use self::syft::Syft;
 use super::WorkerArguments;
 use crate::Global;
-use crate::client::{Api, if_found, parse};
-use crate::persistent::{is_rejected, is_temporary, patient, retry};
+use crate::client::{Api, Retry, if_found, is_rejected, is_temporary};
 use crate::print::{counted, line, note};
 use crate::signals::StopSignals;
 use crate::worker::{must_have_weak_token, tolerate, unattended};
@@ -38,8 +37,7 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 /// Failed images return to the queue without an event. So the node must search this often, even if nothing has changed.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5 * 60);
 /// A failure fails the audits of an image, so downloads and uploads outlast the restart of a node.
-const ATTEMPTS_MAX: u32 = 8;
-const RETRY_DELAY: Duration = Duration::from_secs(10);
+const RETRY: Retry = Retry { attempts_max: 8, delay: Duration::from_secs(10), ..Retry::FAULTS };
 /// A signal reaches all processes within this time.
 const SIGNALED_WITHIN: Duration = Duration::from_secs(1);
 
@@ -59,7 +57,7 @@ pub(super) async fn run(arguments: WorkerArguments, global: &Global) -> anyhow::
     let mut worker = Worker::open(api, !arguments.unconfined, global)?;
     let working = async {
         must_have_weak_token(api, "sbom").await?;
-        patient(async || api.call(Method::PUT, &HEARTBEAT).await).await?;
+        api.put(&HEARTBEAT).retry(Retry::FAULTS).await?;
         line(format!("listing the images of {}", api.url()));
         tokio::try_join!(send_heartbeats(api), worker.follow())
     };
@@ -88,7 +86,7 @@ async fn send_heartbeats(api: &Api) -> anyhow::Result<()> {
     let mut is_waiting = false;
     loop {
         sleep(HEARTBEAT_INTERVAL).await;
-        match api.call(Method::PUT, &HEARTBEAT).await {
+        match api.put(&HEARTBEAT).await {
             Ok(_) => is_waiting = false,
             Err(error) => tolerate(error, &mut is_waiting)?,
         }
@@ -128,7 +126,7 @@ impl<'a> Worker<'a> {
                 Ok(()) => is_waiting = false,
                 Err(error) => {
                     tolerate(error, &mut is_waiting)?;
-                    sleep(RETRY_DELAY).await;
+                    sleep(RETRY.delay).await;
                 }
             }
         }
@@ -137,8 +135,9 @@ impl<'a> Worker<'a> {
     /// Lists the most urgent image, or pauses if there is none.
     async fn list_next(&mut self) -> anyhow::Result<()> {
         let known = (self.empty_at).filter(|(_, since)| since.elapsed() < SEARCH_INTERVAL);
-        let query = Vec::from_iter(known.map(|(sequence, _)| ("empty_at", sequence.to_string())));
-        let queue: SbomQueue = parse(&self.api.get_with(&["sbom", "queue"], &query).await?)?;
+        let empty_at = known.map(|(sequence, _)| sequence);
+        let queue: SbomQueue =
+            self.api.get(&["sbom", "queue"]).query_if_some("empty_at", empty_at).json().await?;
         let Some(image) = queue.next else {
             let since = known.map_or_else(Instant::now, |(_, since)| since);
             self.empty_at = queue.empty_at.map(|sequence| (sequence, since));
@@ -161,7 +160,7 @@ impl<'a> Worker<'a> {
         let download = async || layout::download(self.api, image, &folder).await;
         // A node that loses power closes no connection.
         let may_pass = |error: &anyhow::Error| is_temporary(error) || error.is::<Elapsed>();
-        let files = retry(ATTEMPTS_MAX, RETRY_DELAY, may_pass, download).await?;
+        let files = Retry { is_temporary: may_pass, ..RETRY }.run(download).await?;
         spawn_blocking(move || layers::check(&files)).await??;
 
         let scanned = self.syft.run().await;
@@ -171,9 +170,8 @@ impl<'a> Worker<'a> {
         }
         let list: Sbom = scanned?;
 
-        let (query, body) = (query(image), list.to_cyclonedx(None));
-        let upload = async || (self.api.upload(&["sbom", "result"], &query, body.clone())).await;
-        retry(ATTEMPTS_MAX, RETRY_DELAY, is_temporary, upload).await?;
+        let call = self.api.put(&["sbom", "result"]).query_pairs(&query(image));
+        call.upload(list.to_cyclonedx(None)).retry(RETRY).await?;
         Ok(list.packages())
     }
 
@@ -193,10 +191,9 @@ impl<'a> Worker<'a> {
         // It can quote the image.
         let reason = format!("{error:#}").replace(char::is_control, " ");
         note(format!("cannot list {name}: {reason}"));
-        let (path, query) = (["sbom", "failure"], query(image));
-        let sent = (self.api).send_with(Method::PUT, &path, &query, SbomFailure { reason });
+        let call = self.api.put(&["sbom", "failure"]).query_pairs(&query(image));
         // The image can be removed or hidden at any time.
-        if_found(sent.await).map(drop)
+        if_found(call.body(&SbomFailure { reason }).await).map(drop)
     }
 }
 

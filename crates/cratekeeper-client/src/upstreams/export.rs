@@ -18,6 +18,7 @@ use cratekeeper_wire::bundle::{
 use cratekeeper_wire::decode_record;
 use futures::{StreamExt, TryStreamExt, stream};
 use public::{Changes, Plan};
+use reqwest::Method;
 use serde_json::json;
 
 use super::MirroredVersion;
@@ -183,7 +184,7 @@ async fn write(
     let mut bundle = BundleWriter::new(BufWriter::new(file.as_file()), manifest, events)?;
     for tarball in &manifest.tarballs {
         let version = MirroredVersion::of(tarball);
-        let content = api.get_bytes(&version.tarball_path()).await?;
+        let content = api.at_root(Method::GET, &version.tarball_path()).bytes().await?;
         ensure!(
             BundledFile::of(&content) == tarball.file,
             "the tarball of {version} has changed during the export; run the command again"

@@ -12,13 +12,13 @@ use clap::Args;
 use cratekeeper_wire::backup::frame_record;
 use cratekeeper_wire::bundle::{BundleReader, PublicPart};
 use public::{ImportCounts, PublicImport};
-use reqwest::StatusCode;
+use reqwest::{Method, StatusCode};
 use serde_json::json;
 use tar::Archive;
 
 use super::MirroredVersion;
 use crate::Output;
-use crate::client::{Api, parse, status};
+use crate::client::{Api, status};
 use crate::print::{self, line, note};
 
 const PATH: [&str; 2] = ["upstreams", "events"];
@@ -86,16 +86,16 @@ async fn import_verified(
     let (history, until) = (manifest.history.clone(), manifest.until);
     let mut query = vec![("history", history), ("after", manifest.after.to_string())];
     // The registry checks whether an earlier bundle is missing.
-    api.post_bytes(&PATH, &query, Vec::new()).await?;
+    api.post(&PATH).query_pairs(&query).upload(Vec::new()).send().await?;
     let public = PublicImport::prepare(arguments, &manifest, verified, api).await?;
     let mut conflicts = Vec::new();
     for part in parts(&bundle.records()?) {
-        match api.post_bytes(&PATH, &query, part).await {
+        match api.post(&PATH).query_pairs(&query).upload(part).send().await {
             // The other crates of this part were imported.
             Err(error) if status(&error) == Some(StatusCode::CONFLICT) => {
                 conflicts.push(error.to_string());
             }
-            sent => sent?,
+            sent => drop(sent?),
         }
     }
     let mut stored = 0;
@@ -116,7 +116,7 @@ async fn import_verified(
     ensure!(conflicts.is_empty(), conflicts.join("\n"));
     // This completes the import, so that the next bundle can follow.
     query.push(("until", until.to_string()));
-    api.post_bytes(&PATH, &query, Vec::new()).await?;
+    api.post(&PATH).query_pairs(&query).upload(Vec::new()).send().await?;
     Ok((until, stored, imported))
 }
 
@@ -127,11 +127,12 @@ async fn store(
     content: Vec<u8>,
     api: &Api,
 ) -> anyhow::Result<bool> {
-    let Err(error) = api.put_bytes(&version.tarball_path(), content).await else {
+    let Err(error) = api.at_root(Method::PUT, &version.tarball_path()).upload(content).send().await
+    else {
         return Ok(true);
     };
     if status(&error) == Some(StatusCode::BAD_REQUEST) {
-        let recorded: cratekeeper_api::MirroredVersion = parse(&version.get(api).await?)?;
+        let recorded: cratekeeper_api::MirroredVersion = version.get(api).json().await?;
         if recorded.checksum != checksum {
             note(format!(
                 "{version} has another checksum in the bundle. To use that one, run `cratekeeper upstream accept {version}`, and import again"

@@ -20,7 +20,7 @@ use serde_json::json;
 
 use super::MirroredVersion;
 use crate::Output;
-use crate::client::{Api, Unreachable, parse};
+use crate::client::{Api, Unreachable};
 use crate::lock_file::{LockedPackage, read_lock_file};
 use crate::print::{self, line, note};
 
@@ -61,7 +61,7 @@ pub(super) async fn prefetch(
     api: &Api,
     output: Output,
 ) -> anyhow::Result<()> {
-    let UpstreamList { upstreams } = parse(&api.get(&["upstreams"]).await?)?;
+    let UpstreamList { upstreams } = api.get(&["upstreams"]).json().await?;
     let of_crates = upstreams.iter().filter(|it| it.format.is_none());
     let by_source = of_crates.map(|it| (it.source.clone(), it.name.clone()));
     let mirrors = Mirrors::new(by_source.collect(), arguments.mirror)?;

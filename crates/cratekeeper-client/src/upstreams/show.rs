@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::list::{advisories, advisory_failure, described, last_answer, warn_if_full};
 use crate::Output;
-use crate::client::{Api, if_found, parse, rows, status};
+use crate::client::{Api, if_found, is_rejected, parse, rows};
 use crate::print::{self, counted, line, or_dash, table};
 
 #[derive(Debug, Args)]
@@ -53,9 +53,9 @@ pub(super) async fn show(
         ("q", arguments.search.clone().unwrap_or_default()),
     ];
     // Nodes of older releases lack these routes.
-    let downloads = if_found(api.get_with(&["upstreams", "downloads"], &query[..1]).await)?;
-    let packages = if_found(api.get_with(&["upstreams", "packages"], &query).await)?;
-    let refusals = if_found(api.get_with(&["refusals"], &query[..2]).await)?;
+    let downloads = if_found(api.get(&["upstreams", "downloads"]).query_pairs(&query[..1]).await)?;
+    let packages = if_found(api.get(&["upstreams", "packages"]).query_pairs(&query).await)?;
+    let refusals = if_found(api.get(&["refusals"]).query_pairs(&query[..2]).await)?;
     let rules = rules_of(&upstream, api).await?;
 
     if output == Output::Json {
@@ -78,13 +78,10 @@ fn typed<T: DeserializeOwned>(answer: Option<Value>) -> anyhow::Result<Option<T>
 
 /// Returns the rules that can match packages of an upstream, or `None` if the token lacks the scope `policy`.
 async fn rules_of(upstream: &Upstream, api: &Api) -> anyhow::Result<Option<Vec<Rule>>> {
-    let mut policy: Policy = match api.get(&["policy"]).await {
-        Ok(answer) => parse(&answer)?,
-        Err(error) => {
-            let is_refused =
-                matches!(status(&error), Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN));
-            return if is_refused { Ok(None) } else { Err(error) };
-        }
+    let refusals = [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN];
+    let mut policy: Policy = match api.get(&["policy"]).json().await {
+        Err(error) if is_rejected(&error, &refusals) => return Ok(None),
+        answer => answer?,
     };
     let format = upstream.format.as_deref().and_then(Format::named);
     let applies = |conditions: &Conditions| {

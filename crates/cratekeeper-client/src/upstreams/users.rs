@@ -33,8 +33,7 @@ pub(super) async fn users(
 
 /// If the list cannot be read, the request for a crate fails too, and reports why.
 async fn is_public_package(wanted: &MirroredVersion, api: &Api) -> bool {
-    let answer = api.get(&["upstreams"]).await;
-    let Ok(list) = answer.and_then(|it| parse::<UpstreamList>(&it)) else {
+    let Ok(list) = api.get(&["upstreams"]).json::<UpstreamList>().await else {
         return false;
     };
     let mut upstreams = list.upstreams.into_iter();

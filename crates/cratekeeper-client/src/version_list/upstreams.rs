@@ -12,8 +12,7 @@ use super::ListedVersion;
 use super::entries::is_maven;
 use super::reading::{Entry, ParsedList};
 use super::titles::Ecosystem;
-use crate::client::{Api, status};
-use crate::persistent::persistent;
+use crate::client::{Api, Retry, status};
 
 const REQUESTS_MAX: usize = 8;
 
@@ -54,8 +53,12 @@ pub(super) async fn find_private(reading: &mut ParsedList, api: &Api) -> anyhow:
 }
 
 async fn if_private(id: String, api: &Api) -> anyhow::Result<Option<String>> {
-    let query = [("id", id.clone()), ("limit", "1".to_owned())];
-    let answer = persistent(async || api.get_with(&["package", "history"], &query).await).await;
+    let answer = api
+        .get(&["package", "history"])
+        .query("id", &id)
+        .query("limit", 1)
+        .retry(Retry::OUTAGES)
+        .await;
     match answer.as_ref().map_err(status) {
         Err(Some(StatusCode::NOT_FOUND | StatusCode::BAD_REQUEST)) => Ok(None),
         _ => answer.map(|_| Some(id)),

@@ -5,11 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::Context;
-use cratekeeper_api::{IssuedToken, Me};
-use cratekeeper_client::{http_client, terminal};
+use cratekeeper_api::IssuedToken;
+use cratekeeper_client::{Api, terminal};
 use serde_json::json;
 use tokio::process::Command;
-use url::Url;
 
 use super::directory::Directory;
 use crate::secret_file::write_secret;
@@ -26,7 +25,7 @@ pub(super) fn start(directory: &Directory, node_url: &str) {
 }
 
 async fn run(folder: &Path, admin_token: &Path, url: &str) -> anyhow::Result<()> {
-    let token = token_file(folder, admin_token, &Url::parse(url)?).await?;
+    let token = token_file(folder, admin_token, url).await?;
     let log_path = folder.join("sbom-worker.log");
     let log = File::create(&log_path)?;
     let mut child = Command::new(std::env::current_exe()?)
@@ -47,21 +46,17 @@ async fn run(folder: &Path, admin_token: &Path, url: &str) -> anyhow::Result<()>
 }
 
 /// Returns the file with the worker's token. Issues the token at the first start.
-async fn token_file(folder: &Path, admin_token: &Path, url: &Url) -> anyhow::Result<PathBuf> {
+async fn token_file(folder: &Path, admin_token: &Path, url: &str) -> anyhow::Result<PathBuf> {
     let file = folder.join("sbom-token");
     if file.exists() {
         return Ok(file);
     }
 
-    let (client, secret) = (http_client(url)?, fs::read_to_string(admin_token)?);
-    let asking = client.get(url.join("/me")?).header("accept", "application/json");
-    let answer = asking.header("authorization", secret.trim()).send().await?;
-    let me: Me = answer.error_for_status()?.json().await?;
-    let tokens = url.join(&format!("/api/v1/accounts/{}/tokens", me.account.login))?;
+    let api = Api::for_token(url, fs::read_to_string(admin_token)?.trim())?;
+    let login = api.me().await?.account.login;
     let wanted = json!({"name": "sbom worker", "scopes": ["read", "sbom"]});
-    let issuing = client.post(tokens).header("authorization", secret.trim());
-    let accepted = issuing.json(&wanted).send().await?.error_for_status()?;
-    let issued: IssuedToken = accepted.json().await?;
+    let issued: IssuedToken =
+        api.post(&["accounts", &login, "tokens"]).body(&wanted).json().await?;
     write_secret(&file, &issued.token)
         .with_context(|| format!("cannot write {}", file.display()))?;
     Ok(file)

@@ -18,12 +18,11 @@ use super::here::Here;
 use super::old::{Catalog, OldCrate, OldRegistry, OldVersion};
 use super::owners::read_owners;
 use super::tarball::{ManifestDependency, read_manifest};
-use crate::client::{Api, parse};
+use crate::client::{Api, Retry};
 use crate::import::REQUESTS_MAX;
 use crate::import::faults::{refusal, unreadable};
 use crate::import::owners::{Accounts, Namesake, Owners};
 use crate::import::progress::bar;
-use crate::persistent::persistent;
 use crate::smoke::frame;
 
 /// What could not be copied.
@@ -196,8 +195,8 @@ impl<'a> Copier<'a> {
     }
 
     async fn owners_here(&self, krate: &OldCrate) -> anyhow::Result<Vec<String>> {
-        let path = ["crates", &krate.name, "owners"];
-        let owners: OwnerList = parse(&persistent(async || self.api.get(&path).await).await?)?;
+        let owners: OwnerList =
+            self.api.get(&["crates", &krate.name, "owners"]).retry(Retry::OUTAGES).json().await?;
         Ok(owners.users.into_iter().map(|owner| owner.login).collect())
     }
 
@@ -269,8 +268,7 @@ impl<'a> Copier<'a> {
         let body = Bytes::from(frame(metadata, &tarball));
         // Several large ones are sent at the same time.
         drop(tarball);
-        let path = ["api", "v1", "crates", "new"];
-        refusal(async || self.api.put_bytes(&path, body.clone()).await).await
+        refusal(async || self.api.put(&["crates", "new"]).upload(body.clone()).send().await).await
     }
 
     /// Returns the index URLs under which the manifest names the old registry. People may have used several.
@@ -327,9 +325,11 @@ impl<'a> Copier<'a> {
         let is_new = |owner: &&String| !owners.contains(owner);
         let users: Vec<String> = self.owners.of(name).filter(is_new).cloned().collect();
         if !users.is_empty() {
-            let path = ["crates", &krate.name, "owners"];
-            let body = Logins { users };
-            persistent(async || self.api.send(Method::PUT, &path, &body).await).await?;
+            self.api
+                .put(&["crates", &krate.name, "owners"])
+                .body(&Logins { users })
+                .retry(Retry::OUTAGES)
+                .await?;
         }
         Ok(())
     }
@@ -343,8 +343,9 @@ impl<'a> Copier<'a> {
         let version = version.version.to_string();
         let (method, action) =
             if yanked { (Method::DELETE, "yank") } else { (Method::PUT, "unyank") };
-        let path = ["crates", &krate.name, &version, action];
-        persistent(async || self.api.call(method.clone(), &path).await)
+        self.api
+            .call(method, &["crates", &krate.name, &version, action])
+            .retry(Retry::OUTAGES)
             .await
             .with_context(|| format!("cannot {action} {} {version}", krate.name))?;
         Ok(())

@@ -6,9 +6,8 @@ use anyhow::Context;
 use cratekeeper_domain::{UpstreamLine, Version, parse_upstream_file};
 use futures::{StreamExt, TryStreamExt, stream};
 
-use crate::client::{Api, if_found};
+use crate::client::{Api, Retry, if_found};
 use crate::import::REQUESTS_MAX;
-use crate::persistent::persistent;
 
 /// The lines of each index file, by the name of the crate in lower case and by version.
 pub(super) struct Here(BTreeMap<String, Lines>);
@@ -45,7 +44,7 @@ fn key(version: &Version) -> String {
 }
 
 async fn read_lines(api: &Api, lower_name: &str) -> anyhow::Result<Lines> {
-    let found = if_found(persistent(async || api.index_file(lower_name).await).await);
+    let found = if_found(api.index_file(lower_name).retry(Retry::OUTAGES).bytes().await);
     let Some(file) = found.context("cannot read the index of this registry")? else {
         return Ok(Lines::new());
     };

@@ -16,9 +16,8 @@ pub(super) use self::lock_files::LockFiles;
 use super::catalog::Catalog;
 use super::here::Here;
 use super::problem::{Kind, Problem};
-use crate::client::{Api, TryAgain, Unreachable};
+use crate::client::{Api, Retry, TryAgain, Unreachable};
 use crate::import::sources::Source;
-use crate::persistent::persistent;
 
 pub(super) struct Comparison<'a> {
     pub(super) api: &'a Api,
@@ -110,7 +109,7 @@ async fn or_reason<T>(
         let second = request().await;
         second.map_err(|error| if is_cut(&error) { BrokenOff.into() } else { error })
     };
-    match persistent(attempt).await {
+    match Retry::OUTAGES.run(attempt).await {
         Err(error) if error.is::<Unreachable>() || error.is::<TryAgain>() => Err(error),
         other => Ok(other.map_err(|error| format!("{error:#}"))),
     }

@@ -8,10 +8,9 @@ use cratekeeper_domain::{Format, PackageId};
 use reqwest::StatusCode;
 
 use super::here::Here;
-use crate::client::{Api, parse, status};
+use crate::client::{Api, Retry, parse, status};
 use crate::import::progress::each;
 use crate::import::sources::OldRepository;
-use crate::persistent::persistent;
 
 /// Makes the last folder the version of those files that are inside a package of this registry, or of this import.
 pub(super) async fn choose_readings(
@@ -53,8 +52,7 @@ pub(super) async fn choose_readings(
 }
 
 async fn is_folder(id: &PackageId, api: &Api) -> anyhow::Result<bool> {
-    let query = [("id", id.to_string())];
-    match persistent(async || api.get_with(&["package", "import"], &query).await).await {
+    match api.get(&["package", "import"]).query("id", id).retry(Retry::OUTAGES).await {
         // The format is turned off, which the report names later.
         Err(error) if status(&error) == Some(StatusCode::BAD_REQUEST) => Ok(true),
         answer => Ok(parse::<NameImport>(&answer?)?.is_folder),

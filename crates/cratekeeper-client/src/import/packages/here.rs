@@ -6,9 +6,8 @@ use anyhow::Context;
 use cratekeeper_api::{Package, PackageFile, PackageVersion};
 use cratekeeper_domain::{Format, PackageId, is_same_version};
 
-use crate::client::{Api, if_found, parse};
+use crate::client::{Api, Retry, if_found, parse};
 use crate::import::progress::each;
-use crate::persistent::persistent;
 
 /// Only contains the packages that exist.
 #[derive(Default)]
@@ -52,8 +51,12 @@ impl Here {
 }
 
 async fn read_package(api: &Api, id: &PackageId) -> anyhow::Result<Option<PackageHere>> {
-    let query = [("id", id.to_string()), ("limit", "1000".to_owned())];
-    let answer = persistent(async || api.all(&["package"], &query, "versions").await);
+    let answer = api
+        .get(&["package"])
+        .query("id", id)
+        .query("limit", 1000)
+        .retry(Retry::OUTAGES)
+        .all("versions");
     let context = || format!("cannot read `{id}` in this registry");
     let Some(found) = if_found(answer.await).with_context(context)? else {
         return Ok(None);

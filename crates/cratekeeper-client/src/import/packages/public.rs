@@ -16,9 +16,8 @@ use reqwest::{Response, StatusCode};
 
 use super::catalog::OldPackage;
 use crate::client::as_client::{ANYTHING, accepted, send};
-use crate::client::{Api, in_time, status};
+use crate::client::{Api, Retry, in_time, status};
 use crate::import::sources::{DownloadError, DownloadedFile, Hashes, OldFile, Source};
-use crate::persistent::persistent;
 
 /// The mirror waits up to 25 seconds for an upstream that is down. After so many failures in a row, the import stops.
 const FAILURES_MAX: usize = 16;
@@ -69,7 +68,7 @@ impl<'a> Mirrors<'a> {
         package: &OldPackage,
     ) -> anyhow::Result<UpstreamRelation> {
         let compared = async || self.standing(upstream, id, package).await;
-        let failure: MirrorFailure = match persistent(compared).await {
+        let failure: MirrorFailure = match Retry::OUTAGES.run(compared).await {
             Ok(standing) => {
                 self.failures.set(0);
                 return Ok(standing);
@@ -148,8 +147,8 @@ impl<'a> Mirrors<'a> {
         if !is_recorded || id.format() == Format::Maven {
             return Ok(PublicVersions::default());
         }
-        let path = ["upstreams", upstream, "bundle", "document"];
-        let answer = match self.api.download(&path, &[("name", id.name().to_owned())]).await {
+        let document = self.api.get(&["upstreams", upstream, "bundle", "document"]);
+        let answer = match document.query("name", id.name()).stream().await {
             Ok(answer) => answer,
             Err(error) => return Err(MirrorFailure::of(status(&error), error)),
         };

@@ -12,10 +12,9 @@ use super::claims::{Claims, PublicNames};
 use super::here::{Here, PackageHere};
 use super::problem::{Kind, Problem};
 use super::public::{Mirrors, UpstreamRelation};
-use crate::client::{Api, parse, status};
+use crate::client::{Api, Retry, parse, status};
 use crate::import::owners::{Accounts, Namesake, Owners};
 use crate::import::progress::each;
-use crate::persistent::persistent;
 
 /// What a report needs to know about the choice.
 pub(super) struct SelectionOutcome {
@@ -93,8 +92,7 @@ async fn choose(
     api: &Api,
     mirrors: Option<&Mirrors<'_>>,
 ) -> anyhow::Result<Choice> {
-    let query = [("id", id.to_string())];
-    let answer = persistent(async || api.get_with(&["package", "import"], &query).await);
+    let answer = api.get(&["package", "import"]).query("id", id).retry(Retry::OUTAGES);
     let name: NameImport = match answer.await {
         // Its format is turned off here.
         Err(error) if status(&error) == Some(StatusCode::BAD_REQUEST) => {
@@ -129,7 +127,7 @@ async fn choose(
 
 /// Returns the owner of each namespace, by its pattern.
 async fn namespace_owners(api: &Api) -> anyhow::Result<BTreeMap<String, String>> {
-    let list: NamespaceList = parse(&persistent(async || api.get(&["namespaces"]).await).await?)?;
+    let list: NamespaceList = api.get(&["namespaces"]).retry(Retry::OUTAGES).json().await?;
     let namespaces = list.namespaces.into_iter();
     Ok(namespaces.map(|it| (it.pattern, it.owner)).collect())
 }

@@ -11,11 +11,10 @@ use serde_json::json;
 use super::catalog::{Catalog, OldPackage, OldVersion};
 use super::here::{Here, PackageHere};
 use super::problem::{Kind, Problem};
-use crate::client::{Api, parse};
+use crate::client::{Api, Retry};
 use crate::import::faults::refusal;
 use crate::import::owners::Owners;
 use crate::import::progress::each;
-use crate::persistent::persistent;
 
 /// Something that only the old registry has.
 #[derive(Debug, Clone, Copy)]
@@ -117,10 +116,9 @@ impl Past {
     async fn read(api: &Api, id: &PackageId) -> anyhow::Result<Past> {
         let (mut past, mut before) = (Past::default(), None);
         loop {
-            let mut query = vec![("id", id.to_string()), ("limit", "1000".to_owned())];
-            query.extend(before.map(|it: u64| ("before", it.to_string())));
-            let answer = persistent(async || api.get_with(&["package", "history"], &query).await);
-            let page: PackageHistory = parse(&answer.await?)?;
+            let call = api.get(&["package", "history"]).query("id", id).query("limit", 1000);
+            let page: PackageHistory =
+                call.query_if_some("before", before).retry(Retry::OUTAGES).json().await?;
             page.events.into_iter().for_each(|it| past.add(it.event.content));
             before = page.next.filter(|next| before.is_none_or(|before| *next < before));
             if before.is_none() {
@@ -162,10 +160,15 @@ pub(super) async fn set_mark(
     id: &PackageId,
     old: &OldVersion,
 ) -> anyhow::Result<Option<String>> {
-    let query = [("id", id.to_string()), ("version", old.version.clone())];
     let body = VersionSettings { yanked: old.mark == Mark::Yanked, message: old.message.clone() };
-    let path = ["package", "version"];
-    refusal(async || api.send_with(Method::PATCH, &path, &query, &body).await).await
+    refusal(async || {
+        api.call(Method::PATCH, &["package", "version"])
+            .query("id", id)
+            .query("version", &old.version)
+            .body(&body)
+            .await
+    })
+    .await
 }
 
 async fn set_tag(
@@ -174,12 +177,16 @@ async fn set_tag(
     tag: &str,
     version: &str,
 ) -> anyhow::Result<Option<String>> {
-    let path = ["npm", "-", "package", id.name(), "dist-tags", tag];
-    refusal(async || api.put_bytes(&path, json!(version).to_string()).await).await
+    refusal(async || {
+        api.at_root(Method::PUT, &["npm", "-", "package", id.name(), "dist-tags", tag])
+            .upload(json!(version).to_string())
+            .send()
+            .await
+    })
+    .await
 }
 
 async fn add_owner(api: &Api, id: &PackageId, owner: &str) -> anyhow::Result<Option<String>> {
-    let (path, query) = (["package", "owners"], [("id", id.to_string())]);
     let body = Logins { users: vec![owner.to_owned()] };
-    refusal(async || api.send_with(Method::PUT, &path, &query, &body).await).await
+    refusal(async || api.put(&["package", "owners"]).query("id", id).body(&body).await).await
 }

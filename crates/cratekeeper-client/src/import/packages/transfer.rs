@@ -16,7 +16,7 @@ use reqwest::Body;
 use tokio_util::io::ReaderStream;
 
 use super::catalog::OldVersion;
-use crate::client::Api;
+use crate::client::{Api, LARGE_UPLOAD_TIMEOUT};
 use crate::import::faults::refusal;
 use crate::import::sources::{DownloadedFile, OldFile};
 
@@ -72,10 +72,14 @@ impl<'a> Transfer<'a> {
             owners,
         };
         let head = Bytes::from(request.head()?);
-        let query = [("id", self.id.to_string()), ("version", self.version.version.clone())];
         refusal(async || {
             let body = body(head.clone(), self.paths());
-            api.upload_large(&["package", "version"], &query, body).await
+            api.put(&["package", "version"])
+                .query("id", &self.id)
+                .query("version", &self.version.version)
+                .upload(body)
+                .timeout(LARGE_UPLOAD_TIMEOUT)
+                .await
         })
         .await
     }

@@ -60,10 +60,9 @@ impl<'a> LastUses<'a> {
 
     async fn wait_for_nodes(&mut self, package: &str) -> anyhow::Result<BTreeSet<String>> {
         let deadline = Instant::now() + self.wait;
-        let query = [("id", package.to_owned())];
         let (mut used, mut announced) = (BTreeSet::new(), false);
         loop {
-            let asking = self.api.get_with(&["package", "last-downloads"], &query);
+            let asking = self.api.get(&["package", "last-downloads"]).query("id", package);
             let awaited = match asking.await {
                 Ok(answer) => self.read(parse(&answer)?, &mut used)?,
                 Err(error) if error.is::<TryAgain>() => vec![format!("the registry ({error})")],
@@ -126,8 +125,7 @@ impl<'a> LastUses<'a> {
 
     /// Only administrators can find that out.
     async fn is_one_node(&self) -> bool {
-        let answer = self.api.get(&["cluster"]).await;
-        let cluster = answer.and_then(|answer| parse::<ClusterStatus>(&answer));
+        let cluster = self.api.get(&["cluster"]).json::<ClusterStatus>().await;
         cluster.is_ok_and(|cluster| cluster.members.len() == 1)
     }
 }

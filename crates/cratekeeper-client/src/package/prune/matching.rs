@@ -6,7 +6,7 @@ use cratekeeper_domain::{Format, ImageName, PackageId, Pattern};
 use reqwest::Method;
 use serde::Deserialize;
 
-use crate::client::{Api, parse};
+use crate::client::Api;
 use crate::package::{PACKAGES_PER_PAGE, PAGES_MAX, search};
 use crate::print::note;
 
@@ -31,16 +31,15 @@ pub(super) async fn ids(pattern: &Pattern, api: &Api) -> anyhow::Result<Vec<Pack
 
 async fn images(api: &Api) -> anyhow::Result<Vec<PackageId>> {
     let mut images = Vec::new();
-    let mut query = vec![("n", "1000".to_owned())];
+    let mut last = None;
     loop {
-        let asking = api.send_at(Method::GET, &["v2", "_catalog"], &query);
-        let ImageCatalog { repositories } = parse(&asking.await?)?;
-        let Some(last) = repositories.last() else {
+        let call = api.at_root(Method::GET, &["v2", "_catalog"]).query("n", 1000);
+        let ImageCatalog { repositories } = call.query_if_some("last", last).json().await?;
+        if repositories.is_empty() {
             return Ok(images);
-        };
+        }
 
-        query.truncate(1);
-        query.push(("last", last.clone()));
+        last = repositories.last().cloned();
         for name in &repositories {
             images.push(ImageName::parse(name)?.id());
         }

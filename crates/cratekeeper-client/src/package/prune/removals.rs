@@ -8,16 +8,15 @@ use cratekeeper_base::timestamp::parse_rfc3339;
 use cratekeeper_domain::{Feature, Format, Mark};
 use cratekeeper_formats::retention::prune::Verdict;
 use cratekeeper_formats::retention::{ReleaseFacts, date};
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use super::last_uses::LastUses;
 use super::plan::Plan;
 use super::rule::Rule;
-use crate::client::{Api, ApiRejection, TryAgain, parse, status};
+use crate::client::{Api, ApiRejection, Retry, TryAgain, is_rejected, parse, status};
 use crate::package::read;
 use crate::package::removal::Image;
-use crate::persistent::retry;
 use crate::print::note;
 
 const NEEDS_ADMIN: &str =
@@ -25,8 +24,8 @@ const NEEDS_ADMIN: &str =
 /// The history keeps it, and some clients show it.
 const REASON: &str = "old prerelease, removed by `cratekeeper package prune`";
 /// Each publish to the package makes an attempt fail, and so can an upgrade of the registry.
-const ATTEMPTS_MAX: u32 = 10;
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+const RETRY: Retry =
+    Retry { attempts_max: 10, delay: Duration::from_secs(1), is_temporary: can_succeed };
 
 pub(super) struct Removals<'a> {
     pub(super) api: &'a Api,
@@ -97,9 +96,7 @@ impl Removals<'_> {
 
             let attempt = async || self.remove_version(version, &mut current).await;
             let is_removed = !is_used
-                && retry(ATTEMPTS_MAX, RETRY_DELAY, can_succeed, attempt)
-                    .await
-                    .with_context(|| format!("cannot remove {name}"))?;
+                && RETRY.run(attempt).await.with_context(|| format!("cannot remove {name}"))?;
             if is_removed {
                 self.removed.push(json!({ "package": plan.id.as_str(), "version": version.name }));
             } else {
@@ -142,8 +139,11 @@ impl Removals<'_> {
             // The leader refuses if the package has changed since.
             ("position", position.to_string()),
         ];
-        let body = Removal { reason: REASON.to_owned() };
-        self.api.send_with(Method::DELETE, &["package", "version"], &query, body).await?;
+        self.api
+            .delete(&["package", "version"])
+            .query_pairs(&query)
+            .body(&Removal { reason: REASON.to_owned() })
+            .await?;
         // The plan still holds if this removal is the only change.
         plan.position = Some(position + 1);
         Ok(true)
@@ -153,7 +153,7 @@ impl Removals<'_> {
 /// Fails unless versions can be removed safely. A dry run needs neither the right nor the feature level.
 pub(super) async fn check_requirements(dry_run: bool, api: &Api) -> anyhow::Result<()> {
     let obstacle = if is_administrator(api).await? {
-        let cluster: ClusterStatus = parse(&api.get(&["cluster"]).await?)?;
+        let cluster: ClusterStatus = api.get(&["cluster"]).json().await?;
         match Feature::PRUNED_VERSIONS.check(cluster.feature_level) {
             Ok(()) => return Ok(()),
             Err(refusal) => {
@@ -173,10 +173,9 @@ pub(super) async fn check_requirements(dry_run: bool, api: &Api) -> anyhow::Resu
 /// The list of accounts needs the same right as a removal.
 async fn is_administrator(api: &Api) -> anyhow::Result<bool> {
     let refusals = [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN];
-    let one = [("limit", "1".to_owned())];
-    match api.get_with(&["accounts"], &one).await {
+    match api.get(&["accounts"]).query("limit", 1).await {
         Ok(_) => Ok(true),
-        Err(error) if status(&error).is_some_and(|it| refusals.contains(&it)) => Ok(false),
+        Err(error) if is_rejected(&error, &refusals) => Ok(false),
         Err(error) => Err(error),
     }
 }

@@ -38,7 +38,7 @@ pub(super) async fn change(
     }
     arguments.check_undo(&changed.without_denial)?;
     check_count(policy.rule.iter().filter(|it| is_exception(it)).count())?;
-    api.replace(&PATH, etag, &policy).await?;
+    api.put(&PATH).header("if-match", etag).body(&policy).await?;
 
     // The registry has completed the names of packages.
     let (stored, _) = current(api, false).await?;

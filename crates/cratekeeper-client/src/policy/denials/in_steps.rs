@@ -4,11 +4,9 @@ use anyhow::{anyhow, ensure};
 use cratekeeper_api::mirrored::MirroredSelector;
 use cratekeeper_api::{ChangedDenials, DenialChange, Policy};
 use cratekeeper_domain::limits::{DENIALS_MAX, DENIALS_PER_COMMAND_MAX, EXCEPTIONS_MAX};
-use reqwest::Method;
 
 use super::DenyArguments;
-use crate::client::{Api, parse};
-use crate::persistent::persistent;
+use crate::client::{Api, Retry};
 use crate::policy::exceptions::is_exception;
 use crate::signals::StopSignals;
 
@@ -96,6 +94,5 @@ async fn send(
         keeps_existing: arguments.file.is_some(),
         dry_run,
     };
-    let path = ["policy", "denials"];
-    parse(&persistent(async || api.send(Method::POST, &path, &body).await).await?)
+    api.post(&["policy", "denials"]).body(&body).retry(Retry::OUTAGES).json().await
 }

@@ -9,6 +9,7 @@ use cratekeeper_api::QueuedImage;
 use cratekeeper_domain::ContentDigest;
 use cratekeeper_formats::image::contents::Manifest;
 use cratekeeper_formats::image::hash::ContentHasher;
+use reqwest::Method;
 use serde_json::json;
 
 use super::layers::GIB_MAX;
@@ -59,7 +60,8 @@ impl Download<'_> {
         let unfinished = path.with_extension("unfinished");
         let (mut file, mut hasher) = (File::create(&unfinished)?, ContentHasher::like(&expected));
         let url = format!("v2/{}/{kind}/{digest}", self.image.image);
-        let mut answer = self.api.get_body(&Vec::from_iter(url.split('/'))).await?;
+        let mut answer =
+            self.api.at_root(Method::GET, &Vec::from_iter(url.split('/'))).download().await?;
         while let Some(piece) = in_time(answer.chunk()).await?? {
             self.bytes += piece.len() as u64;
             ensure!(self.bytes <= GIB_MAX << 30, "it is larger than {GIB_MAX} GiB");

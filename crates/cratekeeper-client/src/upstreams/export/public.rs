@@ -97,8 +97,11 @@ impl Changes {
         since_ms: u64,
     ) -> anyhow::Result<Option<BundledPackage>> {
         let key = (upstream.to_owned(), listed.name.clone());
-        let query = [("name", key.1.clone()), ("since_ms", since_ms.to_string())];
-        let answer = api.get_with(&bundle_path(&key.0, "package"), &query).await;
+        let answer = api
+            .get(&bundle_path(&key.0, "package"))
+            .query("name", &key.1)
+            .query("since_ms", since_ms)
+            .await;
         let context = || format!("cannot export {}/{}", key.0, key.1);
         let found: BundlePackage = parse(&answer.with_context(context)?)?;
         let unchanged = Changed::default();
@@ -243,7 +246,7 @@ async fn advisories(api: &Api) -> anyhow::Result<Vec<(Ecosystem, Vec<u8>)>> {
 
 /// Returns the names and formats of the upstreams whose public packages are exported.
 async fn upstreams(api: &Api, without: &[String]) -> anyhow::Result<Vec<(String, String)>> {
-    let list: UpstreamList = parse(&api.get(&["upstreams"]).await?)?;
+    let list: UpstreamList = api.get(&["upstreams"]).json().await?;
     let all = list.upstreams.into_iter();
     let mut public = Vec::from_iter(all.filter_map(|it| Some((it.name, it.format?))));
     for left_out in without {
@@ -262,8 +265,7 @@ async fn contents_in_use(
     name: &str,
     since_ms: u64,
 ) -> anyhow::Result<Option<BundleContents>> {
-    let query = [("since_ms", since_ms.to_string())];
-    match api.get_with(&["upstreams", name, "bundle"], &query).await {
+    match api.get(&["upstreams", name, "bundle"]).query("since_ms", since_ms).await {
         Err(error) if status(&error) == Some(StatusCode::NOT_FOUND) => {
             note(format!(
                 "the bundle has no packages of `{name}`, because the release of the registry exports only crates"
@@ -279,7 +281,7 @@ async fn contents_in_use(
 }
 
 async fn download(api: &Api, path: &[&str], query: &[(&str, String)]) -> anyhow::Result<Vec<u8>> {
-    whole_body(in_time(api.download(path, query)).await??).await
+    whole_body(api.get(path).query_pairs(query).stream().await?).await
 }
 
 impl<W: Write> Contents<'_, W> {
@@ -360,7 +362,7 @@ impl<W: Write> Contents<'_, W> {
         query: &[(&str, String)],
         content: &BundledFile,
     ) -> anyhow::Result<()> {
-        let mut answer = in_time(api.download(path, query)).await??;
+        let mut answer = api.get(path).query_pairs(query).stream().await?;
         let mut new = self.bundle.begin_content(content)?;
         while let Some(chunk) = in_time(answer.chunk()).await?? {
             new.write(&chunk)?;

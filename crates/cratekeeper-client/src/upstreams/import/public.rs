@@ -10,13 +10,13 @@ use cratekeeper_wire::bundle::{
     PublicPart,
 };
 use futures::{StreamExt, TryStreamExt, stream};
-use reqwest::{Body, Method, StatusCode};
+use reqwest::{Body, StatusCode};
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
 use tokio_util::io::ReaderStream;
 
 use super::ImportArguments;
-use crate::client::{Api, parse, status};
+use crate::client::{Api, LARGE_UPLOAD_TIMEOUT, status};
 use crate::print::note;
 use crate::upstreams::{MirroredVersion, advisories_path, bundle_path};
 
@@ -68,7 +68,7 @@ impl<'a> PublicImport<'a> {
         let mut wanted = Vec::from_iter(&part.upstreams);
         wanted.retain(|it| !arguments.without.contains(&it.name));
         if !wanted.is_empty() {
-            let list = parse(&api.get(&["upstreams"]).await?)?;
+            let list = api.get(&["upstreams"]).json().await?;
             for upstream in wanted {
                 import.add(upstream, &list).await?;
             }
@@ -136,11 +136,13 @@ impl<'a> PublicImport<'a> {
         upstream: &BundledUpstream,
         until: Option<u64>,
     ) -> anyhow::Result<BundlePosition> {
-        let mut query =
-            vec![("history", self.manifest.history.clone()), ("after", upstream.after.to_string())];
-        query.extend(until.map(|until| ("until", until.to_string())));
-        let path = ["api", "v1", "upstreams", &upstream.name, "bundle"];
-        parse(&self.api.send_at(Method::POST, &path, &query).await?)
+        self.api
+            .post(&["upstreams", &upstream.name, "bundle"])
+            .query("history", &self.manifest.history)
+            .query("after", upstream.after)
+            .query_if_some("until", until)
+            .json()
+            .await
     }
 
     async fn advisories(&self) -> anyhow::Result<()> {
@@ -182,10 +184,9 @@ impl<'a> PublicImport<'a> {
     ) -> anyhow::Result<Option<usize>> {
         let id = format!("{}/{}", upstream.name, package.name);
         let path = bundle_path(&upstream.name, "package");
-        let query = [("name", package.name.clone())];
         let offer = self.offer(upstream, package, imported_until);
-        let answer = self.api.send_with(Method::POST, &path, &query, offer);
-        let wishes: BundleWishes = parse(&answer.await?)?;
+        let wishes: BundleWishes =
+            self.api.post(&path).query("name", &package.name).body(&offer).json().await?;
         if wishes.private {
             note(format!("left out {id}: its name is private here"));
             return Ok(None);
@@ -284,9 +285,8 @@ impl<'a> PublicImport<'a> {
         let position = self.part.position(content)?;
         bundle.seek(SeekFrom::Start(position)).await?;
         let pieces = ReaderStream::with_capacity(bundle.take(content.bytes), PIECE_BYTES);
-        let checked = [query, &[("sha256", content.sha256.clone())]].concat();
-        let body = Body::wrap_stream(pieces);
-        self.api.upload_large(path, &checked, body).await
+        let call = self.api.put(path).query_pairs(query).query("sha256", &content.sha256);
+        call.upload(Body::wrap_stream(pieces)).timeout(LARGE_UPLOAD_TIMEOUT).await.map(drop)
     }
 }
 

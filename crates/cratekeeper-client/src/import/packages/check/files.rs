@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::content::receive;
 use super::{Causes, Comparison, or_reason};
-use crate::client::{Api, in_time};
+use crate::client::Api;
 use crate::import::packages::problem::{Kind, Problem};
 use crate::import::progress::each;
 use crate::import::sources::{DownloadError, OldFile};
@@ -148,13 +148,14 @@ impl Pair<'_> {
     /// Reads the file in the store of this registry. Unlike a download, that does not change its last use.
     async fn difference_of_stored(&self, api: &Api) -> anyhow::Result<Option<String>> {
         let (name, listed) = (&self.here.name, self.old.hashes.all());
-        let query = [
-            ("id", self.id.to_string()),
-            ("version", self.version.to_owned()),
-            ("name", name.clone()),
-        ];
         let read = async || {
-            let answer = in_time(api.download(&["package", "file"], &query)).await??;
+            let answer = api
+                .get(&["package", "file"])
+                .query("id", self.id)
+                .query("version", self.version)
+                .query("name", name)
+                .stream()
+                .await?;
             receive(answer, name, listed).await
         };
         let content = match or_reason(api, read).await? {

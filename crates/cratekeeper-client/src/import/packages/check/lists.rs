@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use anyhow::Context;
 use cratekeeper_api::PackageVersion;
 use cratekeeper_domain::{Format, Mark, PackageId, shown};
+use reqwest::Method;
 use serde_json::{Map, Value};
 
 use super::{Causes, Comparison, or_reason};
@@ -116,7 +117,7 @@ impl<'a> Pair<'a> {
             return Ok(Vec::new());
         }
         let read = async || {
-            let text = api.get_bytes(&["npm", self.id.name()]).await?;
+            let text = api.at_root(Method::GET, &["npm", self.id.name()]).bytes().await?;
             serde_json::from_slice::<Value>(&text).context("it is not JSON")
         };
         let document = match or_reason(api, read).await? {
